@@ -129,9 +129,11 @@ fn tables() -> Tables {
     first.extend(["completion", "help", "lab", "man", "simulate"]);
     tables.next.insert(String::new(), first);
     for noun in NOUNS {
-        for verb in noun.verbs {
+        for (verb, words) in
+            noun.verbs.iter().flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
+        {
             let mut key = noun.name.to_owned();
-            for word in verb.words.split_whitespace() {
+            for word in words {
                 tables.next.entry(key.clone()).or_default().insert(word);
                 key = format!("{key} {word}");
             }

@@ -115,8 +115,8 @@ impl rhapsody_crm::Host for Here {
             Ok(changed.then(|| risk_of_quorum_policy(now, policy, live)).flatten())
         };
         let risk = self.store()?.change(change).map_err(|problem| problem.text)?;
-        if let Some((_, text)) = risk {
-            rhapsody_crm::say::warning(text);
+        if let Some(risk) = risk {
+            rhapsody_crm::say::warning(risk.message);
         }
         Ok(())
     }

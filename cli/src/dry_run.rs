@@ -16,6 +16,10 @@ use rhapsody_status::simulation::Text;
 pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
     context.hold()?;
     (verb.run)(context, words)?;
+    if context.options.value("--output-format") == Some("json") {
+        // Its answer has all of it.
+        return Ok(());
+    }
     for line in consequences(context) {
         context.line(line);
     }

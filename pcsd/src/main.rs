@@ -132,6 +132,7 @@ fn serve() -> anyhow::Result<()> {
         }
         tokio::spawn(app.core.clone().supervise());
         tokio::spawn(renewal::run(app.clone()));
+        commands::resource::owed::settle(&app);
         tokio::spawn(commands::permissions::keep_up(app.clone()));
         let (stop, stopped) = tokio::sync::watch::channel(false);
         let serving = tokio::spawn(listeners.serve(app, stopped));

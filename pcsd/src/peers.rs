@@ -6,9 +6,11 @@ use crate::http;
 use crate::known_hosts::{Destination, Host};
 use base64::Engine as _;
 use rhapsody_api::task::{TaskFinish, TaskResult};
+use rhapsody_api::{Message, messages};
 use rhapsody_tls::Seen;
 use serde_json::{Value, json};
 use std::collections::HashMap;
+use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -23,30 +25,50 @@ const ANSWER_BYTES_MAX: usize = 64 << 20;
 /// Clients kept, one a certificate.
 const CLIENTS_MAX: usize = 128;
 
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PeerError {
-    #[error("this host is not authenticated to it; run 'rhapsody host auth {0}'")]
+    /// Not among the known hosts.
     Unknown(String),
-    #[error("cannot connect: {0}")]
     Unreachable(String),
-    #[error("no answer within {} s", .0.as_secs())]
     TimedOut(Duration),
-    #[error(
-        "its certificate is not the one seen at 'host auth'; if the host was installed anew, run 'rhapsody host auth' for it again, otherwise somebody else answers at its address"
-    )]
     WrongCertificate,
-    #[error(
-        "it shows another certificate than before, and was not sent the password\n  before: {known}\n  now:    {shown}\nCompare the second with what 'openssl x509 -noout -fingerprint -sha256 -in /var/lib/rhapsody/pcsd/pcsd.crt' says on that host; if it is the same, repeat the command with --force"
-    )]
-    Changed { known: String, shown: String },
-    #[error("it does not accept our token; run 'rhapsody host auth' for it again")]
+    /// As `WrongCertificate`, at a login.
+    Changed {
+        known: String,
+        shown: String,
+    },
     NotAuthenticated,
-    #[error("permission denied")]
     Denied,
-    #[error("{0}")]
     Refused(String),
-    #[error("unexpected answer (HTTP {0})")]
+    /// An HTTP status that nobody expects.
     Odd(u16),
+}
+
+impl PeerError {
+    /// `request` is what the host was asked for.
+    pub fn message(&self, request: &str) -> Message {
+        match self {
+            PeerError::Unknown(host) => messages::host_not_found_to_ask(host),
+            PeerError::Unreachable(reason) => {
+                messages::node_communication_error_unable_to_connect(request, reason)
+            }
+            PeerError::TimedOut(time) => {
+                messages::node_communication_error_timed_out(request, time.as_secs())
+            }
+            PeerError::WrongCertificate => messages::node_communication_error_certificate(request),
+            PeerError::Changed { known, shown } => messages::host_certificate_changed(known, shown),
+            PeerError::NotAuthenticated => messages::node_communication_error_not_authorized(request),
+            PeerError::Denied => messages::node_communication_error_permission_denied(request),
+            PeerError::Refused(reason) => messages::node_communication_command_unsuccessful(request, reason),
+            PeerError::Odd(status) => messages::node_communication_error_http(request, *status),
+        }
+    }
+}
+
+impl fmt::Display for PeerError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message("").message)
+    }
 }
 
 /// A request to a host; without a form it is a GET, as pcs's client does it.

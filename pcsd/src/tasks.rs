@@ -18,7 +18,14 @@ const OF_USER_MAX: usize = 32;
 const LIFE_MAX: Duration = Duration::from_secs(3600);
 
 /// The result as text: it takes less than what it says.
-type Outcome = Arc<Mutex<Option<(TaskFinish, Arc<str>)>>>;
+type Outcome = Arc<Mutex<Option<Ended>>>;
+
+#[derive(Clone)]
+struct Ended {
+    finish: TaskFinish,
+    result: Arc<str>,
+    at: Instant,
+}
 
 struct Task {
     owner: String,
@@ -29,6 +36,14 @@ struct Task {
     handle: tokio::task::AbortHandle,
     outcome: Outcome,
     kill_reason: Option<&'static str>,
+}
+
+impl Task {
+    /// Since its end, or since somebody has asked for it after that.
+    fn unused_since(&self) -> Instant {
+        let ended = self.outcome.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        ended.as_ref().map_or(self.asked, |ended| ended.at.max(self.asked))
+    }
 }
 
 pub struct Tasks {
@@ -65,7 +80,8 @@ impl Tasks {
         let handle = tokio::spawn(async move {
             let (finish, value) = running.await;
             let text = ready.ready().unwrap_or_else(|| value.to_string().into());
-            *finished.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some((finish, text));
+            *finished.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) =
+                Some(Ended { finish, result: text, at: Instant::now() });
         })
         .abort_handle();
         let now = Instant::now();
@@ -85,7 +101,7 @@ impl Tasks {
         task.asked = Instant::now();
         let outcome = task.outcome.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone();
         let (state, finish, result) = match (outcome, task.kill_reason) {
-            (Some((finish, result)), _) => {
+            (Some(Ended { finish, result, .. }), _) => {
                 (TaskState::Finished, finish, serde_json::from_str(&result).unwrap_or_default())
             }
             (None, Some(_)) => (TaskState::Finished, TaskFinish::Kill, Value::Null),
@@ -125,5 +141,5 @@ fn tidy(tasks: &mut HashMap<String, Task>) {
         }
     }
     // A change that runs goes on; only its record is not kept for ever.
-    tasks.retain(|_, task| !task.handle.is_finished() || task.asked.elapsed() < ABANDONED);
+    tasks.retain(|_, task| !task.handle.is_finished() || task.unused_since().elapsed() < ABANDONED);
 }

@@ -97,7 +97,7 @@ pub fn answer(words: &[String]) -> Failure {
 
 /// Words that begin as commands do and do not go on so: `resource group ad`.
 fn half_known(noun: &'static Noun, words: &[String]) -> Option<Failure> {
-    let verbs = || noun.verbs.iter().map(|verb| verb.words.split_whitespace().collect::<Vec<_>>());
+    let verbs = || noun.verbs.iter().flat_map(Verb::spellings);
     let begins = |verb: &Vec<&str>, count: usize| {
         count < verb.len() && count <= words.len() && verb[..count].iter().zip(words).all(|(v, w)| v == w)
     };
@@ -119,10 +119,11 @@ fn half_known(noun: &'static Noun, words: &[String]) -> Option<Failure> {
 /// `constraint location ad`.
 pub fn nearly_another(noun: &Noun, verb: &Verb, words: &[String]) -> Option<String> {
     let word = words.first()?;
-    let longer =
-        noun.verbs.iter().filter_map(|other| other.words.strip_prefix(verb.words)?.split_whitespace().next());
+    let own = verb.spellings().next().unwrap_or_default();
+    let longer = noun.verbs.iter().flat_map(Verb::spellings);
+    let longer = longer.filter_map(|words| words.strip_prefix(&own[..])?.first().copied());
     let near = suggest::nearest(word, longer)?;
-    let before = format!("{} {}", noun.name, verb.words);
+    let before = format!("{} {}", noun.name, own.join(" "));
     Some(format!("'{word}' is not understood here, did you mean '{} {near}'?", before.trim_end()))
 }
 

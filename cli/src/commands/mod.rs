@@ -40,13 +40,22 @@ use std::fmt::Write;
 
 /// One command.
 pub struct Verb {
-    /// The words after the noun, separated by blanks; empty for the noun alone.
+    /// The words after the noun, separated by blanks; empty for the noun alone. The last one may have
+    /// several spellings: `delete|remove`.
     pub words: &'static str,
     /// What follows the words, and after a newline what it does.
     pub usage: &'static str,
     /// Options that mean something here, besides those that mean something everywhere.
     pub options: &'static [&'static str],
     pub run: fn(&mut Context, &[String]) -> Done,
+}
+
+impl Verb {
+    /// The words, once for each spelling.
+    pub fn spellings(&self) -> impl Iterator<Item = Vec<&'static str>> + use<> {
+        let (before, last) = self.words.rsplit_once(' ').unwrap_or(("", self.words));
+        last.split('|').map(|last| before.split_whitespace().chain(last.split_whitespace()).collect())
+    }
 }
 
 /// All commands that begin with one word.
@@ -144,8 +153,8 @@ pub fn find(words: &[String]) -> Option<&'static Verb> {
 fn longest<'a>(noun: &'a Noun, words: &[String]) -> Option<(&'a Verb, usize)> {
     noun.verbs
         .iter()
-        .filter_map(|verb| {
-            let verb_words: Vec<&str> = verb.words.split_whitespace().collect();
+        .flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
+        .filter_map(|(verb, verb_words)| {
             let fits = verb_words.len() <= words.len()
                 && verb_words.iter().zip(words).all(|(verb, word)| verb == word);
             // The noun alone is no catch-all for verbs that do not exist.
@@ -208,5 +217,8 @@ pub fn usage_of(words: &[&str]) -> String {
 
 /// The known first words after a noun, nearest to what was typed.
 fn nearest_verb(noun: &Noun, word: &str) -> Option<&'static str> {
-    suggest::nearest(word, noun.verbs.iter().filter_map(|verb| verb.words.split_whitespace().next()))
+    suggest::nearest(
+        word,
+        noun.verbs.iter().flat_map(Verb::spellings).filter_map(|words| words.first().copied()),
+    )
 }

@@ -3,6 +3,8 @@
 //! (`-v -INFINITY`).
 
 use super::exit::Problem;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{ArgAction, Command};
 use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,67 +29,24 @@ pub struct Args {
 
 impl Args {
     pub fn parse(table: &[Opt], words: &[String]) -> Result<Args, Problem> {
-        let mut args = Args::default();
-        let mut words = words.iter().peekable();
-        while let Some(word) = words.next() {
-            if word == "--" {
-                args.rest.extend(words.cloned());
-                break;
-            }
-            if let Some(long) = word.strip_prefix("--") {
-                let (name, value) = match long.split_once('=') {
-                    Some((name, value)) => (name, Some(value.to_owned())),
-                    None => (long, None),
-                };
-                let (_, name, takes) = find_long(table, name)?;
-                let value = match (takes, value) {
-                    (Arg::No, Some(_)) => return Err(Problem::unread(format!("--{name} takes no argument"))),
-                    (_, Some(value)) => Some(value),
-                    (Arg::No, None) => None,
-                    (Arg::Yes, None) => Some(
-                        words
-                            .next()
-                            .cloned()
-                            .ok_or_else(|| Problem::unread(format!("Missing argument for --{name}")))?,
-                    ),
-                    (Arg::Maybe, None) => words.next_if(|next| !next.starts_with('-')).cloned(),
-                };
-                args.push(name, value);
-            } else if word.len() > 1 && word.starts_with('-') {
-                let mut letters = word[1..].chars();
-                while let Some(letter) = letters.next() {
-                    let (_, name, takes) = table
-                        .iter()
-                        .find(|(known, ..)| *known == letter)
-                        .ok_or_else(|| Problem::unread(format!("Unknown option -{letter}")))?;
-                    let attached: String = letters.as_str().to_owned();
-                    let value = match takes {
-                        Arg::No => {
-                            args.push(name, None);
-                            continue;
-                        }
-                        _ if !attached.is_empty() => Some(attached.trim_start_matches('=').to_owned()),
-                        Arg::Yes => Some(
-                            words
-                                .next()
-                                .cloned()
-                                .ok_or_else(|| Problem::unread(format!("Missing argument for -{letter}")))?,
-                        ),
-                        Arg::Maybe => words.next_if(|next| !next.starts_with('-')).cloned(),
-                    };
-                    args.push(name, value);
-                    break;
+        let matches = command(table).try_get_matches_from(words).map_err(|error| problem(&error))?;
+        let mut placed = BTreeMap::new();
+        for (_, name, takes) in table {
+            let indices = matches.indices_of(name).into_iter().flatten();
+            for (index, value) in indices.zip(matches.get_many::<String>(name).into_iter().flatten()) {
+                let value = Some(value.clone()).filter(|value| value != MISSING);
+                if *takes == Arg::No && value.is_some() {
+                    return Err(Problem::unread(format!("--{name} takes no argument")));
                 }
-            } else {
-                args.rest.push(word.clone());
+                placed.insert(index, (*name, value));
             }
         }
+        let mut args = Args { in_order: placed.into_values().collect(), ..Args::default() };
+        for (name, value) in &args.in_order {
+            args.given.entry(name).or_default().push(value.clone());
+        }
+        args.rest = matches.get_many(REST).into_iter().flatten().cloned().collect();
         Ok(args)
-    }
-
-    fn push(&mut self, name: &'static str, value: Option<String>) {
-        self.in_order.push((name, value.clone()));
-        self.given.entry(name).or_default().push(value);
     }
 
     pub fn has(&self, name: &str) -> bool {
@@ -105,15 +64,41 @@ impl Args {
     }
 }
 
-fn find_long(table: &[Opt], name: &str) -> Result<Opt, Problem> {
-    if let Some(found) = table.iter().find(|(_, known, _)| *known == name) {
-        return Ok(*found);
-    }
-    let mut begins = table.iter().filter(|(_, known, _)| !name.is_empty() && known.starts_with(name));
-    match (begins.next(), begins.next()) {
-        (Some(found), None) => Ok(*found),
-        _ => Err(Problem::unread(format!("Unknown option --{name}"))),
-    }
+/// Stands for a value that was not given.
+const MISSING: &str = "\0";
+/// All words that belong to no option.
+const REST: &str = "\0rest";
+
+fn command(table: &[Opt]) -> Command {
+    let options = table.iter().map(|(letter, name, takes)| {
+        let option = clap::Arg::new(*name).long(*name).action(ArgAction::Append);
+        let option = if *letter == '\0' { option } else { option.short(*letter) };
+        match takes {
+            Arg::No => option.num_args(0..=1).require_equals(true).default_missing_value(MISSING),
+            Arg::Maybe => option.num_args(0..=1).default_missing_value(MISSING),
+            Arg::Yes => option.num_args(1).allow_hyphen_values(true),
+        }
+    });
+    Command::new("")
+        .no_binary_name(true)
+        .disable_help_flag(true)
+        .disable_version_flag(true)
+        .infer_long_args(true)
+        .args(options)
+        .arg(clap::Arg::new(REST).num_args(0..))
+}
+
+/// In the words of the tools.
+fn problem(error: &clap::Error) -> Problem {
+    let option = match error.get(ContextKind::InvalidArg) {
+        Some(ContextValue::String(option)) => option.split([' ', '=']).next().unwrap_or_default(),
+        _ => "",
+    };
+    Problem::unread(match error.kind() {
+        ErrorKind::UnknownArgument => format!("Unknown option {option}"),
+        ErrorKind::InvalidValue | ErrorKind::NoEquals => format!("Missing argument for {option}"),
+        _ => error.to_string(),
+    })
 }
 
 #[cfg(test)]

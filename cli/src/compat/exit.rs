@@ -108,7 +108,7 @@ impl From<ClientError> for Problem {
                 CoreError::NoQuorum => Exit::Quorum,
                 CoreError::UnknownNode { .. } | CoreError::UnknownResource { .. } => Exit::NoSuch,
                 CoreError::Timeout => Exit::Timeout,
-                CoreError::NotReady { .. } => Exit::Unavailable,
+                CoreError::NotReady { .. } | CoreError::Uncertain { .. } => Exit::Unavailable,
                 CoreError::NotDurable { .. } => Exit::CannotCreate,
                 CoreError::Invalid { .. } => Exit::Config,
                 CoreError::Denied { .. } => Exit::Privilege,

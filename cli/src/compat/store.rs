@@ -5,6 +5,7 @@ use super::exit::{Exit, Problem};
 use super::tickets;
 use crate::live::Live;
 use rhapsody_api::core::{ConfigVersion, CoreError, FenceEvent, Request, Response};
+use rhapsody_api::messages;
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, patch, secrets};
 use rhapsody_client::{Client, ClientError};
@@ -129,7 +130,9 @@ impl Store {
             let old = Cib::parse(&text).map_err(|e| Problem::new(Exit::Config, e.to_string()))?;
             let mut new = old.clone();
             let result = change(&mut new)?;
-            secrets::put_back(&old, &mut new).map_err(|text| Problem::new(Exit::Config, text))?;
+            secrets::put_back(&old, &mut new).map_err(|lost| {
+                Problem::new(Exit::Config, messages::secret_is_hidden(&lost.name, &lost.owner).message)
+            })?;
             if !self.is_file() {
                 let wanted = new.clone();
                 // The status is not configuration: what can be changed in it has a request of its own.

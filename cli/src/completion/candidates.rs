@@ -87,7 +87,7 @@ impl<'a> Line<'a> {
         let noun = NOUNS.iter().find(|noun| Some(&noun.name) == self.words.first());
         noun.into_iter()
             .flat_map(|noun| noun.verbs)
-            .map(|verb| (verb, verb.words.split_whitespace().collect()))
+            .flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
     }
 
     /// The command that is there already, the longest one.

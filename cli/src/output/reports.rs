@@ -38,12 +38,15 @@ pub fn line(report: &Report) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rhapsody_api::messages;
 
     #[test]
     fn a_line_says_how_bad_it_is_where_and_what_overrides_it() {
-        let report = Report::error("X", "it is wrong").forceable("FORCE").on_node("n1");
-        assert_eq!(line(&report), "Error: n1: it is wrong, use --force to override");
-        assert_eq!(line(&Report::info("X", "n1: Authorized").on_node("n1")), "n1: Authorized");
-        assert_eq!(line(&Report::deprecation("X", "old")), "Deprecation Warning: old");
+        let report = Report::error(messages::id_already_exists("x")).forceable("FORCE").on_node("n1");
+        assert_eq!(line(&report), "Error: n1: 'x' already exists, use --force to override");
+        let named = messages::cluster_request_failed("n1: it is wrong");
+        assert_eq!(line(&Report::info(named).on_node("n1")), "n1: it is wrong");
+        let old = messages::deprecated_option("", "a", &["b"]);
+        assert!(line(&Report::deprecation(old)).starts_with("Deprecation Warning: option 'a' is deprecated"));
     }
 }

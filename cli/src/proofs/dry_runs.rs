@@ -1,6 +1,6 @@
 //! Every command that changes something can be tried, or stands here with the reason why not.
 
-use crate::commands::NOUNS;
+use crate::commands::{NOUNS, Verb};
 
 /// Commands that only answer.
 const QUESTIONS: &[(&str, &[&str])] = &[
@@ -199,9 +199,12 @@ fn what_changes_something_can_be_tried() {
     let act = |line: &str| ACTS.iter().any(|(name, _)| *name == line);
     let mut wrong = Vec::new();
     for noun in NOUNS {
-        for verb in noun.verbs {
-            let line = format!("{} {}", noun.name, verb.words);
-            let kinds = [verb.options.contains(&"--dry-run"), question(noun.name, verb.words), act(&line)];
+        for (verb, words) in
+            noun.verbs.iter().flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
+        {
+            let words = words.join(" ");
+            let line = format!("{} {words}", noun.name);
+            let kinds = [verb.options.contains(&"--dry-run"), question(noun.name, &words), act(&line)];
             if kinds.iter().filter(|is| **is).count() != 1 {
                 wrong.push(line);
             }
@@ -210,7 +213,9 @@ fn what_changes_something_can_be_tried() {
     assert!(wrong.is_empty(), "in no list, or in two: {wrong:#?}");
     // Nothing is listed that is not there.
     let is = |noun: &str, verb: &str| {
-        NOUNS.iter().any(|n| n.name == noun && n.verbs.iter().any(|v| v.words == verb))
+        NOUNS.iter().any(|n| {
+            n.name == noun && n.verbs.iter().flat_map(Verb::spellings).any(|words| words.join(" ") == verb)
+        })
     };
     for (noun, verbs) in QUESTIONS {
         verbs.iter().for_each(|verb| assert!(is(noun, verb), "there is no '{noun} {verb}'"));

@@ -4,7 +4,7 @@
 //! override into warnings.
 
 use crate::metadata::{Metadata, Parameter};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 
 /// What is checked, in the words of the messages: `resource`, `stonith`, `cluster property`.
 #[derive(Debug, Clone, Copy)]
@@ -13,40 +13,12 @@ pub struct Subject<'a> {
     pub force: bool,
 }
 
-/// Names quoted and joined as messages list them, sorted.
-pub fn quoted<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
-    let mut names: Vec<String> = names.into_iter().map(|name| format!("'{}'", name.as_ref())).collect();
-    names.sort();
-    names.dedup();
-    names.join(", ")
-}
-
-/// An error, or with `force` a warning.
-pub fn forceable(force: bool, code: &str, text: String) -> Report {
-    if force { Report::warning(code, text) } else { Report::error(code, text).forceable("FORCE") }
-}
-
 /// Options that are not among the allowed ones.
 pub fn invalid_options(subject: Subject<'_>, invalid: &[String], allowed: &[String]) -> Option<Report> {
     if invalid.is_empty() {
         return None;
     }
-    Some(forceable(subject.force, "INVALID_OPTIONS", invalid_text(subject.kind, invalid, allowed)))
-}
-
-/// The sentence about unknown options.
-pub fn invalid_text(kind: &str, invalid: &[String], allowed: &[String]) -> String {
-    let kind = if kind.is_empty() { String::new() } else { format!("{kind} ") };
-    let names = quoted(invalid);
-    let begin = match invalid.len() {
-        1 => format!("invalid {kind}option {names}"),
-        _ => format!("invalid {kind}options: {names}"),
-    };
-    match allowed.len() {
-        0 => format!("{begin}, there are no options allowed"),
-        1 => format!("{begin}, allowed option is {}", quoted(allowed)),
-        _ => format!("{begin}, allowed options are: {}", quoted(allowed)),
-    }
+    Some(Report::unless_forced(subject.force, messages::invalid_options(subject.kind, invalid, allowed)))
 }
 
 /// Checks the options of a new resource.
@@ -86,24 +58,22 @@ pub fn known_only(
 
 /// Deprecated options are named with what replaces them.
 pub fn deprecated(subject: Subject<'_>, metadata: &Metadata, given: &[(String, String)]) -> Vec<Report> {
-    given
+    let stonith = subject.kind == "stonith";
+    // What a fence device does is the cluster's choice: `action` is neither to be set nor recommended.
+    let about_action = |old: &Parameter| {
+        stonith && (old.name == "action" || old.deprecated_by.iter().any(|new| new == "action"))
+    };
+    let mut reports: Vec<Report> = given
         .iter()
         .filter_map(|(name, _)| metadata.parameter(name))
-        .filter(|parameter| parameter.deprecated)
-        .map(|parameter| Report::warning("DEPRECATED_OPTION", deprecated_text(subject.kind, parameter)))
-        .collect()
-}
-
-/// The sentence about a deprecated option.
-pub fn deprecated_text(kind: &str, parameter: &Parameter) -> String {
-    let instead = match parameter.deprecated_by.is_empty() {
-        true => String::new(),
-        false => format!(", use {} instead", quoted(&parameter.deprecated_by)),
-    };
-    format!(
-        "{kind} option '{}' is deprecated and might be removed in a future release, therefore it should not be used{instead}",
-        parameter.name
-    )
+        .filter(|parameter| parameter.deprecated && !about_action(parameter))
+        .map(|old| messages::deprecated_option(subject.kind, &old.name, &old.deprecated_by))
+        .map(Report::warning)
+        .collect();
+    if stonith && given.iter().any(|(name, value)| name == "action" && !value.is_empty()) {
+        reports.push(Report::unless_forced(subject.force, messages::stonith_deprecated_action()));
+    }
+    reports
 }
 
 /// Required options that are missing; a deprecated name stands in for its replacement.
@@ -126,14 +96,9 @@ pub fn required(subject: Subject<'_>, metadata: &Metadata, has: impl Fn(&str) ->
             missing.push(parameter.name.clone());
             continue;
         }
-        let old: Vec<String> = old.iter().map(|old| format!("'{old}' (deprecated)")).collect();
-        let text = format!(
-            "{} option '{}' or {} has to be specified",
-            subject.kind,
-            parameter.name,
-            old.join(" or ")
-        );
-        reports.push(forceable(subject.force, "REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING", text));
+        let message =
+            messages::required_option_of_alternatives_is_missing(subject.kind, &parameter.name, &old);
+        reports.push(Report::unless_forced(subject.force, message));
     }
     // Nobody can give a required option that is deprecated without a replacement other than itself.
     let lost = metadata.parameters.iter().filter(|parameter| {
@@ -146,12 +111,8 @@ pub fn required(subject: Subject<'_>, metadata: &Metadata, has: impl Fn(&str) ->
     if missing.is_empty() {
         return reports;
     }
-    let names = quoted(&missing);
-    let text = match missing.len() {
-        1 => format!("required {} option {names} is missing", subject.kind),
-        _ => format!("required {} options {names} are missing", subject.kind),
-    };
-    reports.insert(0, forceable(subject.force, "REQUIRED_OPTIONS_ARE_MISSING", text));
+    let message = messages::required_options_are_missing(subject.kind, &missing);
+    reports.insert(0, Report::unless_forced(subject.force, message));
     reports
 }
 

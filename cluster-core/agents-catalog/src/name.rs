@@ -1,5 +1,6 @@
 //! Names of agents: `ocf:heartbeat:IPaddr2`, `systemd:httpd`, `stonith:fence_ipmilan`.
 
+use rhapsody_api::{Message, messages};
 use std::fmt;
 
 /// Standards that pcs and Pacemaker know.
@@ -11,26 +12,6 @@ pub struct AgentName {
     /// Set for `ocf` and for nothing else.
     pub provider: Option<String>,
     pub kind: String,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NameError {
-    #[error(
-        "Invalid resource agent name '{0}'. Use standard:provider:type when standard is 'ocf' or standard:type otherwise."
-    )]
-    Malformed(String),
-    #[error("Unable to find agent '{0}', try specifying its full name")]
-    Unknown(String),
-    #[error("Multiple agents match '{name}', please specify full name: {}", alternatives(.found))]
-    Ambiguous { name: String, found: Vec<String> },
-}
-
-fn alternatives(found: &[String]) -> String {
-    let quoted: Vec<String> = found.iter().map(|name| format!("'{name}'")).collect();
-    match quoted.split_last() {
-        Some((last, rest)) if !rest.is_empty() => format!("{} or {last}", rest.join(", ")),
-        _ => quoted.join(""),
-    }
 }
 
 impl AgentName {
@@ -47,8 +28,8 @@ impl AgentName {
     }
 
     /// A full name. A colon may be part of a systemd or service template instance (`name@a:b`).
-    pub fn parse(text: &str) -> Result<Self, NameError> {
-        let malformed = || NameError::Malformed(text.to_owned());
+    pub fn parse(text: &str) -> Result<Self, Message> {
+        let malformed = || messages::invalid_resource_agent_name(text);
         let (standard, rest) = text.split_once(':').ok_or_else(malformed)?;
         if !STANDARDS.contains(&standard) || rest.is_empty() {
             return Err(malformed());
@@ -71,7 +52,7 @@ impl AgentName {
 
     /// A full name, or the type alone when exactly one installed OCF agent has it, whatever the case.
     /// The flag says whether it was guessed.
-    pub fn find(text: &str, installed: impl FnOnce() -> Vec<AgentName>) -> Result<(Self, bool), NameError> {
+    pub fn find(text: &str, installed: impl FnOnce() -> Vec<AgentName>) -> Result<(Self, bool), Message> {
         if text.contains(':') {
             return AgentName::parse(text).map(|name| (name, false));
         }
@@ -86,12 +67,12 @@ impl AgentName {
             found.retain(|name| !ours(name));
         }
         match found.len() {
-            0 => Err(NameError::Unknown(text.to_owned())),
+            0 => Err(messages::agent_name_guess_found_none(text)),
             1 => Ok((found.remove(0), true)),
-            _ => Err(NameError::Ambiguous {
-                name: text.to_owned(),
-                found: found.iter().map(ToString::to_string).collect(),
-            }),
+            _ => {
+                let found: Vec<String> = found.iter().map(ToString::to_string).collect();
+                Err(messages::agent_name_guess_found_more_than_one(text, &found))
+            }
         }
     }
 
@@ -155,7 +136,7 @@ mod tests {
         assert_eq!((name.to_string().as_str(), guessed), ("ocf:heartbeat:IPaddr2", true));
         let (name, _) = AgentName::find("Spare", installed).unwrap();
         assert_eq!(name.to_string(), "ocf:rhapsody:spare");
-        let error = AgentName::find("dummy", installed).unwrap_err().to_string();
+        let error = AgentName::find("dummy", installed).unwrap_err().message;
         assert!(error.ends_with("'ocf:heartbeat:Dummy' or 'ocf:pacemaker:Dummy'"), "{error}");
         assert!(AgentName::find("nothing", installed).is_err());
     }

@@ -395,7 +395,7 @@ mod tests {
     fn a_missing_agent_is_told() {
         let agents = Installed { cache: Cache::none(), own: None, ..Installed::system() };
         let name = AgentName::parse("ocf:nobody:nothing").unwrap();
-        assert!(agents.metadata(&name).unwrap_err().to_string().contains("'ocf:nobody:nothing'"));
+        assert!(agents.metadata(&name).unwrap_err().agent == "ocf:nobody:nothing");
         assert_eq!(agents.validate(&name, &[]), Validation::Unknown);
     }
 }

@@ -118,7 +118,7 @@ pub enum Request {
         ticket: String,
         values: Option<BTreeMap<String, Option<String>>>,
     },
-    /// These are about to be removed: the cluster stops them, and keeps them stopped for so long.
+    /// These are about to be removed or restarted: the cluster stops them, and keeps them stopped for so long.
     KeepStopped {
         resources: Vec<String>,
         for_ms: u64,
@@ -327,8 +327,12 @@ pub enum CoreError {
         text: String,
     },
     Timeout,
-    /// No DC yet, or it was lost while it worked on this; try again.
+    /// No DC yet; try again.
     NotReady {
+        text: String,
+    },
+    /// It may have been done, or not. Only the node that is asked says so.
+    Uncertain {
         text: String,
     },
     Unsupported,

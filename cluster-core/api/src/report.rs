@@ -49,45 +49,53 @@ pub struct Report {
     pub context: Option<Context>,
 }
 
+impl Message {
+    /// What happened, in one sentence. Its fields follow with [`Message::with`].
+    pub(crate) fn new(code: &str, text: impl Into<String>) -> Self {
+        Message { code: code.to_owned(), message: text.into(), payload: Map::new() }
+    }
+
+    /// Adds a field, for programs: nobody should have to read it out of the sentence.
+    pub(crate) fn with(mut self, name: &str, value: impl Serialize) -> Self {
+        self.payload.insert(name.to_owned(), serde_json::to_value(value).unwrap_or_default());
+        self
+    }
+}
+
 impl Report {
-    fn new(level: Level, code: &str, text: impl Into<String>) -> Self {
-        Report {
-            severity: Severity { level, force_code: None },
-            message: Message { code: code.to_owned(), message: text.into(), payload: Map::new() },
-            context: None,
-        }
+    fn new(level: Level, message: Message) -> Self {
+        Report { severity: Severity { level, force_code: None }, message, context: None }
     }
 
-    pub fn error(code: &str, text: impl Into<String>) -> Self {
-        Self::new(Level::Error, code, text)
+    pub fn error(message: Message) -> Self {
+        Self::new(Level::Error, message)
     }
 
-    pub fn warning(code: &str, text: impl Into<String>) -> Self {
-        Self::new(Level::Warning, code, text)
+    pub fn warning(message: Message) -> Self {
+        Self::new(Level::Warning, message)
     }
 
-    pub fn deprecation(code: &str, text: impl Into<String>) -> Self {
-        Self::new(Level::Deprecation, code, text)
+    pub fn deprecation(message: Message) -> Self {
+        Self::new(Level::Deprecation, message)
     }
 
     /// For those who ask for it, and for programs.
-    pub fn debug(code: &str, text: impl Into<String>) -> Self {
-        Self::new(Level::Debug, code, text)
+    pub fn debug(message: Message) -> Self {
+        Self::new(Level::Debug, message)
     }
 
-    pub fn info(code: &str, text: impl Into<String>) -> Self {
-        Self::new(Level::Info, code, text)
+    pub fn info(message: Message) -> Self {
+        Self::new(Level::Info, message)
+    }
+
+    /// An error, or with `force` a warning.
+    pub fn unless_forced(force: bool, message: Message) -> Self {
+        if force { Self::warning(message) } else { Self::error(message).forceable("FORCE") }
     }
 
     /// An error that `force_code` (usually `FORCE`) would turn into a warning.
     pub fn forceable(mut self, force_code: &str) -> Self {
         self.severity.force_code = Some(force_code.to_owned());
-        self
-    }
-
-    /// Adds a typed field.
-    pub fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
-        self.message.payload.insert(name.to_owned(), value.into());
         self
     }
 

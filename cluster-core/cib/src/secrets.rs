@@ -140,9 +140,18 @@ pub fn of_nodes(cib: &Cib) -> bool {
     })
 }
 
+/// A secret that nobody knows any more: only what stands in its place is left.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lost {
+    /// Of the option; empty for the address of a recipient.
+    pub name: String,
+    /// Id of the resource, node, ... that has it.
+    pub owner: String,
+}
+
 /// A CIB from which secrets were hidden takes the place of `old`: where that has them under the same ids they
-/// stay what they are. Otherwise nobody knows them, and the text says of which that is true.
-pub fn put_back(old: &Document, new: &mut Document) -> Result<(), String> {
+/// stay what they are. Otherwise they are lost.
+pub fn put_back(old: &Document, new: &mut Document) -> Result<(), Lost> {
     let masks: Vec<(Element, String, String)> = holders(new)
         .filter(|(_, name, value)| is_hidden(name, value))
         .map(|(e, name, value)| (e, name.to_owned(), value.to_owned()))
@@ -160,25 +169,21 @@ pub fn put_back(old: &Document, new: &mut Document) -> Result<(), String> {
             Some((same, there)) if *same == name && is_shown_as(&name, there, &value) => {
                 new.set_attr(e, "value", there);
             }
-            _ => return Err(unknown(new, e, &name)),
+            _ => return Err(Lost { name, owner: around(new, e) }),
         }
     }
     Ok(())
 }
 
-fn unknown(doc: &Document, e: Element, name: &str) -> String {
+/// Id of what has the block with this element.
+fn around(doc: &Document, e: Element) -> String {
     let mut at = doc.parent(e);
     while let Some(block) = at
         && doc.name(block).ends_with("attributes")
     {
         at = doc.parent(block);
     }
-    let owner = at.map_or("", |owner| doc.attr(owner, "id").unwrap_or(doc.name(owner)));
-    let name = if name.is_empty() { "the address of a recipient" } else { name };
-    format!(
-        "{name} of '{owner}' is no value but '{HIDDEN}', which stands where a secret was hidden from somebody who may \
-         only read; give the value itself"
-    )
+    at.map_or("", |owner| doc.attr(owner, "id").unwrap_or(doc.name(owner))).to_owned()
 }
 
 fn owner(doc: &Document, e: Element) -> Option<String> {
@@ -257,8 +262,7 @@ mod tests {
         for new in
             [pair("9", "passwd", HIDDEN), pair("2", "passwd", HIDDEN), pair("3", "url", "ftp://u:****@x/")]
         {
-            let problem = put_back(&old, &mut cib(&new)).unwrap_err();
-            assert!(problem.contains("of 'f' is no value"), "{problem}");
+            assert_eq!(put_back(&old, &mut cib(&new)).unwrap_err().owner, "f");
         }
     }
 }

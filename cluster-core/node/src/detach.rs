@@ -2,11 +2,14 @@
 //! this node. It lets go only when each of them has agreed to that; otherwise the first thing they
 //! would do is to start its resources once more.
 
+use crate::fencing::Bug;
 use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
+use crate::replica::status::Part;
 use crate::wire::Message;
-use crate::{Exit, Node, NodeId, Output, quorum};
+use crate::{Exit, KEPT, Node, NodeId, Output, kept, quorum};
 use rhapsody_api::core::{CoreError, Response};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +27,45 @@ pub(crate) struct Detaching {
     agreed: BTreeSet<NodeId>,
 }
 
+/// What is known of a node that is away is kept for the next process here, the one after an orderly stop
+/// too: if all others end at a time, nobody else knows that it is awaited, and what it runs.
+const AWAY: &str = "away/";
+
+#[derive(Serialize, Deserialize)]
+struct Awaited {
+    /// By the clock of this boot: then it is lost.
+    until: u64,
+    part: Part,
+}
+
 impl Node {
+    /// A view begins.
+    pub(crate) fn keep_the_away(&mut self) {
+        let until = self.now.mono_ms + ABSENCE_MS;
+        let parts = self.replica.status.parts.iter();
+        let away: BTreeMap<NodeId, Vec<u8>> = parts
+            .filter(|(_, part)| part.away && !part.member)
+            .map(|(id, part)| (*id, kept::write(&Awaited { until, part: part.clone() })))
+            .collect();
+        let back: Vec<NodeId> = self.kept_away.iter().copied().filter(|id| !away.contains_key(id)).collect();
+        self.kept_away = away.keys().copied().collect();
+        let kept = away.into_iter().map(|(id, part)| (id, Some(part)));
+        for (id, value) in kept.chain(back.into_iter().map(|id| (id, None))) {
+            self.put(Output::Remember { key: format!("{KEPT}{AWAY}{id}"), value });
+        }
+    }
+
+    pub(crate) fn restore_the_away(&mut self, remembered: &BTreeMap<String, Vec<u8>>) {
+        for (key, value) in remembered {
+            let id = key.strip_prefix(KEPT).and_then(|key| key.strip_prefix(AWAY)?.parse().ok());
+            let Some((id, awaited)) = id.zip(kept::read::<Awaited>(value)) else { continue };
+            self.kept_away.insert(id);
+            if self.now.mono_ms < awaited.until && !self.has_bug(Bug::ForgetsWhoIsAway) {
+                self.replica.status.parts.insert(id, awaited.part);
+            }
+        }
+    }
+
     pub(crate) fn begin_detaching(&mut self, request: u64) {
         if let Some(detaching) = &mut self.detaching {
             detaching.requests.push(request);

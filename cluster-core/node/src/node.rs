@@ -19,7 +19,7 @@ use crate::wire::Message;
 use crate::{Config, Exit, Input, NodeId, Now, Output, Start, format};
 use rhapsody_api::core::Event;
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// With this attribute a node says which program it runs: status names those that run different ones.
 const PROGRAM: &str = "#program";
@@ -47,6 +47,8 @@ pub struct Node {
     pub(crate) fencing: Fencing,
     /// It was asked to go and to leave its resources running.
     pub(crate) detaching: Option<Detaching>,
+    /// Of whom it is kept that they are away.
+    pub(crate) kept_away: BTreeSet<NodeId>,
     /// Ordered entries that still have to be applied here.
     pub(crate) todo: VecDeque<(u64, Entry)>,
     pub(crate) counters: Counters,
@@ -97,6 +99,7 @@ impl Node {
             corosync_confs: CorosyncConfs::of(&config),
             fencing: Fencing::default(),
             detaching: None,
+            kept_away: BTreeSet::new(),
             todo: VecDeque::new(),
             counters: Counters::default(),
             config,
@@ -162,6 +165,7 @@ impl Node {
         self.load(&start);
         self.membership.begin(self.now.mono_ms, self.config.corosync.token_ms);
         self.restore_life(&start.remembered);
+        self.restore_the_away(&start.remembered);
         self.restore_local(start);
         self.compare_corosync_confs();
         self.show_disk();

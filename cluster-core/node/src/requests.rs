@@ -8,7 +8,7 @@ use crate::fencing::acts::Wanted;
 use crate::fencing::wire::Word;
 use crate::replica::entry::Entry;
 use crate::wire::{Message, Submission};
-use crate::{Exit, Node, NodeId, Output};
+use crate::{Exit, Incarnation, Node, NodeId, Output};
 use rhapsody_api::core::{
     AttributeValue, CoreError, FenceAction, Member, Quorum, QuorumMember, Request, Response,
 };
@@ -25,6 +25,8 @@ pub(crate) struct Origin {
 
 /// How long a request may wait for a coordinator and its answer.
 const PATIENCE_MS: u64 = 30_000;
+/// Who saw a coordinator being fenced tells it in the next view.
+const FENCING_TOLD_MS: u64 = 20_000;
 const PENDING_MAX: usize = 10_000;
 
 #[derive(Default)]
@@ -36,8 +38,8 @@ pub(crate) struct Clients {
 struct Pending {
     request: Request,
     deadline: u64,
-    /// The coordinator that has it.
-    sent_to: Option<NodeId>,
+    /// The coordinator that has it, in which life.
+    sent_to: Option<(NodeId, Incarnation)>,
 }
 
 impl Clients {
@@ -112,10 +114,12 @@ impl Node {
 
     /// Gives a request to the coordinator, if there is one.
     fn hand_over(&mut self, id: u64) {
-        let Some((view, dc)) = self.view().map(|v| (v.id, v.dc)) else { return };
+        let Some((view, dc, life)) = self.view().map(|v| (v.id, v.dc, v.members.get(&v.dc).copied())) else {
+            return;
+        };
         let me = self.me();
         let Some(pending) = self.clients.pending.get_mut(&id) else { return };
-        pending.sent_to = Some(dc);
+        pending.sent_to = Some((dc, life.unwrap_or_default()));
         let request = pending.request.clone();
         if dc == me {
             self.dc_request(Origin { node: me, request: id }, request);
@@ -128,29 +132,60 @@ impl Node {
     /// What was given to a coordinator that is gone has an unknown end, unless doing it twice is
     /// the same as doing it once.
     pub(crate) fn clients_view_began(&mut self) {
-        let Some(dc) = self.view().map(|v| v.dc) else { return };
-        let ids: Vec<(u64, bool, bool)> = self
-            .clients
-            .pending
-            .iter()
-            .filter(|(_, p)| p.sent_to != Some(dc))
-            .map(|(id, p)| {
-                let repeatable = !matches!(
-                    p.request,
-                    Request::Apply { .. } | Request::Fence { .. } | Request::ConfirmFenced { .. }
-                );
-                (*id, p.sent_to.is_some(), repeatable)
-            })
-            .collect();
+        let Some(view) = self.view() else { return };
+        let dc = (view.dc, view.members.get(&view.dc).copied().unwrap_or_default());
+        let until = self.now.mono_ms + FENCING_TOLD_MS;
+        let lost: Vec<u64> =
+            self.clients.pending.iter().filter(|(_, p)| p.sent_to != Some(dc)).map(|(id, _)| *id).collect();
+        let mut ids = Vec::new();
+        for id in lost {
+            let told = self.clients.pending.get(&id).is_some_and(|pending| self.awaits_fencing(pending));
+            let Some(pending) = self.clients.pending.get_mut(&id) else { continue };
+            if told {
+                pending.deadline = pending.deadline.min(until);
+                continue;
+            }
+            let repeatable = !matches!(
+                pending.request,
+                Request::Apply { .. } | Request::Fence { .. } | Request::ConfirmFenced { .. }
+            );
+            ids.push((id, pending.sent_to.is_some(), repeatable));
+        }
         for (id, was_sent, repeatable) in ids {
             if was_sent && !repeatable {
                 self.clients.pending.remove(&id);
                 let text =
                     "the coordinator was lost while it worked on this; look whether it is done".to_owned();
-                self.put(Output::Reply { id, response: Response::Error(CoreError::NotReady { text }) });
+                self.put(Output::Reply { id, response: Response::Error(CoreError::Uncertain { text }) });
             } else {
                 self.hand_over(id);
             }
+        }
+    }
+
+    /// Whether the coordinator that has it is gone because it was to go: then what became of its fencing is
+    /// the answer.
+    fn awaits_fencing(&self, pending: &Pending) -> bool {
+        let Request::Fence { node, action: FenceAction::Reboot | FenceAction::Off } = &pending.request else {
+            return false;
+        };
+        pending.sent_to.is_some_and(|(dc, _)| self.id_of(node) == Some(dc))
+    }
+
+    /// A fencing has ended, in a view without the one who was asked for it.
+    pub(crate) fn clients_hear_of_fencing(&mut self, node: NodeId, failure: Option<&str>) {
+        let dc = self.view().and_then(|view| Some((view.dc, *view.members.get(&view.dc)?)));
+        let pending = self.clients.pending.iter();
+        let told = pending.filter(|(_, p)| {
+            p.sent_to != dc && p.sent_to.is_some_and(|(to, _)| to == node) && self.awaits_fencing(p)
+        });
+        for id in told.map(|(id, _)| *id).collect::<Vec<u64>>() {
+            self.clients.pending.remove(&id);
+            let response = match failure {
+                None => Response::Done,
+                Some(text) => Response::Error(CoreError::FenceFailed { text: text.to_owned() }),
+            };
+            self.put(Output::Reply { id, response });
         }
     }
 
@@ -228,6 +263,12 @@ impl Node {
                     self.answer(origin, Response::Error(CoreError::UnknownNode { node }));
                     return;
                 };
+                // That node may know better, and what it says counts when it comes.
+                let is_here = self.view().is_some_and(|view| view.members.contains_key(&target));
+                if !is_here && !self.may_decide() {
+                    self.answer(origin, Response::Error(CoreError::NoQuorum));
+                    return;
+                }
                 let part = self.replica.status.parts.get(&target);
                 if part.and_then(|p| p.attributes.get(&name)) != value.as_ref() {
                     self.order(Entry::Attribute { node: target, name, value });

@@ -2,8 +2,8 @@
 
 use crate::resource::tree;
 use crate::work::{Nothing, Stop, Work};
-use crate::{ids, nvset, sections, values};
-use rhapsody_agents_catalog::check::quoted;
+use crate::{ids, nvset, sections};
+use rhapsody_api::messages;
 use rhapsody_cib::boolean;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
@@ -115,13 +115,13 @@ fn new_role(work: &mut Work<'_>, id: &str, description: Option<&str>) -> Element
 fn check_permissions(work: &mut Work<'_>, list: &[PermissionInfo]) {
     for (kind, scope, value) in list {
         if !KINDS.contains(&kind.as_str()) {
-            work.error("INVALID_OPTION_VALUE", values::invalid_value(kind, "permission", &quoted(KINDS)));
+            work.error(messages::invalid_option_value("permission", kind, KINDS));
         }
         if !SCOPES.contains(&scope.as_str()) {
-            work.error("INVALID_OPTION_VALUE", values::invalid_value(scope, "scope type", &quoted(SCOPES)));
+            work.error(messages::invalid_option_value("scope type", scope, SCOPES));
         }
         if scope == "id" && ids::find(&work.cib, value).is_none() {
-            work.error("ID_NOT_FOUND", format!("id '{value}' does not exist"));
+            work.error(messages::id_not_found(value, &["id"]));
         }
     }
 }
@@ -149,14 +149,10 @@ pub fn add_permission(work: &mut Work<'_>, request: PermissionRequest) -> Result
     check_permissions(work, &request.permission_info_list);
     let id = &request.role_id;
     let role = match ids::find(&work.cib, id) {
-        Some(found) if work.cib.name(found) == "acl_role" => Some(found),
-        Some(_) => {
-            work.error("ID_BELONGS_TO_UNEXPECTED_TYPE", format!("'{id}' is not an ACL role"));
-            None
-        }
+        Some(_) => work.named(id, &["acl_role"]),
         None => {
-            if let Some((code, text)) = ids::problem(id, "ACL role") {
-                work.error(code, text);
+            if let Some(message) = ids::problem(id, "ACL role") {
+                work.error(message);
             }
             None
         }
@@ -177,7 +173,7 @@ pub struct RemovePermissionRequest {
 }
 
 pub fn remove_permission(work: &mut Work<'_>, request: RemovePermissionRequest) -> Result<(), Stop> {
-    let found = named(work, &request.permission_id, "acl_permission", "ACL permission")?;
+    let found = named(work, &request.permission_id, &["acl_permission"])?;
     work.cib.remove(found);
     Ok(())
 }
@@ -189,14 +185,10 @@ fn user(work: &Work<'_>, id: &str) -> Option<Element> {
     doc.children_named(section, "acl_target").find(|found| doc.attr(*found, "id") == Some(id))
 }
 
-/// The element with this id, which must be of one kind.
-fn named(work: &mut Work<'_>, id: &str, element: &str, word: &str) -> Result<Element, Stop> {
-    let user = user(work, id).filter(|_| element == "acl_target");
-    match user.or_else(|| ids::find(&work.cib, id)) {
-        Some(found) if work.cib.name(found) == element => Ok(found),
-        Some(_) => work.stop("ID_BELONGS_TO_UNEXPECTED_TYPE", format!("'{id}' is not an {word}")),
-        None => work.stop("ID_NOT_FOUND", format!("{word} '{id}' does not exist")),
-    }
+/// The element with this id, which must be of one of these types.
+fn named(work: &mut Work<'_>, id: &str, types: &[&str]) -> Result<Element, Stop> {
+    let user = user(work, id).filter(|_| types.contains(&"acl_target"));
+    user.or_else(|| work.named(id, types)).ok_or(Stop)
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -207,7 +199,7 @@ pub struct RemoveRoleRequest {
 }
 
 pub fn remove_role(work: &mut Work<'_>, request: RemoveRoleRequest) -> Result<(), Stop> {
-    let role = named(work, &request.role_id, "acl_role", "ACL role")?;
+    let role = named(work, &request.role_id, &["acl_role"])?;
     let uses: Vec<Element> = {
         let doc = &work.cib;
         let Some(section) = sections::get(doc, "acls") else { return Ok(()) };
@@ -259,24 +251,24 @@ pub fn create_group(work: &mut Work<'_>, request: GroupRequest) -> Result<(), St
 }
 
 fn create_member(work: &mut Work<'_>, id: &str, roles: &[String], kind: &str) -> Result<(), Stop> {
-    if let Some((code, text)) = ids::problem(id, if kind == "acl_group" { "ACL group" } else { "ACL user" })
+    if let Some(message) = ids::problem(id, if kind == "acl_group" { "ACL group" } else { "ACL user" })
         && kind == "acl_group"
     {
-        return work.stop(code, text);
+        return work.stop(message);
     }
     let taken = match kind {
         "acl_target" => user(work, id).is_some(),
         _ => ids::find(&work.cib, id).is_some(),
     };
     if taken {
-        return work.stop("ID_ALREADY_EXISTS", format!("'{id}' already exists"));
+        return work.stop(messages::id_already_exists(id));
     }
     let section = sections::make(&mut work.cib, "acls");
     let member = work.cib.append(section, kind);
     work.cib.set_attr(member, "id", id);
     for role in roles {
         // Every role that is missing is told.
-        let _ = named(work, role, "acl_role", "ACL role");
+        let _ = named(work, role, &["acl_role"]);
     }
     work.check()?;
     for role in roles {
@@ -286,14 +278,11 @@ fn create_member(work: &mut Work<'_>, id: &str, roles: &[String], kind: &str) ->
 }
 
 fn assign(work: &mut Work<'_>, role: &str, member: Element) -> Result<(), Stop> {
-    named(work, role, "acl_role", "ACL role")?;
+    named(work, role, &["acl_role"])?;
     let doc = &mut work.cib;
     if doc.children_named(member, "role").any(|found| doc.attr(found, "id") == Some(role)) {
         let id = tree::id(doc, member);
-        return work.stop(
-            "CIB_ACL_ROLE_IS_ALREADY_ASSIGNED_TO_TARGET",
-            format!("Role '{role}' is already assigned to '{id}'"),
-        );
+        return work.stop(messages::cib_acl_role_is_already_assigned_to_target(role, &id));
     }
     let element = doc.append(member, "role");
     doc.set_attr(element, "id", role);
@@ -325,42 +314,32 @@ pub struct AssignAny {
 }
 
 pub fn assign_target(work: &mut Work<'_>, request: AssignTarget) -> Result<(), Stop> {
-    let member = named(work, &request.target_id, "acl_target", "ACL user")?;
+    let member = named(work, &request.target_id, &["acl_target"])?;
     assign(work, &request.role_id, member)
 }
 
 pub fn assign_group(work: &mut Work<'_>, request: AssignGroup) -> Result<(), Stop> {
-    let member = named(work, &request.group_id, "acl_group", "ACL group")?;
+    let member = named(work, &request.group_id, &["acl_group"])?;
     assign(work, &request.role_id, member)
 }
 
-fn any(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
-    match user(work, id).or_else(|| ids::find(&work.cib, id)) {
-        Some(found) if matches!(work.cib.name(found), "acl_target" | "acl_group") => Ok(found),
-        Some(_) => {
-            work.stop("ID_BELONGS_TO_UNEXPECTED_TYPE", format!("'{id}' is not an ACL group / ACL user"))
-        }
-        None => work.stop("ID_NOT_FOUND", format!("ACL group / ACL user '{id}' does not exist")),
-    }
-}
-
 pub fn assign_any(work: &mut Work<'_>, request: AssignAny) -> Result<(), Stop> {
-    let member = any(work, &request.id)?;
+    let member = named(work, &request.id, &["acl_target", "acl_group"])?;
     assign(work, &request.role_id, member)
 }
 
 pub fn unassign_any(work: &mut Work<'_>, request: AssignAny) -> Result<(), Stop> {
-    let member = any(work, &request.id)?;
+    let member = named(work, &request.id, &["acl_target", "acl_group"])?;
     take(work, member, &request.role_id, request.autodelete)
 }
 
 pub fn unassign_target(work: &mut Work<'_>, request: AssignTarget) -> Result<(), Stop> {
-    let member = named(work, &request.target_id, "acl_target", "ACL user")?;
+    let member = named(work, &request.target_id, &["acl_target"])?;
     take(work, member, &request.role_id, request.autodelete_target)
 }
 
 pub fn unassign_group(work: &mut Work<'_>, request: AssignGroup) -> Result<(), Stop> {
-    let member = named(work, &request.group_id, "acl_group", "ACL group")?;
+    let member = named(work, &request.group_id, &["acl_group"])?;
     take(work, member, &request.role_id, request.autodelete_group)
 }
 
@@ -370,10 +349,7 @@ fn take(work: &mut Work<'_>, member: Element, role: &str, autodelete: bool) -> R
         doc.children_named(member, "role").filter(|found| doc.attr(*found, "id") == Some(role)).collect();
     if found.is_empty() {
         let id = tree::id(doc, member);
-        return work.stop(
-            "CIB_ACL_ROLE_IS_NOT_ASSIGNED_TO_TARGET",
-            format!("Role '{role}' is not assigned to '{id}'"),
-        );
+        return work.stop(messages::cib_acl_role_is_not_assigned_to_target(role, &id));
     }
     for used in found {
         unassign(work, used, autodelete);
@@ -394,13 +370,13 @@ pub struct RemoveGroup {
 }
 
 pub fn remove_target(work: &mut Work<'_>, request: RemoveTarget) -> Result<(), Stop> {
-    let found = named(work, &request.target_id, "acl_target", "ACL user")?;
+    let found = named(work, &request.target_id, &["acl_target"])?;
     work.cib.remove(found);
     Ok(())
 }
 
 pub fn remove_group(work: &mut Work<'_>, request: RemoveGroup) -> Result<(), Stop> {
-    let found = named(work, &request.group_id, "acl_group", "ACL group")?;
+    let found = named(work, &request.group_id, &["acl_group"])?;
     work.cib.remove(found);
     Ok(())
 }

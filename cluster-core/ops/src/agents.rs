@@ -1,8 +1,8 @@
 //! `resource list`, `describe`, `standards`, `providers`, `agents`: what is installed.
 
+use crate::resource::agent;
 use crate::work::{Nothing, Stop, Work};
-use rhapsody_agents_catalog::{AgentName, Described, Metadata, NameError};
-use rhapsody_api::Report;
+use rhapsody_agents_catalog::{AgentName, Described, Metadata};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -50,40 +50,13 @@ pub struct DescribeRequest {
 }
 
 pub fn describe(work: &mut Work<'_>, request: DescribeRequest) -> Result<Metadata, Stop> {
-    let agents = work.env.agents;
-    let name = match AgentName::find(&request.agent_name, || agents.installed()) {
-        Ok((name, guessed)) => {
-            if guessed {
-                work.report(Report::info(
-                    "AGENT_NAME_GUESSED",
-                    format!("Assumed agent name '{name}' (deduced from '{}')", request.agent_name),
-                ));
-            }
-            name
-        }
-        Err(error) => {
-            let code = match &error {
-                NameError::Malformed(_) => "INVALID_RESOURCE_AGENT_NAME",
-                NameError::Unknown(_) => "AGENT_NAME_GUESS_FOUND_NONE",
-                NameError::Ambiguous { .. } => "AGENT_NAME_GUESS_FOUND_MORE_THAN_ONE",
-            };
-            return work.stop(code, error.to_string());
-        }
-    };
+    let name = agent::find(work, &request.agent_name)?;
     metadata(work, &name)
 }
 
 pub fn stonith_describe(work: &mut Work<'_>, request: DescribeRequest) -> Result<Metadata, Stop> {
-    if request.agent_name.contains(':') {
-        return work.stop(
-            "INVALID_STONITH_AGENT_NAME",
-            format!(
-                "Invalid stonith agent name '{}'. Agent name cannot contain the ':' character, do not use the 'stonith:' prefix.",
-                request.agent_name
-            ),
-        );
-    }
-    metadata(work, &AgentName::stonith(&request.agent_name))
+    let name = agent::stonith(work, &request.agent_name)?;
+    metadata(work, &name)
 }
 
 /// With Pacemaker's own options of every fence device behind the agent's.
@@ -97,7 +70,7 @@ fn metadata(work: &mut Work<'_>, name: &AgentName) -> Result<Metadata, Stop> {
             }
             Ok(metadata)
         }
-        Err(error) => work.stop("UNABLE_TO_GET_AGENT_METADATA", error.to_string()),
+        Err(error) => work.stop(error.message()),
     }
 }
 

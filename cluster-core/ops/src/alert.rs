@@ -5,6 +5,7 @@ use crate::resource::create::Attributes;
 use crate::resource::tree;
 use crate::work::{Stop, Work};
 use crate::{ids, nvset, sections};
+use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
@@ -135,7 +136,7 @@ pub struct Request {
 
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let Some(path) = request.path.as_ref().filter(|path| !path.is_empty()) else {
-        return work.stop("REQUIRED_OPTIONS_ARE_MISSING", "required option 'path' is missing");
+        return work.stop(messages::required_options_are_missing("", &["path"]));
     };
     if let Some(id) = &request.alert_id {
         work.check_new_id(id, "alert-id");
@@ -162,23 +163,9 @@ fn describe(work: &mut Work<'_>, element: Element, text: Option<&str>) {
     }
 }
 
-fn named(work: &mut Work<'_>, id: &str, element: &str, word: &str) -> Option<Element> {
-    match ids::find(&work.cib, id) {
-        Some(found) if work.cib.name(found) == element => Some(found),
-        Some(_) => {
-            work.error("ID_BELONGS_TO_UNEXPECTED_TYPE", format!("'{id}' is not an {word}"));
-            None
-        }
-        None => {
-            work.error("ID_NOT_FOUND", format!("{word} '{id}' does not exist"));
-            None
-        }
-    }
-}
-
 pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let id = request.alert_id.clone().unwrap_or_default();
-    let Some(alert) = named(work, &id, "alert", "alert") else { return Err(Stop) };
+    let alert = work.named(&id, &["alert"]).ok_or(Stop)?;
     if let Some(path) = request.path.as_ref().filter(|path| !path.is_empty()) {
         work.cib.set_attr(alert, "path", path);
     }
@@ -194,7 +181,7 @@ pub struct RemoveRequest {
 }
 
 pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
-    remove_all(work, &request.alert_id_list, "alert", "alert")
+    remove_all(work, &request.alert_id_list, "alert")
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -204,13 +191,13 @@ pub struct RemoveRecipientRequest {
 }
 
 pub fn remove_recipient(work: &mut Work<'_>, request: RemoveRecipientRequest) -> Result<(), Stop> {
-    remove_all(work, &request.recipient_id_list, "recipient", "alert recipient")
+    remove_all(work, &request.recipient_id_list, "recipient")
 }
 
-fn remove_all(work: &mut Work<'_>, ids: &[String], element: &str, word: &str) -> Result<(), Stop> {
+fn remove_all(work: &mut Work<'_>, ids: &[String], element: &str) -> Result<(), Stop> {
     let mut found: Vec<Element> = Vec::new();
     for id in ids {
-        found.extend(named(work, id, element, word));
+        found.extend(work.named(id, &[element]));
     }
     work.check()?;
     found.sort_by_key(|element| tree::id(&work.cib, *element));
@@ -235,9 +222,9 @@ pub struct RecipientRequest {
 
 pub fn add_recipient(work: &mut Work<'_>, request: RecipientRequest) -> Result<(), Stop> {
     let Some(value) = request.recipient_value.clone().filter(|value| !value.is_empty()) else {
-        return work.stop("REQUIRED_OPTIONS_ARE_MISSING", "required option 'value' is missing");
+        return work.stop(messages::required_options_are_missing("", &["value"]));
     };
-    let Some(alert) = named(work, &request.alert_id, "alert", "alert") else { return Err(Stop) };
+    let alert = work.named(&request.alert_id, &["alert"]).ok_or(Stop)?;
     if let Some(id) = &request.recipient_id {
         work.check_new_id(id, "recipient-id");
     }
@@ -262,20 +249,16 @@ fn check_value(work: &mut Work<'_>, alert: Element, own: Option<Element>, value:
         .any(|found| Some(found) != own && doc.attr(found, "value") == Some(value));
     if same {
         let id = tree::id(doc, alert);
-        work.forceable(
-            force,
-            "CIB_ALERT_RECIPIENT_ALREADY_EXISTS",
-            format!("Recipient '{value}' in alert '{id}' already exists"),
-        );
+        work.forceable(force, messages::cib_alert_recipient_already_exists(&id, value));
     }
 }
 
 pub fn update_recipient(work: &mut Work<'_>, request: RecipientRequest) -> Result<(), Stop> {
     if request.recipient_value.as_deref() == Some("") {
-        return work.stop("CIB_ALERT_RECIPIENT_VALUE_INVALID", "Recipient value '' is not valid.");
+        return work.stop(messages::cib_alert_recipient_value_invalid(""));
     }
     let id = request.recipient_id.clone().unwrap_or_default();
-    let Some(recipient) = named(work, &id, "recipient", "alert recipient") else { return Err(Stop) };
+    let recipient = work.named(&id, &["recipient"]).ok_or(Stop)?;
     if let (Some(value), Some(alert)) = (&request.recipient_value, work.cib.parent(recipient)) {
         check_value(work, alert, Some(recipient), value, request.allow_same_value);
         work.check()?;

@@ -3,10 +3,10 @@
 use crate::resource::{references, tree};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, sections};
-use rhapsody_agents_catalog::check::quoted;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -19,8 +19,9 @@ pub fn remove(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let mut wanted: Vec<Element> = Vec::new();
     for id in &request.ids {
         match ids::find(&work.cib, id) {
+            Some(element) if wanted.contains(&element) => {}
             Some(element) => wanted.push(element),
-            None => work.error("ID_NOT_FOUND", format!("'{id}' does not exist")),
+            None => work.error(messages::id_not_found(id, &[])),
         }
     }
     work.check()?;
@@ -30,12 +31,16 @@ pub fn remove(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     warn_no_fencing_left(work, &all, request.force_flags.force());
     work.check()?;
     // Inner elements go with the outer ones.
-    let outer: Vec<Element> = all
+    let outer: Vec<(Element, String)> = all
         .iter()
-        .copied()
-        .filter(|element| !all.iter().any(|other| other != element && work.cib.is_within(*element, *other)))
+        .filter(|element| !all.iter().any(|other| other != *element && work.cib.is_within(**element, *other)))
+        .map(|element| (*element, tree::id(&work.cib, *element)))
         .collect();
-    for element in outer {
+    for (element, id) in outer {
+        // A constraint is gone already when a resource that it named is.
+        if ids::find(&work.cib, &id) != Some(element) {
+            continue;
+        }
         let parent = work.cib.parent(element);
         references::remove(&mut work.cib, element);
         tidy(&mut work.cib, parent);
@@ -96,41 +101,24 @@ fn warn_not_stopped(work: &mut Work<'_>, all: &[Element]) {
         return;
     }
     resources.sort();
-    work.warning(
-        "STOPPING_RESOURCES_BEFORE_DELETING_SKIPPED",
-        "Resources are not going to be stopped before deletion because the command does not run on a live cluster",
-    );
-    let (s, is) = if resources.len() == 1 { ("", "is") } else { ("s", "are") };
-    work.warning(
-        "CANNOT_CHECK_RESOURCES_STOPPED_BEFORE_DELETION",
-        format!(
-            "Not checking if resource{s} {} {is} stopped before deletion because the command does not run on a live cluster. \
-             Deleting unstopped resources may result in orphaned resources being present in the cluster.",
-            quoted(&resources)
-        ),
-    );
+    work.warning(messages::stopping_resources_before_deleting_skipped());
+    work.warning(messages::cannot_check_resources_stopped_before_deletion(&resources));
 }
 
 fn tell_dependants(work: &mut Work<'_>, all: &[Element], asked: &[String]) {
-    let mut names: Vec<String> = all
+    let mut dependants: BTreeMap<String, String> = all
         .iter()
-        .map(|element| (tree::kind_of(&work.cib, *element), tree::id(&work.cib, *element)))
-        .filter(|(_, id)| !asked.contains(id))
-        .map(|(kind, id)| format!("{kind} '{id}'"))
+        .map(|element| (tree::id(&work.cib, *element), tree::kind_of(&work.cib, *element)))
+        .filter(|(id, _)| !asked.contains(id))
         .collect();
     for element in all {
         let id = tree::id(&work.cib, *element);
         for constraint in references::constraints_naming(&work.cib, &id) {
-            names.push(format!("constraint '{}'", tree::id(&work.cib, constraint)));
+            dependants.insert(tree::id(&work.cib, constraint), "constraint".to_owned());
         }
     }
-    names.sort();
-    names.dedup();
-    if !names.is_empty() {
-        work.report(Report::info(
-            "CIB_REMOVE_DEPENDANT_ELEMENTS",
-            format!("Removing dependant elements: {}", names.join(", ")),
-        ));
+    if !dependants.is_empty() {
+        work.report(Report::info(messages::cib_remove_dependant_elements(&dependants)));
     }
 }
 
@@ -144,12 +132,7 @@ fn warn_no_fencing_left(work: &mut Work<'_>, all: &[Element], force: bool) {
     if !removed || left || fencing_off(doc) {
         return;
     }
-    work.forceable(
-        force,
-        "NO_STONITH_MEANS_WOULD_BE_LEFT",
-        "Requested action leaves the cluster with no enabled means to fence nodes, resulting in the cluster not being able to \
-         recover from certain failure conditions",
-    );
+    work.forceable(force, messages::no_stonith_means_would_be_left());
 }
 
 fn fencing_off(doc: &Document) -> bool {
@@ -186,13 +169,10 @@ fn described(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     match ids::find(&work.cib, id) {
         Some(found) if DESCRIBED.contains(&work.cib.name(found)) => Ok(found),
         Some(found) => {
-            let name = work.cib.name(found).to_owned();
-            work.stop(
-                "CIB_ELEMENT_DESCRIPTION_NOT_SUPPORTED",
-                format!("'{id}' is a {name}, which cannot have a description"),
-            )
+            let message = messages::cib_element_description_not_supported(id, work.cib.name(found));
+            work.stop(message)
         }
-        None => work.stop("ID_NOT_FOUND", format!("'{id}' does not exist")),
+        None => work.stop(messages::id_not_found(id, &[])),
     }
 }
 
@@ -222,6 +202,23 @@ pub fn description(work: &mut Work<'_>, request: GetDescriptionRequest) -> Resul
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Env;
+    use rhapsody_agents_catalog::NoAgents;
+    use rhapsody_cib::Cib;
+
+    #[test]
+    fn what_is_named_twice_or_goes_with_another_is_removed_once() {
+        let text = "<cib><configuration><resources><primitive id='a'/><primitive id='b'/></resources><constraints>\
+                    <rsc_order id='o' first='a' then='b'/></constraints></configuration></cib>";
+        for ids in [["a", "a"], ["a", "o"], ["o", "a"]] {
+            let env = Env { agents: &NoAgents, now: 0, live: true, nodes: Vec::new() };
+            let mut work = Work::new(Cib::parse(text).unwrap(), &env);
+            let request = Request { ids: ids.map(str::to_owned).to_vec(), ..Request::default() };
+            assert_eq!(remove(&mut work, request), Ok(()));
+            let left = ["a", "b", "o"].map(|id| ids::find(&work.cib, id).is_some());
+            assert_eq!(left, [false, true, false], "{ids:?}");
+        }
+    }
 
     #[test]
     fn what_is_left_empty_goes_too_but_no_resource_for_its_options() {

@@ -1,13 +1,14 @@
 //! Defaults of resources and operations: sets with scores and rules.
 
 use crate::dto::nvset::{self as dto, Nvset};
+use crate::options::{Check, Kind};
 use crate::resource::create::Attributes;
 use crate::resource::tree;
-use crate::rule_text::{self, Takes};
+use crate::rule_text::{self, Rule, Takes};
 use crate::work::{ForceFlags, Stop, Work};
-use crate::{ids, nvset, rules, sections, values};
+use crate::{ids, nvset, rules, sections};
 use rhapsody_agents_catalog::Described;
-use rhapsody_agents_catalog::check::{invalid_text, quoted};
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -63,46 +64,21 @@ pub fn operation_create(work: &mut Work<'_>, request: CreateRequest) -> Result<(
 
 fn create(work: &mut Work<'_>, request: CreateRequest, section: &str) -> Result<(), Stop> {
     let force = request.force_flags.force();
-    let invalid: Vec<String> = request
-        .nvset_options
-        .keys()
-        .filter(|name| !matches!(name.as_str(), "id" | "score"))
-        .cloned()
-        .collect();
-    if !invalid.is_empty() {
-        let allowed = ["id".to_owned(), "score".to_owned()];
-        work.forceable(force, "INVALID_OPTIONS", invalid_text("", &invalid, &allowed));
-    }
-    if let Some(score) = request.nvset_options.get("score")
-        && !values::is_score(score)
-    {
-        work.error("INVALID_SCORE", format!("invalid score '{score}', use integer or INFINITY or -INFINITY"));
-    }
+    let table = &[("id", Kind::Any), ("score", Kind::Score)];
+    let check = Check { force: Some(force), ..Check::new("", table) };
+    check.attributes(&request.nvset_options, &mut work.reports);
     if request.nvset_rule.is_some() {
         work.require_schema((3, 9));
     }
-    let mut rule = None;
-    let mut readable = true;
-    if let Some(text) = &request.nvset_rule {
-        match rule_text::parse(text) {
-            Ok(parsed) => {
-                // Meta attributes of resources are the same on all nodes.
-                let operations = section == "op_defaults";
-                let takes = Takes { attributes: operations, resources: true, operations };
-                work.reports(parsed.check(takes));
-                rule = Some(parsed);
-            }
-            Err(error) => {
-                readable = false;
-                work.report(error.report(text));
-            }
-        }
-    }
+    // Meta attributes of resources are the same on all nodes.
+    let operations = section == "op_defaults";
+    let takes = Takes { attributes: operations, resources: true, operations };
+    let rule = request.nvset_rule.as_ref().map(|text| rule_text::read(text, takes, &mut work.reports));
     if let Some(id) = request.nvset_options.get("id") {
         work.check_new_id(id, "id");
     }
-    if readable {
-        let about_resource = rule.as_ref().is_some_and(rule_text::Rule::asks_for_resource);
+    if rule != Some(None) {
+        let about_resource = rule.iter().flatten().any(Rule::asks_for_resource);
         check_names(work, section, about_resource, &request.nvpairs);
     }
     work.check()?;
@@ -118,7 +94,7 @@ fn create(work: &mut Work<'_>, request: CreateRequest, section: &str) -> Result<
     for (name, value) in request.nvset_options.iter().filter(|(name, _)| *name != "id") {
         doc.set_attr(block, name, value);
     }
-    if let Some(rule) = rule {
+    if let Some(rule) = rule.flatten() {
         rule.write(doc, block, 0, None, &id);
     }
     for (name, value) in request.nvpairs.iter().filter(|(_, value)| !value.is_empty()) {
@@ -128,42 +104,25 @@ fn create(work: &mut Work<'_>, request: CreateRequest, section: &str) -> Result<
 }
 
 fn tell_overridden(work: &mut Work<'_>) {
-    work.warning(
-        "DEFAULTS_CAN_BE_OVERRIDDEN",
-        "Defaults do not apply to resources which override them with their own defined values",
-    );
+    work.warning(messages::defaults_can_be_overridden());
 }
 
 fn check_names(work: &mut Work<'_>, section: &str, about_resource: bool, pairs: &Attributes) {
-    let given: Vec<&String> =
-        pairs.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name).collect();
     if section != "rsc_defaults" {
         return;
     }
     if !about_resource {
-        work.warning(
-            "META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE",
-            "Meta attributes of bundle / clone / group / resource are not validated",
-        );
+        work.warning(messages::meta_attrs_not_validated_unsupported_type(tree::KINDS));
         return;
     }
-    let known = work.env.agents.described(Described::PrimitiveMeta);
-    let known =
-        known.parameters.iter().map(|parameter| parameter.name.clone()).chain(["provides".to_owned()]);
-    let known: Vec<String> = known.collect();
-    let unknown: Vec<&String> = given.into_iter().filter(|name| !known.contains(name)).collect();
-    if unknown.is_empty() {
-        return;
+    let given = pairs.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name);
+    let described = work.env.agents.described(Described::PrimitiveMeta);
+    let known = described.parameters.iter().map(|parameter| parameter.name.as_str());
+    let known: Vec<&str> = known.chain(["provides"]).collect();
+    let unknown: Vec<&String> = given.filter(|name| !known.contains(&name.as_str())).collect();
+    if !unknown.is_empty() {
+        work.warning(messages::meta_attrs_unknown_to_pcmk(&["primitive", "stonith"], &unknown, &known));
     }
-    let (s, have) = if unknown.len() == 1 { ("", "has") } else { ("s", "have") };
-    work.warning(
-        "META_ATTRS_UNKNOWN_TO_PCMK",
-        format!(
-            "Resource / stonith meta attribute{s} {} {have} no effect on cluster resource handling, meta attributes with effect: {}",
-            quoted(unknown),
-            quoted(&known)
-        ),
-    );
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -191,16 +150,11 @@ fn blocks(work: &Work<'_>, section: &str) -> Vec<Element> {
 
 /// There is no set with this id here; perhaps it is one of the other defaults.
 fn tell_missing(work: &mut Work<'_>, id: &str, section: &str) {
-    match ids::find(&work.cib, id) {
-        Some(found) => {
-            let kind = work.cib.name(found).to_owned();
-            work.error(
-                "ID_BELONGS_TO_UNEXPECTED_TYPE",
-                format!("{kind} '{id}' exists but does not belong to '{section}'"),
-            );
-        }
-        None => work.error("ID_NOT_FOUND", format!("options set '{id}' does not exist")),
-    }
+    let message = match ids::find(&work.cib, id) {
+        Some(found) => messages::id_belongs_to_unexpected_section(id, work.cib.name(found), section),
+        None => messages::id_is_not_of(id, &["meta_attributes"], None),
+    };
+    work.error(message);
 }
 
 fn update(work: &mut Work<'_>, request: UpdateRequest, section: &str) -> Result<(), Stop> {
@@ -215,13 +169,7 @@ fn update(work: &mut Work<'_>, request: UpdateRequest, section: &str) -> Result<
         },
         None if all.len() > 1 => {
             let ids: Vec<String> = all.iter().map(|block| tree::id(&work.cib, *block)).collect();
-            return work.stop(
-                "CIB_NVSET_AMBIGUOUS_PROVIDE_NVSET_ID",
-                format!(
-                    "Several options sets exist, please use the 'set update' command and specify an option set ID: {}",
-                    quoted(ids)
-                ),
-            );
+            return work.stop(messages::cib_nvset_ambiguous_provide_nvset_id(&ids));
         }
         None => all.first().copied(),
     };
@@ -268,12 +216,12 @@ fn remove(work: &mut Work<'_>, request: RemoveRequest, section: &str) -> Result<
     let mut found = Vec::new();
     for id in &request.nvset_id_list {
         match all.iter().find(|block| work.cib.attr(**block, "id") == Some(id)) {
+            Some(block) if found.contains(block) => {}
             Some(block) => found.push(*block),
             None => tell_missing(work, id, section),
         }
     }
     work.check()?;
-    found.dedup();
     for block in found {
         work.cib.remove(block);
     }

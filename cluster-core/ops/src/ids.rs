@@ -1,34 +1,46 @@
 //! Ids that a request gives.
 
 use crate::work::Work;
+use rhapsody_api::{Message, messages};
 pub use rhapsody_cib::ids::{find, free, free_among, sanitized, sanitized_part, taken};
+use rhapsody_xml::Element;
 
 /// Why a text is no id; `what` is what it was meant to be.
-pub fn problem(id: &str, what: &str) -> Option<(&'static str, String)> {
+pub fn problem(id: &str, what: &str) -> Option<Message> {
     if id.is_empty() {
-        return Some(("INVALID_ID_IS_EMPTY", format!("{what} cannot be empty")));
+        return Some(messages::invalid_id_is_empty(what));
     }
-    let (bad, is_first) = rhapsody_cib::ids::invalid_character(id)?;
-    let first = if is_first { "first " } else { "" };
-    let text = format!("invalid {what} '{id}', '{bad}' is not a valid {first}character for a {what}");
-    Some(("INVALID_ID_BAD_CHAR", text))
+    let (character, is_first) = rhapsody_cib::ids::invalid_character(id)?;
+    Some(messages::invalid_id_bad_char(id, what, character, is_first))
 }
 
 impl Work<'_> {
     /// Reports an id that is malformed or taken.
     pub fn check_new_id(&mut self, id: &str, what: &str) {
-        if let Some((code, text)) = problem(id, what) {
-            self.error(code, text);
+        if let Some(message) = problem(id, what) {
+            self.error(message);
         } else if find(&self.cib, id).is_some() {
-            self.error("ID_ALREADY_EXISTS", format!("'{id}' already exists"));
+            self.error(messages::id_already_exists(id));
         }
+    }
+
+    /// The element with this id, which must be of one of these types; anything else is reported.
+    pub fn named(&mut self, id: &str, types: &[&str]) -> Option<Element> {
+        let found = find(&self.cib, id);
+        let what = found.map(|found| self.cib.name(found));
+        if what.is_some_and(|what| types.contains(&what)) {
+            return found;
+        }
+        let message = messages::id_is_not_of(id, types, what);
+        self.error(message);
+        None
     }
 }
 
 #[test]
 fn malformed_ids_are_explained() {
     assert!(problem("vip_1.a-b", "id").is_none());
-    assert!(problem("", "id").unwrap().1.contains("empty"));
-    assert!(problem("1a", "id").unwrap().1.contains("first character"));
-    assert!(problem("a b", "id").unwrap().1.contains("' '"));
+    assert!(problem("", "id").unwrap().message.contains("empty"));
+    assert!(problem("1a", "id").unwrap().message.contains("first character"));
+    assert!(problem("a b", "id").unwrap().message.contains("' '"));
 }

@@ -1,8 +1,7 @@
 //! The reports an operation gathers while it works on a file other than the CIB.
 
 use crate::work::Stop;
-use rhapsody_agents_catalog::check;
-use rhapsody_api::Report;
+use rhapsody_api::{Message, Report};
 
 #[derive(Debug, Default)]
 pub struct Reports(Vec<Report>);
@@ -12,30 +11,30 @@ impl Reports {
         self.0.push(report);
     }
 
-    pub fn error(&mut self, code: &str, text: impl Into<String>) {
-        self.add(Report::error(code, text));
+    pub fn error(&mut self, message: Message) {
+        self.add(Report::error(message));
     }
 
-    pub fn warning(&mut self, code: &str, text: impl Into<String>) {
-        self.add(Report::warning(code, text));
+    pub fn warning(&mut self, message: Message) {
+        self.add(Report::warning(message));
     }
 
-    pub fn deprecation(&mut self, code: &str, text: impl Into<String>) {
-        self.add(Report::deprecation(code, text));
+    pub fn deprecation(&mut self, message: Message) {
+        self.add(Report::deprecation(message));
     }
 
-    pub fn info(&mut self, code: &str, text: impl Into<String>) {
-        self.add(Report::info(code, text));
+    pub fn info(&mut self, message: Message) {
+        self.add(Report::info(message));
     }
 
     /// An error that `--force` turns into a warning.
-    pub fn forceable(&mut self, force: bool, code: &str, text: impl Into<String>) {
-        self.add(check::forceable(force, code, text.into()));
+    pub fn forceable(&mut self, force: bool, message: Message) {
+        self.add(Report::unless_forced(force, message));
     }
 
     /// An error after which nothing else is looked at.
-    pub fn stop<T>(&mut self, code: &str, text: impl Into<String>) -> Result<T, Stop> {
-        self.error(code, text);
+    pub fn stop<T>(&mut self, message: Message) -> Result<T, Stop> {
+        self.error(message);
         Err(Stop)
     }
 

@@ -1,7 +1,7 @@
 //! Schemas: some words need a newer one than the CIB says it has.
 
 use crate::work::Work;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 
 /// The newest schema that is written; live clusters stay at what Debian's tools still read.
@@ -20,28 +20,17 @@ impl Work<'_> {
             return;
         }
         self.upgrade();
-        self.report(Report::info(
-            "CIB_UPGRADE_SUCCESSFUL",
-            "CIB has been upgraded to the latest schema version.",
-        ));
+        self.report(Report::info(messages::cib_upgrade_successful()));
     }
 
     /// Refuses a change that makes the CIB wrong, forced or not; mistakes that were there may stay.
     pub(crate) fn check_schema(&mut self, before: &Cib) {
         const SHOWN_MAX: usize = 10;
         let problems = self.cib.errors_since(before);
-        if problems.is_empty() {
-            return;
+        if !problems.is_empty() {
+            let problems: Vec<String> = problems.iter().take(SHOWN_MAX).map(ToString::to_string).collect();
+            self.error(messages::cib_push_error_problems(&problems));
         }
-        let lines: Vec<String> =
-            problems.iter().take(SHOWN_MAX).map(|problem| format!("  {problem}")).collect();
-        self.error(
-            "CIB_PUSH_ERROR",
-            format!(
-                "Unable to update cib: the update does not conform to the configured schema\n{}",
-                lines.join("\n")
-            ),
-        );
     }
 
     /// The latest schema, whatever is needed; false when it is there already.

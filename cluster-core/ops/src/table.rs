@@ -6,6 +6,7 @@ use crate::{
     acl, agents, alert, booth, cib_elements, cluster, configuration, constraint, defaults, dto, node,
     property, resource, stonith, tag,
 };
+use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -59,15 +60,10 @@ where
     let params = if params.is_null() { Value::Object(serde_json::Map::new()) } else { params };
     let request = match serde_json::from_value(params) {
         Ok(request) => request,
-        Err(error) => {
-            return work.stop("API_INVALID_PARAMETERS", format!("the parameters do not fit: {error}"));
-        }
+        Err(error) => return work.stop(messages::api_invalid_parameters(&error.to_string())),
     };
     let result = run(work, request)?;
-    match serde_json::to_value(result) {
-        Ok(result) => Ok(result),
-        Err(error) => work.stop("API_INVALID_RESULT", format!("the result cannot be written: {error}")),
-    }
+    serde_json::to_value(result).or_else(|error| work.stop(messages::api_invalid_result(&error.to_string())))
 }
 
 /// `NAME "name of the API" function: request => answer;`
@@ -201,9 +197,9 @@ changes! {
     RESOURCE_BUNDLE_UPDATE "rhapsody.resource.bundle_update" Write resource::bundle_config::update: resource::bundle_config::Request, |r, _| any(&r.bundle_id);
     RESOURCE_CLONE "rhapsody.resource.clone" Write resource::clone::run: resource::clone::Request, |r, cib| clone_of(&r.resource_id, cib);
     RESOURCE_CREATE "resource.create" Write resource::create::run: resource::create::Request, |r, cib| started(&r.resource_id, cib);
-    RESOURCE_CREATE_AS_CLONE "resource.create_as_clone" Write resource::create_as_clone::run: resource::create_as_clone::Request, |r, cib| started(&r.resource_id, cib);
+    RESOURCE_CREATE_AS_CLONE "resource.create_as_clone" Write resource::create_as_clone::run: resource::create_as_clone::Request, |r, cib| started(&r.primitive.resource_id, cib);
     RESOURCE_CREATE_IN_BUNDLE "rhapsody.resource.create_in_bundle" Write resource::bundle::create_in: resource::bundle::CreateInRequest, |r, cib| started(&r.primitive.resource_id, cib);
-    RESOURCE_CREATE_IN_GROUP "resource.create_in_group" Write resource::group::create: resource::group::CreateRequest, |r, cib| started(&r.resource_id, cib);
+    RESOURCE_CREATE_IN_GROUP "resource.create_in_group" Write resource::group::create: resource::group::CreateRequest, |r, cib| started(&r.primitive.resource_id, cib);
     RESOURCE_DISABLE "resource.disable" Write resource::switch::disable: resource::switch::Request, |r, cib| each(&r.resource_or_tag_ids, Wish::Stopped, cib);
     RESOURCE_ENABLE "resource.enable" Write resource::switch::enable: resource::switch::Request, |r, cib| each(&r.resource_or_tag_ids, Wish::Running, cib);
     RESOURCE_GROUP_ADD "resource.group_add" Write resource::group::add: resource::group::AddRequest, |r, _| any(&r.group_id);

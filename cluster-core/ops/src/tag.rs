@@ -1,9 +1,9 @@
 //! Tags: names for sets of resources.
 
 use crate::resource::{references, tree};
+use crate::sections;
 use crate::work::{Stop, Work};
-use crate::{ids, sections};
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -48,26 +48,12 @@ pub fn config(work: &mut Work<'_>, request: ConfigRequest) -> Result<Tags, Stop>
     }
     let mut tags = Vec::new();
     for id in &request.tag_filter {
-        if let Some(tag) = find(work, id) {
+        if let Some(tag) = work.named(id, &["tag"]) {
             tags.push(read(work, tag));
         }
     }
     work.check()?;
     Ok(Tags { tags })
-}
-
-fn find(work: &mut Work<'_>, id: &str) -> Option<Element> {
-    match ids::find(&work.cib, id) {
-        Some(found) if work.cib.name(found) == "tag" => Some(found),
-        Some(_) => {
-            work.error("ID_BELONGS_TO_UNEXPECTED_TYPE", format!("'{id}' is not a tag"));
-            None
-        }
-        None => {
-            work.error("ID_NOT_FOUND", format!("tag '{id}' does not exist"));
-            None
-        }
-    }
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -80,11 +66,11 @@ pub struct CreateRequest {
 pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
     work.check_new_id(&request.tag_id, "id");
     if request.idref_list.contains(&request.tag_id) {
-        work.error("TAG_CANNOT_CONTAIN_ITSELF", "Tag cannot contain itself");
+        work.error(messages::tag_cannot_contain_itself());
     }
-    check_unique(work, &request.idref_list, "add");
+    check_unique(work, &request.idref_list, true);
     for id in &request.idref_list {
-        check_member(work, id);
+        work.named(id, tree::KINDS);
     }
     work.check()?;
     let section = sections::make(&mut work.cib, "tags");
@@ -97,7 +83,7 @@ pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
     Ok(())
 }
 
-fn check_unique(work: &mut Work<'_>, list: &[String], verb: &str) {
+fn check_unique(work: &mut Work<'_>, list: &[String], add: bool) {
     let mut twice: Vec<&String> = Vec::new();
     for (n, id) in list.iter().enumerate() {
         if list[..n].contains(id) && !twice.contains(&id) {
@@ -105,25 +91,7 @@ fn check_unique(work: &mut Work<'_>, list: &[String], verb: &str) {
         }
     }
     if !twice.is_empty() {
-        work.error(
-            "TAG_ADD_REMOVE_IDS_DUPLICATION",
-            format!("Ids to {verb} must be unique, duplicate ids: {}", quoted(twice)),
-        );
-    }
-}
-
-fn check_member(work: &mut Work<'_>, id: &str) {
-    match ids::find(&work.cib, id) {
-        None => {
-            work.error("ID_NOT_FOUND", format!("bundle / clone / group / resource '{id}' does not exist"))
-        }
-        Some(found) if !tree::is_resource(&work.cib, found) => {
-            work.error(
-                "ID_BELONGS_TO_UNEXPECTED_TYPE",
-                format!("'{id}' is not a bundle / clone / group / resource"),
-            );
-        }
-        Some(_) => {}
+        work.error(messages::tag_add_remove_ids_duplication(&twice, add));
     }
 }
 
@@ -136,7 +104,7 @@ pub struct RemoveRequest {
 pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     let mut found = Vec::new();
     for id in &request.tag_ids {
-        found.extend(find(work, id).filter(|tag| !found.contains(tag)));
+        found.extend(work.named(id, &["tag"]).filter(|tag| !found.contains(tag)));
     }
     for tag in &found {
         let id = tree::id(&work.cib, *tag);
@@ -145,13 +113,7 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
             .map(|constraint| tree::id(&work.cib, constraint))
             .collect();
         if !named.is_empty() {
-            work.error(
-                "TAG_CANNOT_REMOVE_TAG_REFERENCED_IN_CONSTRAINTS",
-                format!(
-                    "Tag '{id}' cannot be removed because it is referenced in constraints {}",
-                    quoted(named)
-                ),
-            );
+            work.error(messages::tag_cannot_remove_tag_referenced_in_constraints(&id, &named));
         }
     }
     work.check()?;
@@ -172,32 +134,23 @@ pub struct UpdateRequest {
 }
 
 pub fn update(work: &mut Work<'_>, request: UpdateRequest) -> Result<(), Stop> {
-    let tag = find(work, &request.tag_id);
+    let tag = work.named(&request.tag_id, &["tag"]);
     let both: Vec<&String> =
         request.idref_add.iter().filter(|id| request.idref_remove.contains(id)).collect();
     if !both.is_empty() {
-        work.error(
-            "TAG_CANNOT_ADD_AND_REMOVE_IDS_AT_THE_SAME_TIME",
-            format!("Ids cannot be added and removed at the same time: {}", quoted(both)),
-        );
+        work.error(messages::tag_cannot_add_and_remove_ids_at_the_same_time(&both));
     }
-    check_unique(work, &request.idref_add, "add");
-    check_unique(work, &request.idref_remove, "remove");
+    check_unique(work, &request.idref_add, true);
+    check_unique(work, &request.idref_remove, false);
     for id in &request.idref_add {
-        check_member(work, id);
+        work.named(id, tree::KINDS);
     }
     if let Some(adjacent) = &request.adjacent_idref {
         if request.idref_add.contains(adjacent) {
-            work.error(
-                "TAG_CANNOT_PUT_ID_NEXT_TO_ITSELF",
-                format!("Cannot put id '{adjacent}' next to itself."),
-            );
+            work.error(messages::tag_cannot_put_id_next_to_itself(adjacent));
         }
         if request.idref_remove.contains(adjacent) {
-            work.error(
-                "TAG_CANNOT_REMOVE_ADJACENT_ID",
-                format!("Cannot remove id '{adjacent}' next to which ids are being added"),
-            );
+            work.error(messages::tag_cannot_remove_adjacent_id(adjacent));
         }
     }
     let Some(tag) = tag else { return Err(Stop) };
@@ -212,34 +165,20 @@ fn check_against_tag(work: &mut Work<'_>, request: &UpdateRequest, tag: Element)
     let id = &request.tag_id;
     let missing: Vec<&String> = request.idref_remove.iter().filter(|member| !now.contains(member)).collect();
     if !missing.is_empty() {
-        let word = if missing.len() == 1 { "id" } else { "ids" };
-        work.error(
-            "TAG_IDS_NOT_IN_THE_TAG",
-            format!("Tag '{id}' does not contain {word}: {}", quoted(missing)),
-        );
+        work.error(messages::tag_ids_not_in_the_tag(id, &missing));
     }
     let there: Vec<&String> = request.idref_add.iter().filter(|member| now.contains(member)).collect();
     if !there.is_empty() && request.adjacent_idref.is_none() {
-        let word = if there.len() == 1 { "id" } else { "ids" };
-        work.error(
-            "TAG_CANNOT_ADD_REFERENCE_IDS_ALREADY_IN_THE_TAG",
-            format!("Cannot add reference {word} already in the tag '{id}': {}", quoted(there)),
-        );
+        work.error(messages::tag_cannot_add_reference_ids_already_in_the_tag(id, &there));
     }
     if let Some(adjacent) = request.adjacent_idref.as_ref().filter(|adjacent| !now.contains(adjacent)) {
-        work.error(
-            "TAG_ADJACENT_REFERENCE_ID_NOT_IN_THE_TAG",
-            format!("There is no reference id '{adjacent}' in the tag '{id}', cannot put reference ids next to it in the tag"),
-        );
+        work.error(messages::tag_adjacent_reference_id_not_in_the_tag(adjacent, id));
     }
     if request.idref_add.is_empty()
         && !now.is_empty()
         && now.iter().all(|member| request.idref_remove.contains(member))
     {
-        work.error(
-            "TAG_CANNOT_REMOVE_REFERENCES_WITHOUT_REMOVING_TAG",
-            format!("There would be no references left in the tag '{id}', please remove the whole tag using the 'rhapsody tag remove {id}' command"),
-        );
+        work.error(messages::tag_cannot_remove_references_without_removing_tag(id));
     }
 }
 

@@ -52,7 +52,12 @@ pub fn is_old_role(text: &str) -> bool {
     matches!(text.to_ascii_lowercase().as_str(), "master" | "slave")
 }
 
+/// The words of today's schema.
+pub const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
+pub const TRUTHS: &[&str] = &["0", "1", "false", "true"];
+
 pub const INTERVAL_HINT: &str = "time interval (e.g. 1, 2s, 3m, 4h, ...)";
+pub const TRUTH_HINT: &str = "a boolean value: '0', '1', 'false', 'true'";
 
 /// "'x' is not a valid NAME value, use HINT".
 pub fn invalid_value(value: &str, name: &str, hint: &str) -> String {

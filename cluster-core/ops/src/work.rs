@@ -1,7 +1,8 @@
 //! What an operation works on: a copy of the CIB, and the reports it makes.
 
+use crate::reports::Reports;
 use rhapsody_agents_catalog::Agents;
-use rhapsody_api::Report;
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Version};
 
 /// What surrounds an operation.
@@ -29,7 +30,7 @@ pub struct Stop;
 pub struct Work<'a> {
     pub cib: Cib,
     pub env: &'a Env<'a>,
-    reports: Vec<Report>,
+    pub reports: Reports,
     /// Changes that count one by one, beyond the first.
     more_epochs: u64,
     /// Written even when nothing is different.
@@ -40,34 +41,33 @@ pub struct Work<'a> {
 
 impl<'a> Work<'a> {
     pub(crate) fn new(cib: Cib, env: &'a Env<'a>) -> Self {
-        Work { cib, env, reports: Vec::new(), more_epochs: 0, touched: false, exact_version: None }
+        Work { cib, env, reports: Reports::default(), more_epochs: 0, touched: false, exact_version: None }
     }
 
     pub fn report(&mut self, report: Report) {
-        self.reports.push(report);
+        self.reports.add(report);
     }
 
-    pub fn reports(&mut self, reports: impl IntoIterator<Item = Report>) {
-        self.reports.extend(reports);
+    pub fn report_all(&mut self, reports: impl IntoIterator<Item = Report>) {
+        reports.into_iter().for_each(|report| self.report(report));
     }
 
-    pub fn error(&mut self, code: &str, text: impl Into<String>) {
-        self.report(Report::error(code, text));
+    pub fn error(&mut self, message: Message) {
+        self.reports.error(message);
     }
 
-    pub fn warning(&mut self, code: &str, text: impl Into<String>) {
-        self.report(Report::warning(code, text));
+    pub fn warning(&mut self, message: Message) {
+        self.reports.warning(message);
     }
 
     /// An error that `--force` turns into a warning.
-    pub fn forceable(&mut self, force: bool, code: &str, text: impl Into<String>) {
-        self.report(rhapsody_agents_catalog::check::forceable(force, code, text.into()));
+    pub fn forceable(&mut self, force: bool, message: Message) {
+        self.reports.forceable(force, message);
     }
 
     /// An error after which nothing else is looked at.
-    pub fn stop<T>(&mut self, code: &str, text: impl Into<String>) -> Result<T, Stop> {
-        self.error(code, text);
-        Err(Stop)
+    pub fn stop<T>(&mut self, message: Message) -> Result<T, Stop> {
+        self.reports.stop(message)
     }
 
     /// Attributes are written one by one, and each counts.
@@ -86,16 +86,16 @@ impl<'a> Work<'a> {
     }
 
     pub fn failed(&self) -> bool {
-        self.reports.iter().any(Report::is_error)
+        self.reports.failed()
     }
 
     /// Ends the operation when anything so far was an error.
     pub fn check(&self) -> Result<(), Stop> {
-        if self.failed() { Err(Stop) } else { Ok(()) }
+        self.reports.check()
     }
 
     pub(crate) fn into_reports(self) -> Vec<Report> {
-        self.reports
+        self.reports.into_list()
     }
 
     /// A role in the words of this CIB's schema: those before pacemaker-3.7 know Master and Slave.
@@ -105,8 +105,8 @@ impl<'a> Work<'a> {
 
     /// Nobody means to make '****' a password.
     pub(crate) fn keep_secrets(&mut self, old: &Cib) {
-        if let Err(text) = rhapsody_cib::secrets::put_back(old, &mut self.cib) {
-            self.report(Report::error("SECRET_IS_HIDDEN", text));
+        if let Err(lost) = rhapsody_cib::secrets::put_back(old, &mut self.cib) {
+            self.error(messages::secret_is_hidden(&lost.name, &lost.owner));
         }
     }
 

@@ -20,6 +20,8 @@ pub struct Machine {
     pub process_paused_until: u64,
     pub wall_skew: i64,
     pub process: Option<Process>,
+    /// It dies when it has said so many words about the next result.
+    pub dies_after: Option<usize>,
     /// Counts node processes.
     pub life: u64,
     /// The operator wants the cluster to run here.
@@ -136,6 +138,7 @@ impl Machine {
             process_paused_until: 0,
             wall_skew: 0,
             process: None,
+            dies_after: None,
             life: 0,
             enabled: true,
             disk: Disk { stored: Some(document), ..Disk::default() },

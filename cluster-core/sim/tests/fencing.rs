@@ -242,13 +242,16 @@ fn who_was_there_is_fenced_at_once_also_by_new_processes() {
 fn what_became_of_a_coordinator_that_fences_itself_is_told() {
     for seed in 1..=SEEDS {
         let mut plan = quiet(seed, 3, Rack::default(), Bugs::default());
-        plan.act(8000 + seed, "fence the coordinator", |world| {
-            world.request(0, Request::Fence { node: "n1".to_owned(), action: FenceAction::Reboot });
+        let asked = seed as usize % 3;
+        plan.act(8000 + seed, "fence the coordinator", move |world| {
+            world.request(asked, Request::Fence { node: "n1".to_owned(), action: FenceAction::Reboot });
         });
         let report = run(seed, plan, true);
         kept(&report).unwrap();
         let is_told = report.log.iter().any(|line| line.contains("n1 was fenced by "));
         assert!(is_told && fenced(&report) == ["n1"], "seed {seed}\n{}", told(&report));
+        let answered = report.log.iter().any(|line| line.ends_with("is answered: Done"));
+        assert!(answered || asked == 0, "seed {seed}: n{} is not told\n{}", asked + 1, told(&report));
     }
 }
 
@@ -289,6 +292,55 @@ fn who_lives_although_it_was_fenced_stops_by_itself() {
         if healthy && gone { Ok(()) } else { Err(told(&report)) }
     }
     hold(world, Bug::JoinsWithWhatItRuns);
+}
+
+/// All other processes end at a time: by chance, or because the nodes are upgraded together.
+#[test]
+fn who_is_away_is_awaited_by_those_who_begin_anew() {
+    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bugs);
+        plan.properties.push(("dc-deadtime", "3s".to_owned()));
+        plan.act(8000 + seed, "an upgrade begins", |world| {
+            world.machines[2].enabled = false;
+            world.request(2, Request::Detach);
+        });
+        plan.act(8500, "the others end and begin again", |world| {
+            for m in 0..2 {
+                world.kill_process(m, false);
+                let boot = world.machines[m].boot;
+                world.after(100, Event::StartProcess { m, boot });
+            }
+        });
+        plan.act(16_000, "the upgrade has ended", |world| {
+            world.machines[2].enabled = true;
+            let boot = world.machines[2].boot;
+            world.after(0, Event::StartProcess { m: 2, boot });
+        });
+        let report = run(seed, plan, true);
+        kept(&report)?;
+        if fenced(&report).is_empty() { Ok(()) } else { Err(format!("off: {:?}", fenced(&report))) }
+    }
+    hold(world, Bug::ForgetsWhoIsAway);
+}
+
+/// Nothing there is touched while it lives; when it is dead, what it had runs elsewhere.
+#[test]
+fn maintenance_ends_with_the_node() {
+    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bugs);
+        plan.act(7000, "maintenance", |world| {
+            world.change(0, |cib| rhapsody_sim::topics::attribute(cib, 2, "maintenance", true));
+        });
+        plan.faults = vec![Planned {
+            at: 9000 + seed,
+            lasts: 14_000,
+            fault: Fault::MachineCrash,
+            machine: 2,
+            other: 0,
+        }];
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::RestsAfterFencing);
 }
 
 #[test]

@@ -191,7 +191,7 @@ mod bugs {
 
     #[test]
     fn going_back_to_an_old_view_is_noticed() {
-        must_notice(Bugs { accept_old_view: true, ..Bugs::default() }, "went back", 63);
+        must_notice(Bugs { accept_old_view: true, ..Bugs::default() }, "went back", 179);
     }
 
     #[test]
@@ -206,22 +206,22 @@ mod bugs {
 
     #[test]
     fn view_numbers_that_begin_anew_are_noticed() {
-        must_notice(Bugs { forget_view_numbers: true, ..Bugs::default() }, "S3", 51);
+        must_notice(Bugs { forget_view_numbers: true, ..Bugs::default() }, "S3", 125);
     }
 
     #[test]
     fn a_vote_without_memory_is_noticed() {
-        must_notice(Bugs { vote_without_memory: true, ..Bugs::default() }, "S3", 23);
+        must_notice(Bugs { vote_without_memory: true, ..Bugs::default() }, "S3", 77);
     }
 
     #[test]
     fn counting_by_any_corosync_conf_is_noticed() {
-        must_notice(Bugs { count_by_any_file: true, ..Bugs::default() }, "S2: two parts", 161);
+        must_notice(Bugs { count_by_any_file: true, ..Bugs::default() }, "S2: two parts", 206);
     }
 
     #[test]
     fn a_standstill_that_hides_a_lost_quorum_is_noticed() {
-        must_notice(Bugs { excuse_silence: true, ..Bugs::default() }, "S2", 85);
+        must_notice(Bugs { excuse_silence: true, ..Bugs::default() }, "S2", 143);
     }
 
     #[test]
@@ -231,17 +231,22 @@ mod bugs {
 
     #[test]
     fn forgetting_whose_disk_has_a_change_is_noticed() {
-        must_notice(Bugs { forget_who_stored: true, ..Bugs::default() }, "is on the disk", 34);
+        must_notice(Bugs { forget_who_stored: true, ..Bugs::default() }, "is on the disk", 35);
     }
 
     #[test]
     fn fencing_who_left_in_order_is_noticed() {
-        must_notice(Bugs { forget_who_left: true, ..Bugs::default() }, "S11", 96);
+        must_notice(Bugs { forget_who_left: true, ..Bugs::default() }, "S11", 106);
     }
 
     #[test]
     fn watching_what_is_being_stopped_is_noticed() {
         must_notice(Bugs { forget_what_flies: true, ..Bugs::default() }, "S13", 237);
+    }
+
+    #[test]
+    fn a_result_that_dies_with_its_process_is_noticed() {
+        must_notice(Bugs { forget_jobs_first: true, ..Bugs::default() }, "L1", 21);
     }
 
     #[test]
@@ -251,7 +256,7 @@ mod bugs {
 
     #[test]
     fn two_files_of_one_version_are_noticed() {
-        must_notice(Bugs { trust_versions: true, ..Bugs::default() }, "to a file of another node", 1);
+        must_notice(Bugs { trust_versions: true, ..Bugs::default() }, "to a file of another node", 124);
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::auth::User;
 use crate::cluster_files;
 use crate::peers::{self, Ask};
 use crate::permissions::{Access, Permission};
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -71,8 +71,7 @@ impl Place {
 /// Another node's request for the turn at this one; the answer is who has it instead.
 pub async fn at_this_node(ctx: &Ctx, asking: Holder) -> Done {
     if !Access::Needs(Permission::Full).allows(&ctx.user, &ctx.app.paths) {
-        let text = "only who has full permission may change what all nodes share";
-        return Err(ctx.fail(Report::error("NOT_AUTHORIZED", text)));
+        return Err(ctx.stop(messages::not_authorized_to_change_all_nodes()));
     }
     if asking.what.is_none() {
         ctx.app.alone.leave(&asking.id);

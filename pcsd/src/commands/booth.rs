@@ -1,11 +1,11 @@
 //! `booth config NODE`, `booth pull`, `booth sync`: the files of an instance, from and to other hosts.
 
-use super::hosts::unreachable_report;
+use super::hosts::{unreachable_report, warn_unreachable};
 use super::{Ctx, Done, Stop};
 use crate::booth::{self, Instance};
 use crate::cluster_files;
 use crate::peers::{self, Ask, PeerError};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_ops::booth::DEFAULT_NAME;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -56,22 +56,20 @@ pub async fn config(ctx: &Ctx, params: Of) -> Done {
 pub async fn pull(ctx: &Ctx, params: Of) -> Done {
     let instance = ask(ctx, &params).await?;
     booth::write(&ctx.app.paths, &instance)
-        .map_err(|error| ctx.fail(Report::error("BOOTH_CONFIG_WRITE_ERROR", format!("{error:#}"))))?;
-    ctx.report(Report::info("BOOTH_CONFIG_ACCEPTED_BY_NODE", "Booth config saved"));
+        .map_err(|error| ctx.stop(messages::booth_config_write_error(error)))?;
+    ctx.info(messages::booth_config_accepted_by_node());
     Ok(Value::Null)
 }
 
 /// This node's files become those of all nodes of the cluster.
 pub async fn sync(ctx: &Ctx, params: Sync) -> Done {
     let name = &params.instance_name;
-    let unable = |text: String| ctx.fail(Report::error("BOOTH_CONFIG_READ_ERROR", text));
-    let instance = booth::read(&ctx.app.paths, name).map_err(|error| unable(format!("{error:#}")))?;
-    let instance =
-        instance.ok_or_else(|| unable(format!("there is no booth configuration '{name}' on this node")))?;
+    let instance = booth::read(&ctx.app.paths, name)
+        .map_err(|error| ctx.stop(messages::booth_config_read_error(error)))?
+        .ok_or_else(|| ctx.stop(messages::booth_config_read_error_none(name)))?;
     let nodes = cluster_files::node_names(&ctx.app);
     if nodes.is_empty() {
-        let text = "there is no cluster on this node, so there are no nodes to send booth's files to";
-        return Err(ctx.fail(Report::error("UNABLE_TO_READ_COROSYNC_CONFIG", text)));
+        return Err(ctx.stop(messages::unable_to_read_corosync_config_to_send("booth's files")));
     }
     let skip_offline = params.force_flags.iter().any(|flag| flag == "SKIP_OFFLINE_NODES");
     let data = json!(instance).to_string();
@@ -80,18 +78,11 @@ pub async fn sync(ctx: &Ctx, params: Sync) -> Done {
     let mut well = true;
     for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
         match answer {
-            Ok(_) => {
-                ctx.report(Report::info("BOOTH_CONFIG_ACCEPTED_BY_NODE", "Booth config saved").on_node(node));
-            }
+            Ok(_) => ctx.report(Report::info(messages::booth_config_accepted_by_node()).on_node(node)),
+            Err(error) if skip_offline => warn_unreachable(ctx, &node, &ask.path, &error),
             Err(error) => {
-                let mut report = unreachable_report(&node, &ask.path, &error);
-                if skip_offline {
-                    report.severity.level = rhapsody_api::report::Level::Warning;
-                } else {
-                    well = false;
-                    report = report.forceable("SKIP_OFFLINE_NODES");
-                }
-                ctx.report(report);
+                well = false;
+                ctx.report(unreachable_report(&node, &ask.path, &error).forceable("SKIP_OFFLINE_NODES"));
             }
         }
     }

@@ -5,7 +5,7 @@ use super::hosts::{self, Nothing, unreachable_report};
 use super::{Ctx, Done, Stop};
 use crate::peers::{self, Ask};
 use crate::{cluster_files, tls};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -22,19 +22,16 @@ pub struct CertKey {
 pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {
     // There is always a pair: one was made at the first start.
     if !params.force_flags.iter().any(|flag| flag == "FORCE") {
-        let text = "certificate and/or key already exists";
-        return Err(ctx.fail(Report::error("CERTIFICATE_ALREADY_EXISTS", text).forceable("FORCE")));
+        return Err(ctx.fail(Report::error(messages::certificate_already_exists()).forceable("FORCE")));
     }
     let old = ctx.app.tls.pair().ok().and_then(|(old, _)| tls::fingerprint(old.as_bytes()));
-    ctx.app
-        .tls
-        .replace(params.certificate.as_bytes(), params.key.as_bytes())
-        .map_err(|error| ctx.fail(Report::error("INVALID_CERTIFICATE", format!("{error:#}"))))?;
+    let replaced = ctx.app.tls.replace(params.certificate.as_bytes(), params.key.as_bytes());
+    replaced.map_err(|error| ctx.stop(messages::invalid_certificate(error)))?;
     let new = tls::fingerprint(params.certificate.as_bytes());
     if let (Some(old), Some(new)) = (old, new) {
         repin(ctx, |_, pin| pin == Some(&old), &new).await?;
     }
-    others_must_authenticate(ctx);
+    ctx.warning(messages::pcsd_certificate_changed());
     Ok(Value::Null)
 }
 
@@ -42,17 +39,13 @@ pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {
 pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     let nodes = cluster_files::node_names(&ctx.app);
     if nodes.is_empty() {
-        let text = "there is no cluster on this node, so there are no nodes to send the certificate to";
-        return Err(ctx.fail(Report::error("UNABLE_TO_READ_COROSYNC_CONFIG", text)));
+        return Err(ctx.stop(messages::unable_to_read_corosync_config_to_send("the certificate")));
     }
-    let unreadable =
-        |error: anyhow::Error| ctx.fail(Report::error("INVALID_CERTIFICATE", format!("{error:#}")));
-    let (certificate, key) = ctx.app.tls.pair().map_err(unreadable)?;
-    let Some(fingerprint) = tls::fingerprint(certificate.as_bytes()) else {
-        return Err(
-            ctx.fail(Report::error("INVALID_CERTIFICATE", "the certificate file holds no certificate"))
-        );
-    };
+    let (certificate, key) =
+        ctx.app.tls.pair().map_err(|error| ctx.stop(messages::invalid_certificate(error)))?;
+    let fingerprint = tls::fingerprint(certificate.as_bytes()).ok_or_else(|| {
+        ctx.stop(messages::invalid_certificate("the certificate file holds no certificate"))
+    })?;
     let form = [("ssl_cert", certificate.as_str()), ("ssl_key", key.as_str())];
     let ask = Ask::post("remote/set_certs", &ctx.user, &form);
     let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
@@ -61,9 +54,7 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
         match answer {
             Ok(_) => {
-                ctx.report(
-                    Report::info("PCSD_SSL_CERT_AND_KEY_SET_SUCCESS", "Success").on_node(node.clone()),
-                );
+                ctx.report(Report::info(messages::pcsd_ssl_cert_and_key_set_success()).on_node(&*node));
                 taken.push(node);
             }
             Err(error) => {
@@ -73,7 +64,7 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
         }
     }
     repin(ctx, |name, _| taken.iter().any(|node| node == name), &fingerprint).await?;
-    others_must_authenticate(ctx);
+    ctx.warning(messages::pcsd_certificate_changed());
     if well { Ok(Value::Null) } else { Err(Stop) }
 }
 
@@ -90,17 +81,7 @@ async fn repin(
             }
         }
     });
-    match changed {
-        Ok(file) => {
-            hosts::spread(ctx, file).await;
-            Ok(())
-        }
-        Err(error) => Err(ctx.fail(Report::error("UNABLE_TO_SAVE_KNOWN_HOSTS", format!("{error:#}")))),
-    }
-}
-
-fn others_must_authenticate(ctx: &Ctx) {
-    let text =
-        "hosts and users outside of this cluster that know the old certificate must run 'host auth' again";
-    ctx.report(Report::warning("PCSD_CERTIFICATE_CHANGED", text));
+    let file = changed.map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))?;
+    hosts::spread(ctx, file).await;
+    Ok(())
 }

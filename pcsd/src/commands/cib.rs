@@ -3,7 +3,7 @@
 use super::{Ctx, Done, Stop, cluster};
 use crate::engine::Snapshot;
 use crate::sight;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::cluster::cib_push::SCOPES;
 use rhapsody_xml::{Document, Element};
@@ -25,16 +25,10 @@ pub async fn copy(ctx: &Ctx) -> Result<Cib, Stop> {
     let there = sight::elements(&whole);
     let seen = seen(ctx, whole)?;
     if sight::elements(&seen) < there {
-        let text =
-            format!("this is a part of the configuration: the ACLs hide the rest from '{}'", ctx.user.name);
-        ctx.report(Report::debug("CIB_SEEN_IN_PART", text));
+        ctx.report(Report::debug(messages::cib_seen_in_part(&ctx.user.name)));
     }
     if secrets::are_hidden(&seen) {
-        let text = format!(
-            "'{}' stands in place of passwords and other secrets, which only who may write sees",
-            secrets::HIDDEN
-        );
-        ctx.report(Report::debug("SECRETS_ARE_HIDDEN", text));
+        ctx.report(Report::debug(messages::secrets_are_hidden(secrets::HIDDEN)));
     }
     Ok(seen)
 }
@@ -42,9 +36,7 @@ pub async fn copy(ctx: &Ctx) -> Result<Cib, Stop> {
 /// All of it, to decide with.
 pub async fn whole(ctx: &Ctx) -> Result<Cib, Stop> {
     let snapshot = snapshot(ctx).await?;
-    Cib::parse(&snapshot.cib).map_err(|error| {
-        ctx.fail(Report::error("CIB_LOAD_ERROR", format!("the live CIB cannot be read: {error}")))
-    })
+    Cib::parse(&snapshot.cib).map_err(|error| ctx.stop(messages::cib_load_error(error)))
 }
 
 /// What of a CIB this user may see.
@@ -53,8 +45,7 @@ fn seen(ctx: &Ctx, cib: Cib) -> Result<Cib, Stop> {
 }
 
 pub fn nothing_seen(ctx: &Ctx) -> Stop {
-    let text = format!("Permission denied: the ACLs let user '{}' see nothing of this", ctx.user.name);
-    ctx.fail(Report::error("NOT_AUTHORIZED", text))
+    ctx.stop(messages::not_authorized_to_see(&ctx.user.name))
 }
 
 #[derive(Deserialize)]
@@ -71,23 +62,14 @@ pub async fn get(ctx: &Ctx, params: Get) -> Done {
         }
         return Ok(Value::from(copy(ctx).await?.to_xml()));
     };
-    check_scope(ctx, &scope)?;
+    if !SCOPES.contains(&scope.as_str()) {
+        return Err(ctx.stop(messages::cib_load_error_scope_missing(&scope, SCOPES)));
+    }
     let cib = copy(ctx).await?;
     match section(&cib, &scope) {
         Some(element) => Ok(Value::from(cib.write(element))),
-        None => {
-            let text = format!("the CIB has no section '{scope}'");
-            Err(ctx.fail(Report::error("CIB_CANNOT_FIND_MANDATORY_SECTION", text)))
-        }
+        None => Err(ctx.stop(messages::cib_cannot_find_mandatory_section(&scope))),
     }
-}
-
-fn check_scope(ctx: &Ctx, scope: &str) -> Result<(), Stop> {
-    if SCOPES.contains(&scope) {
-        return Ok(());
-    }
-    let text = format!("invalid CIB scope '{scope}', use one of: {}", SCOPES.join(", "));
-    Err(ctx.fail(Report::error("CIB_LOAD_ERROR_SCOPE_MISSING", text)))
 }
 
 /// `configuration`, or a section of it.

@@ -6,8 +6,8 @@ use crate::cluster_files;
 use crate::engine::EngineError;
 use crate::peers::{self, Ask};
 use crate::status::{self, Options};
-use rhapsody_api::Report;
-use rhapsody_api::core::{FenceAction, Request, Response};
+use rhapsody_api::core::{CoreError, FenceAction, Request, Response};
+use rhapsody_api::{Report, messages};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -19,23 +19,9 @@ const EVENTS_MAX: usize = 1000;
 
 /// The report of what the cluster refused.
 pub fn refused(ctx: &Ctx, error: &EngineError) -> Stop {
-    use rhapsody_api::core::CoreError;
-    let code = match error {
-        EngineError::NotRunning => "CLUSTER_NOT_RUNNING",
-        EngineError::Core(CoreError::Stale { .. }) => "CIB_CHANGED_MEANWHILE",
-        EngineError::Core(CoreError::NoQuorum) => "NO_QUORUM",
-        EngineError::Core(CoreError::Invalid { .. }) => "CIB_PUSH_ERROR",
-        EngineError::Core(CoreError::NotDurable { .. }) => "CIB_NOT_DURABLE",
-        EngineError::Core(CoreError::UnknownNode { .. }) => "NODE_NOT_FOUND",
-        EngineError::Core(CoreError::UnknownResource { .. }) => "ID_NOT_FOUND",
-        EngineError::Core(CoreError::FenceFailed { .. }) => "FENCING_FAILED",
-        EngineError::Core(CoreError::Denied { .. }) => "NOT_AUTHORIZED",
-        EngineError::Core(CoreError::NotReady { .. }) => "CLUSTER_NOT_READY",
-        EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_) => "CLUSTER_TIMED_OUT",
-        _ => "CLUSTER_REQUEST_FAILED",
-    };
-    let report = Report::error(code, error.to_string());
-    ctx.fail(if code == "NO_QUORUM" { report.forceable("FORCE") } else { report })
+    let report = Report::error(error.message());
+    let forceable = *error == EngineError::Core(CoreError::NoQuorum);
+    ctx.fail(if forceable { report.forceable("FORCE") } else { report })
 }
 
 async fn request(ctx: &Ctx, request: Request, time: Duration) -> Result<Response, Stop> {
@@ -49,7 +35,7 @@ pub async fn check_acls(ctx: &Ctx) -> Result<(), Stop> {
     }
     let cib = super::cib::whole(ctx).await?;
     crate::sight::may_act(&ctx.app, &ctx.user, &cib)
-        .map_err(|text| ctx.fail(Report::error("NOT_AUTHORIZED", text)))
+        .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 
 #[derive(Deserialize)]
@@ -67,30 +53,30 @@ pub struct Cleanup {
     strict: bool,
 }
 
-fn scope(resource: Option<&String>, node: Option<&String>) -> String {
-    let resource = resource.map_or("all resources", String::as_str);
-    let node = node.map_or("all nodes", String::as_str);
-    format!("{resource} on {node}")
+pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done {
+    let Cleanup { resource, node, operation, interval, strict } = params;
+    let interval_ms = interval.as_deref().map(|text| {
+        let ms = rhapsody_cib::duration::parse_ms(text);
+        ms.ok_or_else(|| ctx.stop(messages::invalid_option_value_interval(text)))
+    });
+    let interval_ms = interval_ms.transpose()?;
+    check_acls(ctx).await?;
+    let done = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
+    request(ctx, Request::Cleanup { resource, node, operation, interval_ms, strict }, REQUEST_TIME).await?;
+    let text = json!({"text": done.message});
+    ctx.info(done);
+    Ok(text)
 }
 
-pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done {
-    let interval_ms = match &params.interval {
-        None => None,
-        Some(text) => {
-            let ms = rhapsody_cib::duration::parse_ms(text);
-            if ms.is_none() {
-                let text = format!("'{text}' is not an interval; write it as '10s'");
-                return Err(ctx.fail(Report::error("INVALID_OPTION_VALUE", text)));
-            }
-            ms
-        }
-    };
-    let text = format!("Cleaned up {}", scope(params.resource.as_ref(), params.node.as_ref()));
-    let Cleanup { resource, node, operation, strict, .. } = params;
-    check_acls(ctx).await?;
-    request(ctx, Request::Cleanup { resource, node, operation, interval_ms, strict }, REQUEST_TIME).await?;
-    ctx.report(Report::info("RESOURCE_CLEANUP_DONE", text.clone()));
-    Ok(json!({"text": text}))
+/// The nodes that a cleanup without a node is about: none, if it is all of them.
+async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
+    if let Some(node) = node {
+        return vec![node.to_owned()];
+    }
+    let Ok(known) = ctx.app.engine.members().await else { return Vec::new() };
+    let is_whole = known.members.iter().all(|member| member.online);
+    let online = known.members.into_iter().filter(|member| member.online && !is_whole);
+    online.map(|member| member.name).collect()
 }
 
 #[derive(Deserialize)]
@@ -105,12 +91,13 @@ pub struct Refresh {
 }
 
 pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done {
-    let text = format!("Cleaned up {}", scope(params.resource.as_ref(), params.node.as_ref()));
     let Refresh { resource, node, strict } = params;
     check_acls(ctx).await?;
+    let done = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
     request(ctx, Request::Refresh { resource, node, strict }, REQUEST_TIME).await?;
-    ctx.report(Report::info("RESOURCE_REFRESH_DONE", text.clone()));
-    Ok(json!({"text": text}))
+    let text = json!({"text": done.message});
+    ctx.info(done);
+    Ok(text)
 }
 
 #[derive(Deserialize)]
@@ -126,7 +113,7 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     let node = params.node;
     check_acls(ctx).await?;
     request(ctx, Request::Fence { node: node.clone(), action }, FENCE_TIME).await?;
-    ctx.report(Report::info("NODE_FENCED", format!("Node: {node} fenced")));
+    ctx.info(messages::node_fenced(&node));
     Ok(Value::Null)
 }
 
@@ -144,7 +131,7 @@ pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
     let node = params.node;
     check_acls(ctx).await?;
     request(ctx, Request::ConfirmFenced { node: node.clone() }, REQUEST_TIME).await?;
-    ctx.report(Report::info("NODE_CONFIRMED_FENCED", format!("Node: {node} confirmed fenced")));
+    ctx.info(messages::node_confirmed_fenced(&node));
     Ok(Value::Null)
 }
 
@@ -171,7 +158,7 @@ pub async fn events(ctx: &Ctx, params: Events) -> Done {
 pub async fn statistics(ctx: &Ctx, _: Nothing) -> Done {
     match request(ctx, Request::Statistics, REQUEST_TIME).await? {
         Response::Statistics { values } => Ok(values),
-        _ => Err(ctx.fail(Report::error("CLUSTER_REQUEST_FAILED", "an odd answer of the core"))),
+        _ => Err(ctx.stop(messages::cluster_request_failed("an odd answer of the core"))),
     }
 }
 
@@ -195,8 +182,7 @@ pub struct Votes {
 
 pub async fn expected_votes(ctx: &Ctx, params: Votes) -> Done {
     if params.votes == 0 {
-        let text = "expected votes must be a positive integer";
-        return Err(ctx.fail(Report::error("INVALID_OPTION_VALUE", text)));
+        return Err(ctx.stop(messages::invalid_option_value_expected_votes(params.votes)));
     }
     request(ctx, Request::ExpectedVotes { votes: params.votes }, REQUEST_TIME).await?;
     Ok(Value::Null)
@@ -268,8 +254,7 @@ fn local_conf(ctx: &Ctx) -> Done {
         Ok(None) => "it does not exist; is this node in a cluster?".to_owned(),
         Err(error) => error.to_string(),
     };
-    let text = format!("Unable to read {}: {why}", path.display());
-    Err(ctx.fail(Report::error("UNABLE_TO_READ_COROSYNC_CONFIG", text)))
+    Err(ctx.stop(messages::unable_to_read_corosync_config(&path.display().to_string(), &why)))
 }
 
 #[derive(Deserialize)]

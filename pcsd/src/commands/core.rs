@@ -4,8 +4,8 @@
 use super::{Ctx, Done, cib, cluster};
 use crate::engine::EngineError;
 use crate::permissions::{Access, Permission};
-use rhapsody_api::Report;
 use rhapsody_api::core::{CoreError, Request, Response};
+use rhapsody_api::messages;
 use serde::Deserialize;
 use serde_json::json;
 use std::time::Duration;
@@ -48,8 +48,7 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done {
     let allowed =
         needs(&request).is_some_and(|needed| Access::Needs(needed).allows(&ctx.user, &ctx.app.paths));
     if !allowed {
-        let text = format!("Permission denied: user '{}' may not ask the cluster for this", ctx.user.name);
-        return Err(ctx.fail(Report::error("NOT_AUTHORIZED", text)));
+        return Err(ctx.stop(messages::not_authorized_to_ask(&ctx.user.name)));
     }
     match &mut request {
         Request::Snapshot => {

@@ -1,13 +1,13 @@
 //! `dr`: a second cluster that takes over when this one is lost. Each node keeps who the other is, in
 //! pcs's file; the two clusters are run by hand, and seen together.
 
-use super::hosts::{Nothing, unreachable_report};
+use super::hosts::{Nothing, unreachable_report, warn_unreachable};
 use super::{Ctx, Done, Stop, cluster};
 use crate::cluster_files::{self, Target};
-use crate::peers::{self, Ask};
+use crate::peers::{self, Ask, PeerError};
 use crate::status;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::Report;
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_host::files;
 use serde::{Deserialize, Serialize};
@@ -58,18 +58,13 @@ impl Sites {
 /// What this node knows; `None` where nothing is configured.
 fn load(ctx: &Ctx) -> Result<Option<Sites>, Stop> {
     let path = Target::DisasterRecovery.path(&ctx.app);
-    let unable = |why: String| {
-        let text = format!("unable to read the disaster-recovery configuration '{}': {why}", path.display());
-        ctx.fail(Report::error("DR_CONFIG_UNREADABLE", text))
-    };
+    let unable = |why: String| ctx.stop(messages::dr_config_unreadable(path.display(), why));
     let bytes = files::read_optional(&path).map_err(|error| unable(error.to_string()))?;
     bytes.map(|bytes| serde_json::from_slice(&bytes).map_err(|error| unable(error.to_string()))).transpose()
 }
 
 fn configured(ctx: &Ctx) -> Result<Sites, Stop> {
-    load(ctx)?.ok_or_else(|| {
-        ctx.fail(Report::error("DR_CONFIG_DOES_NOT_EXIST", "Disaster-recovery is not configured"))
-    })
+    load(ctx)?.ok_or_else(|| ctx.stop(messages::dr_config_does_not_exist()))
 }
 
 pub async fn config(ctx: &Ctx, _: Nothing) -> Done {
@@ -84,26 +79,18 @@ pub struct SetSite {
 
 pub async fn set_recovery_site(ctx: &Ctx, params: SetSite) -> Done {
     if load(ctx)?.is_some() {
-        let text = "Disaster-recovery already configured";
-        return Err(ctx.fail(Report::error("DR_CONFIG_ALREADY_EXIST", text)));
+        return Err(ctx.stop(messages::dr_config_already_exist()));
     }
-    let ours = cluster_files::node_names(&ctx.app);
-    if ours.is_empty() {
-        let text = "there is no cluster on this node; make one with 'rhapsody cluster setup'";
-        return Err(ctx.fail(Report::error("UNABLE_TO_READ_COROSYNC_CONFIG", text)));
-    }
+    let ours = ctx.nodes()?;
     if ours.contains(&params.node) {
-        let text = format!("Node '{}' is already in the local cluster", params.node);
-        return Err(ctx.fail(Report::error("NODE_IN_LOCAL_CLUSTER", text)));
+        return Err(ctx.stop(messages::node_in_local_cluster(&params.node)));
     }
     let theirs = nodes_of(ctx, &params.node).await?;
     let known = ctx.app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
-    let unknown: Vec<&String> =
-        ours.iter().chain(&theirs).filter(|name| !known.contains_key(*name)).collect();
+    let all = ours.iter().chain(&theirs).map(String::as_str);
+    let unknown: Vec<&str> = all.filter(|name| !known.contains_key(*name)).collect();
     if !unknown.is_empty() {
-        let names = unknown.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
-        let text = format!("this host is not authenticated to: {names}; run 'rhapsody host auth' for them");
-        return Err(ctx.fail(Report::error("HOST_NOT_FOUND", text).with("host_list", json!(unknown))));
+        return Err(ctx.stop(messages::host_not_found_of_sites(&unknown)));
     }
     // The other site first: where it fails, this one is not changed.
     let well = put(ctx, &theirs, &Sites::seen_by(Role::Recovery, &ours)).await
@@ -123,37 +110,30 @@ async fn nodes_of(ctx: &Ctx, host: &str) -> Result<Vec<String>, Stop> {
             return Ok(names);
         }
     }
-    let text = format!("the corosync.conf of '{host}' names no nodes");
-    Err(ctx.fail(Report::error("UNABLE_TO_READ_COROSYNC_CONFIG", text)))
+    Err(ctx.stop(messages::unable_to_read_corosync_config_of(host)))
 }
 
 async fn put(ctx: &Ctx, nodes: &[String], sites: &Sites) -> bool {
     let data = BASE64_STANDARD.encode(json!(sites).to_string());
     let file = json!({"dr": {"type": "pcs_disaster_recovery_conf", "data": data, "rewrite_existing": true}});
     let ask = Ask::post("remote/put_file", &ctx.user, &[("data_json", &file.to_string())]);
-    tell(
-        ctx,
-        nodes,
-        &ask,
-        "The disaster-recovery configuration was sent",
-        &["written", "rewritten", "same_content"],
-    )
-    .await
+    let done = messages::file_distribution_success_dr_sent;
+    tell(ctx, nodes, &ask, done, &["written", "rewritten", "same_content"]).await
 }
 
 /// The same to all; whether all said one of the codes that are well.
-async fn tell(ctx: &Ctx, nodes: &[String], ask: &Ask, done: &str, codes: &[&str]) -> bool {
+async fn tell(ctx: &Ctx, nodes: &[String], ask: &Ask, done: fn() -> Message, codes: &[&str]) -> bool {
     let mut well = true;
     for (node, answer) in peers::ask_all(&ctx.app, nodes, ask).await {
         let answer = answer.map(|text| serde_json::from_str::<Value>(&text).unwrap_or_default());
         match answer {
             Ok(answer) if codes.contains(&answer["files"]["dr"]["code"].as_str().unwrap_or_default()) => {
-                ctx.report(Report::info("FILE_DISTRIBUTION_SUCCESS", done).on_node(node));
+                ctx.report(Report::info(done()).on_node(node));
             }
             Ok(answer) => {
                 well = false;
-                let why = answer["files"]["dr"]["message"].as_str().unwrap_or("an odd answer").to_owned();
-                ctx.report(Report::error("FILE_DISTRIBUTION_ERROR", why).on_node(node));
+                let why = answer["files"]["dr"]["message"].as_str().unwrap_or("an odd answer");
+                ctx.report(Report::error(messages::file_distribution_error_dr(why)).on_node(node));
             }
             Err(error) => {
                 well = false;
@@ -185,13 +165,9 @@ pub async fn status(ctx: &Ctx, params: cluster::StatusOf) -> Done {
                 }
                 Ok(answer) => {
                     let why = answer["status_msg"].as_str().unwrap_or("it has no status").to_owned();
-                    ctx.report(Report::warning("NODE_COMMUNICATION_COMMAND_UNSUCCESSFUL", why).on_node(node));
+                    warn_unreachable(ctx, &node, &ask.path, &PeerError::Refused(why));
                 }
-                Err(error) => {
-                    let mut report = unreachable_report(&node, &ask.path, &error);
-                    report.severity.level = rhapsody_api::report::Level::Warning;
-                    ctx.report(report);
-                }
+                Err(error) => warn_unreachable(ctx, &node, &ask.path, &error),
             }
         }
         remote.push(json!({"role": site.role, "text": text}));
@@ -206,7 +182,7 @@ pub async fn destroy(ctx: &Ctx, _: Nothing) -> Done {
     nodes.extend(cluster_files::node_names(&ctx.app));
     let file = json!({"dr": {"type": "pcs_disaster_recovery_conf"}}).to_string();
     let ask = Ask::post("remote/remove_file", &ctx.user, &[("data_json", &file)]);
-    let done = "The disaster-recovery configuration was removed";
+    let done = messages::file_distribution_success_dr_removed;
     let well = tell(ctx, &nodes, &ask, done, &["deleted", "not_found"]).await;
     if well { Ok(Value::Null) } else { Err(Stop) }
 }

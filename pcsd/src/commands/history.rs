@@ -2,8 +2,8 @@
 
 use super::hosts::Nothing;
 use super::{Ctx, Done, Stop, cluster};
-use rhapsody_api::Report;
 use rhapsody_api::core::Request;
+use rhapsody_api::messages;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -20,10 +20,10 @@ pub struct Cleanup {
 }
 
 pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done {
-    let text = format!("cleaning up fencing-history for node {}", params.node.as_deref().unwrap_or("*"));
+    let cleaned = messages::fence_history_cleaned_up(params.node.as_deref());
     let request = Request::CleanFenceHistory { node: params.node };
     let done = ctx.app.engine.request(request, ctx.request_time(super::core::TIME)).await;
     done.map_err(|error| cluster::refused(ctx, &error))?;
-    ctx.report(Report::info("FENCE_HISTORY_CLEANED_UP", text));
+    ctx.info(cleaned);
     Ok::<Value, Stop>(Value::Null)
 }

@@ -1,10 +1,10 @@
 //! `host auth`, `host deauth`, and who answers: the known hosts and their spread over the cluster.
 
-use super::{Ctx, Done};
+use super::{Ctx, Done, Stop};
 use crate::cluster_files;
 use crate::known_hosts::{Destination, Host, HostsFile};
 use crate::peers::{self, Ask, PeerError};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -35,8 +35,7 @@ struct Credentials {
 
 pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
     if params.hosts.is_empty() || params.hosts.len() > HOSTS_MAX {
-        let text = format!("name between 1 and {HOSTS_MAX} hosts to authenticate");
-        return Err(ctx.fail(Report::error("INVALID_HOSTS", text)));
+        return Err(ctx.stop(messages::invalid_hosts(HOSTS_MAX)));
     }
     let time = ctx.request_time(LOGIN_TIME);
     let known = match params.force_flags.iter().any(|flag| flag == "FORCE") {
@@ -59,27 +58,29 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
             Ok(Some(host)) => {
                 added.insert(name, host);
             }
-            Ok(None) => ctx.report(
-                Report::error("INCORRECT_CREDENTIALS", "Username and/or password is incorrect").on_node(name),
-            ),
+            Ok(None) => ctx.report(Report::error(messages::incorrect_credentials()).on_node(name)),
             Err(error @ PeerError::Changed { .. }) => {
-                let report = Report::error("HOST_CERTIFICATE_CHANGED", error.to_string());
-                ctx.report(report.forceable("FORCE").on_node(name));
+                ctx.report(unreachable_report(&name, "remote/auth", &error).forceable("FORCE"));
             }
             Err(error) => ctx.report(unreachable_report(&name, "remote/auth", &error)),
         }
     }
     let names: Vec<String> = added.keys().cloned().collect();
-    let file = ctx
-        .app
-        .known_hosts
-        .change(|hosts| hosts.extend(added))
-        .map_err(|error| ctx.fail(Report::error("UNABLE_TO_SAVE_KNOWN_HOSTS", format!("{error:#}"))))?;
+    let file = add(ctx, added)?;
     for name in names {
-        ctx.report(Report::info("AUTHORIZATION_SUCCESSFUL", "Authorized").on_node(name));
+        ctx.report(Report::info(messages::authorization_successful()).on_node(name));
     }
     spread(ctx, file).await;
     Ok(Value::Null)
+}
+
+fn add(ctx: &Ctx, added: BTreeMap<String, Host>) -> Result<HostsFile, Stop> {
+    let changed = ctx.app.known_hosts.change(|hosts| hosts.extend(added));
+    changed.map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
+}
+
+pub fn load(ctx: &Ctx) -> Result<HostsFile, Stop> {
+    ctx.app.known_hosts.load().map_err(|error| ctx.stop(messages::unable_to_read_known_hosts(error)))
 }
 
 #[derive(Deserialize)]
@@ -104,19 +105,14 @@ pub async fn auth_token(ctx: &Ctx, params: AuthToken) -> Done {
         let host = Host { dest_list: addresses.dest_list, token: params.token.clone(), cert_sha256: None };
         match peers::ask(&ctx.app, &name, &host, &ask).await {
             Ok(_) => {
-                ctx.report(Report::info("AUTHORIZATION_SUCCESSFUL", "Authorized").on_node(name.clone()));
+                ctx.report(Report::info(messages::authorization_successful()).on_node(name.clone()));
                 let dest_list = host.destinations(&name);
                 added.insert(name, Host { dest_list, ..host });
             }
             Err(error) => ctx.report(unreachable_report(&name, &ask.path, &error)),
         }
     }
-    let file = ctx
-        .app
-        .known_hosts
-        .change(|hosts| hosts.extend(added))
-        .map_err(|error| ctx.fail(Report::error("UNABLE_TO_SAVE_KNOWN_HOSTS", format!("{error:#}"))))?;
-    spread(ctx, file).await;
+    spread(ctx, add(ctx, added)?).await;
     Ok(Value::Null)
 }
 
@@ -143,24 +139,14 @@ async fn log_in(
     Err(last)
 }
 
-/// The report of a request that did not get through, in pcs's codes.
+/// The report of a request that did not get through.
 pub fn unreachable_report(node: &str, request: &str, error: &PeerError) -> Report {
-    let code = match error {
-        PeerError::Unknown(_) => "HOST_NOT_FOUND",
-        PeerError::Unreachable(_) => "NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT",
-        PeerError::TimedOut(_) => "NODE_COMMUNICATION_ERROR_TIMED_OUT",
-        PeerError::NotAuthenticated => "NODE_COMMUNICATION_ERROR_NOT_AUTHORIZED",
-        PeerError::Denied => "NODE_COMMUNICATION_ERROR_PERMISSION_DENIED",
-        PeerError::Refused(_) => "NODE_COMMUNICATION_COMMAND_UNSUCCESSFUL",
-        PeerError::WrongCertificate | PeerError::Changed { .. } | PeerError::Odd(_) => {
-            "NODE_COMMUNICATION_ERROR"
-        }
-    };
-    let text = match error {
-        PeerError::Refused(text) => text.trim().to_owned(),
-        error => error.to_string(),
-    };
-    Report::error(code, text).with("command", request).on_node(node)
+    Report::error(error.message(request)).on_node(node)
+}
+
+/// The same where it is no reason to stop.
+pub fn warn_unreachable(ctx: &Ctx, node: &str, request: &str, error: &PeerError) {
+    ctx.report(Report::warning(error.message(request)).on_node(node));
 }
 
 /// All nodes of a cluster know the same hosts, so that any of them can manage it.
@@ -210,7 +196,7 @@ pub async fn spread(ctx: &Ctx, file: HostsFile) {
     sum.known_hosts = merged;
     sum.data_version = newest + 1;
     if let Err(error) = ctx.app.known_hosts.accept(sum.clone(), true) {
-        ctx.report(Report::warning("UNABLE_TO_SAVE_KNOWN_HOSTS", format!("{error:#}")));
+        ctx.warning(messages::unable_to_save_known_hosts(error));
     }
     for (node, answer) in peers::ask_all(&ctx.app, &nodes, &send(&sum, false)).await {
         match answer.as_deref().map(outcome_of) {
@@ -231,8 +217,7 @@ fn outcome_of(answer: &str) -> Option<&'static str> {
 }
 
 fn not_spread(node: &str, why: &str) -> Report {
-    let text = format!("the known hosts were not sent to this node: {why}");
-    Report::warning("UNABLE_TO_SYNCHRONIZE_KNOWN_HOSTS", text).on_node(node)
+    Report::warning(messages::unable_to_synchronize_known_hosts(why)).on_node(node)
 }
 
 #[derive(Deserialize)]
@@ -251,10 +236,7 @@ pub async fn change(ctx: &Ctx, params: Change) -> Done {
         }
         hosts.extend(params.hosts_to_add);
     });
-    match changed {
-        Ok(_) => Ok(Value::Null),
-        Err(error) => Err(ctx.fail(Report::error("UNABLE_TO_SAVE_KNOWN_HOSTS", format!("{error:#}")))),
-    }
+    changed.map(|_| Value::Null).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
 }
 
 #[derive(Deserialize)]
@@ -265,11 +247,7 @@ pub struct Deauth {
 
 /// Without names: all.
 pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
-    let known = ctx
-        .app
-        .known_hosts
-        .load()
-        .map_err(|error| ctx.fail(Report::error("UNABLE_TO_READ_KNOWN_HOSTS", format!("{error:#}"))))?;
+    let known = load(ctx)?;
     let unknown: Vec<&str> = params
         .hosts
         .iter()
@@ -277,12 +255,8 @@ pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
         .map(String::as_str)
         .collect();
     if !unknown.is_empty() {
-        let text = format!(
-            "Following hosts are not known: {}; known are: {}",
-            unknown.join(", "),
-            known.known_hosts.keys().cloned().collect::<Vec<_>>().join(", ")
-        );
-        return Err(ctx.fail(Report::error("HOST_NOT_FOUND", text).with("host_list", unknown)));
+        let known: Vec<&str> = known.known_hosts.keys().map(String::as_str).collect();
+        return Err(ctx.stop(messages::host_not_found_to_deauth(&unknown, &known)));
     }
     // The cluster's nodes are reached with what is forgotten here, so they are told of the file first.
     let mut file = known;
@@ -293,11 +267,8 @@ pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
     }
     file.data_version += 1;
     spread(ctx, file.clone()).await;
-    ctx.app
-        .known_hosts
-        .accept(file, true)
-        .map_err(|error| ctx.fail(Report::error("UNABLE_TO_SAVE_KNOWN_HOSTS", format!("{error:#}"))))?;
-    Ok(Value::Null)
+    let accepted = ctx.app.known_hosts.accept(file, true);
+    accepted.map(|_| Value::Null).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
 }
 
 #[derive(Deserialize)]
@@ -306,12 +277,7 @@ pub struct Nothing {}
 
 /// Addresses and pins, no tokens.
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done {
-    let file = ctx
-        .app
-        .known_hosts
-        .load()
-        .map_err(|error| ctx.fail(Report::error("UNABLE_TO_READ_KNOWN_HOSTS", format!("{error:#}"))))?;
-    let hosts: Map<String, Value> = file
+    let hosts: Map<String, Value> = load(ctx)?
         .known_hosts
         .into_iter()
         .map(|(name, host)| (name, json!({"dest_list": host.dest_list, "cert_sha256": host.cert_sha256})))

@@ -1,11 +1,11 @@
 //! `cluster start`, `stop`, `enable`, `disable`, `destroy`: on this node, on some, on all.
 
 use super::hosts::unreachable_report;
-use super::wait::{Wait, quoted, start_wait};
+use super::wait::{Wait, start_wait};
 use super::{Ctx, Done, Stop};
 use crate::peers::{self, Ask, PeerError};
 use crate::{cluster_files, local_node};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -22,14 +22,12 @@ const START_GROUP: usize = 8;
 pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: bool, wait: Wait) -> Done {
     let mut well = true;
     if enable {
-        let text = format!("Enabling cluster on hosts: {}...", quoted(nodes));
-        ctx.report(Report::info("CLUSTER_ENABLE_STARTED", text));
+        ctx.info(messages::cluster_enable_started(nodes));
         let ask = Ask::get("remote/cluster_enable", &ctx.user);
         well &= everywhere(ctx, nodes, &ask, "CLUSTER_ENABLE_SUCCESS").await;
     }
     if start {
-        let text = format!("Starting cluster on hosts: {}...", quoted(nodes));
-        ctx.report(Report::info("CLUSTER_START_STARTED", text));
+        ctx.info(messages::cluster_start_started(nodes));
         well &= start_nodes(ctx, nodes, wait).await.is_ok();
     }
     if well { Ok(Value::Null) } else { Err(Stop) }
@@ -52,44 +50,23 @@ impl Where {
     /// Names of nodes, or none for this node alone.
     fn names(&self, ctx: &Ctx) -> Result<Vec<String>, Stop> {
         if self.all && !self.nodes.is_empty() {
-            let text = "name nodes or take all of them, not both";
-            return Err(ctx.fail(Report::error("COMMAND_INVALID_PAYLOAD", text)));
+            return Err(ctx.stop(messages::command_invalid_payload_nodes_and_all()));
+        }
+        if self.all {
+            return ctx.nodes();
         }
         let known = cluster_files::node_names(&ctx.app);
-        if !self.all {
-            let unknown: Vec<&str> =
-                self.nodes.iter().filter(|name| !known.contains(name)).map(String::as_str).collect();
-            // Outside of a cluster the names are those of known hosts.
-            if !unknown.is_empty() && !known.is_empty() {
-                let text = format!(
-                    "not in this cluster: {}; its nodes are: {}",
-                    unknown.join(", "),
-                    known.join(", ")
-                );
-                return Err(ctx.fail(Report::error("NODE_NOT_FOUND", text)));
-            }
-            return Ok(self.nodes.clone());
+        let unknown: Vec<&str> =
+            self.nodes.iter().filter(|name| !known.contains(name)).map(String::as_str).collect();
+        // Outside of a cluster the names are those of known hosts.
+        if !unknown.is_empty() && !known.is_empty() {
+            return Err(ctx.stop(messages::node_not_found_in_cluster(&unknown, &known)));
         }
-        if known.is_empty() {
-            return Err(no_cluster(ctx));
-        }
-        Ok(known)
+        Ok(self.nodes.clone())
     }
 
     fn is_forced(&self) -> bool {
         self.force_flags.iter().any(|flag| flag == "FORCE")
-    }
-}
-
-fn no_cluster(ctx: &Ctx) -> Stop {
-    let text = "there is no cluster on this node; make one with 'rhapsody cluster setup'";
-    ctx.fail(Report::error("UNABLE_TO_READ_COROSYNC_CONFIG", text))
-}
-
-fn info(node: Option<&str>, code: &str, text: &str) -> Report {
-    match node {
-        Some(node) => Report::info(code, text).on_node(node),
-        None => Report::info(code, text),
     }
 }
 
@@ -102,7 +79,7 @@ pub async fn everywhere(ctx: &Ctx, nodes: &[String], ask: &Ask, code: &str) -> b
                 ctx.report(unreachable_report(&node, &ask.path, &PeerError::Refused(text)));
                 well = false;
             }
-            Ok(text) => ctx.report(info(Some(&node), code, text.trim())),
+            Ok(text) => ctx.report(Report::info(messages::done_by_node(code, &text)).on_node(node)),
             Err(error) => {
                 ctx.report(unreachable_report(&node, &ask.path, &error));
                 well = false;
@@ -119,10 +96,9 @@ fn result(well: bool) -> Done {
 pub async fn start(ctx: &Ctx, params: Where) -> Done {
     let nodes = params.names(ctx)?;
     if nodes.is_empty() {
-        ctx.report(info(None, "CLUSTER_START_STARTED", "Starting Cluster..."));
-        local_node::start(&ctx.app)
-            .await
-            .map_err(|error| ctx.fail(Report::error("CLUSTER_START_FAILED", error)))?;
+        ctx.info(messages::cluster_start_started(&[]));
+        let started = local_node::start(&ctx.app).await;
+        started.map_err(|error| ctx.stop(messages::cluster_start_failed(error)))?;
         return super::wait::local_start(ctx, params.wait).await;
     }
     start_nodes(ctx, &nodes, params.wait).await
@@ -137,7 +113,8 @@ pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
     for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
         match answer {
             Ok(text) => {
-                ctx.report(info(Some(&node), "CLUSTER_START_SUCCESS", text.trim()));
+                let message = messages::done_by_node("CLUSTER_START_SUCCESS", &text);
+                ctx.report(Report::info(message).on_node(&*node));
                 started.push(node);
             }
             Err(error) => ctx.report(unreachable_report(&node, &ask.path, &error)),
@@ -156,18 +133,17 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
         quorum_check(ctx, &nodes).await?;
     }
     if nodes.is_empty() {
-        ctx.report(info(None, "CLUSTER_STOP_STARTED", "Stopping Cluster (pacemaker)..."));
-        local_node::stop(&ctx.app)
-            .await
-            .map_err(|error| ctx.fail(Report::error("CLUSTER_STOP_FAILED", error)))?;
-        ctx.report(info(None, "CLUSTER_STOP_SUCCESS", "Stopping Cluster (corosync)..."));
+        ctx.info(messages::cluster_stop_started("pacemaker"));
+        let stopped = local_node::stop(&ctx.app).await;
+        stopped.map_err(|error| ctx.stop(messages::cluster_stop_failed(error)))?;
+        ctx.info(messages::cluster_stop_success("corosync"));
         return Ok(Value::Null);
     }
     let well = stop_nodes(ctx, &nodes).await;
     if well {
         // One program is both: nobody is asked once more, for whoever runs now was started since.
         for node in &nodes {
-            ctx.report(info(Some(node), "CLUSTER_STOP_SUCCESS", "Stopping Cluster (corosync)..."));
+            ctx.report(Report::info(messages::cluster_stop_success("corosync")).on_node(node));
         }
     }
     result(well)
@@ -186,10 +162,10 @@ async fn stop_nodes(ctx: &Ctx, nodes: &[String]) -> bool {
         for (node, answer) in peers::ask_all(&ctx.app, &left, &ask).await {
             match answer {
                 Ok(_) => {
-                    ctx.report(info(Some(&node), "CLUSTER_STOP_SUCCESS", "Stopping Cluster (pacemaker)..."));
+                    ctx.report(Report::info(messages::cluster_stop_success("pacemaker")).on_node(node));
                 }
                 Err(PeerError::TimedOut(_)) if attempt < STOP_TRIES => {
-                    ctx.report(info(Some(&node), "CLUSTER_STOP_WAITING", "still stopping"));
+                    ctx.report(Report::info(messages::cluster_stop_waiting()).on_node(&*node));
                     again.push(node);
                 }
                 Err(error) => {
@@ -231,9 +207,7 @@ pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
             seen = true;
         } else if let Some(view) = QuorumView::parse(&text) {
             if view.is_lost_without(&stopping) {
-                let text =
-                    format!("Stopping the node(s) {} will cause a loss of the quorum", stopping.join(", "));
-                let report = Report::error("COROSYNC_QUORUM_WILL_BE_LOST", text);
+                let report = Report::error(messages::corosync_quorum_will_be_lost(&stopping));
                 return Err(ctx.fail(report.forceable("FORCE")));
             }
             return Ok(());
@@ -242,8 +216,7 @@ pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
     if seen {
         return Ok(());
     }
-    let text = "Unable to determine whether stopping the nodes will cause a loss of the quorum";
-    Err(ctx.fail(Report::error("COROSYNC_QUORUM_LOSS_UNABLE_TO_CHECK", text).forceable("FORCE")))
+    Err(ctx.fail(Report::error(messages::corosync_quorum_loss_unable_to_check()).forceable("FORCE")))
 }
 
 /// What corosync-quorumtool's text says.
@@ -293,7 +266,7 @@ pub async fn kill(ctx: &Ctx, _: super::hosts::Nothing) -> Done {
             }
             Ok(Value::Null)
         }
-        Err(error) => Err(ctx.fail(Report::error("CLUSTER_KILL_FAILED", format!("{error:#}")))),
+        Err(error) => Err(ctx.stop(messages::cluster_kill_failed(error))),
     }
 }
 
@@ -312,25 +285,21 @@ async fn set_enabled(ctx: &Ctx, params: &Where, enabled: bool) -> Done {
         false => ("remote/cluster_disable", "CLUSTER_DISABLE_SUCCESS"),
     };
     if nodes.is_empty() {
-        return match ctx.app.core.set_enabled(enabled) {
-            Ok(()) => Ok(Value::Null),
-            Err(error) => Err(ctx.fail(Report::error("CLUSTER_ENABLE_FAILED", format!("{error:#}")))),
-        };
+        let set = ctx.app.core.set_enabled(enabled);
+        return set.map(|()| Value::Null).map_err(|error| ctx.stop(messages::cluster_enable_failed(error)));
     }
     result(everywhere(ctx, &nodes, &Ask::get(path, &ctx.user), code).await)
 }
 
 pub async fn destroy(ctx: &Ctx, params: Where) -> Done {
     if !params.nodes.is_empty() {
-        let text = "'cluster destroy' takes no nodes: it is this node, or all of them";
-        return Err(ctx.fail(Report::error("COMMAND_INVALID_PAYLOAD", text)));
+        return Err(ctx.stop(messages::command_invalid_payload_nodes_to_destroy()));
     }
     let nodes = params.names(ctx)?;
     if nodes.is_empty() {
-        local_node::destroy(&ctx.app)
-            .await
-            .map_err(|error| ctx.fail(Report::error("CLUSTER_DESTROY_FAILED", error)))?;
-        ctx.report(info(None, "CLUSTER_DESTROY_SUCCESS", "Successfully destroyed cluster"));
+        let destroyed = local_node::destroy(&ctx.app).await;
+        destroyed.map_err(|error| ctx.stop(messages::cluster_destroy_failed(error)))?;
+        ctx.info(messages::cluster_destroy_success());
         return Ok(Value::Null);
     }
     // Together, so that no node takes over what another one stops.

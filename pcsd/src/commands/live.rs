@@ -11,8 +11,8 @@ use crate::engine::{Change, EngineError};
 use crate::permissions::{Access, Permission};
 use rhapsody_agents_catalog::{Agents, NoAgents};
 use rhapsody_agents_run::installed::Installed;
-use rhapsody_api::Report;
 use rhapsody_api::core::{ConfigVersion, CoreError};
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::table::CONFIGURATION_GET;
@@ -43,10 +43,8 @@ pub fn needs(permission: rhapsody_ops::Permission) -> Access {
 pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done {
     let mut taken =
         |key: &str| params.as_object_mut().and_then(|params| params.shift_remove(key)).unwrap_or_default();
-    let Some(wait) = Wait::parse(&taken("wait")) else {
-        let text = "wait is neither true, false nor a number of seconds up to a day";
-        return Err(ctx.fail(Report::error("COMMAND_INVALID_PAYLOAD", text)));
-    };
+    let wait =
+        Wait::parse(&taken("wait")).ok_or_else(|| ctx.stop(messages::command_invalid_payload_wait()))?;
     let dry_run = taken("dry_run") == Value::Bool(true);
     let force =
         params["force_flags"].as_array().is_some_and(|flags| flags.iter().any(|flag| flag == "FORCE"));
@@ -85,9 +83,7 @@ async fn must_know(ctx: &Ctx, cib: &Cib) -> Result<(), Stop> {
     if quorum.quorate || ignored {
         return Ok(());
     }
-    let text = "by the configuration of this node there is nothing to change, but it has no quorum and cannot know \
-                whether that is still true; bring more nodes up";
-    Err(ctx.fail(Report::error("NO_QUORUM", text).forceable("FORCE")))
+    Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")))
 }
 
 /// The operation itself, where it may take its time: it may have to ask agents for their metadata.
@@ -103,9 +99,7 @@ pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut cib: Cib) -> Resu
         let outcome = rhapsody_ops::run(&name, params, &mut cib, &env);
         (cib, outcome)
     });
-    running.await.map_err(|_| {
-        ctx.fail(Report::error("INTERNAL_ERROR", "internal error; see the log of rhapsody-pcsd"))
-    })
+    running.await.map_err(|_| ctx.stop(messages::internal_error()))
 }
 
 /// Gives `new` to the cluster. False: the CIB has moved on since `old`, and `may_retry`.
@@ -132,9 +126,7 @@ pub async fn apply(ctx: &Ctx, old: &Cib, mut new: Cib, force: bool, may_retry: b
         change.force = true;
         answer = ctx.app.engine.apply(change).await;
         if answer.is_ok() {
-            let text = "this part of the cluster has no quorum: the change was made here only, and is lost when the \
-                        others come back with a configuration of their own";
-            ctx.report(Report::warning("CHANGED_WITHOUT_QUORUM", text));
+            ctx.warning(messages::changed_without_quorum());
         }
     }
     let mut turn = ctx.turn.lock().await;

@@ -1,13 +1,12 @@
 //! `log`: events for people to read, of this node or of all. Read from the files of the journal, so that
 //! they can be had while the cluster does not run.
 
-use super::hosts::unreachable_report;
+use super::hosts::warn_unreachable;
 use super::report::Part;
 use super::{Ctx, Done};
 use crate::peers::{self, Ask};
 use crate::{cluster_files, report, sight};
-use rhapsody_api::Report;
-use rhapsody_api::report::Level;
+use rhapsody_api::messages;
 use rhapsody_cib::secrets;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -32,11 +31,7 @@ pub async fn part(ctx: &Ctx, params: Part) -> Done {
             hidden = secrets::hide(&mut whole);
         }
         if seen.is_none_or(|seen| sight::elements(&seen) < there) {
-            let text = format!(
-                "Permission denied: the log tells of the whole cluster, and the ACLs hide a part of it from '{}'",
-                ctx.user.name
-            );
-            return Err(ctx.fail(Report::error("NOT_AUTHORIZED", text)));
+            return Err(ctx.stop(messages::not_authorized_to_see_log(&ctx.user.name)));
         }
     }
     let _reading = READING.acquire().await;
@@ -76,11 +71,7 @@ pub async fn show(ctx: &Ctx, params: Show) -> Done {
     for (node, answer) in peers::ask_all(&ctx.app, &others, &ask.within(ctx.request_time(TIME))).await {
         match answer.and_then(|answer| peers::result_of(&answer)) {
             Ok(events) => found.push(json!({"node": node, "events": events})),
-            Err(error) => {
-                let mut report = unreachable_report(&node, "rhapsody.log_part", &error);
-                report.severity.level = Level::Warning;
-                ctx.report(report);
-            }
+            Err(error) => warn_unreachable(ctx, &node, "rhapsody.log_part", &error),
         }
     }
     Ok(Value::from(found))

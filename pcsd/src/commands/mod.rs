@@ -18,7 +18,7 @@ mod live;
 mod log;
 pub mod permissions;
 mod report;
-mod resource;
+pub mod resource;
 mod sbd;
 mod setup;
 mod tokens;
@@ -28,10 +28,11 @@ mod wait;
 
 use crate::app::App;
 use crate::auth::User;
+use crate::cluster_files;
 use crate::permissions::Access::{self, Needs};
 use crate::permissions::Permission::{Full, Grant, Read, Superuser, Write};
-use rhapsody_api::Report;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish, TaskResult, TaskState};
+use rhapsody_api::{Message, Report, messages};
 use serde_json::Value;
 use std::future::Future;
 use std::pin::Pin;
@@ -220,12 +221,9 @@ impl Ctx {
         let words = command.trim_start_matches("rhapsody.").replace(['.', '_'], " ");
         let what = format!("'{words}' of {} on {}", self.user.name, self.app.host);
         let patience = alone::PATIENCE.min(self.request_time(alone::PATIENCE));
-        let turn = alone::take(&self.app, what, &named, patience).await.map_err(|other| {
-            let text = format!(
-                "another administrator is just changing what all nodes share ({other}); nothing was changed here, try again when that is done"
-            );
-            self.fail(Report::error("ANOTHER_CHANGE_IN_PROGRESS", text))
-        })?;
+        let turn = alone::take(&self.app, what, &named, patience)
+            .await
+            .map_err(|other| self.stop(messages::another_change_in_progress(&other)))?;
         *self.alone.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(turn);
         Ok(())
     }
@@ -239,18 +237,38 @@ impl Ctx {
         self.reports.push(report);
     }
 
+    pub fn info(&self, message: Message) {
+        self.report(Report::info(message));
+    }
+
+    pub fn warning(&self, message: Message) {
+        self.report(Report::warning(message));
+    }
+
     /// Reports an error and stops.
     pub fn fail(&self, report: Report) -> Stop {
         self.report(report);
         Stop
     }
 
+    /// As [`Ctx::fail`], for an error of this node that nothing overrides.
+    pub fn stop(&self, message: Message) -> Stop {
+        self.fail(Report::error(message))
+    }
+
+    /// The nodes of this node's cluster, for commands that make no sense without.
+    pub fn nodes(&self) -> Result<Vec<String>, Stop> {
+        let nodes = cluster_files::node_names(&self.app);
+        match nodes.is_empty() {
+            true => Err(self.stop(messages::unable_to_read_corosync_config_no_cluster())),
+            false => Ok(nodes),
+        }
+    }
+
     pub fn params<T: serde::de::DeserializeOwned>(&self, params: Value) -> Result<T, Stop> {
-        serde_json::from_value(params).map_err(|error| {
-            // Serde names the field; the values stay out of it (passwords are among them).
-            let text = format!("Invalid payload of the command: {}", without_values(&error));
-            self.fail(Report::error("COMMAND_INVALID_PAYLOAD", text))
-        })
+        // Serde names the field; the values stay out of it (passwords are among them).
+        serde_json::from_value(params)
+            .map_err(|error| self.stop(messages::command_invalid_payload(without_values(&error))))
     }
 
     pub fn request_time(&self, default: std::time::Duration) -> std::time::Duration {
@@ -285,13 +303,11 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     let access = entry.map(|entry| entry.access).or_else(|| live::access(&command_name));
     let access = access.or_else(|| conf::access(&command_name));
     let Some(access) = access else {
-        let text = format!("Unknown command '{command_name}'");
-        reports.push(Report::error("COMMAND_UNKNOWN", text));
+        reports.push(Report::error(messages::command_unknown(&command_name)));
         return (TaskFinish::Fail, Value::Null);
     };
     if !access.allows(&user, &app.paths) {
-        let text = format!("user '{}' is not permitted to run '{command_name}'", user.name);
-        reports.push(Report::error("NOT_AUTHORIZED", text));
+        reports.push(Report::error(messages::not_authorized(&user.name, &command_name)));
         return (TaskFinish::Fail, Value::Null);
     }
     let _turn = app.turns.next(&user, &command_name, access).await;

@@ -1,14 +1,13 @@
 //! `permission`: who may do what on this cluster. The list is the same on all nodes.
 
-use super::hosts::{Nothing, unreachable_report};
-use super::{Ctx, Done};
+use super::hosts::Nothing;
+use super::{Ctx, Done, Stop};
 use crate::app::App;
 use crate::auth::{self, User, accounts, local};
 use crate::cluster_files;
 use crate::peers::{self, Ask, PeerError};
 use crate::permissions::{self, Access, Entry, LEVELS, List, Permission};
-use rhapsody_api::Report;
-use rhapsody_api::report::Level;
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_host::Paths;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -19,92 +18,76 @@ const INTERVAL: Duration = Duration::from_secs(60);
 const KINDS: &[&str] = &["user", "group"];
 
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done {
-    match permissions::list(&ctx.app.paths) {
-        Ok(list) => Ok(json!(list)),
-        Err(error) => Err(ctx.fail(Report::error("PERMISSIONS_UNREADABLE", format!("{error:#}")))),
-    }
+    Ok(json!(load(ctx)?))
+}
+
+fn load(ctx: &Ctx) -> Result<List, Stop> {
+    permissions::list(&ctx.app.paths).map_err(|error| ctx.stop(messages::permissions_unreadable(error)))
 }
 
 /// What this user or group may do from now on; nothing when no level is named.
 pub async fn set(ctx: &Ctx, mut entry: Entry) -> Done {
-    let invalid = |what: &str, value: &str, known: &[&str]| {
-        let text = format!("'{value}' is not a valid {what}, use: {}", known.join(", "));
-        Report::error("INVALID_OPTION_VALUE", text)
-    };
+    let invalid = messages::invalid_option_value_of_permission;
     if !KINDS.contains(&entry.kind.as_str()) {
-        return Err(ctx.fail(invalid("kind of account", &entry.kind, KINDS)));
+        return Err(ctx.stop(invalid("kind of account", &entry.kind, KINDS)));
     }
     if let Some(level) = entry.allow.iter().find(|level| !LEVELS.contains(&level.as_str())) {
-        return Err(ctx.fail(invalid("permission", level, LEVELS)));
+        return Err(ctx.stop(invalid("permission", level, LEVELS)));
     }
     if entry.name.trim().is_empty() && !entry.allow.is_empty() {
-        return Err(
-            ctx.fail(Report::error("INVALID_OPTION_VALUE", format!("the {} has no name", entry.kind)))
-        );
+        return Err(ctx.stop(messages::invalid_option_value_account_without_name(&entry.kind)));
     }
     // Each once, in the order of the list.
     entry.allow =
         LEVELS.iter().map(|level| (*level).to_owned()).filter(|level| entry.allow.contains(level)).collect();
     catch_up(&ctx.app).await;
-    let old = match permissions::list(&ctx.app.paths) {
-        Ok(old) => old.permissions,
-        Err(error) => return Err(ctx.fail(Report::error("PERMISSIONS_UNREADABLE", format!("{error:#}")))),
-    };
+    let old = load(ctx)?.permissions;
     // Nobody hands out, or takes away, what he has not himself.
     let before = old.into_iter().find(|old| (&old.kind, &old.name) == (&entry.kind, &entry.name));
     let full = |entry: &Entry| entry.allow.iter().any(|level| level == "full");
     if (full(&entry) || before.as_ref().is_some_and(full))
         && !Access::Needs(Permission::Full).allows(&ctx.user, &ctx.app.paths)
     {
-        let text = "only who has full permission may give it to others or take it from them";
-        return Err(ctx.fail(Report::error("NOT_AUTHORIZED", text)));
+        return Err(ctx.stop(messages::not_authorized_to_grant_full()));
     }
     let more = more_by_groups(ctx, &entry);
     let nobody = without_effect(&ctx.app.paths, &entry);
-    let text = match permissions::change(&ctx.app.paths, entry) {
-        Ok(text) => text,
-        Err(error) => return Err(ctx.fail(Report::error("PERMISSIONS_NOT_SAVED", format!("{error:#}")))),
-    };
-    if let Some(text) = nobody {
-        ctx.report(Report::warning("PERMISSIONS_WITHOUT_EFFECT", text));
-    }
-    if let Some(text) = more {
-        ctx.report(Report::warning("PERMISSIONS_OF_GROUP", text));
-    }
+    let text = permissions::change(&ctx.app.paths, entry)
+        .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
+    nobody.into_iter().chain(more).for_each(|message| ctx.warning(message));
     spread(ctx, &text).await;
     Ok(Value::Null)
 }
 
 /// Why a permission changes nothing, as far as this node knows: accounts may be different on others.
-fn without_effect(paths: &Paths, entry: &Entry) -> Option<String> {
+fn without_effect(paths: &Paths, entry: &Entry) -> Option<Message> {
     let Entry { kind, name, allow } = entry;
     if allow.is_empty() {
         return None;
     }
     if kind == "group" {
         let known = accounts::group_id(name).is_some();
-        return (!known).then(|| format!("there is no group '{name}' on this node"));
+        return (!known).then(|| messages::permissions_without_effect_unknown(kind, name));
     }
     if name == "root" || name == auth::SUPERUSER {
-        return Some(format!("'{name}' may do everything anyway"));
+        return Some(messages::permissions_without_effect_superuser(name));
     }
     if !local::exists(paths, name) && accounts::user_ids(name).is_none() {
-        return Some(format!("there is no user '{name}' on this node"));
+        return Some(messages::permissions_without_effect_unknown(kind, name));
     }
     let member = User::named(name).groups(paths).iter().any(|group| group == auth::GROUP);
-    (!member).then(|| format!("user '{name}' cannot log in: he is not in the group '{}'", auth::GROUP))
+    (!member).then(|| messages::permissions_without_effect_no_member(name, auth::GROUP))
 }
 
 /// What a user may do besides what is said of him.
-fn more_by_groups(ctx: &Ctx, entry: &Entry) -> Option<String> {
+fn more_by_groups(ctx: &Ctx, entry: &Entry) -> Option<Message> {
     let groups = User::named(&entry.name).groups(&ctx.app.paths);
     let all = permissions::list(&ctx.app.paths).ok().filter(|_| entry.kind == "user")?;
     let more = all.permissions.into_iter().find(|other| {
         let adds = other.allow.iter().any(|level| !entry.allow.contains(level));
         other.kind == "group" && groups.contains(&other.name) && adds
     })?;
-    let levels = more.allow.join(", ");
-    Some(format!("user '{}' is in the group '{}', whose members may {levels}", entry.name, more.name))
+    Some(messages::permissions_of_group(&entry.name, &more.name, &more.allow))
 }
 
 fn other_nodes(app: &App) -> Vec<String> {
@@ -156,13 +139,8 @@ async fn spread(ctx: &Ctx, text: &str) {
             }
         });
         if let Err(error) = answer {
-            let mut report = unreachable_report(&node, "remote/put_file", &error);
-            report.severity.level = Level::Warning;
-            report
-                .message
-                .message
-                .push_str("; it goes on with the old permissions until it hears of the new ones");
-            ctx.report(report);
+            let message = messages::permissions_not_sent(error.message("remote/put_file"));
+            ctx.report(Report::warning(message).on_node(node));
         }
     }
 }
@@ -177,7 +155,8 @@ mod tests {
         local::set_password(&paths, "joe", "secret").unwrap();
         let said = |kind: &str, name: &str, allow: &[&str]| {
             let allow = allow.iter().map(|level| (*level).to_owned()).collect();
-            without_effect(&paths, &Entry { kind: kind.into(), name: name.into(), allow }).unwrap_or_default()
+            let entry = Entry { kind: kind.into(), name: name.into(), allow };
+            without_effect(&paths, &entry).map_or_else(String::new, |message| message.message)
         };
         assert_eq!(said("user", "joe", &["read"]), "");
         assert_eq!(said("user", "no-such-user-here", &[]), "", "he is taken off the list");

@@ -1,12 +1,11 @@
 //! `cluster report`: what each node can tell, in one tarball.
 
-use super::hosts::unreachable_report;
 use super::{Ctx, Done};
 use crate::backup::Tar;
 use crate::peers::{self, Ask};
 use crate::{cluster_files, report};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -45,8 +44,7 @@ pub async fn run(ctx: &Ctx, params: Whole) -> Done {
     let Whole { from, to, folder } = params;
     let is_name = !folder.is_empty() && !folder.contains('/') && !matches!(folder.as_str(), "." | "..");
     if !is_name || from > to {
-        let text = "a report needs a name for its folder, and a begin that is before its end";
-        return Err(ctx.fail(Report::error("COMMAND_INVALID_PAYLOAD", text)));
+        return Err(ctx.stop(messages::command_invalid_payload_report()));
     }
     let nodes = cluster_files::node_names(&ctx.app);
     let asked = json!(Part { from, to });
@@ -56,19 +54,15 @@ pub async fn run(ctx: &Ctx, params: Whole) -> Done {
         match answer.and_then(|answer| peers::result_of(&answer)) {
             Ok(files) => parts.push((node, files)),
             Err(error) => {
-                let told = unreachable_report(&node, "rhapsody.cluster.report_part", &error).message.message;
-                let text = format!("this node is missing in the report: {told}");
-                ctx.report(Report::warning("REPORT_WITHOUT_NODE", text).on_node(node));
+                ctx.report(Report::warning(messages::report_without_node(error)).on_node(node));
             }
         }
     }
     if parts.is_empty() {
         parts.push((ctx.app.host.clone(), part(ctx, Part { from, to }).await?));
     }
-    match pack(&folder, &parts) {
-        Ok(bytes) => Ok(Value::from(BASE64_STANDARD.encode(bytes))),
-        Err(error) => Err(ctx.fail(Report::error("REPORT_FAILED", format!("{error:#}")))),
-    }
+    let bytes = pack(&folder, &parts).map_err(|error| ctx.stop(messages::report_failed(error)))?;
+    Ok(Value::from(BASE64_STANDARD.encode(bytes)))
 }
 
 fn pack(folder: &str, parts: &[(String, Value)]) -> anyhow::Result<Vec<u8>> {

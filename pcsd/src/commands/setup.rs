@@ -4,17 +4,17 @@
 //! our files are removed from every node that answers and the others are named; the same command
 //! can then be repeated.
 
-use super::hosts::unreachable_report;
-use super::wait::{Wait, quoted};
+use super::hosts::{self, unreachable_report};
+use super::wait::Wait;
 use super::{Ctx, Done, Stop, conf, lifecycle};
 use crate::known_hosts::Host;
 use crate::peers::{self, Ask};
 use base64::Engine as _;
-use rhapsody_api::Report;
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_ops::cluster::setup;
 use rhapsody_ops::conf::Env;
-use rhapsody_ops::conf::options::Options;
+use rhapsody_ops::options::Options;
 use rhapsody_ops::reports::Reports;
 use rhapsody_ops::work::ForceFlags;
 use serde::Deserialize;
@@ -64,12 +64,7 @@ pub struct Setup {
 
 pub async fn run(ctx: &Ctx, params: Setup) -> Done {
     let forced = params.force_flags.iter().any(|flag| flag == "FORCE");
-    let known = ctx
-        .app
-        .known_hosts
-        .load()
-        .map_err(|error| ctx.fail(Report::error("UNABLE_TO_READ_KNOWN_HOSTS", format!("{error:#}"))))?
-        .known_hosts;
+    let known = hosts::load(ctx)?.known_hosts;
     let plan = plan(ctx, &params, &known).await?;
     let nodes: Vec<String> = plan.nodes.iter().map(|node| node.name.clone()).collect();
 
@@ -79,7 +74,7 @@ pub async fn run(ctx: &Ctx, params: Setup) -> Done {
         roll_back(ctx, &nodes).await;
         return Err(Stop);
     }
-    ctx.report(Report::info("CLUSTER_SETUP_SUCCESS", "Cluster has been successfully set up."));
+    ctx.info(messages::cluster_setup_success());
     ctx.others_go_on();
     lifecycle::enable_and_start(ctx, &nodes, params.enable, params.start, params.wait).await
 }
@@ -92,20 +87,19 @@ async fn plan(
 ) -> Result<rhapsody_conf::Setup, Stop> {
     let names: BTreeSet<&str> = params.nodes.iter().map(|node| node.name.as_str()).collect();
     let mut failed = false;
-    let mut error = |report: Report| {
-        ctx.report(report);
+    let mut error = |message: Message| {
+        ctx.report(Report::error(message));
         failed = true;
     };
     if params.no_keys_sync {
-        let text = "setup without keys is not there yet; leave --no-keys-sync out";
-        error(Report::error("NOT_THERE_YET", text));
+        error(messages::not_there_yet_setup_without_keys());
     }
     if params.nodes.len() > NODES_MAX {
-        error(Report::error("COROSYNC_NODES_MISSING", format!("name between 1 and {NODES_MAX} nodes")));
+        error(messages::corosync_nodes_missing_or_too_many(NODES_MAX));
     }
     let unknown: Vec<&str> = names.into_iter().filter(|name| !known.contains_key(*name)).collect();
     if !unknown.is_empty() {
-        error(unknown_hosts(&unknown));
+        error(messages::host_not_found(&unknown));
     }
     let of = |options: &Option<Options>| options.clone().unwrap_or_default();
     let mut totem_options = of(&params.totem_options);
@@ -134,8 +128,7 @@ async fn plan(
         (setup::plan(request, &env, &mut reports), reports)
     });
     let Ok((plan, reports)) = planning.await else {
-        let text = "internal error; see the log of rhapsody-pcsd";
-        return Err(ctx.fail(Report::error("INTERNAL_ERROR", text)));
+        return Err(ctx.stop(messages::internal_error()));
     };
     reports.into_list().into_iter().for_each(|report| ctx.report(report));
     let Ok(plan) = plan else { return Err(Stop) };
@@ -143,17 +136,7 @@ async fn plan(
 }
 
 pub fn unknown_hosts(unknown: &[&str]) -> Report {
-    let (s, are) = if unknown.len() > 1 { ("s", "are") } else { ("", "is") };
-    let text = format!(
-        "Host{s} {} {are} not known to this host; run 'rhapsody host auth {}' first",
-        quote(unknown),
-        unknown.join(" ")
-    );
-    Report::error("HOST_NOT_FOUND", text).with("host_list", unknown.to_vec())
-}
-
-fn quote(names: &[&str]) -> String {
-    names.iter().map(|name| format!("'{name}'")).collect::<Vec<_>>().join(", ")
+    Report::error(messages::host_not_found(unknown))
 }
 
 /// All must answer, have what it takes and the addresses that `conf` gives them, and be in no cluster.
@@ -179,8 +162,7 @@ pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, forced: bool)
         };
         let services = &answer["services"];
         let Some(present) = answer["cluster_configuration_exists"].as_bool() else {
-            let text = "unexpected answer to check_host";
-            ctx.report(Report::error("INVALID_RESPONSE_FORMAT", text).on_node(&*node));
+            ctx.report(Report::error(messages::invalid_response_format("check_host")).on_node(&*node));
             failed = true;
             continue;
         };
@@ -190,14 +172,8 @@ pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, forced: bool)
         };
         let elsewhere: Vec<&str> = addresses_of(&node).filter(is_elsewhere).collect();
         if !elsewhere.is_empty() {
-            let text = format!("The host does not have the address {}", elsewhere.join(", "));
-            let code = "NODE_ADDRESSES_ELSEWHERE";
-            let report = if forced {
-                Report::warning(code, text)
-            } else {
-                Report::error(code, text).forceable("FORCE")
-            };
-            ctx.report(report.on_node(&*node));
+            let message = messages::node_addresses_elsewhere(&elsewhere);
+            ctx.report(Report::unless_forced(forced, message).on_node(&*node));
             failed |= !forced;
         }
         let missing: Vec<&str> = ["corosync", "pacemaker"]
@@ -205,8 +181,7 @@ pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, forced: bool)
             .filter(|service| services[*service]["installed"] != Value::Bool(true))
             .collect();
         if !missing.is_empty() {
-            let text = format!("Required cluster services not installed: {}", quote(&missing));
-            ctx.report(Report::error("SERVICE_NOT_INSTALLED", text).on_node(&*node));
+            ctx.report(Report::error(messages::service_not_installed(&missing)).on_node(&*node));
             failed = true;
         }
         let running: Vec<&str> = ["corosync", "pacemaker", "pacemaker_remote"]
@@ -215,25 +190,19 @@ pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, forced: bool)
             .collect();
         let mut found = Vec::new();
         if !running.is_empty() {
-            let text = format!(
-                "The host seems to be in a cluster already as the following services are found to be running: {}. If the host is not part of a cluster, stop the services and retry",
-                quote(&running)
-            );
-            found.push(("HOST_ALREADY_IN_CLUSTER_SERVICES", text));
+            found.push(messages::host_already_in_cluster_services(&running));
         }
         if present {
-            let text = "The host seems to be in a cluster already as cluster configuration files have been found on the host. If the host is not part of a cluster, run 'rhapsody cluster destroy' on it to remove those configuration files".to_owned();
-            found.push(("HOST_ALREADY_IN_CLUSTER_CONFIG", text));
+            found.push(messages::host_already_in_cluster_config());
         }
-        for (code, text) in found {
-            let report = if forced { Report::warning(code, text) } else { Report::error(code, text) };
+        for message in found {
+            let report = if forced { Report::warning(message) } else { Report::error(message) };
             ctx.report(report.on_node(&*node));
             taken = true;
         }
     }
     if taken && !forced {
-        let text = "Some nodes are already in a cluster. Enforcing this will destroy existing cluster on those nodes. You should remove the nodes from their clusters instead to keep the clusters working properly";
-        ctx.report(Report::error("CLUSTER_WILL_BE_DESTROYED", text).forceable("FORCE"));
+        ctx.report(Report::error(messages::cluster_will_be_destroyed()).forceable("FORCE"));
     }
     if failed || (taken && !forced) { Err(Stop) } else { Ok(()) }
 }
@@ -246,8 +215,7 @@ async fn prepare(
     params: &Setup,
     conf: &str,
 ) -> Result<(), Stop> {
-    let list = quoted(nodes);
-    ctx.report(Report::info("CLUSTER_DESTROY_STARTED", format!("Destroying cluster on hosts: {list}...")));
+    ctx.info(messages::cluster_destroy_started(nodes));
     let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(DESTROY_TIME);
     stop_unless(lifecycle::everywhere(ctx, nodes, &destroy, "CLUSTER_DESTROY_SUCCESS").await)?;
 
@@ -266,15 +234,13 @@ async fn prepare(
     }
     stop_unless(well)?;
 
-    let text = format!("Requesting remove 'pcsd settings' from {list}");
-    ctx.report(Report::info("FILES_REMOVE_FROM_NODES_STARTED", text));
+    ctx.info(messages::files_remove_from_nodes_started(&["pcsd settings"], nodes));
     let data = json!({"pcsd settings": {"type": "pcsd_settings"}});
     let good = ["deleted", "not_found"];
-    let told = ("FILE_REMOVE_FROM_NODE_SUCCESS", "successful removal of the file");
-    stop_unless(files(ctx, nodes, "remote/remove_file", &data, &good, told).await)?;
+    let done = messages::file_remove_from_node_success;
+    stop_unless(files(ctx, nodes, "remote/remove_file", &data, &good, done).await)?;
 
-    let text = format!("Sending 'corosync authkey', 'pacemaker authkey' to {list}");
-    ctx.report(Report::info("FILES_DISTRIBUTION_STARTED", text));
+    ctx.info(messages::files_distribution_started(&["corosync authkey", "pacemaker authkey"], nodes));
     let data = json!({
         "corosync authkey":
             {"type": "corosync_authkey", "data": new_key(ctx, "corosync authkey")?, "rewrite_existing": true},
@@ -283,7 +249,7 @@ async fn prepare(
     });
     stop_unless(put_files(ctx, nodes, &data).await)?;
 
-    ctx.report(Report::info("FILES_DISTRIBUTION_STARTED", format!("Sending 'corosync.conf' to {list}")));
+    ctx.info(messages::files_distribution_started(&["corosync.conf"], nodes));
     let data = json!({
         "corosync.conf": {"type": "corosync_conf", "data": conf, "rewrite_existing": true},
     });
@@ -294,18 +260,14 @@ async fn prepare(
 /// Random bytes as they travel.
 pub fn new_key(ctx: &Ctx, label: &str) -> Result<String, Stop> {
     let mut key = [0; KEY_BYTES];
-    getrandom::fill(&mut key).map_err(|error| {
-        let text = format!("no random numbers for the {label}: {error}");
-        ctx.fail(Report::error("UNABLE_TO_MAKE_KEY", text))
-    })?;
+    getrandom::fill(&mut key).map_err(|error| ctx.stop(messages::unable_to_make_key(label, error)))?;
     Ok(base64::engine::general_purpose::STANDARD.encode(key))
 }
 
 /// Puts labelled files on the nodes; true when all are there.
 pub async fn put_files(ctx: &Ctx, nodes: &[String], data: &Value) -> bool {
     let good = ["written", "rewritten", "same_content"];
-    let told = ("FILE_DISTRIBUTION_SUCCESS", "successful distribution of the file");
-    files(ctx, nodes, "remote/put_file", data, &good, told).await
+    files(ctx, nodes, "remote/put_file", data, &good, messages::file_distribution_success).await
 }
 
 fn stop_unless(well: bool) -> Result<(), Stop> {
@@ -319,7 +281,7 @@ async fn files(
     path: &str,
     data: &Value,
     good: &[&str],
-    (code, told): (&str, &str),
+    done: fn(&str) -> Message,
 ) -> bool {
     let ask = Ask::post(path, &ctx.user, &[("data_json", &data.to_string())]);
     let labels: Vec<&String> = data.as_object().map(|map| map.keys().collect()).unwrap_or_default();
@@ -336,13 +298,11 @@ async fn files(
         for label in &labels {
             let file = &answer["files"][label.as_str()];
             if file["code"].as_str().is_some_and(|code| good.contains(&code)) {
-                let text = format!("{told} '{label}'");
-                ctx.report(Report::info(code, text).on_node(&*node));
+                ctx.report(Report::info(done(label)).on_node(&*node));
             } else {
                 let why = file["message"].as_str().filter(|text| !text.is_empty());
                 let why = why.or(file["code"].as_str()).unwrap_or("unexpected answer");
-                let text = format!("failed with the file '{label}': {why}");
-                ctx.report(Report::error("FILE_DISTRIBUTION_ERROR", text).on_node(&*node));
+                ctx.report(Report::error(messages::file_distribution_error(label, why)).on_node(&*node));
                 well = false;
             }
         }
@@ -351,26 +311,16 @@ async fn files(
 }
 
 async fn roll_back(ctx: &Ctx, nodes: &[String]) {
-    let text = "Setup failed; removing its files from all nodes...";
-    ctx.report(Report::info("CLUSTER_SETUP_ROLLBACK_STARTED", text));
+    ctx.info(messages::cluster_setup_rollback_started());
     let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(DESTROY_TIME);
     let mut left = Vec::new();
     for (node, answer) in peers::ask_all(&ctx.app, nodes, &destroy).await {
         match answer {
             Ok(_) => {
-                let text = "the files of this setup were removed";
-                ctx.report(Report::info("CLUSTER_SETUP_ROLLBACK_SUCCESS", text).on_node(node));
+                ctx.report(Report::info(messages::cluster_setup_rollback_success()).on_node(node));
             }
             Err(_) => left.push(node),
         }
     }
-    let text = if left.is_empty() {
-        "no node is in the new cluster; the same command can be repeated".to_owned()
-    } else {
-        format!(
-            "could not remove the files of this setup from: {}; when they answer again, repeat the same command (with --force), or run 'rhapsody cluster destroy' on them",
-            left.join(", ")
-        )
-    };
-    ctx.report(Report::error("CLUSTER_SETUP_FAILED", text).with("nodes_left", left));
+    ctx.report(Report::error(messages::cluster_setup_failed(&left)));
 }

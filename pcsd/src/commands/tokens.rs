@@ -1,7 +1,7 @@
 //! `pcsd deauth` and `pcsd accept_token`: tokens that open this host.
 
 use super::{Ctx, Done};
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -21,11 +21,8 @@ pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
     };
     match done {
         Ok(unknown) if unknown.is_empty() => Ok(Value::Null),
-        Ok(unknown) => {
-            let text = format!("Following tokens were not found: '{}'", unknown.join("', '"));
-            Err(ctx.fail(Report::error("TOKEN_NOT_FOUND", text)))
-        }
-        Err(error) => Err(ctx.fail(Report::error("UNABLE_TO_SAVE_TOKENS", format!("{error:#}")))),
+        Ok(unknown) => Err(ctx.stop(messages::token_not_found(&unknown))),
+        Err(error) => Err(ctx.stop(messages::unable_to_save_tokens(error))),
     }
 }
 
@@ -40,15 +37,8 @@ pub async fn accept_token(ctx: &Ctx, params: AcceptToken) -> Done {
     const BYTES: std::ops::RangeInclusive<usize> = 16..=256;
     let token = params.token.trim();
     if !BYTES.contains(&token.len()) || !token.chars().all(|c| c.is_ascii_graphic() && c != ';') {
-        let text = format!(
-            "a token has {} to {} printable characters, no spaces and no ';'",
-            BYTES.start(),
-            BYTES.end()
-        );
-        return Err(ctx.fail(Report::error("INVALID_TOKEN", text)));
+        return Err(ctx.stop(messages::invalid_token(*BYTES.start(), *BYTES.end())));
     }
-    match ctx.app.tokens.accept(token) {
-        Ok(()) => Ok(Value::Null),
-        Err(error) => Err(ctx.fail(Report::error("UNABLE_TO_SAVE_TOKENS", format!("{error:#}")))),
-    }
+    let accepted = ctx.app.tokens.accept(token);
+    accepted.map(|()| Value::Null).map_err(|error| ctx.stop(messages::unable_to_save_tokens(error)))
 }

@@ -2,16 +2,16 @@
 //! the coordinator has those of its time.
 
 use super::config::checkpoint::newest;
-use super::hosts::{Nothing, unreachable_report};
+use super::hosts::{Nothing, unreachable_report, warn_unreachable};
 use super::{Ctx, Done, Stop, cib};
 use crate::peers::{self, Ask};
 use crate::{cluster_files, sight};
-use rhapsody_api::Report;
-use rhapsody_api::report::Level;
+use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_host::files;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
+use std::fmt::Display;
 use std::io::Read;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
@@ -48,11 +48,7 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done {
     for (node, answer) in peers::ask_all(&ctx.app, &others, &ask).await {
         match answer.and_then(|answer| peers::result_of(&answer)) {
             Ok(names) => _ = found.insert(node, names),
-            Err(error) => {
-                let mut report = unreachable_report(&node, "rhapsody.transitions_part", &error);
-                report.severity.level = Level::Warning;
-                ctx.report(report);
-            }
+            Err(error) => warn_unreachable(ctx, &node, "rhapsody.transitions_part", &error),
         }
     }
     Ok(Value::Object(found))
@@ -88,15 +84,12 @@ pub async fn input(ctx: &Ctx, params: Input) -> Done {
         std::io::read_to_string(bzip2::read::BzDecoder::new(file).take(files::FILE_BYTES_MAX))
     };
     let read = if is_input(&name) { read() } else { Err(std::io::ErrorKind::NotFound.into()) };
-    let failed = |error: String| {
-        let text = format!("the input '{name}' of a transition cannot be read: {error}");
-        ctx.fail(Report::error("TRANSITION_INPUT_NOT_READ", text))
-    };
-    let xml = read.map_err(|error| failed(error.to_string()))?;
+    let failed = |error: &dyn Display| ctx.stop(messages::transition_input_not_read(&name, error));
+    let xml = read.map_err(|error| failed(&error))?;
     if ctx.user.is_superuser() {
         return Ok(Value::from(xml));
     }
-    let cib = Cib::parse(&xml).map_err(|error| failed(error.to_string()))?;
+    let cib = Cib::parse(&xml).map_err(|error| failed(&error))?;
     let now = newest(ctx).await?;
     let seen = sight::of_earlier(&ctx.app, &ctx.user, &now, cib);
     Ok(Value::from(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml()))

@@ -4,8 +4,8 @@ use super::{Ctx, Done, Stop};
 use crate::engine::EngineError;
 use crate::local_node;
 use crate::peers::{self, Ask};
-use rhapsody_api::Report;
 use rhapsody_api::core::{CoreError, Request};
+use rhapsody_api::{Report, messages};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use std::time::Duration;
@@ -37,6 +37,10 @@ impl Wait {
             Wait::AsLongAsUsual => Some(usual),
             Wait::For(time) => Some(time),
         }
+    }
+
+    pub fn at_most(self) -> Duration {
+        self.time(IDLE_TIME).unwrap_or(IDLE_TIME)
     }
 
     pub fn parse(value: &Value) -> Option<Wait> {
@@ -75,8 +79,7 @@ pub async fn start_wait(ctx: &Ctx, nodes: &[String], wait: Wait) -> Result<(), S
     if nodes.is_empty() {
         return Ok(());
     }
-    let text = format!("Waiting for node(s) to start: {}...", quoted(nodes));
-    ctx.report(Report::info("WAIT_FOR_NODE_STARTUP_STARTED", text));
+    ctx.info(messages::wait_for_node_startup_started(nodes));
     let deadline = Instant::now() + time;
     let ask = Ask::get("remote/pacemaker_node_status", &ctx.user).within(Duration::from_secs(5));
     let mut left = nodes.to_vec();
@@ -85,8 +88,7 @@ pub async fn start_wait(ctx: &Ctx, nodes: &[String], wait: Wait) -> Result<(), S
         for (node, answer) in peers::ask_all(&ctx.app, &left, &ask).await {
             let status = answer.ok().and_then(|text| serde_json::from_str::<Value>(&text).ok());
             if status.is_some_and(|status| is_started(&status)) {
-                let text = "Cluster started";
-                ctx.report(Report::info("CLUSTER_START_SUCCESS", text).on_node(node));
+                ctx.report(Report::info(messages::cluster_start_success()).on_node(node));
             } else {
                 waiting.push(node);
             }
@@ -100,26 +102,21 @@ pub async fn start_wait(ctx: &Ctx, nodes: &[String], wait: Wait) -> Result<(), S
         }
         tokio::time::sleep(POLL).await;
     }
-    let text = format!(
-        "the time was up before these nodes were online: {}; see 'rhapsody status' there",
-        left.join(", ")
-    );
-    Err(ctx.fail(Report::error("WAIT_FOR_NODE_STARTUP_TIMED_OUT", text)))
+    Err(ctx.stop(messages::wait_for_node_startup_timed_out(&left)))
 }
 
 pub async fn local_start(ctx: &Ctx, wait: Wait) -> Done {
     let Some(time) = wait.time(START_TIME) else { return Ok(Value::Null) };
     let deadline = Instant::now() + time;
-    ctx.report(Report::info("WAIT_FOR_NODE_STARTUP_STARTED", "Waiting for node(s) to start..."));
+    ctx.info(messages::wait_for_node_startup_started(&[]));
     while Instant::now() < deadline {
         if local_node::status(&ctx.app).await.is_ok_and(|status| is_started(&status)) {
-            ctx.report(Report::info("CLUSTER_START_SUCCESS", "Started"));
+            ctx.info(messages::cluster_start_success_here());
             return Ok(Value::Null);
         }
         tokio::time::sleep(POLL).await;
     }
-    let text = "the time was up before this node was online; see 'rhapsody status'";
-    Err(ctx.fail(Report::error("WAIT_FOR_NODE_STARTUP_TIMED_OUT", text)))
+    Err(ctx.stop(messages::wait_for_node_startup_timed_out(&[])))
 }
 
 /// Until the cluster has done all it wants to do; tells that it waits.
@@ -127,12 +124,8 @@ pub async fn idle(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
     if wait == Wait::No {
         return Ok(());
     }
-    let limit = match wait {
-        Wait::For(time) => format!(" (timeout: {} second{})", time.as_secs(), plural(time.as_secs())),
-        _ => String::new(),
-    };
-    let text = format!("Waiting for the cluster to apply configuration changes{limit}...");
-    ctx.report(Report::info("WAIT_FOR_IDLE_STARTED", text));
+    let limit = if let Wait::For(time) = wait { Some(time.as_secs()) } else { None };
+    ctx.info(messages::wait_for_idle_started(limit));
     quietly(ctx, wait).await
 }
 
@@ -154,18 +147,10 @@ pub async fn quietly(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
     match waited {
         Ok(_) => Ok(()),
         Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => {
-            let text = format!(
-                "the cluster was not done within {} s; the change was made, see 'rhapsody status' for what is left",
-                time.as_secs()
-            );
-            Err(ctx.fail(Report::error("WAIT_FOR_IDLE_TIMED_OUT", text)))
+            Err(ctx.stop(messages::wait_for_idle_timed_out(time.as_secs())))
         }
-        Err(error) => Err(ctx.fail(Report::error("WAIT_FOR_IDLE_ERROR", error.to_string()))),
+        Err(error) => Err(ctx.stop(messages::wait_for_idle_error(error))),
     }
-}
-
-fn plural(count: u64) -> &'static str {
-    if count == 1 { "" } else { "s" }
 }
 
 #[derive(Deserialize)]
@@ -183,11 +168,6 @@ pub async fn command(ctx: &Ctx, params: Idle) -> Done {
     let wait = if params.wait_value == Wait::No { usual() } else { params.wait_value };
     idle(ctx, wait).await?;
     Ok(Value::Null)
-}
-
-/// `'n1', 'n2'`, as pcs lists nodes.
-pub fn quoted(names: &[String]) -> String {
-    names.iter().map(|name| format!("'{name}'")).collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]

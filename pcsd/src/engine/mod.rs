@@ -7,7 +7,9 @@ mod link;
 use crate::core_process::CoreProcess;
 use anyhow::{Context, bail};
 use rhapsody_api::core::{ConfigVersion, CoreError, Event, FenceEvent, Member, Quorum, Request, Response};
+use rhapsody_api::{Message, messages};
 use rhapsody_host::Paths;
+use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -47,44 +49,54 @@ pub struct Change {
     pub groups: Vec<String>,
 }
 
-#[derive(Debug, Clone, PartialEq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq)]
 pub enum EngineError {
-    #[error("the cluster is not running on this node; start it with 'rhapsody cluster start'")]
     NotRunning,
-    #[error("{}", core_error_text(.0))]
     Core(CoreError),
-    #[error("the cluster did not answer within {} s", .0.as_secs())]
+    /// It did not answer.
     Timeout(Duration),
-    #[error("the connection to the cluster was lost: {0}")]
+    /// The connection, and why.
     Lost(String),
-    #[error("{0}")]
     Failed(String),
 }
 
-fn core_error_text(error: &CoreError) -> String {
-    match error {
-        CoreError::Stale { now } => format!(
-            "the configuration was changed by somebody else meanwhile (it is {}.{} now); try again",
-            now.admin_epoch, now.epoch
-        ),
-        CoreError::NoQuorum => {
-            "the cluster has no quorum, so nothing can be changed; bring more nodes up".to_owned()
+impl EngineError {
+    pub fn message(&self) -> Message {
+        match self {
+            EngineError::NotRunning => messages::cluster_not_running(),
+            EngineError::Core(error) => refused(error),
+            EngineError::Timeout(time) => messages::cluster_timed_out(time.as_secs()),
+            EngineError::Lost(reason) => messages::cluster_request_failed_connection_lost(reason),
+            EngineError::Failed(reason) => messages::cluster_request_failed(reason),
         }
-        CoreError::Invalid { text } => format!("the cluster refuses this configuration: {text}"),
-        CoreError::NotDurable { text } => {
-            format!("the change was not made: {text}")
-        }
-        CoreError::UnknownNode { node } => format!("node '{node}' is not known to the cluster"),
-        CoreError::UnknownResource { resource } => format!("there is no resource '{resource}'"),
-        CoreError::FenceFailed { text } => format!("fencing failed: {text}"),
-        CoreError::Timeout => "the time was up before the cluster was done".to_owned(),
-        CoreError::NotReady { text } => format!("the cluster is not ready yet: {text}"),
-        CoreError::Unsupported => {
-            "the running cluster does not know this request; it may be of an older version".to_owned()
-        }
-        CoreError::Refused { text } | CoreError::Denied { text } => text.clone(),
     }
 }
+
+fn refused(error: &CoreError) -> Message {
+    match error {
+        CoreError::Stale { now } => messages::cib_changed_meanwhile(now.admin_epoch, now.epoch),
+        CoreError::NoQuorum => messages::no_quorum(),
+        CoreError::Invalid { text } => messages::cib_push_error(text),
+        CoreError::NotDurable { text } => messages::cib_not_durable(text),
+        CoreError::UnknownNode { node } => messages::node_not_found_by_cluster(node),
+        CoreError::UnknownResource { resource } => messages::id_not_found_by_cluster(resource),
+        CoreError::FenceFailed { text } => messages::fencing_failed(text),
+        CoreError::Timeout => messages::cluster_timed_out_before_done(),
+        CoreError::NotReady { text } => messages::cluster_not_ready(text),
+        CoreError::Uncertain { text } => messages::cluster_outcome_unknown(text),
+        CoreError::Unsupported => messages::cluster_request_failed_unsupported(),
+        CoreError::Refused { text } => messages::cluster_request_failed(text),
+        CoreError::Denied { text } => messages::not_authorized_by_acls(text),
+    }
+}
+
+impl fmt::Display for EngineError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message().message)
+    }
+}
+
+impl std::error::Error for EngineError {}
 
 pub trait Engine: Send + Sync {
     /// The CIB as this node has it.

@@ -102,6 +102,8 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
     c.ok("n1", "rhapsody cluster config update totem token=700");
     c.ok("n3", "rhapsody cluster link add n1=192.168.9.1 n2=192.168.9.2 n3=192.168.9.3 options linknumber=2");
     c.ok("n1", "rhapsody cluster link remove 2");
+    // The only way to a node leads nowhere: it would be lost, and fenced.
+    c.refused("n1", "rhapsody cluster link update 0 n3=192.168.8.3", &["n3", "does not have the address"]);
     assert!(conf(&c).contains("config_version: 4"));
 
     // Nobody was lost, nothing was stopped, and no node began a new life.

@@ -146,7 +146,7 @@ fn old_devices_fall_through_to_a_person() {
         "primitive r ocf:heartbeat:Dummy",
         "location here r 100: n3",
     ] {
-        c.ok("n1", &format!("crm -F configure {line}"));
+        c.ok("n1", &format!("rhapsody crm -F configure {line}"));
     }
     c.see("n1", "r runs on n3", 30, |view| view.running("r") == ["n3"]);
     c.must(&["crash", "n3"]);

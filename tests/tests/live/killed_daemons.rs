@@ -32,6 +32,35 @@ fn install_agent() -> std::path::PathBuf {
     folder
 }
 
+/// pcsd dies while it moves a resource; and what it must not begin.
+fn commands_cut_short_leave_nothing(c: &Cluster) {
+    let holder = c.started_elsewhere("n1", "slow", "");
+    let other = c.other_than(&[&holder]);
+    c.ok(&holder, "rhapsody resource meta slow resource-stickiness=100");
+    c.ok(&holder, "rhapsody status wait 30");
+    let bans = || c.ok(&other, "rhapsody constraint --full").matches("cli-ban").count();
+    let limit = std::time::Duration::from_secs(20);
+    std::thread::scope(|scope| {
+        let moving = scope.spawn(|| c.on(&holder, "rhapsody resource move slow"));
+        let begins = || match bans() {
+            1 => Ok(()),
+            _ if moving.is_finished() => Err("it has ended".to_owned()),
+            _ => Err("no ban yet".to_owned()),
+        };
+        rhapsody_tests::until("the move begins", limit, begins);
+        kill(c, &holder, "pcsd");
+        let moved = moving.join().expect("an answer");
+        assert_eq!(moved.code, 1, "{}", moved.all());
+    });
+    rhapsody_tests::until("its ban is gone", limit, || (bans() == 0).then_some(()).ok_or("it stays".into()));
+
+    // What is not stopped with its node would run twice.
+    let holder = c.started_elsewhere(&other, "slow", "");
+    let other = c.other_than(&[&holder]);
+    c.ok(&other, &format!("rhapsody node maintenance {holder}"));
+    c.refused(&other, &format!("rhapsody cluster node remove {holder}"), &["'slow'", "in maintenance"]);
+}
+
 /// The pid of one daemon on a node, as the node counts: `pcsd`, `executor` or `node`.
 fn pid(c: &Cluster, node: &str, daemon: &str) -> String {
     let find = match daemon {
@@ -101,5 +130,6 @@ fn no_daemon_takes_a_resource_with_it() {
         }
         assert_eq!(starts, 1, "started once although {daemon} died");
     }
+    commands_cut_short_leave_nothing(&c);
     let _ = std::fs::remove_dir_all(folder);
 }

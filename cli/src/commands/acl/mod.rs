@@ -23,13 +23,7 @@ pub const NOUN: Noun = Noun {
             run: config::run,
         },
         Verb {
-            words: "config",
-            usage: "[--output-format text|cmd|json]\nShow access control lists.",
-            options: &["-f", "--output-format"],
-            run: config::run,
-        },
-        Verb {
-            words: "list",
+            words: "config|list",
             usage: "[--output-format text|cmd|json]\nShow access control lists.",
             options: &["-f", "--output-format"],
             run: config::run,
@@ -53,13 +47,7 @@ pub const NOUN: Noun = Noun {
             run: role::create,
         },
         Verb {
-            words: "role delete",
-            usage: "<role id>\nRemove a role.",
-            options: &["-f", "--autodelete", "--dry-run"],
-            run: role::remove,
-        },
-        Verb {
-            words: "role remove",
+            words: "role delete|remove",
             usage: "<role id>\nRemove a role.",
             options: &["-f", "--autodelete", "--dry-run"],
             run: role::remove,
@@ -83,13 +71,7 @@ pub const NOUN: Noun = Noun {
             run: |context, words| create(context, words, false),
         },
         Verb {
-            words: "user delete",
-            usage: "<username>\nRemove a user.",
-            options: F,
-            run: |context, words| remove(context, words, false),
-        },
-        Verb {
-            words: "user remove",
+            words: "user delete|remove",
             usage: "<username>\nRemove a user.",
             options: F,
             run: |context, words| remove(context, words, false),
@@ -101,13 +83,7 @@ pub const NOUN: Noun = Noun {
             run: |context, words| create(context, words, true),
         },
         Verb {
-            words: "group delete",
-            usage: "<group>\nRemove a group.",
-            options: F,
-            run: |context, words| remove(context, words, true),
-        },
-        Verb {
-            words: "group remove",
+            words: "group delete|remove",
             usage: "<group>\nRemove a group.",
             options: F,
             run: |context, words| remove(context, words, true),
@@ -119,13 +95,7 @@ pub const NOUN: Noun = Noun {
             run: role::permit,
         },
         Verb {
-            words: "permission delete",
-            usage: "<permission id>\nRemove a permission.",
-            options: F,
-            run: forbid,
-        },
-        Verb {
-            words: "permission remove",
+            words: "permission delete|remove",
             usage: "<permission id>\nRemove a permission.",
             options: F,
             run: forbid,

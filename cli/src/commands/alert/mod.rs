@@ -53,13 +53,7 @@ pub const NOUN: Noun = Noun {
             run: recipient_update,
         },
         Verb {
-            words: "recipient delete",
-            usage: "<recipient id>...\nRemove recipients.",
-            options: F,
-            run: recipient_remove,
-        },
-        Verb {
-            words: "recipient remove",
+            words: "recipient delete|remove",
             usage: "<recipient id>...\nRemove recipients.",
             options: F,
             run: recipient_remove,

@@ -7,7 +7,7 @@ use crate::grammar::{self, Groups};
 use crate::output::{cmd, json};
 use crate::target_conf;
 use rhapsody_ops::cluster::config::CorosyncConf;
-use rhapsody_ops::conf::options::Options;
+use rhapsody_ops::options::Options;
 use serde_json::json;
 
 const GROUPS: &[&str] = &["transport", "compression", "crypto", "totem"];

@@ -53,13 +53,7 @@ pub const NOUN: Noun = Noun {
             run: config::location,
         },
         Verb {
-            words: "location remove",
-            usage: "<id>...\nRemove location constraints.",
-            options: CHANGE,
-            run: remove::location,
-        },
-        Verb {
-            words: "location delete",
+            words: "location remove|delete",
             usage: "<id>...\nRemove location constraints.",
             options: CHANGE,
             run: remove::location,
@@ -77,13 +71,7 @@ pub const NOUN: Noun = Noun {
             run: config::order,
         },
         Verb {
-            words: "order remove",
-            usage: "<resource>...\nTake resources out of order constraints.",
-            options: CHANGE,
-            run: remove::order,
-        },
-        Verb {
-            words: "order delete",
+            words: "order remove|delete",
             usage: "<resource>...\nTake resources out of order constraints.",
             options: CHANGE,
             run: remove::order,
@@ -101,13 +89,7 @@ pub const NOUN: Noun = Noun {
             run: config::colocation,
         },
         Verb {
-            words: "colocation remove",
-            usage: "<resource id> <resource id>\nRemove colocations of two resources.",
-            options: CHANGE,
-            run: colocation::remove,
-        },
-        Verb {
-            words: "colocation delete",
+            words: "colocation remove|delete",
             usage: "<resource id> <resource id>\nRemove colocations of two resources.",
             options: CHANGE,
             run: colocation::remove,
@@ -119,13 +101,7 @@ pub const NOUN: Noun = Noun {
             run: config::ticket,
         },
         Verb {
-            words: "remove",
-            usage: "<constraint id>...\nRemove constraints or their rules by id.",
-            options: CHANGE,
-            run: remove::by_id,
-        },
-        Verb {
-            words: "delete",
+            words: "remove|delete",
             usage: "<constraint id>...\nRemove constraints or their rules by id.",
             options: CHANGE,
             run: remove::by_id,
@@ -167,13 +143,7 @@ pub const NOUN: Noun = Noun {
             run: set::ticket,
         },
         Verb {
-            words: "ticket remove",
-            usage: "<ticket> <resource id>\nRemove ticket constraints of a resource.",
-            options: CHANGE,
-            run: set::ticket_remove,
-        },
-        Verb {
-            words: "ticket delete",
+            words: "ticket remove|delete",
             usage: "<ticket> <resource id>\nRemove ticket constraints of a resource.",
             options: CHANGE,
             run: set::ticket_remove,

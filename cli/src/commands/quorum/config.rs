@@ -4,7 +4,7 @@ use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
-use rhapsody_ops::conf::options::Options;
+use rhapsody_ops::options::Options;
 use rhapsody_ops::quorum::config::{Device, QuorumConfig};
 use serde_json::json;
 

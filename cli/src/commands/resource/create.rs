@@ -29,7 +29,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let parsed = parse(context, rest)?;
     wait::refuse_on_file(context)?;
     let force = context.options.force();
-    let simple = create::Request {
+    let primitive = create::Request {
         resource_id: id.clone(),
         resource_agent_name: agent.clone(),
         operation_list: parsed.operations,
@@ -44,68 +44,32 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         enable_agent_self_validation: context.options.has("--agent-validation"),
     };
     match parsed.place {
-        Place::Alone => context.change(table::RESOURCE_CREATE, &simple)?,
+        Place::Alone => context.change(table::RESOURCE_CREATE, &primitive)?,
         Place::Clone { id, meta } => {
-            context.change(table::RESOURCE_CREATE_AS_CLONE, &as_clone(simple, id, meta, force))?
+            let request = create_as_clone::Request {
+                primitive,
+                clone_meta_options: meta,
+                clone_id: id,
+                allow_incompatible_clone_meta_attributes: force,
+            };
+            context.change(table::RESOURCE_CREATE_AS_CLONE, &request)?
         }
         Place::Group { id, adjacent, after } => {
-            context.change(table::RESOURCE_CREATE_IN_GROUP, &in_group(simple, id, adjacent, after))?
+            let request = group::CreateRequest {
+                primitive,
+                group_id: id,
+                adjacent_resource_id: adjacent,
+                put_after_adjacent: Some(after),
+            };
+            context.change(table::RESOURCE_CREATE_IN_GROUP, &request)?
         }
         Place::Bundle { id } => {
-            let request = bundle::CreateInRequest {
-                primitive: simple,
-                bundle_id: id,
-                allow_not_accessible_resource: force,
-            };
+            let request =
+                bundle::CreateInRequest { primitive, bundle_id: id, allow_not_accessible_resource: force };
             context.change(table::RESOURCE_CREATE_IN_BUNDLE, &request)?
         }
     };
     Ok(())
-}
-
-fn as_clone(from: create::Request, id: Option<String>, meta: Pairs, force: bool) -> create_as_clone::Request {
-    create_as_clone::Request {
-        resource_id: from.resource_id,
-        resource_agent_name: from.resource_agent_name,
-        operation_list: from.operation_list,
-        meta_attributes: from.meta_attributes,
-        instance_attributes: from.instance_attributes,
-        clone_meta_options: meta,
-        clone_id: id,
-        allow_absent_agent: from.allow_absent_agent,
-        allow_invalid_operation: from.allow_invalid_operation,
-        allow_invalid_instance_attributes: from.allow_invalid_instance_attributes,
-        allow_not_suitable_command: from.allow_not_suitable_command,
-        allow_incompatible_clone_meta_attributes: force,
-        use_default_operations: from.use_default_operations,
-        ensure_disabled: from.ensure_disabled,
-        enable_agent_self_validation: from.enable_agent_self_validation,
-    }
-}
-
-fn in_group(
-    from: create::Request,
-    id: String,
-    adjacent: Option<String>,
-    after: bool,
-) -> group::CreateRequest {
-    group::CreateRequest {
-        resource_id: from.resource_id,
-        resource_agent_name: from.resource_agent_name,
-        group_id: id,
-        operation_list: from.operation_list,
-        meta_attributes: from.meta_attributes,
-        instance_attributes: from.instance_attributes,
-        allow_absent_agent: from.allow_absent_agent,
-        allow_invalid_operation: from.allow_invalid_operation,
-        allow_invalid_instance_attributes: from.allow_invalid_instance_attributes,
-        allow_not_suitable_command: from.allow_not_suitable_command,
-        use_default_operations: from.use_default_operations,
-        ensure_disabled: from.ensure_disabled,
-        adjacent_resource_id: adjacent,
-        put_after_adjacent: Some(after),
-        enable_agent_self_validation: from.enable_agent_self_validation,
-    }
 }
 
 /// The words after the agent's name.

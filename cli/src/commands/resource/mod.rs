@@ -61,13 +61,7 @@ pub const NOUN: Noun = Noun {
             run: config::run,
         },
         Verb {
-            words: "delete",
-            usage: "<resource id>...\nRemove resources with everything that depends on them.",
-            options: &["-f", "--force", "--dry-run", "--no-stop", "--wait"],
-            run: remove::run,
-        },
-        Verb {
-            words: "remove",
+            words: "delete|remove",
             usage: "<resource id>...\nRemove resources with everything that depends on them.",
             options: &["-f", "--force", "--dry-run", "--no-stop", "--wait"],
             run: remove::run,
@@ -124,13 +118,7 @@ pub const NOUN: Noun = Noun {
             run: update::op_add,
         },
         Verb {
-            words: "op delete",
-            usage: "<operation id> | <resource id> <operation action> [<operation properties>]\nRemove operations.",
-            options: &["-f", "--dry-run", "--force"],
-            run: update::op_remove,
-        },
-        Verb {
-            words: "op remove",
+            words: "op delete|remove",
             usage: "<operation id> | <resource id> <operation action> [<operation properties>]\nRemove operations.",
             options: &["-f", "--dry-run", "--force"],
             run: update::op_remove,
@@ -154,13 +142,7 @@ pub const NOUN: Noun = Noun {
             run: clone::unclone,
         },
         Verb {
-            words: "group remove",
-            usage: "<group id> [resource id]... [--wait[=n]]\nTake resources (all by default) out of a group.",
-            options: &["-f", "--dry-run", "--wait"],
-            run: group::remove,
-        },
-        Verb {
-            words: "group delete",
+            words: "group remove|delete",
             usage: "<group id> [resource id]... [--wait[=n]]\nTake resources (all by default) out of a group.",
             options: &["-f", "--dry-run", "--wait"],
             run: group::remove,
@@ -209,13 +191,7 @@ pub const NOUN: Noun = Noun {
             run: |context, words| defaults::create(context, words, defaults::Of::Resources),
         },
         Verb {
-            words: "defaults set delete",
-            usage: "<set id>...\nRemove sets of defaults.",
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::remove(context, words, defaults::Of::Resources),
-        },
-        Verb {
-            words: "defaults set remove",
+            words: "defaults set delete|remove",
             usage: "<set id>...\nRemove sets of defaults.",
             options: &["-f", "--dry-run", "--force"],
             run: |context, words| defaults::remove(context, words, defaults::Of::Resources),
@@ -251,13 +227,7 @@ pub const NOUN: Noun = Noun {
             run: |context, words| defaults::create(context, words, defaults::Of::Operations),
         },
         Verb {
-            words: "op defaults set delete",
-            usage: "<set id>...\nRemove sets of defaults.",
-            options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::remove(context, words, defaults::Of::Operations),
-        },
-        Verb {
-            words: "op defaults set remove",
+            words: "op defaults set delete|remove",
             usage: "<set id>...\nRemove sets of defaults.",
             options: &["-f", "--dry-run", "--force"],
             run: |context, words| defaults::remove(context, words, defaults::Of::Operations),

@@ -68,13 +68,7 @@ pub const NOUN: Noun = Noun {
             run: update::meta,
         },
         Verb {
-            words: "delete",
-            usage: "<stonith id>...\nRemove fence devices.",
-            options: &["-f", "--force", "--dry-run", "--no-stop", "--wait"],
-            run: |context, words| resource::remove::remove(context, words, true),
-        },
-        Verb {
-            words: "remove",
+            words: "delete|remove",
             usage: "<stonith id>...\nRemove fence devices.",
             options: &["-f", "--force", "--dry-run", "--no-stop", "--wait"],
             run: |context, words| resource::remove::remove(context, words, true),
@@ -98,13 +92,7 @@ pub const NOUN: Noun = Noun {
             run: update::op_add,
         },
         Verb {
-            words: "op delete",
-            usage: "<operation id> | <stonith id> <operation action> [<operation properties>]\nRemove operations.",
-            options: &["-f", "--dry-run", "--force"],
-            run: update::op_remove,
-        },
-        Verb {
-            words: "op remove",
+            words: "op delete|remove",
             usage: "<operation id> | <stonith id> <operation action> [<operation properties>]\nRemove operations.",
             options: &["-f", "--dry-run", "--force"],
             run: update::op_remove,
@@ -203,13 +191,7 @@ pub const NOUN: Noun = Noun {
             run: level_edit::add,
         },
         Verb {
-            words: "level delete",
-            usage: "<level> [target <target>] [stonith <stonith id>...]\nRemove fencing levels.",
-            options: &["-f", "--dry-run"],
-            run: level_edit::delete,
-        },
-        Verb {
-            words: "level remove",
+            words: "level delete|remove",
             usage: "<level> [target <target>] [stonith <stonith id>...]\nRemove fencing levels.",
             options: &["-f", "--dry-run"],
             run: level_edit::delete,

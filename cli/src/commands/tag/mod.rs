@@ -29,13 +29,7 @@ pub const NOUN: Noun = Noun {
             run: create,
         },
         Verb {
-            words: "delete",
-            usage: "<tag id>...\nRemove tags.",
-            options: &["-f", "--dry-run"],
-            run: remove,
-        },
-        Verb {
-            words: "remove",
+            words: "delete|remove",
             usage: "<tag id>...\nRemove tags.",
             options: &["-f", "--dry-run"],
             run: remove,

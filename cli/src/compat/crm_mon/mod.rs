@@ -31,7 +31,14 @@ pub fn run(words: &[String]) -> Outcome {
     let text = match &asked.file {
         Some(path) => std::fs::read_to_string(path)
             .map_err(|e| Problem::new(Exit::NoSuch, format!("Could not read {path}: {e}")))?,
-        None => Store::open("crm_mon")?.text()?,
+        None => match Store::open("crm_mon").and_then(|mut store| store.text()) {
+            Err(problem) if asked.simple => {
+                let why = problem.text.lines().next().unwrap_or_default();
+                say!("CLUSTER CRIT: Connection to cluster failed: {why}");
+                return Ok(Exit::Unquorate);
+            }
+            text => text?,
+        },
     };
     let status = status(&text, &asked)?;
     if asked.simple {
@@ -93,8 +100,10 @@ fn render(status: &Status, asked: &Asked, words: &[String]) -> String {
 fn simple(status: &Status) -> Exit {
     let offline: Vec<&str> =
         status.nodes.iter().filter(|n| !n.online && !n.standby).map(|n| n.name.as_str()).collect();
-    let online = status.nodes.iter().filter(|n| n.online && !n.standby).count();
-    let standby = status.nodes.iter().filter(|n| n.online && n.standby).count();
+    let count =
+        |is: fn(&rhapsody_status::Node) -> bool| status.nodes.iter().filter(|n| n.online && is(n)).count();
+    let online = count(|n| !n.standby && !n.maintenance);
+    let others = [(count(|n| n.standby), "standby"), (count(|n| !n.standby && n.maintenance), "maintenance")];
     if status.summary.dc.is_none() {
         say!("CLUSTER CRIT: No DC");
         return Exit::Unquorate;
@@ -105,10 +114,11 @@ fn simple(status: &Status) -> Exit {
         return Exit::Error;
     }
     let s = |n: usize| if n == 1 { "" } else { "s" };
-    let standby = if standby > 0 { format!(", {standby} standby node{}", s(standby)) } else { String::new() };
+    let others = others.into_iter().filter(|(count, _)| *count > 0);
+    let others: String = others.map(|(count, kind)| format!(", {count} {kind} node{}", s(count))).collect();
     let resources = status.summary.resources_configured;
     say!(
-        "CLUSTER OK: {online} node{} online{standby}, {resources} resource instance{} configured",
+        "CLUSTER OK: {online} node{} online{others}, {resources} resource instance{} configured",
         s(online),
         s(resources)
     );

@@ -262,7 +262,7 @@ pub fn words(random: &mut Random, noun: &str, verb: &Verb) -> Vec<String> {
         return likely(random);
     }
     let mut words: Vec<String> =
-        std::iter::once(noun).chain(verb.words.split_whitespace()).map(str::to_owned).collect();
+        std::iter::once(noun).chain(verb.spellings().next().unwrap_or_default()).map(str::to_owned).collect();
     let usage: Vec<&str> = verb.usage.lines().next().unwrap_or("").split_whitespace().collect();
     let strange = random.one_in(4);
     if !strange {

@@ -33,6 +33,7 @@ pub fn systemd(places: &Places, operation: &Operation) -> (Plan, Reading) {
         let reason = format!("systemd does not run on this node, so there is no systemd:{name}");
         return (Plan::missing(reason), Reading::Ocf);
     }
+    let action = if action == "monitor" && operation.interval_ms == 0 { "probe" } else { action };
     let limit = operation.timeout_ms.to_string();
     let program = places.own.to_string_lossy();
     (Plan::Run(Box::new(command(places, operation, &program, &["unit", action, name, &limit]))), Reading::Ocf)

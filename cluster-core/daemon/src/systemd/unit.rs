@@ -63,6 +63,7 @@ pub fn run(action: &str, name: &str, limit: Duration) -> i32 {
     let unit = full_name(name);
     let done = match action {
         "monitor" => systemd.monitor(&unit),
+        "probe" => systemd.probe(&unit),
         "start" => systemd.start(&unit),
         "stop" => systemd.stop(&unit),
         "reload" => systemd.job("ReloadUnit", &unit).and_then(|()| systemd.monitor(&unit)),
@@ -88,6 +89,23 @@ impl Systemd {
     fn monitor(&mut self, unit: &str) -> Result<End, End> {
         let state = self.settled(unit)?;
         Ok(judge(unit, &state))
+    }
+
+    /// Is it there? If not, systemd may have it back: who was killed while it stopped the unit has left the
+    /// drop-in behind.
+    fn probe(&mut self, unit: &str) -> Result<End, End> {
+        let end = self.monitor(unit)?;
+        if end.0 == rc::NOT_RUNNING {
+            self.hand_back(unit)?;
+        }
+        Ok(end)
+    }
+
+    fn hand_back(&mut self, unit: &str) -> Result<(), End> {
+        if forget_drop_in(unit) && self.is_outdated(unit)? {
+            read_units_again();
+        }
+        Ok(())
     }
 
     fn start(&mut self, unit: &str) -> Result<End, End> {
@@ -134,9 +152,7 @@ impl Systemd {
         if !matches!(state.active.as_str(), "inactive" | "failed") {
             return Ok((rc::GENERIC, format!("{unit} was stopped and is {} ({})", state.active, state.sub)));
         }
-        if forget_drop_in(unit) && self.is_outdated(unit)? {
-            read_units_again();
-        }
+        self.hand_back(unit)?;
         Ok((rc::OK, String::new()))
     }
 

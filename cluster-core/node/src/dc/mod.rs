@@ -9,6 +9,7 @@ pub mod fire;
 pub mod freeze;
 mod hold;
 pub mod housekeeping;
+mod names;
 pub mod outcome;
 pub mod plan;
 pub mod removal;

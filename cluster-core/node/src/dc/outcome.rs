@@ -1,7 +1,7 @@
 //! What an applied entry means for the coordinator's plans.
 
 use super::fire::flight_key;
-use crate::fencing::word_of;
+use crate::fencing::{Bug, word_of};
 use crate::replica::entry::{Entry, Outcome};
 use crate::{Incarnation, Node, NodeId};
 use serde_json::json;
@@ -172,6 +172,14 @@ impl Node {
         }
     }
 
+    /// What was let alone there may be started elsewhere now: no plan had that in it.
+    fn look_again_after_fencing(&mut self) {
+        let forgets = self.has_bug(Bug::RestsAfterFencing);
+        if let Some(dc) = self.dc.as_mut().filter(|_| !forgets) {
+            dc.dirty_since.get_or_insert(self.now.mono_ms);
+        }
+    }
+
     fn fencing_confirmed(&mut self, node: NodeId, incarnation: Incarnation) {
         // A late report of an earlier life says nothing about this one.
         if self.replica.status.parts.get(&node).is_some_and(|part| part.incarnation > incarnation) {
@@ -190,6 +198,7 @@ impl Node {
             (Some(id), Some(runner)) => {
                 runner.confirm(id);
                 self.touch_plan();
+                self.look_again_after_fencing();
             }
             _ => self.abort_transition(&format!("{name} was fenced")),
         }

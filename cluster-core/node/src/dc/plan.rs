@@ -2,7 +2,9 @@
 
 use super::fire::flight_key;
 use super::runner::Runner;
-use super::{Requested, hold};
+use super::{Requested, hold, names};
+use crate::replica::picture::Picture;
+use crate::replica::render::Reader;
 use crate::{Node, Output};
 use rhapsody_transition::{Action, Transition};
 use serde_json::json;
@@ -72,10 +74,16 @@ impl Node {
         let request = self.clients.next_schedule;
         dc.requested = Some(Requested { request, generation: dc.generation, at: now });
         self.counters.schedules += 1;
-        let mut picture = Box::new(self.picture_for(crate::replica::render::Reader::Scheduler));
+        let picture = Box::new(self.to_plan_for());
+        self.put(Output::Schedule { request, picture, now: i64::try_from(wall / 1000).unwrap_or(i64::MAX) });
+    }
+
+    /// What a plan is made for, now.
+    pub fn to_plan_for(&self) -> Picture {
+        let mut picture = self.picture_for(Reader::Scheduler);
         self.show_members(&mut picture.configuration);
         self.stop_removals(&mut picture.configuration);
-        self.put(Output::Schedule { request, picture, now: i64::try_from(wall / 1000).unwrap_or(i64::MAX) });
+        picture
     }
 
     fn plan_not_before(&self) -> u64 {
@@ -132,6 +140,9 @@ impl Node {
         let number = self.transitions + 1;
         let mut runner = Runner::new(transition, number);
         runner.node_limit = node_limit;
+        names::as_started(&mut runner.transition, |action| {
+            self.action_node(action).and_then(|node| self.replica.status.parts.get(&node))
+        });
         hold::stops(&mut runner.transition, |action| self.is_under_way(action));
         let transition = &runner.transition;
         let Some(dc) = &mut self.dc else { return };

@@ -1,5 +1,5 @@
-//! Resources that somebody is about to remove: they are kept stopped while their configuration still
-//! says how they stop. That is no change of the configuration: if he does not come to its end, nothing
+//! Resources that somebody is about to remove, or restarts: they are kept stopped while their configuration
+//! still says how they stop. That is no change of the configuration: if he does not come to its end, nothing
 //! is left of it.
 
 use crate::{Cib, Node};
@@ -26,7 +26,7 @@ impl Node {
             new |= dc.removals.0.insert(resource, until).is_none();
         }
         if new {
-            self.abort_transition("resources are about to be removed");
+            self.abort_transition("resources are to be stopped for a command");
         }
     }
 
@@ -36,7 +36,7 @@ impl Node {
         let before = dc.removals.0.len();
         dc.removals.0.retain(|_, until| now < *until);
         if dc.removals.0.len() < before {
-            self.abort_transition("resources were not removed after all");
+            self.abort_transition("nothing keeps resources stopped any longer");
         }
     }
 

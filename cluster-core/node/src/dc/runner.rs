@@ -205,6 +205,15 @@ fn name_as_history_does(action: &mut Action) {
     }
 }
 
+/// The action is about a resource by this name.
+pub(super) fn rename(action: &mut Action, name: &str) {
+    let Some(resource) = &mut action.resource else { return };
+    if let Some(rest) = action.key.strip_prefix(&resource.id).filter(|rest| rest.starts_with('_')) {
+        action.key = format!("{name}{rest}");
+    }
+    name.clone_into(&mut resource.id);
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

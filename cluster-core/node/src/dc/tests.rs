@@ -18,6 +18,31 @@ fn a_refresh_counts_also_while_a_deleted_resource_is_cleaned_up() {
     assert!(one.asked.is_some(), "what runs must be looked for");
 }
 
+/// A clone that was unique is an ordinary one again.
+#[test]
+fn an_instance_is_stopped_under_the_name_it_was_started_with() {
+    let mut one = One::new("<resources/>");
+    let of_clone = |id, task: &str, name: &str| {
+        let mut action = action(id, task, name, "");
+        action.resource.as_mut().unwrap().long_id = Some("cx:0".into());
+        action
+    };
+    one.plan(vec![action(1, "start", "cx:2", "")]);
+    one.ends(0);
+    one.plan(vec![of_clone(1, "reload-agent", "cx")]);
+    assert_eq!(one.ends(0).resource.id, "cx:2");
+    let mut start = of_clone(2, "start", "cx");
+    start.inputs = vec![rhapsody_transition::ActionId(1)];
+    let mut monitor = of_clone(3, "monitor 10000", "cx");
+    monitor.inputs = vec![rhapsody_transition::ActionId(2)];
+    one.plan(vec![of_clone(1, "stop", "cx"), start, monitor]);
+    for (task, name) in [("stop", "cx:2"), ("start", "cx"), ("monitor", "cx")] {
+        let operation = one.ends(0);
+        assert_eq!((operation.task.as_str(), operation.resource.id.as_str()), (task, name));
+    }
+    assert_eq!(one.history("cx:2_last_0").unwrap()["operation"], "stop");
+}
+
 /// What was colocated with it, or had no room beside it, can run now.
 #[test]
 fn what_the_transition_forgets_itself_does_not_disturb_it_but_is_looked_at_afterwards() {

@@ -26,16 +26,20 @@ pub enum Bug {
     FencesWhoComes,
     /// Whoever is held for fenced and lives comes back with all that it runs.
     JoinsWithWhatItRuns,
+    /// When a lost node has been fenced nobody looks at what may be started now.
+    RestsAfterFencing,
+    /// A new process does not know who is away for an upgrade.
+    ForgetsWhoIsAway,
 }
 
 impl Node {
     #[cfg(debug_assertions)]
-    pub(super) fn has_bug(&self, bug: Bug) -> bool {
+    pub(crate) fn has_bug(&self, bug: Bug) -> bool {
         self.config.bugs.fencing == Some(bug)
     }
 
     #[cfg(not(debug_assertions))]
-    pub(super) fn has_bug(&self, _bug: Bug) -> bool {
+    pub(crate) fn has_bug(&self, _bug: Bug) -> bool {
         false
     }
 }

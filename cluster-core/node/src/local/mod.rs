@@ -14,7 +14,7 @@ pub(crate) mod stopping_alone;
 use crate::replica::apply::pending_record;
 use crate::replica::entry::{Entry, Intent, Outcome};
 use crate::replica::status::{OpRecord, Part, slot};
-use crate::{Config, Executed, Node, OpStatus, OperationId, Output};
+use crate::{Config, Executed, Node, OpStatus, OperationId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -136,7 +136,10 @@ impl Node {
 
     pub(crate) fn take_executed(&mut self, executed: Executed) {
         let Some(job) = self.local.running.remove(&executed.id) else { return };
-        self.put(Output::Remember { key: format!("job/{}", executed.id), value: None });
+        #[cfg(debug_assertions)]
+        if self.config.bugs.forget_jobs_first {
+            self.forget_job(executed.id);
+        }
         let what = job.intent.clone();
         match job.purpose {
             Purpose::Ordered if executed.status == OpStatus::Lost => self.look_for(job),
@@ -144,6 +147,7 @@ impl Node {
             Purpose::Repeat => self.repeated(&job, &executed),
             Purpose::Ordered => self.finish(&job, &executed),
         }
+        self.forget_job(executed.id);
         self.run_queue(what.resource.id.clone());
     }
 

@@ -24,11 +24,11 @@ impl Node {
                 return;
             };
             if job.purpose == Purpose::Repeat && !self.is_asked_for(&job) {
-                self.put(Output::Remember { key: format!("job/{}", job.id), value: None });
+                self.forget_job(job.id);
                 continue;
             }
             if let Err(why) = self.may_execute(&job) {
-                self.put(Output::Remember { key: format!("job/{}", job.id), value: None });
+                let id = job.id;
                 let executed = Executed {
                     id: job.id,
                     status: OpStatus::NotExecuted,
@@ -42,6 +42,7 @@ impl Node {
                     Purpose::Repeat => self.repeated(&job, &executed),
                     Purpose::Look => self.looked(job, &executed),
                 }
+                self.forget_job(id);
                 continue;
             }
             self.execute(job);

@@ -6,7 +6,7 @@ use crate::membership::view::View;
 use crate::quorum::Memory;
 use crate::replica::entry::{Entry, Outcome};
 use crate::replica::status::{History, Part, slot};
-use crate::{Executed, Node, NodeId, OpStatus, Output, Start};
+use crate::{Executed, Node, NodeId, OpStatus, OperationId, Output, Start};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::VecDeque;
@@ -44,6 +44,12 @@ impl Node {
 
     pub(crate) fn remember_job(&mut self, job: &Job) {
         self.put(Output::Remember { key: format!("job/{}", job.id), value: Some(kept::write(job)) });
+    }
+
+    /// The last word about it: whoever dies before looks for its result once more, and one who dies after it
+    /// has told what came of it.
+    pub(crate) fn forget_job(&mut self, id: OperationId) {
+        self.put(Output::Remember { key: format!("job/{id}"), value: None });
     }
 
     pub(crate) fn set_local_attribute(&mut self, name: &str, value: Option<&str>) {
@@ -106,7 +112,7 @@ impl Node {
                 self.local.running.insert(job.id, job);
                 continue;
             }
-            self.put(Output::Remember { key: format!("job/{}", job.id), value: None });
+            let id = job.id;
             let status = if job.executed { OpStatus::Lost } else { OpStatus::NotExecuted };
             let executed = Executed {
                 id: job.id,
@@ -122,6 +128,7 @@ impl Node {
                 Purpose::Look => self.look_again(job),
                 Purpose::Ordered => self.finish(&job, &executed),
             }
+            self.forget_job(id);
         }
         if !start.remembered.is_empty() {
             let n = self.local.running.len();
@@ -268,7 +275,6 @@ impl Node {
             self.put(Output::Cancel(id));
         }
         for job in waiting {
-            self.put(Output::Remember { key: format!("job/{}", job.id), value: None });
             let exit_reason = "it is about a node that is gone".to_owned();
             let executed = Executed {
                 id: job.id,
@@ -279,6 +285,7 @@ impl Node {
                 queue_ms: 0,
             };
             self.finish(&job, &executed);
+            self.forget_job(job.id);
         }
     }
 }

@@ -223,6 +223,7 @@ impl Node {
         self.replica.updates = install.updates;
         self.target_changes();
         self.remember_boot();
+        self.keep_the_away();
         self.announce_view(was.as_ref(), &view);
         self.local_view_began(was.as_ref());
 

@@ -5,6 +5,7 @@ use super::entry::{Change, Entry};
 use super::status::{OpRecord, PENDING, RC_PENDING};
 use super::tickets;
 use crate::{Cib, Node};
+use rhapsody_api::core::FenceState;
 use rhapsody_cib::{Version, patch};
 use serde_json::json;
 
@@ -73,6 +74,7 @@ impl Node {
                 }
                 self.target_changes();
                 self.fencing_applied(*node, *incarnation);
+                self.clients_hear_of_fencing(*node, None);
                 self.ask_for_corosync_confs_again();
                 if *node == me && *incarnation == self.config.incarnation {
                     self.condemn("the cluster holds this node for fenced".to_owned());
@@ -81,6 +83,12 @@ impl Node {
             Entry::FenceEvent { key, event } => {
                 self.replica.status.fencings.set(*key, event.as_deref());
                 self.fencing_told(*key, event.as_deref());
+                if let Some(event) = event.as_deref().filter(|event| event.state != FenceState::Pending)
+                    && let Some(node) = self.id_of(&event.target)
+                {
+                    let failure = (event.state == FenceState::Failed).then_some(event.reason.as_deref());
+                    self.clients_hear_of_fencing(node, failure.map(Option::unwrap_or_default));
+                }
             }
             Entry::FenceHistoryCleaned { target } => {
                 self.replica.status.fencings.clean(target.as_deref());

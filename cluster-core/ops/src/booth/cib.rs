@@ -5,6 +5,7 @@ use crate::resource::create::{self, Kind};
 use crate::resource::tree;
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{cib_elements, ids, nvset, sections};
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -30,8 +31,7 @@ pub fn create(work: &mut Work<'_>, request: Create) -> Result<(), Stop> {
     let name = &request.instance_name;
     let config = config_path(name);
     if !services(work, &config).is_empty() {
-        let text = format!("booth instance '{name}' is already created as cluster resource");
-        return work.stop("BOOTH_ALREADY_IN_CIB", text);
+        return work.stop(messages::booth_already_in_cib(name));
     }
     let primitive = |kind: &str, agent: &str, option: &str, value: &str| create::Request {
         resource_id: ids::free(&work.cib, &format!("booth-{name}-{kind}")),
@@ -58,16 +58,12 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     let found = services(work, &config_path(name));
     if found.is_empty() {
         if !work.env.live {
-            work.warning(
-                "STOPPING_RESOURCES_BEFORE_DELETING_SKIPPED",
-                "Resources are not going to be stopped before deletion because the command does not run on a live cluster",
-            );
+            work.warning(messages::stopping_resources_before_deleting_skipped());
         }
-        return work.stop("BOOTH_NOT_EXISTS_IN_CIB", format!("booth instance '{name}' not found in cib"));
+        return work.stop(messages::booth_not_exists_in_cib(name));
     }
     if found.len() > 1 {
-        let text = format!("found more than one booth instance '{name}' in cib");
-        work.forceable(request.force_flags.force(), "BOOTH_MULTIPLE_TIMES_IN_CIB", text);
+        work.forceable(request.force_flags.force(), messages::booth_multiple_times_in_cib(name));
         work.check()?;
     }
     let ids = found.into_iter().flat_map(|service| with_address(work, service)).collect();

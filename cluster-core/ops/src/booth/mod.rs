@@ -6,6 +6,7 @@ pub mod setup;
 pub mod ticket;
 
 use crate::reports::Reports;
+use rhapsody_api::messages;
 
 /// Where the files of an instance are.
 pub const FOLDER: &str = "/etc/booth";
@@ -15,8 +16,7 @@ pub const DEFAULT_NAME: &str = "booth";
 /// Tells when a name would lead out of the folder.
 pub fn check_name(name: &str, reports: &mut Reports) {
     if name.is_empty() || name.starts_with('.') || name.contains(|c: char| c == '/' || c.is_control()) {
-        let text = format!("booth name '{name}' is not valid, it cannot be empty or contain / characters");
-        reports.error("BOOTH_INVALID_NAME", text);
+        reports.error(messages::booth_invalid_name(name));
     }
 }
 

@@ -3,7 +3,7 @@
 use super::file::BoothConf;
 use crate::reports::Reports;
 use crate::work::Stop;
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::messages;
 use std::collections::BTreeSet;
 
 const SITES_MIN: usize = 2;
@@ -19,27 +19,20 @@ pub struct Request {
 pub fn run(request: &Request, reports: &mut Reports) -> Result<BoothConf, Stop> {
     let Request { sites, arbitrators, authfile } = request;
     if sites.len() < SITES_MIN {
-        let text = format!(
-            "lack of sites for booth configuration (need {SITES_MIN} at least): sites {}",
-            if sites.is_empty() { "missing".to_owned() } else { quoted(sites) }
-        );
-        reports.error("BOOTH_LACK_OF_SITES", text);
+        reports.error(messages::booth_lack_of_sites(sites, SITES_MIN));
     }
     let peers = sites.len() + arbitrators.len();
     if peers % 2 == 0 {
-        let text = format!("odd number of peers is required (entered {peers} peers)");
-        reports.error("BOOTH_EVEN_PEERS_NUM", text);
+        reports.error(messages::booth_even_peers_num(peers));
     }
     let mut seen = BTreeSet::new();
     let twice: Vec<&String> = sites.iter().chain(arbitrators).filter(|peer| !seen.insert(*peer)).collect();
     if !twice.is_empty() {
-        let text = format!("duplicate address for booth configuration: {}", quoted(twice));
-        reports.error("BOOTH_ADDRESS_DUPLICATION", text);
+        reports.error(messages::booth_address_duplication(&twice));
     }
     for peer in seen {
         if peer.is_empty() || peer.contains(|c: char| c.is_whitespace() || c.is_control() || c == '"') {
-            let text = format!("'{}' is not an address", peer.escape_debug());
-            reports.error("INVALID_OPTION_VALUE", text);
+            reports.error(messages::invalid_option_value_no_address(peer));
         }
     }
     reports.check()?;

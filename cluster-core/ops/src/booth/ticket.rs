@@ -1,10 +1,10 @@
 //! `booth ticket add`, `remove`: the tickets of a booth configuration.
 
 use super::file::{BoothConf, TICKET_NAME_MAX};
-use crate::conf::options::Options;
+use crate::options::Options;
 use crate::reports::Reports;
 use crate::work::Stop;
-use rhapsody_agents_catalog::check::invalid_text;
+use rhapsody_api::{Message, messages};
 
 const OPTIONS: &[&str] = &[
     "acquire-after",
@@ -45,8 +45,7 @@ pub fn add(
 ) -> Result<(), Stop> {
     check_name(name, reports);
     if conf.ticket(name).is_some() {
-        let text = format!("booth ticket name '{name}' already exists in configuration");
-        reports.error("BOOTH_TICKET_DUPLICATE", text);
+        reports.error(messages::booth_ticket_duplicate(name));
     }
     check_options(&options, force, reports);
     reports.check()?;
@@ -55,49 +54,42 @@ pub fn add(
 }
 
 pub fn remove(conf: &mut BoothConf, name: &str, reports: &mut Reports) -> Result<(), Stop> {
-    if conf.remove_ticket(name) {
-        return Ok(());
-    }
-    reports.stop("BOOTH_TICKET_DOES_NOT_EXIST", format!("booth ticket name '{name}' does not exist"))
+    if conf.remove_ticket(name) { Ok(()) } else { reports.stop(messages::booth_ticket_does_not_exist(name)) }
 }
 
-fn check_name(name: &str, reports: &mut Reports) {
-    if let Some(text) = name_problem(name) {
-        reports.error("BOOTH_TICKET_NAME_INVALID", text);
+pub(crate) fn check_name(name: &str, reports: &mut Reports) {
+    if let Some(message) = name_problem(name) {
+        reports.error(message);
     }
 }
 
 /// Why booth knows no ticket of this name.
-pub(crate) fn name_problem(name: &str) -> Option<String> {
+fn name_problem(name: &str) -> Option<Message> {
     let letters = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-    (name.is_empty() || name.len() > TICKET_NAME_MAX || !letters).then(|| {
-        format!("booth ticket name '{name}' is not valid, use up to {TICKET_NAME_MAX} alphanumeric characters or dash")
-    })
+    let fits = (1..=TICKET_NAME_MAX).contains(&name.len());
+    (!fits || !letters).then(|| messages::booth_ticket_name_invalid(name, TICKET_NAME_MAX))
 }
 
 fn check_options(options: &Options, force: bool, reports: &mut Reports) {
-    let known: Vec<String> = OPTIONS.iter().map(|name| (*name).to_owned()).collect();
-    let unknown = options.keys().filter(|name| !OPTIONS.contains(&name.as_str())).cloned();
-    let (global, unknown): (Vec<String>, Vec<String>) =
+    let unknown = options.keys().filter(|name| !OPTIONS.contains(&name.as_str()));
+    let (global, unknown): (Vec<&String>, Vec<&String>) =
         unknown.partition(|name| GLOBAL.contains(&name.as_str()));
     if !global.is_empty() {
-        reports.error("INVALID_OPTIONS", invalid_text("booth ticket", &global, &known));
+        reports.error(messages::invalid_options("booth ticket", &global, OPTIONS));
     }
     if !unknown.is_empty() {
-        reports.forceable(force, "INVALID_OPTIONS", invalid_text("booth ticket", &unknown, &known));
+        reports.forceable(force, messages::invalid_options("booth ticket", &unknown, OPTIONS));
     }
     for (name, value) in options {
         if value.is_empty() {
-            reports.error("INVALID_OPTION_VALUE", format!("{name} cannot be empty"));
+            reports.error(messages::option_cannot_be_empty(name));
         } else if value.chars().chain(name.chars()).any(char::is_control) {
-            let text = format!("{name} cannot contain control characters");
-            reports.error("INVALID_OPTION_VALUE", text);
+            reports.error(messages::option_cannot_contain(name, value, "control"));
         }
     }
-    if let Some(mode) = options.get("mode").filter(|mode| !mode.is_empty())
-        && !["auto", "manual"].contains(&mode.as_str())
+    const MODES: &[&str] = &["auto", "manual"];
+    if let Some(mode) = options.get("mode").filter(|mode| !mode.is_empty() && !MODES.contains(&mode.as_str()))
     {
-        let text = format!("'{mode}' is not a valid mode value, use 'auto', 'manual'");
-        reports.forceable(force, "INVALID_OPTION_VALUE", text);
+        reports.forceable(force, messages::invalid_option_value("mode", mode, MODES));
     }
 }

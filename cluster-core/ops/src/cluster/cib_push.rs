@@ -3,10 +3,11 @@
 use crate::property::set::warn_of_quorum_policy;
 use crate::sections;
 use crate::work::{ForceFlags, Stop, Work};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, Version, patch};
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
+use std::fmt::Display;
 
 /// What `scope` may name.
 pub const SCOPES: &[&str] = &[
@@ -38,7 +39,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
     let old = work.cib.clone();
     let pushed = match (&request.diff_against, &request.scope) {
         (Some(_), Some(_)) => {
-            return work.stop("CIB_PUSH_ERROR", "Cannot use both scope and diff-against");
+            return work.stop(messages::cib_push_error_scope_and_diff());
         }
         (Some(base), None) => difference(work, base, &request.cib)?,
         (None, Some(scope)) => {
@@ -58,29 +59,22 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
     Ok(pushed)
 }
 
-fn parse(work: &mut Work<'_>, text: &str, what: &str) -> Result<Document, Stop> {
-    Document::parse(text)
-        .or_else(|error| work.stop("CIB_PUSH_ERROR", format!("unable to parse {what}: {error}")))
-}
-
-fn parse_cib(work: &mut Work<'_>, text: &str, what: &str) -> Result<Cib, Stop> {
-    Cib::parse(text).or_else(|error| work.stop("CIB_PUSH_ERROR", format!("unable to parse {what}: {error}")))
+fn readable<T, E: Display>(work: &mut Work<'_>, parsed: Result<T, E>, what: &str) -> Result<T, Stop> {
+    parsed.or_else(|error| work.stop(messages::cib_push_error_unreadable(what, &error.to_string())))
 }
 
 fn difference(work: &mut Work<'_>, base: &str, target: &str) -> Result<bool, Stop> {
-    let base = parse_cib(work, base, "original cib")?;
-    let target = parse_cib(work, target, "new cib")?;
+    let base = readable(work, Cib::parse(base), "original cib")?;
+    let target = readable(work, Cib::parse(target), "new cib")?;
     let version = work.cib.version();
     let Some(difference) = patch::diff(&base, &target) else {
-        let text = "The new CIB is the same as the original CIB, nothing to push.";
-        work.report(Report::info("CIB_PUSH_NOTHING", text));
+        work.report(Report::info(messages::cib_push_nothing()));
         return Ok(false);
     };
     let applied =
         patch::Patch::parse(&difference).and_then(|difference| difference.apply_unchecked(&mut work.cib));
     if let Err(error) = applied {
-        let text = format!("the difference does not fit the CIB: {error}");
-        return work.stop("CIB_PUSH_ERROR", text);
+        return work.stop(messages::cib_push_error_difference(&error.to_string()));
     }
     work.cib.set_version(version);
     Ok(true)
@@ -88,38 +82,31 @@ fn difference(work: &mut Work<'_>, base: &str, target: &str) -> Result<bool, Sto
 
 fn section(work: &mut Work<'_>, scope: &str, text: &str) -> Result<(), Stop> {
     if !SCOPES.contains(&scope) {
-        let text = format!("invalid CIB scope '{scope}', use one of: {}", SCOPES.join(", "));
-        return work.stop("CIB_LOAD_ERROR_SCOPE_MISSING", text);
+        return work.stop(messages::cib_load_error_scope_missing(scope, SCOPES));
     }
-    let document = parse(work, text, "new cib")?;
+    let document = readable(work, Document::parse(text), "new cib")?;
     let source = match document.name(document.root()) {
         name if name == scope => Some(document.root()),
         "cib" => section_of(&document, scope),
         _ => None,
     };
     let Some(source) = source else {
-        let text = format!("unable to push cib, scope '{scope}' not present in new cib");
-        return work.stop("CIB_PUSH_ERROR", text);
+        return work.stop(messages::cib_push_error_scope_missing(scope));
     };
     replace(&mut work.cib, scope, &document, source);
     Ok(())
 }
 
 fn whole(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
-    let document = parse(work, &request.cib, "new cib")?;
+    let document = readable(work, Document::parse(&request.cib), "new cib")?;
     if document.name(document.root()) == "configuration" {
         return section(work, "configuration", &request.cib);
     }
-    let new = parse_cib(work, &request.cib, "new cib")?;
+    let new = readable(work, Cib::parse(&request.cib), "new cib")?;
     let (theirs, ours) = (new.version(), work.cib.version());
     if (theirs.admin_epoch, theirs.epoch) < (ours.admin_epoch, ours.epoch) && !request.force_flags.force() {
-        let text = format!(
-            "Unable to push to the CIB because pushed configuration ({}.{}) is older than existing one ({}.{}). \
-             If you are sure you want to push this configuration, try to use --config to replace only configuration part \
-             instead of whole CIB. Otherwise get current configuration by running command 'pcs cluster cib' and update that",
-            theirs.admin_epoch, theirs.epoch, ours.admin_epoch, ours.epoch
-        );
-        work.report(Report::error("CIB_PUSH_ERROR", text).forceable("FORCE"));
+        let text = |version: Version| format!("{}.{}", version.admin_epoch, version.epoch);
+        work.forceable(false, messages::cib_push_error_older(&text(theirs), &text(ours)));
         return Err(Stop);
     }
     refuse_to_undo(work, &new, request.force_flags.force())?;
@@ -131,8 +118,7 @@ fn whole(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
         return Ok(());
     }
     let Some(source) = section_of(&document, "configuration") else {
-        let text = "unable to push cib, scope 'configuration' not present in new cib";
-        return work.stop("CIB_PUSH_ERROR", text);
+        return work.stop(messages::cib_push_error_scope_missing("configuration"));
     };
     for name in ["validate-with", "crm_feature_set", "remote-tls-port", "remote-clear-port"] {
         let root = work.cib.root();
@@ -157,28 +143,14 @@ fn refuse_to_undo(work: &mut Work<'_>, new: &Cib, force: bool) -> Result<(), Sto
     if !work.env.live || copied == now || force {
         return Ok(());
     }
-    let text = format!(
-        "Unable to push to the CIB because the cluster's configuration was changed ({now}) after the pushed one was \
-         copied ({copied}), and that would be undone. Push only what you have changed, with diff-against=ORIGINAL, \
-         or use --config to replace the configuration all the same"
-    );
-    work.report(Report::error("CIB_PUSH_ERROR", text).forceable("FORCE"));
+    work.forceable(false, messages::cib_push_error_changed_meanwhile(&now, &copied));
     Err(Stop)
 }
 
 /// Refuses what Pacemaker's schemas would refuse, unless the CIB has that mistake already.
 fn check_structure(work: &mut Work<'_>, old: &Cib) -> Result<(), Stop> {
-    const SHOWN_MAX: usize = 10;
-    let found = work.cib.errors_since(old);
-    if found.is_empty() {
-        return Ok(());
-    }
-    let mut lines: Vec<String> = found.iter().take(SHOWN_MAX).map(|problem| format!("  {problem}")).collect();
-    if found.len() > SHOWN_MAX {
-        lines.push(format!("  and {} more", found.len() - SHOWN_MAX));
-    }
-    let text = format!("the CIB to push is not valid, nothing was changed:\n{}", lines.join("\n"));
-    work.stop("CIB_PUSH_ERROR", text)
+    let found: Vec<String> = work.cib.errors_since(old).iter().map(ToString::to_string).collect();
+    if found.is_empty() { Ok(()) } else { work.stop(messages::cib_push_error_invalid(&found)) }
 }
 
 /// `configuration`, or a section of it.

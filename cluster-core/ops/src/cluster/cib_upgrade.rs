@@ -1,7 +1,7 @@
 //! `cluster cib-upgrade`: the CIB in the words of the newest schema.
 
 use crate::work::{Stop, Work};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use serde::{Deserialize, Serialize};
 
@@ -18,8 +18,7 @@ pub fn run(work: &mut Work<'_>, _: Request) -> Result<(), Stop> {
         (version.epoch, version.num_updates) = if same { (1, 2) } else { (2, 0) };
         work.set_exact_version(version);
     }
-    let text = "Cluster CIB has been upgraded to latest version";
-    work.report(Report::info("CIB_UPGRADE_SUCCESSFUL", text));
+    work.report(Report::info(messages::cluster_cib_upgrade_successful()));
     Ok(())
 }
 

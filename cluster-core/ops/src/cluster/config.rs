@@ -1,11 +1,12 @@
 //! `cluster config show`: corosync.conf as one typed answer (pcs's `CorosyncConfDto`).
 
 use crate::conf::ConfWork;
-use crate::conf::options::{Options, Table};
 use crate::conf::tables;
+use crate::options::{Options, Table};
 use crate::quorum::config as quorum;
 use crate::work::Stop;
 use indexmap::IndexMap;
+use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section, Transport};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -53,8 +54,7 @@ pub fn run(work: &mut ConfWork<'_>, _: Request) -> Result<CorosyncConf, Stop> {
     let conf = &work.conf;
     let totem = |table: &Table, prefix: &str| known(conf.root().sections("totem"), table, prefix);
     if nodes.iter().any(|node| node.nodeid.is_empty()) {
-        let text = "Some nodes are missing IDs in corosync.conf. Edit corosync.conf and make sure all nodes have their nodeid set.";
-        return work.reports.stop("COROSYNC_CONFIG_MISSING_IDS_OF_NODES", text);
+        return work.reports.stop(messages::corosync_config_missing_ids_of_nodes());
     }
     Ok(CorosyncConf {
         cluster_name: conf.get("totem", "cluster_name").unwrap_or_default().to_owned(),
@@ -74,15 +74,13 @@ pub fn run(work: &mut ConfWork<'_>, _: Request) -> Result<CorosyncConf, Stop> {
 /// Of the file; what nobody supports is refused.
 pub(super) fn transport(work: &mut ConfWork<'_>) -> Result<Transport, Stop> {
     let Some(text) = work.conf.get("totem", "transport") else { return Ok(Transport::Knet) };
-    Transport::parse(text).map_or_else(
-        || {
-            let text = format!(
-                "Transport '{text}' currently configured in corosync.conf is unsupported. Supported transport types are: 'knet', 'udp', 'udpu'"
-            );
-            work.reports.stop("COROSYNC_CONFIG_UNSUPPORTED_TRANSPORT", text)
-        },
-        Ok,
-    )
+    match Transport::parse(text) {
+        Some(transport) => Ok(transport),
+        None => {
+            let message = messages::corosync_config_unsupported_transport(text, tables::TRANSPORTS);
+            work.reports.stop(message)
+        }
+    }
 }
 
 /// The options of a table that the sections have, without the prefix they carry in the file.
@@ -102,8 +100,7 @@ fn known<'a>(sections: impl Iterator<Item = &'a Section>, table: &Table, prefix:
 pub(super) fn named_nodes(work: &mut ConfWork<'_>) -> Result<Vec<Node>, Stop> {
     let nodes = nodes(&work.conf);
     if nodes.iter().any(|node| node.name.is_empty()) {
-        let text = "Some nodes are missing names in corosync.conf, unable to continue. Edit corosync.conf and make sure all nodes have their name set.";
-        return work.reports.stop("COROSYNC_CONFIG_MISSING_NAMES_OF_NODES", text);
+        return work.reports.stop(messages::corosync_config_missing_names_of_nodes());
     }
     Ok(nodes)
 }

@@ -2,7 +2,8 @@
 
 use crate::conf::ConfWork;
 use crate::work::Stop;
-use rhapsody_conf::{Conf, Severity};
+use rhapsody_api::messages;
+use rhapsody_conf::{Conf, Problem, Severity};
 use serde::Deserialize;
 
 #[derive(Debug, Deserialize)]
@@ -16,22 +17,19 @@ pub struct Request {
 pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
     let was = parse(work, &request.was)?;
     if was.canonical() != work.conf.canonical() {
-        let text = "corosync.conf was changed by somebody else meanwhile; begin again from what it is now";
-        return work.reports.stop("COROSYNC_CONFIG_CHANGED_MEANWHILE", text);
+        return work.reports.stop(messages::corosync_config_changed_meanwhile());
     }
     let conf = parse(work, &request.text)?;
     let known = was.check();
-    for problem in conf.check() {
-        match problem.severity {
-            Severity::Error => work.reports.error("COROSYNC_CONFIG_INVALID", problem.to_string()),
-            Severity::Warning if known.iter().any(|known| known.message == problem.message) => {}
-            Severity::Warning => work.reports.warning("COROSYNC_CONFIG_DOUBTFUL", problem.to_string()),
+    for Problem { severity, line, message } in conf.check() {
+        match severity {
+            Severity::Error => work.reports.error(messages::corosync_config_invalid(line, &message)),
+            Severity::Warning if known.iter().any(|known| known.message == message) => {}
+            Severity::Warning => work.reports.warning(messages::corosync_config_doubtful(line, &message)),
         }
     }
     if names(&was) != names(&conf) {
-        let text = "nodes come, go and change their names by 'cluster node add', 'remove' and 'rename-corosync': \
-                    there is more to do for that than to change corosync.conf";
-        work.reports.error("COROSYNC_CONFIG_OTHER_NODES", text);
+        work.reports.error(messages::corosync_config_other_nodes());
     }
     work.reports.check()?;
     work.conf = conf;
@@ -39,7 +37,8 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
 }
 
 fn parse(work: &mut ConfWork<'_>, text: &str) -> Result<Conf, Stop> {
-    Conf::parse(text).or_else(|error| work.reports.stop("PARSE_ERROR_COROSYNC_CONF", error.to_string()))
+    Conf::parse(text)
+        .or_else(|error| work.reports.stop(messages::parse_error_corosync_conf(&error.to_string())))
 }
 
 fn names(conf: &Conf) -> Vec<String> {

@@ -2,10 +2,11 @@
 
 use super::config::transport;
 use crate::conf::ConfWork;
-use crate::conf::options::{Check, Options, Table};
 use crate::conf::tables;
+use crate::options::{Check, Options, Table};
 use crate::reports::Reports;
 use crate::work::Stop;
+use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Transport};
 use serde::Deserialize;
 
@@ -74,14 +75,12 @@ fn set(conf: &mut Conf, prefix: &str, mut options: Options) {
 pub(super) fn cipher_needs_hash(cipher: Option<&str>, hash: Option<&str>, reports: &mut Reports) {
     let on = |value: Option<&str>| value.is_some_and(|value| value != "none");
     if on(cipher) && !on(hash) {
-        let text = "If crypto option 'cipher' is enabled, crypto option 'hash' must be enabled as well";
-        reports.error("PREREQUISITE_OPTION_MUST_BE_ENABLED_AS_WELL", text);
+        reports.error(messages::prerequisite_option_must_be_enabled_as_well("crypto", "cipher", "hash"));
     }
 }
 
 pub(super) fn only_with_knet(kind: &str, options: &Options, reports: &mut Reports) {
     if !options.is_empty() {
-        let text = format!("The udp/udpu transport does not support '{kind}' options, use 'knet' transport");
-        reports.error("COROSYNC_TRANSPORT_UNSUPPORTED_OPTIONS", text);
+        reports.error(messages::corosync_transport_unsupported_options(kind, "udp/udpu", &["knet"]));
     }
 }

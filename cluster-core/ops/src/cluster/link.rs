@@ -3,13 +3,12 @@
 use super::config::{Node, links, named_nodes, transport};
 use super::setup_nodes::repeated;
 use super::{link_check, setup_links};
-use crate::conf::options::{Check, Options};
 use crate::conf::{ConfWork, tables};
+use crate::options::{Check, Options};
 use crate::work::{ForceFlags, Stop};
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section, Transport, defaults, link_key};
 use serde::Deserialize;
-use std::collections::BTreeSet;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -42,16 +41,14 @@ pub struct Update {
 
 pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     let Add { node_addr_map, mut link_options, force_flags } = request;
-    let transport = transport_with_links(work, "adding")?;
+    let transport = transport_with_links(work, true)?;
     let nodes = named_nodes(work)?;
     let present = numbers(&nodes);
     let most = usize::from(defaults::LINKS);
     if present.len() >= most {
-        let text = format!(
-            "Cannot add 1 link, there would be {} links defined which is more than allowed number of {most} links",
-            present.len() + 1
-        );
-        return work.reports.stop("COROSYNC_CANNOT_ADD_REMOVE_LINKS_TOO_MANY_FEW_LINKS", text);
+        let after = present.len() + 1;
+        let message = messages::corosync_cannot_add_remove_links_too_many_few_links(1, after, most, true);
+        return work.reports.stop(message);
     }
     setup_links::check_one(&link_options, transport, &mut work.reports);
     let free = (0..defaults::LINKS).map(|number| number.to_string()).find(|n| !present.contains(n));
@@ -59,8 +56,7 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     let wanted = link_options.shift_remove("linknumber").and_then(|number| number.parse::<u8>().ok());
     let number = wanted.map(|number| number.to_string()).or(free).unwrap_or_default();
     if present.contains(&number) {
-        let text = format!("Cannot add link '{number}', it already exists");
-        work.reports.error("COROSYNC_LINK_ALREADY_EXISTS_CANNOT_ADD", text);
+        work.reports.error(messages::corosync_link_already_exists_cannot_add(&number));
     }
     link_check::complete(work, &nodes, &node_addr_map);
     link_check::addresses(work, &nodes, &number, &node_addr_map, transport, force_flags.force());
@@ -74,28 +70,21 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
 
 pub fn remove(work: &mut ConfWork<'_>, request: Remove) -> Result<(), Stop> {
     let gone = request.linknumber_list;
-    transport_with_links(work, "removing")?;
+    transport_with_links(work, false)?;
     let present = numbers(&named_nodes(work)?);
     let twice = repeated(gone.iter().map(String::as_str));
     if !twice.is_empty() {
-        let text = format!("Link numbers must be unique, duplicate link numbers: {}", quoted(twice));
-        work.reports.error("COROSYNC_LINK_NUMBER_DUPLICATION", text);
+        work.reports.error(messages::corosync_link_number_duplication(&twice));
     }
-    let unknown: BTreeSet<&String> = gone.iter().filter(|number| !present.contains(*number)).collect();
+    let mut unknown: Vec<&String> = gone.iter().filter(|number| !present.contains(*number)).collect();
+    unknown.sort();
+    unknown.dedup();
     if !unknown.is_empty() {
-        let s = if unknown.len() == 1 { "" } else { "s" };
-        let text = format!(
-            "Cannot remove non-existent link{s} {}, existing links: {}",
-            quoted(unknown),
-            quoted(&present)
-        );
-        work.reports.error("COROSYNC_LINK_DOES_NOT_EXIST_CANNOT_REMOVE", text);
+        work.reports.error(messages::corosync_link_does_not_exist_cannot_remove(&unknown, &present));
     } else if present.iter().all(|number| gone.contains(number)) {
-        let links = if present.len() == 1 { "1 link".to_owned() } else { format!("{} links", present.len()) };
-        let text = format!(
-            "Cannot remove {links}, there would be no links defined which is less than allowed number of 1 link"
-        );
-        work.reports.error("COROSYNC_CANNOT_ADD_REMOVE_LINKS_TOO_MANY_FEW_LINKS", text);
+        let all = present.len();
+        let message = messages::corosync_cannot_add_remove_links_too_many_few_links(all, 0, 1, false);
+        work.reports.error(message);
     }
     work.reports.check()?;
     for number in &gone {
@@ -113,11 +102,7 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
     let nodes = named_nodes(work)?;
     let present = numbers(&nodes);
     if !present.contains(&number) {
-        let text = format!(
-            "Cannot set options for non-existent link '{number}', existing links: {}",
-            quoted(&present)
-        );
-        return work.reports.stop("COROSYNC_LINK_DOES_NOT_EXIST_CANNOT_UPDATE", text);
+        return work.reports.stop(messages::corosync_link_does_not_exist_cannot_update(&number, &present));
     }
     let table = tables::link_update(transport);
     Check { kind: "link", table, update: true, force: None }.run(&link_options, &mut work.reports);
@@ -136,20 +121,22 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
 }
 
 /// Only knet has more than one link.
-fn transport_with_links(work: &mut ConfWork<'_>, doing: &str) -> Result<Transport, Stop> {
+fn transport_with_links(work: &mut ConfWork<'_>, add: bool) -> Result<Transport, Stop> {
     match transport(work)? {
         Transport::Knet => Ok(Transport::Knet),
         other => {
-            let text =
-                format!("Cluster is using {} transport which does not support {doing} links", other.as_str());
-            work.reports.stop("COROSYNC_CANNOT_ADD_REMOVE_LINKS_BAD_TRANSPORT", text)
+            work.reports.stop(messages::corosync_cannot_add_remove_links_bad_transport(other.as_str(), add))
         }
     }
 }
 
 /// A link is there when a node has an address on it.
-fn numbers(nodes: &[Node]) -> BTreeSet<String> {
-    nodes.iter().flat_map(|node| node.addrs.iter().map(|address| address.link.clone())).collect()
+fn numbers(nodes: &[Node]) -> Vec<String> {
+    let mut numbers: Vec<String> =
+        nodes.iter().flat_map(|node| node.addrs.iter().map(|address| address.link.clone())).collect();
+    numbers.sort();
+    numbers.dedup();
+    numbers
 }
 
 fn node_sections(conf: &mut Conf) -> impl Iterator<Item = &mut Section> {

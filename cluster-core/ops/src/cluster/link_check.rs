@@ -3,8 +3,8 @@
 use super::config::Node;
 use super::setup_nodes::{ip_versions, repeated, unresolvable};
 use crate::conf::ConfWork;
-use crate::conf::options::Options;
-use rhapsody_agents_catalog::check::quoted;
+use crate::options::{FORBIDDEN, Options};
+use rhapsody_api::messages;
 use rhapsody_conf::{Section, Transport};
 
 /// The addresses of nodes, by name, on the link of this number as they are to be.
@@ -17,15 +17,13 @@ pub(super) fn addresses(
     force: bool,
 ) {
     for name in given.keys().filter(|name| !nodes.iter().any(|node| node.name == **name)) {
-        let text = format!("Node '{name}' does not appear to exist in configuration");
-        work.reports.error("NODE_NOT_FOUND", text);
+        work.reports.error(messages::node_not_found(name));
     }
     for (name, address) in given {
         if address.is_empty() {
-            let text = format!("Empty address set for node '{name}', an address cannot be empty");
-            work.reports.error("NODE_ADDRESSES_CANNOT_BE_EMPTY", text);
+            work.reports.error(messages::node_addresses_cannot_be_empty(name));
         } else if !Section::can_hold(address) {
-            work.reports.error("INVALID_OPTION_VALUE", "node address cannot contain {}\\n\\r characters");
+            work.reports.error(messages::option_cannot_contain("node address", address, FORBIDDEN));
         }
     }
     unique(work, nodes, number, given);
@@ -39,9 +37,7 @@ pub(super) fn addresses(
 /// Which nodes would be without an address on a new link?
 pub(super) fn complete(work: &mut ConfWork<'_>, nodes: &[Node], given: &Options) {
     for node in nodes.iter().filter(|node| !given.contains_key(&node.name)) {
-        let text =
-            format!("1 address must be specified for a node, 0 addresses specified for node '{}'", node.name);
-        work.reports.error("COROSYNC_BAD_NODE_ADDRESSES_COUNT", text);
+        work.reports.error(messages::corosync_bad_node_addresses_count(&node.name, 0, 1, 1));
     }
 }
 
@@ -59,7 +55,6 @@ fn unique(work: &mut ConfWork<'_>, nodes: &[Node], number: &str, given: &Options
     let mut twice = repeated(all.filter(|address| !address.is_empty()));
     twice.retain(|address| given.values().any(|new| new == address));
     if !twice.is_empty() {
-        let text = format!("Node addresses must be unique, duplicate addresses: {}", quoted(twice));
-        work.reports.error("NODE_ADDRESSES_DUPLICATION", text);
+        work.reports.error(messages::node_addresses_duplication(&twice));
     }
 }

@@ -22,16 +22,14 @@ pub mod uuid;
 use crate::nvset;
 use crate::resource::tree;
 use crate::work::Work;
-use rhapsody_agents_catalog::check::{forceable, quoted};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 
 /// The address that was given, or the node's name, which is told.
 fn address_or_name(work: &mut Work<'_>, name: &str, given: Option<&str>) -> String {
     if let Some(address) = given {
         return address.to_owned();
     }
-    let text = format!("No addresses specified for host '{name}', using '{name}'");
-    work.report(Report::info("USING_DEFAULT_ADDRESS_FOR_HOST", text));
+    work.report(Report::info(messages::using_default_address_for_host(name, name)));
     name.to_owned()
 }
 
@@ -63,14 +61,8 @@ fn node_addresses(work: &Work<'_>) -> Vec<String> {
 /// What is wrong when a name is to mean exactly one remote or guest node.
 fn none_or_many(who: &str, kind: &str, found: &[String], force: bool) -> Option<Report> {
     match found {
-        [] => {
-            let text = format!("{kind} node '{who}' does not appear to exist in configuration");
-            Some(Report::error("NODE_NOT_FOUND", text))
-        }
+        [] => Some(Report::error(messages::node_not_found_of_kind(who, kind))),
         [_] => None,
-        many => {
-            let text = format!("more than one resource for '{who}' found: {}", quoted(many));
-            Some(forceable(force, "MULTIPLE_RESULTS_FOUND", text))
-        }
+        many => Some(Report::unless_forced(force, messages::multiple_results_found("resource", who, many))),
     }
 }

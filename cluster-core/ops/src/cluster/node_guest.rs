@@ -1,11 +1,11 @@
 //! `cluster node add-guest`, `remove-guest`: a resource (a virtual machine) that is a node itself.
 
 use super::node_files;
-use crate::conf::options::Options;
+use crate::options::Options;
 use crate::resource::tree;
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, nvset, values};
-use rhapsody_agents_catalog::check::invalid_text;
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -58,37 +58,30 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
 }
 
 fn check_options(work: &mut Work<'_>, options: &Options) {
-    let unknown = options.keys().filter(|name| !OPTIONS.contains(&name.as_str()));
-    let unknown: Vec<String> = unknown.cloned().collect();
+    let unknown: Vec<&String> = options.keys().filter(|name| !OPTIONS.contains(&name.as_str())).collect();
     if !unknown.is_empty() {
-        let known: Vec<String> = OPTIONS.iter().map(|name| (*name).to_owned()).collect();
-        work.error("INVALID_OPTIONS", invalid_text("guest", &unknown, &known));
+        work.error(messages::invalid_options("guest", &unknown, OPTIONS));
     }
     if let Some(timeout) = options.get("remote-connect-timeout")
         && values::interval_ms(timeout).is_none()
     {
-        let text = values::invalid_value(timeout, "remote-connect-timeout", values::INTERVAL_HINT);
-        work.error("INVALID_OPTION_VALUE", text);
+        work.error(messages::invalid_option_value("remote-connect-timeout", timeout, values::INTERVAL_HINT));
     }
     if let Some(port) = options.get("remote-port")
         && !port.parse::<u16>().is_ok_and(|port| port > 0)
     {
-        let text = values::invalid_value(port, "remote-port", "a port number (1..65535)");
-        work.error("INVALID_OPTION_VALUE", text);
+        work.error(messages::invalid_option_value("remote-port", port, "a port number (1..65535)"));
     }
 }
 
 fn check_names(work: &mut Work<'_>, name: &str, address: &str) {
     if name.is_empty() {
-        work.error("INVALID_OPTION_VALUE", "node name cannot be empty");
+        work.error(messages::option_cannot_be_empty("node name"));
     } else if ids::find(&work.cib, name).is_some() || super::node_names(work).iter().any(|n| n == name) {
-        let text = format!(
-            "Cannot set name of the guest node to '{name}' because that ID already exists in the cluster configuration."
-        );
-        work.error("GUEST_NODE_NAME_ALREADY_EXISTS", text);
+        work.error(messages::guest_node_name_already_exists(name));
     }
     if super::node_addresses(work).iter().any(|used| used == address) {
-        work.error("ID_ALREADY_EXISTS", format!("'{address}' already exists"));
+        work.error(messages::id_already_exists(address));
     }
 }
 
@@ -96,18 +89,17 @@ fn check_names(work: &mut Work<'_>, name: &str, address: &str) {
 fn find(work: &mut Work<'_>, id: &str) -> Option<Element> {
     match ids::find(&work.cib, id) {
         None => {
-            work.error("ID_NOT_FOUND", format!("resource '{id}' does not exist"));
+            work.error(messages::id_not_found(id, &["primitive"]));
             None
         }
         Some(element) if work.cib.name(element) != "primitive" => {
-            let text = format!("'{id}' is not a resource");
-            work.error("ID_BELONGS_TO_UNEXPECTED_TYPE", text);
+            let what = work.cib.name(element).to_owned();
+            work.error(messages::id_belongs_to_unexpected_type(id, &["primitive"], &what));
             None
         }
         Some(element) => {
             if nvset::value(&work.cib, element, "meta_attributes", "remote-node").is_some() {
-                let text = format!("the resource '{id}' is already a guest node");
-                work.error("RESOURCE_IS_GUEST_NODE_ALREADY", text);
+                work.error(messages::resource_is_guest_node_already(id));
             }
             Some(element)
         }

@@ -7,7 +7,7 @@ use crate::resource::tree;
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{cib_elements, ids, nvset, sections};
 use rhapsody_agents_catalog::Metadata;
-use rhapsody_agents_catalog::check::{invalid_text, quoted};
+use rhapsody_api::{Report, messages};
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -52,10 +52,10 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
         ..create::Request::default()
     };
     if super::node_names(work).contains(&name) && ids::find(&work.cib, &name).is_none() {
-        work.error("ID_ALREADY_EXISTS", format!("'{name}' already exists"));
+        work.error(messages::id_already_exists(&name));
     }
     if address != name && super::node_addresses(work).contains(&address) {
-        work.error("ID_ALREADY_EXISTS", format!("'{address}' already exists"));
+        work.error(messages::id_already_exists(&address));
     }
     work.check()?;
     let prepared = create::prepare(work, &primitive, Kind::Remote)?;
@@ -76,8 +76,8 @@ pub(crate) fn without_server(
     let mut metadata = metadata.clone();
     metadata.parameters.retain(|parameter| parameter.name != "server");
     if request.instance_attributes.contains_key("server") {
-        let known: Vec<String> = metadata.parameters.iter().map(|p| p.name.clone()).collect();
-        work.error("INVALID_OPTIONS", invalid_text("resource", &["server".to_owned()], &known));
+        let known: Vec<&str> = metadata.parameters.iter().map(|p| p.name.as_str()).collect();
+        work.error(messages::invalid_options("resource", &["server"], &known));
     }
     metadata
 }
@@ -96,10 +96,7 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     let force = request.force_flags.force();
     if let Some(problem) = super::none_or_many(&who, "remote", &found, force) {
         if !work.env.live {
-            work.warning(
-                "STOPPING_RESOURCES_BEFORE_DELETING_SKIPPED",
-                "Resources are not going to be stopped before deletion because the command does not run on a live cluster",
-            );
+            work.warning(messages::stopping_resources_before_deleting_skipped());
         }
         work.report(problem);
         work.check()?;
@@ -108,11 +105,7 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
         work,
         cib_elements::Request { ids: found.clone(), force_flags: ForceFlags(vec!["FORCE".to_owned()]) },
     )?;
-    let s = if found.len() == 1 { "" } else { "s" };
-    work.report(rhapsody_api::Report::info(
-        "CIB_REMOVE_RESOURCES",
-        format!("Removing resource{s}: {}", quoted(&found)),
-    ));
+    work.report(Report::info(messages::cib_remove_resources(&found)));
     node_files::tell_removed(work, &found);
     Ok(())
 }

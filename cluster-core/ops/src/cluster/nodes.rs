@@ -2,11 +2,12 @@
 
 use super::config::{Node as Known, named_nodes, transport};
 use super::setup::{Node, with_addresses};
-use super::setup_nodes::{ip_versions, unresolvable};
+use super::setup_nodes::{self, ip_versions, name_problem, repeated, unresolvable};
 use crate::conf::ConfWork;
+use crate::options::FORBIDDEN;
 use crate::quorum::settle_two_node;
 use crate::work::{ForceFlags, Stop};
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::messages;
 use rhapsody_conf::{Section, SetupNode, Transport};
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -72,79 +73,47 @@ fn add_node(work: &mut ConfWork<'_>, node: &SetupNode, links: &[String], id: u32
 fn names(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode]) {
     let reports = &mut work.reports;
     if new.is_empty() {
-        reports.error("COROSYNC_NODES_MISSING", "No nodes have been specified");
+        reports.error(messages::corosync_nodes_missing());
     }
-    let mut seen = BTreeSet::new();
-    let mut twice = BTreeSet::new();
+    let mut names = Vec::new();
     for (index, node) in new.iter().enumerate() {
-        let which = index + 1;
-        if node.name.is_empty() {
-            reports.error("INVALID_OPTION_VALUE", format!("node {which} name cannot be empty"));
-        } else if !Section::can_hold(&node.name) {
-            let text = format!("node {which} name cannot contain {{}}\\n\\r characters");
-            reports.error("INVALID_OPTION_VALUE", text);
-        } else if !seen.insert(&node.name) {
-            twice.insert(&node.name);
+        match name_problem(&format!("node {} name", index + 1), &node.name) {
+            Some(message) => reports.error(message),
+            None => names.push(node.name.as_str()),
         }
     }
+    let twice = repeated(names.iter().copied());
     if !twice.is_empty() {
-        let text = format!("Node names must be unique, duplicate names: {}", quoted(twice));
-        reports.error("NODE_NAMES_DUPLICATION", text);
+        reports.error(messages::node_names_duplication(&twice));
     }
-    let there: Vec<&String> =
-        seen.into_iter().filter(|name| known.iter().any(|node| node.name == **name)).collect();
-    if !there.is_empty() {
-        let (s, are) = if there.len() == 1 { ("", "is") } else { ("s", "are") };
-        let text =
-            format!("Node name{s} {} {are} already used by existing nodes; use other names", quoted(there));
-        reports.error("NODE_NAMES_ALREADY_EXIST", text);
+    names.retain(|name| known.iter().any(|node| node.name == *name));
+    names.sort_unstable();
+    names.dedup();
+    if !names.is_empty() {
+        reports.error(messages::node_names_already_exist(&names));
     }
 }
 
 /// One for each link that the cluster has, and none that is somebody's already.
 fn addresses(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode], links: usize) {
     let reports = &mut work.reports;
-    let mut taken: BTreeSet<&str> =
-        known.iter().flat_map(|node| node.addrs.iter().map(|address| address.addr.as_str())).collect();
-    let before = taken.clone();
-    let (mut clashing, mut twice) = (BTreeSet::new(), BTreeSet::new());
     for node in new {
-        let count = node.addresses.len();
-        if count != links {
-            let es = |count| if count == 1 { "" } else { "es" };
-            let text = format!(
-                "{links} address{} must be specified for a node, {count} address{} specified for node '{}'",
-                es(links),
-                es(count),
-                node.name
-            );
-            reports.error("COROSYNC_BAD_NODE_ADDRESSES_COUNT", text);
-        }
-        if node.addresses.iter().any(String::is_empty) {
-            let text = format!("Empty address set for node '{}', an address cannot be empty", node.name);
-            reports.error("NODE_ADDRESSES_CANNOT_BE_EMPTY", text);
-        }
-        if node.addresses.iter().any(|address| !Section::can_hold(address)) {
-            reports.error("INVALID_OPTION_VALUE", "node address cannot contain {}\\n\\r characters");
-        }
-        for address in node.addresses.iter().filter(|address| !address.is_empty()) {
-            if before.contains(address.as_str()) {
-                clashing.insert(address);
-            } else if !taken.insert(address) {
-                twice.insert(address);
-            }
+        setup_nodes::addresses_of(node, links..=links, reports);
+        if let Some(address) = node.addresses.iter().find(|address| !Section::can_hold(address)) {
+            reports.error(messages::option_cannot_contain("node address", address, FORBIDDEN));
         }
     }
-    if !clashing.is_empty() {
-        let text = format!(
-            "Node addresses {} are already used by existing nodes; use other addresses",
-            quoted(clashing)
-        );
-        reports.error("NODE_ADDRESSES_ALREADY_EXIST", text);
+    let given = new.iter().flat_map(|node| &node.addresses).map(String::as_str);
+    let is_taken =
+        |address: &&str| known.iter().flat_map(|node| &node.addrs).any(|known| known.addr == **address);
+    let (taken, free): (Vec<&str>, Vec<&str>) =
+        given.filter(|address| !address.is_empty()).partition(is_taken);
+    if !taken.is_empty() {
+        reports.error(messages::node_addresses_already_exist(&taken));
     }
+    let twice = repeated(free.into_iter());
     if !twice.is_empty() {
-        let text = format!("Node addresses must be unique, duplicate addresses: {}", quoted(twice));
-        reports.error("NODE_ADDRESSES_DUPLICATION", text);
+        reports.error(messages::node_addresses_duplication(&twice));
     }
 }
 
@@ -166,11 +135,10 @@ pub fn remove(work: &mut ConfWork<'_>, request: Remove) -> Result<(), Stop> {
     let unknown: Vec<&&String> =
         gone.iter().filter(|name| !known.iter().any(|node| node.name == ***name)).collect();
     for name in &unknown {
-        let text = format!("Node '{name}' does not appear to exist in configuration");
-        work.reports.error("NODE_NOT_FOUND", text);
+        work.reports.error(messages::node_not_found(name));
     }
     if unknown.is_empty() && known.iter().all(|node| gone.contains(&node.name)) {
-        work.reports.error("CANNOT_REMOVE_ALL_CLUSTER_NODES", "No nodes would be left in the cluster");
+        work.reports.error(messages::cannot_remove_all_cluster_nodes());
     }
     work.reports.check()?;
     for list in work.conf.root_mut().sections_mut("nodelist") {

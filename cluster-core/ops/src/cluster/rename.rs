@@ -2,9 +2,10 @@
 
 use super::config::named_nodes;
 use super::setup::check_name;
+use super::setup_nodes::name_problem;
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};
-use rhapsody_conf::Section;
+use rhapsody_api::messages;
 use serde::Deserialize;
 
 #[derive(Debug, Deserialize)]
@@ -36,16 +37,12 @@ pub fn node(work: &mut ConfWork<'_>, request: Node) -> Result<(), Stop> {
     let Node { old_name, new_name, .. } = request;
     let nodes = named_nodes(work)?;
     if !nodes.iter().any(|node| node.name == old_name) {
-        let text = format!("Node '{old_name}' does not appear to exist in configuration");
-        work.reports.error("NODE_NOT_FOUND", text);
+        work.reports.error(messages::node_not_found(&old_name));
     }
-    if new_name.is_empty() {
-        work.reports.error("INVALID_OPTION_VALUE", "node name cannot be empty");
-    } else if !Section::can_hold(&new_name) {
-        work.reports.error("INVALID_OPTION_VALUE", "node name cannot contain {}\\n\\r characters");
+    if let Some(message) = name_problem("node name", &new_name) {
+        work.reports.error(message);
     } else if nodes.iter().any(|node| node.name == new_name) {
-        let text = format!("Node name '{new_name}' is already used by existing nodes; use other names");
-        work.reports.error("NODE_NAMES_ALREADY_EXIST", text);
+        work.reports.error(messages::node_names_already_exist(&[&new_name]));
     }
     work.reports.check()?;
     for list in work.conf.root_mut().sections_mut("nodelist") {

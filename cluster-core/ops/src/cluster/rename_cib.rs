@@ -2,7 +2,7 @@
 
 use crate::sections;
 use crate::work::{Stop, Work};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +17,7 @@ pub struct Request {
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let (old, new) = (request.old_name.as_str(), request.new_name.as_str());
     if new.is_empty() || old.is_empty() {
-        return work.stop("INVALID_OPTION_VALUE", "node name cannot be empty");
+        return work.stop(messages::option_cannot_be_empty("node name"));
     }
     let mut told = Vec::new();
     for (section, what, attribute) in
@@ -30,12 +30,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         for element in named {
             doc.set_attr(element, attribute, new);
             let id = doc.attr(element, "id").unwrap_or_default();
-            told.push(match what {
-                "rsc_location" => {
-                    format!("Location constraint '{id}': node updated from '{old}' to '{new}'")
-                }
-                _ => format!("Fencing level '{id}': target updated from '{old}' to '{new}'"),
-            });
+            told.push(messages::cib_node_rename_element_updated(what, id, old, new));
         }
     }
     let Some(configuration) = work.cib.child(work.cib.root(), "configuration") else { return Err(Stop) };
@@ -51,14 +46,11 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     for expression in expressions {
         doc.set_attr(expression, "value", new);
         let rule = doc.parent(expression).and_then(|rule| doc.attr(rule, "id")).unwrap_or_default();
-        told.push(format!("Rule '{rule}': #uname expression updated from '{old}' to '{new}'"));
+        told.push(messages::cib_node_rename_element_updated("rule", rule, old, new));
     }
     if told.is_empty() {
-        let text = "No CIB configuration changes needed for node rename";
-        work.report(Report::info("CIB_NODE_RENAME_NO_CHANGE", text));
+        told.push(messages::cib_node_rename_no_change());
     }
-    for text in told {
-        work.report(Report::info("CIB_NODE_RENAME_ELEMENT_UPDATED", text));
-    }
+    work.report_all(told.into_iter().map(Report::info));
     Ok(())
 }

@@ -4,11 +4,12 @@
 
 use super::config_update::{cipher_needs_hash, only_with_knet};
 use super::{setup_links, setup_nodes};
-use crate::conf::options::{Check, Options, Table};
 use crate::conf::{ConfWork, Env, tables};
+use crate::options::{Check, FORBIDDEN, Options, Table};
 use crate::quorum::update::window_needs_last_man;
 use crate::reports::Reports;
 use crate::work::{ForceFlags, Stop};
+use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section, SetupNode, Transport};
 use serde::Deserialize;
 
@@ -63,8 +64,7 @@ pub fn plan(request: Request, env: &Env<'_>, reports: &mut Reports) -> Result<rh
     let type_ = request.transport_type.as_deref().unwrap_or("knet");
     let transport = Transport::parse(type_);
     if transport.is_none() {
-        let text = format!("'{type_}' is not a valid transport value, use 'knet', 'udp', 'udpu'");
-        reports.error("INVALID_OPTION_VALUE", text);
+        reports.error(messages::invalid_option_value("transport", type_, tables::TRANSPORTS));
     }
     let nodes = with_addresses(&request.nodes, env, reports);
     setup_nodes::check(&nodes, transport, request.transport_options.get("ip_version"), force, env, reports);
@@ -98,23 +98,19 @@ pub fn plan(request: Request, env: &Env<'_>, reports: &mut Reports) -> Result<rh
 
 pub(super) fn check_name(name: &str, force: bool, reports: &mut Reports) {
     if name.is_empty() {
-        return reports.error("INVALID_OPTION_VALUE", "cluster name cannot be empty");
+        return reports.error(messages::option_cannot_be_empty("cluster name"));
     }
     let gfs2 = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
     if name.len() > GFS2_NAME_LETTERS_MAX || !name.chars().all(gfs2) {
-        let text = format!(
-            "Chosen cluster name '{name}' will prevent mounting GFS2 volumes in the cluster, use at most 32 of a-z A-Z 0-9 _- characters; you may safely override this if you do not intend to use GFS2"
-        );
-        reports.forceable(force, "COROSYNC_CLUSTER_NAME_INVALID_FOR_GFS2", text);
+        let message = messages::corosync_cluster_name_invalid_for_gfs2(name, GFS2_NAME_LETTERS_MAX);
+        reports.forceable(force, message);
     }
     if name.chars().count() > NAME_LETTERS_MAX {
-        let text = format!(
-            "'{name}' is not a valid cluster name value, use a string (min length: 1) (max length: {NAME_LETTERS_MAX})"
-        );
-        reports.error("INVALID_OPTION_VALUE", text);
+        let allowed = format!("a string (min length: 1) (max length: {NAME_LETTERS_MAX})");
+        reports.error(messages::invalid_option_value("cluster name", name, allowed));
     }
     if !Section::can_hold(name) {
-        reports.error("INVALID_OPTION_VALUE", "cluster name cannot contain {}\\n\\r characters");
+        reports.error(messages::option_cannot_contain("cluster name", name, FORBIDDEN));
     }
 }
 
@@ -124,8 +120,7 @@ pub(super) fn with_addresses(nodes: &[Node], env: &Env<'_>, reports: &mut Report
     for node in nodes {
         let addresses = node.addrs.clone().filter(|addresses| !addresses.is_empty()).unwrap_or_else(|| {
             let address = env.known_hosts.get(&node.name).unwrap_or(&node.name).clone();
-            let text = format!("No addresses specified for host '{}', using '{address}'", node.name);
-            reports.info("USING_DEFAULT_ADDRESS_FOR_HOST", text);
+            reports.info(messages::using_default_address_for_host(&node.name, &address));
             vec![address]
         });
         all.push(SetupNode { name: node.name.clone(), addresses });

@@ -1,9 +1,10 @@
 //! Links of a cluster: their options, and the numbers that tell them apart.
 
-use crate::conf::options::{Check, Options};
+use super::setup_nodes::repeated;
 use crate::conf::tables;
+use crate::options::{Check, Options};
 use crate::reports::Reports;
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::messages;
 use rhapsody_conf::Transport;
 use std::collections::BTreeSet;
 
@@ -16,11 +17,7 @@ pub(super) fn check(links: &[Options], transport: Transport, addresses: usize, r
         numbers(links, addresses, reports);
     }
     if links.len() > addresses {
-        let text = format!(
-            "Cannot specify options for more links ({}) than how many is defined by number of addresses per node ({addresses})",
-            links.len()
-        );
-        reports.error("COROSYNC_TOO_MANY_LINKS_OPTIONS", text);
+        reports.error(messages::corosync_too_many_links_options(links.len(), addresses));
     }
 }
 
@@ -33,8 +30,7 @@ pub(super) fn check_one(link: &Options, transport: Transport, reports: &mut Repo
 
 pub(super) fn deprecated(link: &Options, transport: Transport, reports: &mut Reports) {
     if transport == Transport::Knet && link.get("transport").is_some_and(|transport| transport == "sctp") {
-        let text = "Value 'sctp' of option transport is deprecated and might be removed in a future release, therefore it should not be used";
-        reports.deprecation("DEPRECATED_OPTION_VALUE", text);
+        reports.deprecation(messages::deprecated_option_value_to_be_removed("transport", "sctp"));
     }
 }
 
@@ -43,35 +39,25 @@ pub(super) fn together(link: &Options, transport: Transport, reports: &mut Repor
     if transport == Transport::Knet {
         for (one, other) in [("ping_interval", "ping_timeout"), ("ping_timeout", "ping_interval")] {
             if link.contains_key(one) && !link.contains_key(other) {
-                let text = format!(
-                    "If link option '{one}' is specified, link option '{other}' must be specified as well"
-                );
-                reports.error("PREREQUISITE_OPTION_IS_MISSING", text);
+                reports.error(messages::prerequisite_option_is_missing("link", one, other));
             }
         }
     } else if link.contains_key("mcastaddr") && link.get("broadcast").is_some_and(|on| on == "1") {
-        let text = "If link option 'mcastaddr' is enabled, link option 'broadcast' must be disabled";
-        reports.error("PREREQUISITE_OPTION_MUST_BE_DISABLED", text);
+        reports.error(messages::prerequisite_option_must_be_disabled("link", "mcastaddr", "broadcast"));
     }
 }
 
 fn numbers(links: &[Options], addresses: usize, reports: &mut Reports) {
-    let mut seen = BTreeSet::new();
     let given = links.iter().filter_map(|link| link.get("linknumber"));
-    let twice: Vec<&String> = given.clone().filter(|number| !seen.insert(*number)).collect();
+    let twice = repeated(given.clone().map(String::as_str));
     if !twice.is_empty() {
-        let text = format!("Link numbers must be unique, duplicate link numbers: {}", quoted(twice));
-        reports.error("COROSYNC_LINK_NUMBER_DUPLICATION", text);
+        reports.error(messages::corosync_link_number_duplication(&twice));
     }
     for number in given {
         // What is no link number at all was told before.
         if number.parse::<usize>().is_ok_and(|n| n < 8 && n >= addresses) {
             let existing: Vec<String> = (0..addresses).map(|n| n.to_string()).collect();
-            let text = format!(
-                "Cannot set options for non-existent link '{number}', existing links: {}",
-                quoted(existing)
-            );
-            reports.error("COROSYNC_LINK_DOES_NOT_EXIST_CANNOT_UPDATE", text);
+            reports.error(messages::corosync_link_does_not_exist_cannot_update(number, &existing));
         }
     }
 }

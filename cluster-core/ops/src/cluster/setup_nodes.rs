@@ -1,11 +1,13 @@
 //! Nodes of a new cluster: names and addresses, which must fit together.
 
 use crate::conf::Env;
+use crate::options::FORBIDDEN;
 use crate::reports::Reports;
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::{Message, messages};
 use rhapsody_conf::{Section, SetupNode, Transport, defaults};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
 
 pub(super) fn check(
     nodes: &[SetupNode],
@@ -16,8 +18,16 @@ pub(super) fn check(
     reports: &mut Reports,
 ) {
     names(nodes, reports);
+    let most = match transport {
+        Some(Transport::Knet) => usize::from(defaults::LINKS),
+        Some(_) => 1,
+        None => usize::MAX,
+    };
     for node in nodes {
-        addresses_of(node, transport, reports);
+        addresses_of(node, 1..=most, reports);
+        for address in node.addresses.iter().filter(|address| !Section::can_hold(address)) {
+            reports.error(messages::option_cannot_contain("node address", address, FORBIDDEN));
+        }
     }
     duplicates(nodes, reports);
     unresolvable(nodes.iter().flat_map(|node| &node.addresses), force, env, reports);
@@ -31,48 +41,37 @@ pub(super) fn check(
 
 fn names(nodes: &[SetupNode], reports: &mut Reports) {
     if nodes.is_empty() {
-        reports.error("COROSYNC_NODES_MISSING", "No nodes have been specified");
+        reports.error(messages::corosync_nodes_missing());
     }
     for (index, node) in nodes.iter().enumerate() {
-        let which = index + 1;
-        if node.name.is_empty() {
-            reports.error("INVALID_OPTION_VALUE", format!("node {which} name cannot be empty"));
-        } else if !Section::can_hold(&node.name) {
-            let text = format!("node {which} name cannot contain {{}}\\n\\r characters");
-            reports.error("INVALID_OPTION_VALUE", text);
+        if let Some(message) = name_problem(&format!("node {} name", index + 1), &node.name) {
+            reports.error(message);
         }
     }
     let twice = repeated(nodes.iter().map(|node| node.name.as_str()));
     if !twice.is_empty() {
-        let text = format!("Node names must be unique, duplicate names: {}", quoted(twice));
-        reports.error("NODE_NAMES_DUPLICATION", text);
+        reports.error(messages::node_names_duplication(&twice));
     }
 }
 
-fn addresses_of(node: &SetupNode, transport: Option<Transport>, reports: &mut Reports) {
+/// Why no node can have this name; `what` says whose it is.
+pub(super) fn name_problem(what: &str, name: &str) -> Option<Message> {
+    match name {
+        "" => Some(messages::option_cannot_be_empty(what)),
+        name if !Section::can_hold(name) => Some(messages::option_cannot_contain(what, name, FORBIDDEN)),
+        _ => None,
+    }
+}
+
+/// As many addresses as there may be, and none of them empty.
+pub(super) fn addresses_of(node: &SetupNode, allowed: RangeInclusive<usize>, reports: &mut Reports) {
     let count = node.addresses.len();
-    let most = match transport {
-        Some(Transport::Knet) => usize::from(defaults::LINKS),
-        Some(_) => 1,
-        None => usize::MAX,
-    };
-    if count > most {
-        let allowed = match most {
-            1 => "1 address".to_owned(),
-            most => format!("At least 1 and at most {most} addresses"),
-        };
-        let text = format!(
-            "{allowed} must be specified for a node, {count} addresses specified for node '{}'",
-            node.name
-        );
-        reports.error("COROSYNC_BAD_NODE_ADDRESSES_COUNT", text);
+    if !allowed.contains(&count) {
+        let (min, max) = allowed.into_inner();
+        reports.error(messages::corosync_bad_node_addresses_count(&node.name, count, min, max));
     }
     if node.addresses.iter().any(String::is_empty) {
-        let text = format!("Empty address set for node '{}', an address cannot be empty", node.name);
-        reports.error("NODE_ADDRESSES_CANNOT_BE_EMPTY", text);
-    }
-    for _ in node.addresses.iter().filter(|address| !Section::can_hold(address)) {
-        reports.error("INVALID_OPTION_VALUE", "node address cannot contain {}\\n\\r characters");
+        reports.error(messages::node_addresses_cannot_be_empty(&node.name));
     }
 }
 
@@ -80,14 +79,15 @@ fn duplicates(nodes: &[SetupNode], reports: &mut Reports) {
     let all = nodes.iter().flat_map(|node| node.addresses.iter().map(String::as_str));
     let twice = repeated(all.filter(|address| !address.is_empty()));
     if !twice.is_empty() {
-        let text = format!("Node addresses must be unique, duplicate addresses: {}", quoted(twice));
-        reports.error("NODE_ADDRESSES_DUPLICATION", text);
+        reports.error(messages::node_addresses_duplication(&twice));
     }
 }
 
-pub(super) fn repeated<'a>(all: impl Iterator<Item = &'a str>) -> BTreeSet<&'a str> {
+/// Sorted, each of them once.
+pub(super) fn repeated<'a>(all: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     let mut seen = BTreeSet::new();
-    all.filter(|one| !seen.insert(*one)).collect()
+    let twice: BTreeSet<&str> = all.filter(|one| !seen.insert(*one)).collect();
+    twice.into_iter().collect()
 }
 
 pub(super) fn unresolvable<'a>(
@@ -102,30 +102,17 @@ pub(super) fn unresolvable<'a>(
     });
     let unknown: Vec<&String> = unknown.collect();
     if !unknown.is_empty() {
-        let text = format!("Unable to resolve addresses: {}", quoted(unknown));
-        reports.forceable(force, "NODE_ADDRESSES_UNRESOLVABLE", text);
+        reports.forceable(force, messages::node_addresses_unresolvable(&unknown));
     }
 }
 
 /// Every node has an address on every link.
 fn counts(nodes: &[SetupNode], reports: &mut Reports) {
-    let mut by_count: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
-    for node in nodes {
-        by_count.entry(node.addresses.len()).or_default().push(&node.name);
+    let counts: Vec<(&str, usize)> =
+        nodes.iter().map(|node| (node.name.as_str(), node.addresses.len())).collect();
+    if counts.iter().any(|(_, count)| *count != counts[0].1) {
+        reports.error(messages::corosync_node_address_count_mismatch(&counts));
     }
-    if by_count.len() < 2 {
-        return;
-    }
-    let groups: Vec<String> = by_count
-        .iter()
-        .map(|(count, names)| {
-            let (s, have) = if names.len() == 1 { ("", "has") } else { ("s", "have") };
-            let es = if *count == 1 { "" } else { "es" };
-            format!("node{s} {} {have} {count} address{es}", quoted(names))
-        })
-        .collect();
-    let text = format!("All nodes must have the same number of addresses; {}", groups.join("; "));
-    reports.error("COROSYNC_NODE_ADDRESS_COUNT_MISMATCH", text);
 }
 
 /// Of links, each with its number and its addresses.
@@ -148,20 +135,13 @@ pub(super) fn ip_versions<'a>(
                 Some("ipv6") if parsed.is_ipv4() => "IPv6",
                 _ => continue,
             };
-            let text = format!(
-                "Address '{address}' cannot be used in link '{link}' because the link uses {wanted} addresses"
-            );
-            reports.error("COROSYNC_ADDRESS_IP_VERSION_WRONG_FOR_LINK", text);
+            reports.error(messages::corosync_address_ip_version_wrong_for_link(address, wanted, &link));
         }
         if families.len() > 1 {
             mixed.push(link);
         }
     }
     if !mixed.is_empty() {
-        let text = format!(
-            "Using both IPv4 and IPv6 on one link is not allowed; please, use either IPv4 or IPv6 on link(s): {}",
-            quoted(mixed)
-        );
-        reports.error("COROSYNC_IP_VERSION_MISMATCH_IN_LINKS", text);
+        reports.error(messages::corosync_ip_version_mismatch_in_links(&mixed));
     }
 }

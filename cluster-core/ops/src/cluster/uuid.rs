@@ -2,6 +2,7 @@
 
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};
+use rhapsody_api::messages;
 use serde::Deserialize;
 
 #[derive(Debug, Deserialize)]
@@ -13,8 +14,7 @@ pub struct Request {
 
 pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
     if work.conf.get("totem", "cluster_uuid").is_some() {
-        let text = "Cluster UUID has already been set";
-        work.reports.forceable(request.force_flags.force(), "CLUSTER_UUID_ALREADY_SET", text);
+        work.reports.forceable(request.force_flags.force(), messages::cluster_uuid_already_set());
         work.reports.check()?;
     }
     work.conf.set("totem", "cluster_uuid", &work.env.uuid);

@@ -5,14 +5,13 @@
 //! file as it was. What an operation needs from the outside (addresses of hosts, a random number)
 //! is in [`Env`].
 
-pub mod options;
 pub mod tables;
 
 use crate::reports::Reports;
 use crate::table::Permission;
 use crate::work::Stop;
 use crate::{Outcome, cluster, quorum};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -82,15 +81,11 @@ where
     let params = if params.is_null() { Value::Object(serde_json::Map::new()) } else { params };
     let request = match serde_json::from_value(params) {
         Ok(request) => request,
-        Err(error) => {
-            let text = format!("the parameters do not fit: {error}");
-            return work.reports.stop("API_INVALID_PARAMETERS", text);
-        }
+        Err(error) => return work.reports.stop(messages::api_invalid_parameters(&error.to_string())),
     };
     let result = run(work, request)?;
-    serde_json::to_value(result).or_else(|error| {
-        work.reports.stop("API_INVALID_RESULT", format!("the result cannot be written: {error}"))
-    })
+    serde_json::to_value(result)
+        .or_else(|error| work.reports.stop(messages::api_invalid_result(&error.to_string())))
 }
 
 /// Who may call an operation; None for a name that is not one.
@@ -106,8 +101,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 pub fn run(name: &str, params: Value, conf: &mut Conf, env: &Env<'_>) -> Outcome {
     let refused = |reports| Outcome { done: false, changed: false, reports, result: Value::Null };
     let Some(operation) = OPERATIONS.iter().find(|operation| operation.name == name) else {
-        let text = format!("there is no command '{name}'");
-        return refused(vec![Report::error("API_UNKNOWN_COMMAND", text)]);
+        return refused(vec![Report::error(messages::api_unknown_command(name))]);
     };
     let mut work = ConfWork { conf: conf.clone(), env, reports: Reports::default() };
     match (operation.run)(&mut work, params) {
@@ -119,7 +113,7 @@ pub fn run(name: &str, params: Value, conf: &mut Conf, env: &Env<'_>) -> Outcome
         _ => {
             let mut reports = work.reports.into_list();
             if !reports.iter().any(Report::is_error) {
-                reports.push(Report::error("COMMAND_FAILED", format!("'{name}' did not succeed")));
+                reports.push(Report::error(messages::command_failed(name)));
             }
             refused(reports)
         }

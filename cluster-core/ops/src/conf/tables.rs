@@ -1,6 +1,6 @@
 //! The options of corosync.conf that commands take, by what they belong to.
 
-use super::options::{FLAG, Kind, ON_OFF, Table};
+use crate::options::{FLAG, Kind, ON_OFF, Table};
 use rhapsody_conf::Transport;
 
 pub const TRANSPORTS: &[&str] = &["knet", "udp", "udpu"];

@@ -1,14 +1,15 @@
 //! `constraint colocation add [ROLE] A with [ROLE] B`, and its removal by the two resources.
 
-use super::{append, check_id, check_resource, check_score};
+use super::{append, check_id, check_resource, check_score, refuse_duplicates};
 use crate::work::{Stop, Work};
 use crate::{ids, sections, values};
 use indexmap::IndexMap;
-use rhapsody_agents_catalog::check::quoted;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::boolean;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
+
+const OPTIONS: &[&str] = &["id", "influence", "node-attribute", "score"];
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -28,31 +29,23 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let score = request.options.get("score").map_or("INFINITY", String::as_str).to_owned();
     for (name, value) in &request.options {
         if value.is_empty() {
-            return work.stop("INVALID_OPTION_VALUE", format!("value of '{name}' option is empty"));
+            return work.stop(messages::option_cannot_be_empty_value(name));
         }
     }
     for id in [&request.resource, &request.with] {
-        check_resource(work, id, request.force, true);
+        check_resource(work, id, request.force);
         work.check()?;
     }
     check_score(work, &score);
     for name in request.options.keys() {
-        if !matches!(name.as_str(), "score" | "id" | "influence" | "node-attribute") {
-            let text = format!(
-                "invalid option '{name}', allowed options are: {}",
-                quoted(["id", "influence", "node-attribute", "score"])
-            );
-            return work.stop("INVALID_OPTIONS", text);
+        if !OPTIONS.contains(&name.as_str()) {
+            return work.stop(messages::invalid_options("", &[name], OPTIONS));
         }
     }
     if let Some(influence) = request.options.get("influence")
         && boolean::parse(influence).is_none()
     {
-        let text = format!(
-            "invalid influence value '{influence}', allowed values are: {}",
-            quoted(["false", "true"])
-        );
-        return work.stop("INVALID_OPTION_VALUE", text);
+        return work.stop(messages::invalid_option_value_allowed("influence", influence, &["false", "true"]));
     }
     let id = match request.options.get("id") {
         Some(id) => {
@@ -94,21 +87,14 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 }
 
 /// Today's word of a role; the old words are taken, and answered.
-pub(crate) fn role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<String>, Stop> {
+fn role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<String>, Stop> {
     let Some(given) = given else { return Ok(None) };
     // Articles for pcs 0.9 say "with master X"; its counterpart went with Pacemaker 3.
     let Some(role) = values::role(given).filter(|_| !given.eq_ignore_ascii_case("slave")) else {
-        let allowed = quoted(["Promoted", "Started", "Stopped", "Unpromoted"]);
-        return work.stop(
-            "INVALID_OPTION_VALUE",
-            format!("invalid role value '{given}', allowed values are: {allowed}"),
-        );
+        return work.stop(messages::invalid_option_value_allowed("role", given, values::ROLES));
     };
     if values::is_old_role(given) {
-        work.report(Report::deprecation(
-            "DEPRECATED_OPTION_VALUE",
-            format!("role '{given}' is the old word for '{role}', please use '{role}'"),
-        ));
+        work.report(Report::deprecation(messages::deprecated_option_value_role(given, role)));
     }
     Ok(Some(role.to_owned()))
 }
@@ -123,7 +109,7 @@ fn check_duplicates(
     let Some(section) = sections::get(doc, "constraints") else { return Ok(()) };
     let attribute = |element: Element, name: &str| doc.attr(element, name).unwrap_or("");
     let started = |role: Option<&str>| role.and_then(values::role).unwrap_or("Started");
-    let same: Vec<String> = doc
+    let same: Vec<Element> = doc
         .children_named(section, "rsc_colocation")
         .filter(|other| {
             attribute(*other, "rsc") == request.resource
@@ -131,19 +117,8 @@ fn check_duplicates(
                 && started(doc.attr(*other, "rsc-role")) == started(role)
                 && started(doc.attr(*other, "with-rsc-role")) == started(with_role)
         })
-        .map(|other| crate::dto::constraints::short_colocation(doc, other))
         .collect();
-    if same.is_empty() {
-        return Ok(());
-    }
-    work.report(
-        Report::error(
-            "DUPLICATE_CONSTRAINTS_EXIST",
-            format!("duplicate constraint already exists\n  {}", same.join("\n  ")),
-        )
-        .forceable("FORCE"),
-    );
-    Err(Stop)
+    refuse_duplicates(work, &same, crate::dto::constraints::short_colocation)
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -169,7 +144,8 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
         })
         .collect();
     if found.is_empty() {
-        return work.stop("CONSTRAINT_NOT_FOUND", "No matching resources found in colocation list");
+        let resources = [request.resource, request.with];
+        return work.stop(messages::constraint_not_found_of_resources("colocation", &resources));
     }
     for constraint in found {
         work.cib.remove(constraint);

@@ -1,9 +1,9 @@
 //! `constraint location ... prefers|avoids`, and `location add ID RESOURCE NODE`.
 
-use super::{append, check_resource, check_score};
+use super::{append, check_discovery, check_resource, check_score};
 use crate::work::{Stop, Work};
-use crate::{ids, sections, values};
-use rhapsody_api::Report;
+use crate::{ids, sections};
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -29,13 +29,9 @@ pub struct Request {
 }
 
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    if let Some(discovery) = request.resource_discovery.as_deref()
-        && !matches!(discovery, "always" | "never" | "exclusive")
-        && !request.force
-    {
-        let text = values::invalid_value(discovery, "resource-discovery", "'always', 'exclusive', 'never'");
-        work.report(Report::error("INVALID_OPTION_VALUE", text).forceable("FORCE"));
-        return Err(Stop);
+    if let Some(discovery) = request.resource_discovery.as_deref().filter(|_| !request.force) {
+        check_discovery(work, discovery, false);
+        work.check()?;
     }
     warn_unchecked(work);
     for preference in &request.preferences {
@@ -43,24 +39,21 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         work.check()?;
     }
     if !request.is_pattern {
-        check_resource(work, &request.resource, request.force, true);
+        check_resource(work, &request.resource, request.force);
         work.check()?;
     }
     check_nodes(work, &request);
     work.check()?;
     if let Some(id) = &request.id {
-        if let Some((code, text)) = ids::problem(id, "constraint id") {
-            return work.stop(code, text);
+        if let Some(message) = ids::problem(id, "constraint id") {
+            return work.stop(message);
         }
         // The same id again replaces the constraint.
         let old = ids::find(&work.cib, id);
         match old.filter(|old| work.cib.name(*old) == "rsc_location") {
             Some(old) => work.cib.remove(old),
             None if old.is_some() => {
-                return work.stop(
-                    "ID_ALREADY_EXISTS",
-                    format!("id '{id}' is already in use, please specify another one"),
-                );
+                return work.stop(messages::id_already_exists_specify_another(id));
             }
             None => {}
         }
@@ -75,10 +68,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 
 fn warn_unchecked(work: &mut Work<'_>) {
     if !work.env.live {
-        work.warning(
-            "LOCATION_NODE_EXISTENCE_NOT_CHECKED",
-            "Validation for node existence in the cluster will be skipped",
-        );
+        work.warning(messages::location_node_existence_not_checked());
     }
 }
 
@@ -87,28 +77,10 @@ fn check_nodes(work: &mut Work<'_>, request: &Request) {
     if !work.env.live || request.force {
         return;
     }
-    let section = sections::get(&work.cib, "nodes");
-    let mut known: Vec<String> = section
-        .map(|section| {
-            work.cib
-                .children_named(section, "node")
-                .filter_map(|node| work.cib.attr(node, "uname"))
-                .map(str::to_owned)
-                .collect()
-        })
-        .unwrap_or_default();
-    known.extend(crate::node::addresses(work));
-    let unknown: Vec<String> = request
-        .preferences
-        .iter()
-        .filter(|preference| !known.contains(&preference.node))
-        .map(|preference| preference.node.clone())
-        .collect();
-    for node in unknown {
-        work.report(
-            Report::error("NODE_NOT_FOUND", format!("Node '{node}' does not seem to be in the cluster"))
-                .forceable("FORCE"),
-        );
+    for preference in &request.preferences {
+        if !crate::node::is_known(work, &preference.node) {
+            work.forceable(false, messages::node_not_found_for_constraint(&preference.node));
+        }
     }
 }
 

@@ -9,46 +9,61 @@ pub mod rule;
 pub mod set;
 pub mod ticket;
 
+use crate::options::{Check, Kind};
 use crate::resource::tree;
-use crate::work::Work;
-use crate::{ids, sections, values};
+use crate::work::{Stop, Work};
+use crate::{ids, sections};
+use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
 
+const ACTIONS: &[&str] = &["demote", "promote", "start", "stop"];
+const KINDS: &[&str] = &["Mandatory", "Optional", "Serialize"];
+const LOSS: &[&str] = &["demote", "fence", "freeze", "stop"];
+
+/// One of these words, which are taken in any letters.
+fn word(value: &str, words: &'static [&'static str]) -> Option<&'static str> {
+    words.iter().find(|word| word.eq_ignore_ascii_case(value)).copied()
+}
+
 /// A score, or the report that it is none.
-pub(crate) fn check_score(work: &mut Work<'_>, score: &str) {
-    if !values::is_score(score) {
-        work.error("INVALID_SCORE", format!("invalid score '{score}', use integer or INFINITY or -INFINITY"));
-    }
+fn check_score(work: &mut Work<'_>, score: &str) {
+    Kind::Score.check("score", score, &mut work.reports);
+}
+
+fn check_discovery(work: &mut Work<'_>, discovery: &str, force: bool) {
+    let check = Check { force: Some(force), ..Check::new("", &[]) };
+    let kind = Kind::OneOf(&["always", "exclusive", "never"]);
+    check.value("resource-discovery", kind, discovery, &mut work.reports);
 }
 
 /// A resource that a constraint may name; the members of clones and bundles only by force.
-pub(crate) fn check_resource(work: &mut Work<'_>, id: &str, force: bool, as_command: bool) {
+fn check_resource(work: &mut Work<'_>, id: &str, force: bool) {
+    match tree::find(&work.cib, id) {
+        None => work.error(messages::id_not_found_of_resource(id)),
+        // Who forces it is told nothing.
+        Some(_) if force => {}
+        Some(resource) => check_not_inside(work, resource, false),
+    }
+}
+
+/// What is inside of a clone or bundle runs where that does.
+fn check_not_inside(work: &mut Work<'_>, resource: Element, force: bool) {
     let doc = &work.cib;
-    let Some(resource) = tree::find(doc, id) else {
-        work.error("ID_NOT_FOUND", format!("Resource '{id}' does not exist"));
-        return;
-    };
-    let Some(outer) = clone_around(doc, resource) else { return };
-    let kind = if doc.name(outer) == "bundle" { "bundle" } else { "clone" };
-    let text = format!(
-        "{id} is a {kind} resource, you should use the {kind} id: {} when adding constraints",
-        tree::id(doc, outer)
-    );
-    match (force, as_command) {
-        (true, true) => {}
-        (true, false) => work.warning("RESOURCE_FOR_CONSTRAINT_IS_MULTIINSTANCE", text),
-        _ => work.forceable(false, "RESOURCE_FOR_CONSTRAINT_IS_MULTIINSTANCE", text),
+    if let Some(outer) = clone_around(doc, resource) {
+        let kind = if doc.name(outer) == "bundle" { "bundle" } else { "clone" };
+        let (id, outer) = (tree::id(doc, resource), tree::id(doc, outer));
+        work.forceable(force, messages::resource_for_constraint_is_multiinstance(&id, kind, &outer));
     }
 }
 
 /// The clone or bundle around a resource that is inside of one.
-pub(crate) fn clone_around(doc: &Document, resource: Element) -> Option<Element> {
+fn clone_around(doc: &Document, resource: Element) -> Option<Element> {
     let top = tree::top(doc, resource);
     (top != resource && (tree::is_clone(doc, top) || doc.name(top) == "bundle")).then_some(top)
 }
 
 /// A new constraint element with an id that is free.
-pub(crate) fn append(work: &mut Work<'_>, name: &str, id: &str) -> Element {
+fn append(work: &mut Work<'_>, name: &str, id: &str) -> Element {
     let section = sections::make(&mut work.cib, "constraints");
     let element = work.cib.append(section, name);
     work.cib.set_attr(element, "id", id);
@@ -56,10 +71,25 @@ pub(crate) fn append(work: &mut Work<'_>, name: &str, id: &str) -> Element {
 }
 
 /// Checks an id that a user chose for a constraint.
-pub(crate) fn check_id(work: &mut Work<'_>, id: &str) {
-    if let Some((code, text)) = ids::problem(id, "constraint id") {
-        work.error(code, text);
+fn check_id(work: &mut Work<'_>, id: &str) {
+    if let Some(message) = ids::problem(id, "constraint id") {
+        work.error(message);
     } else if ids::find(&work.cib, id).is_some() {
-        work.error("ID_ALREADY_EXISTS", format!("id '{id}' is already in use, please specify another one"));
+        work.error(messages::id_already_exists_specify_another(id));
     }
+}
+
+/// Refuses a constraint that others say already; `shown` makes the line for one of them.
+fn refuse_duplicates(
+    work: &mut Work<'_>,
+    same: &[Element],
+    shown: fn(&Document, Element) -> String,
+) -> Result<(), Stop> {
+    if same.is_empty() {
+        return Ok(());
+    }
+    let ids: Vec<String> = same.iter().map(|other| tree::id(&work.cib, *other)).collect();
+    let lines: Vec<String> = same.iter().map(|other| shown(&work.cib, *other)).collect();
+    work.forceable(false, messages::duplicate_constraints_exist_shown(&ids, &lines));
+    Err(Stop)
 }

@@ -1,18 +1,16 @@
 //! `constraint order [ACTION] A then [ACTION] B`.
 
-use super::set::{TRUTHS, truth};
-use super::{append, check_id, check_resource, check_score};
+use super::{ACTIONS, KINDS, append, check_id, check_resource, check_score, refuse_duplicates, word};
 use crate::resource::tree;
+use crate::values::TRUTHS;
 use crate::work::{Stop, Work};
 use crate::{ids, sections};
 use indexmap::IndexMap;
-use rhapsody_agents_catalog::check::quoted;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
-const ACTIONS: &[&str] = &["demote", "promote", "start", "stop"];
-const KINDS: &[&str] = &["Mandatory", "Optional", "Serialize"];
+const OPTIONS: &[&str] = &["id", "kind", "require-all", "symmetrical"];
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -30,7 +28,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let first_action = action(work, request.first_action.as_deref())?;
     let then_action = action(work, request.then_action.as_deref())?;
     for id in [&request.first, &request.then] {
-        check_resource(work, id, request.force, true);
+        check_resource(work, id, request.force);
         work.check()?;
     }
     check_groups(work, &[&request.first, &request.then])?;
@@ -65,10 +63,7 @@ fn action(work: &mut Work<'_>, given: Option<&str>) -> Result<String, Stop> {
     if ACTIONS.contains(&given) {
         return Ok(given.to_owned());
     }
-    work.stop(
-        "INVALID_OPTION_VALUE",
-        format!("invalid action value '{given}', allowed values are: {}", quoted(ACTIONS)),
-    )
+    work.stop(messages::invalid_option_value_allowed("action", given, ACTIONS))
 }
 
 /// Members of one group are ordered by the group itself.
@@ -79,10 +74,7 @@ pub(super) fn check_groups(work: &mut Work<'_>, ids: &[&String]) -> Result<(), S
         let parent = tree::find(doc, id).and_then(|found| doc.parent(found));
         let Some(group) = parent.filter(|parent| doc.name(*parent) == "group") else { continue };
         if groups.contains(&group) {
-            return work.stop(
-                "CANNOT_ORDER_IN_GROUP",
-                "Cannot create an order constraint for resources in the same group",
-            );
+            return work.stop(messages::cannot_order_in_group());
         }
         groups.push(group);
     }
@@ -95,43 +87,27 @@ fn check_options(
 ) -> Result<Vec<(String, String)>, Stop> {
     let mut attributes = Vec::new();
     for (name, value) in options {
-        match name.as_str() {
-            "id" => check_id(work, value),
-            "kind" => {
-                let known = KINDS.iter().find(|kind| kind.eq_ignore_ascii_case(value));
-                let Some(kind) = known else {
-                    let text = format!("invalid kind value '{value}', allowed values are: {}", quoted(KINDS));
-                    return work.stop("INVALID_OPTION_VALUE", text);
-                };
-                attributes.push((name.clone(), (*kind).to_owned()));
-                continue;
-            }
-            "symmetrical" | "require-all" => {
-                let Some(truth) = truth(value) else {
-                    let text =
-                        format!("invalid {name} value '{value}', allowed values are: {}", quoted(TRUTHS));
-                    return work.stop("INVALID_OPTION_VALUE", text);
-                };
-                attributes.push((name.clone(), truth));
-                continue;
+        let words = match name.as_str() {
+            "kind" => KINDS,
+            "symmetrical" | "require-all" => TRUTHS,
+            "id" => {
+                check_id(work, value);
+                &[]
             }
             "score" => {
-                work.report(Report::deprecation(
-                    "DEPRECATED_OPTION",
-                    "option 'score' is deprecated and might be removed in a future release, therefore it should not be used",
-                ));
+                work.report(Report::deprecation(messages::deprecated_option("", name, &[""; 0])));
                 check_score(work, value);
+                &[]
             }
-            _ => {
-                let text = format!(
-                    "invalid option '{name}', allowed options are: {}",
-                    quoted(["id", "kind", "require-all", "symmetrical"])
-                );
-                return work.stop("INVALID_OPTIONS", text);
-            }
-        }
+            _ => return work.stop(messages::invalid_options("", &[name], OPTIONS)),
+        };
         work.check()?;
-        attributes.push((name.clone(), value.clone()));
+        let value = match word(value, words) {
+            Some(word) => word,
+            None if words.is_empty() => value,
+            None => return work.stop(messages::invalid_option_value_allowed(name, value, words)),
+        };
+        attributes.push((name.clone(), value.to_owned()));
     }
     Ok(attributes)
 }
@@ -147,7 +123,7 @@ fn check_duplicates(
     let Some(section) = sections::get(doc, "constraints") else { return Ok(()) };
     let attribute =
         |element: Element, name: &str, default: &str| doc.attr(element, name).unwrap_or(default).to_owned();
-    let same: Vec<String> = doc
+    let same: Vec<Element> = doc
         .children_named(section, "rsc_order")
         .filter(|other| {
             let other_first = attribute(*other, "first-action", "start");
@@ -156,37 +132,19 @@ fn check_duplicates(
                 && other_first == first_action
                 && attribute(*other, "then-action", &other_first) == then_action
         })
-        .map(|other| crate::dto::constraints::short_order(doc, other))
         .collect();
-    if same.is_empty() {
-        return Ok(());
-    }
-    work.report(
-        Report::error(
-            "DUPLICATE_CONSTRAINTS_EXIST",
-            format!("duplicate constraint already exists\n  {}", same.join("\n  ")),
-        )
-        .forceable("FORCE"),
-    );
-    Err(Stop)
+    refuse_duplicates(work, &same, crate::dto::constraints::short_order)
 }
 
 /// pcs prints what it is about to add; people and scripts look for the line.
 fn tell(work: &mut Work<'_>, request: &Request, first_action: &str, then_action: &str) {
-    let mut options: Vec<String> = Vec::new();
-    for (name, value) in &request.options {
-        if !matches!(name.as_str(), "kind" | "score") {
-            options.push(format!("{name}={value}"));
-        }
-    }
-    options.push(format!("first-action={first_action}"));
-    options.push(format!("then-action={then_action}"));
-    let kind = match (request.options.get("kind"), request.options.get("score")) {
-        (None, Some(score)) => format!("score: {score}"),
-        (kind, _) => format!("kind: {}", kind.map_or("Mandatory", String::as_str)),
+    let given = request.options.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let mut options: Vec<_> = given.filter(|(name, _)| !matches!(*name, "kind" | "score")).collect();
+    options.extend([("first-action", first_action), ("then-action", then_action)]);
+    let weight = match (request.options.get("kind"), request.options.get("score")) {
+        (None, Some(score)) => ("score", score.as_str()),
+        (kind, _) => ("kind", kind.map_or("Mandatory", String::as_str)),
     };
-    work.report(Report::info(
-        "CONSTRAINT_ADDING",
-        format!("Adding {} {} ({kind}) (Options: {})", request.first, request.then, options.join(" ")),
-    ));
+    let message = messages::constraint_adding(&request.first, &request.then, weight, &options);
+    work.report(Report::info(message));
 }

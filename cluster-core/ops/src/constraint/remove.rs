@@ -3,7 +3,7 @@
 use crate::resource::references;
 use crate::sections;
 use crate::work::{Stop, Work};
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +42,7 @@ pub fn order(work: &mut Work<'_>, request: OrderRequest) -> Result<(), Stop> {
         }
     }
     if !found {
-        return work.stop("CONSTRAINT_NOT_FOUND", "No matching resources found in ordering list");
+        return work.stop(messages::constraint_not_found_of_resources("order", &request.resources));
     }
     Ok(())
 }
@@ -76,8 +76,7 @@ pub fn by_id(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
                     work.cib.remove(parent);
                 }
             }
-            None => work
-                .report(Report::error("CONSTRAINT_NOT_FOUND", format!("Unable to find constraint - '{id}'"))),
+            None => work.error(messages::constraint_not_found(id)),
         }
     }
     work.check()

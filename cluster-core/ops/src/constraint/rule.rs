@@ -1,12 +1,13 @@
 //! `constraint location RESOURCE rule ...`
 
-use super::set::{Options, check_member, duplicates};
-use super::{append, check_score};
+use super::set::{check_member, duplicates};
+use super::{append, check_discovery, check_score};
+use crate::options::{Check, Kind, Options};
 use crate::resource::tree;
 use crate::rule_text::{self, Takes};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, sections, values};
-use rhapsody_agents_catalog::check::{invalid_text, quoted};
+use rhapsody_api::messages;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -30,17 +31,8 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         check_member(work, &request.resource_id, force);
     }
     check_options(work, &request, force);
-    let rule = match rule_text::parse(&request.rule) {
-        Ok(rule) => {
-            let takes = Takes { attributes: true, ..Takes::default() };
-            work.reports(rule.check(takes));
-            Some(rule)
-        }
-        Err(error) => {
-            work.report(error.report(&request.rule));
-            None
-        }
-    };
+    let takes = Takes { attributes: true, ..Takes::default() };
+    let rule = rule_text::read(&request.rule, takes, &mut work.reports);
     work.check()?;
     let Some(rule) = rule else { return Err(Stop) };
     work.require_schema((3, 9));
@@ -70,41 +62,24 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 
 fn check_options(work: &mut Work<'_>, request: &Request, force: bool) {
     let rule = &request.rule_options;
-    let invalid: Vec<String> = rule
-        .keys()
-        .filter(|name| !matches!(name.as_str(), "id" | "role" | "score" | "score-attribute"))
-        .cloned()
-        .collect();
-    if !invalid.is_empty() {
-        let allowed = ["id", "role", "score", "score-attribute"].map(str::to_owned);
-        work.error("INVALID_OPTIONS", invalid_text("rule", &invalid, &allowed));
-    }
+    let names =
+        &[("id", Kind::Any), ("role", Kind::Any), ("score", Kind::Any), ("score-attribute", Kind::Any)];
+    Check::new("rule", names).names(rule.keys(), &mut work.reports);
     for (options, what) in [(&request.constraint_options, "constraint id"), (rule, "rule id")] {
         if let Some(id) = options.get("id") {
             work.check_new_id(id, what);
         }
     }
-    if let Some(discovery) = request.constraint_options.get("resource-discovery")
-        && !matches!(discovery.as_str(), "always" | "never" | "exclusive")
-    {
-        let hint = quoted(["always", "exclusive", "never"]);
-        work.forceable(
-            force,
-            "INVALID_OPTION_VALUE",
-            values::invalid_value(discovery, "resource-discovery", &hint),
-        );
+    if let Some(discovery) = request.constraint_options.get("resource-discovery") {
+        check_discovery(work, discovery, force);
     }
     if let Some(role) = rule.get("role")
         && !matches!(values::role(role), Some("Promoted" | "Unpromoted"))
     {
-        let hint = quoted(["Promoted", "Unpromoted"]);
-        work.error("INVALID_OPTION_VALUE", values::invalid_value(role, "role", &hint));
+        work.error(messages::invalid_option_value("role", role, &["Promoted", "Unpromoted"]));
     }
     if rule.contains_key("score") && rule.contains_key("score-attribute") {
-        work.error(
-            "MUTUALLY_EXCLUSIVE_OPTIONS",
-            "Only one of rule options 'score' and 'score-attribute' can be used",
-        );
+        work.error(messages::mutually_exclusive_pair("rule", "score", "score-attribute"));
     }
     if let Some(score) = rule.get("score") {
         check_score(work, score);

@@ -1,17 +1,23 @@
 //! Constraints made of resource sets: order, colocation, ticket.
 
-use super::{append, check_score, clone_around};
+use super::{ACTIONS, KINDS, LOSS, append, check_not_inside, check_score, word};
+pub use crate::options::Options;
+use crate::options::{self, Check, Table};
 use crate::resource::tree;
-use crate::values;
+use crate::values::{ROLES, TRUTH_HINT, TRUTHS};
 use crate::work::{Stop, Work};
-use crate::{ids, sections};
-use indexmap::IndexMap;
-use rhapsody_agents_catalog::check::{invalid_text, quoted};
-use rhapsody_api::Report;
+use crate::{ids, sections, values};
+use rhapsody_api::{Report, messages};
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
 
-pub type Options = IndexMap<String, String>;
+const TRUTH: options::Kind = options::Kind::Fits(|value| TRUTHS.contains(&value), TRUTH_HINT);
+const SET: &Table = &[
+    ("action", options::Kind::OneOf(ACTIONS)),
+    ("require-all", TRUTH),
+    ("role", options::Kind::OneOf(ROLES)),
+    ("sequential", TRUTH),
+];
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -140,48 +146,30 @@ fn check_options(work: &mut Work<'_>, given: &Options, kind: Kind) -> Result<Opt
         Kind::Colocation => &["id", "influence", "score"],
         Kind::Ticket => &["id", "loss-policy", "ticket"],
     };
-    let invalid: Vec<String> =
-        given.keys().filter(|name| !allowed.contains(&name.as_str())).cloned().collect();
+    let invalid: Vec<&String> = given.keys().filter(|name| !allowed.contains(&name.as_str())).collect();
     if !invalid.is_empty() {
-        let allowed: Vec<String> = allowed.iter().map(|name| (*name).to_owned()).collect();
-        return work.stop("INVALID_OPTIONS", invalid_text("", &invalid, &allowed));
+        return work.stop(messages::invalid_options("", &invalid, allowed));
     }
     let mut options = given.clone();
-    for (name, value) in given {
-        let wrong = match name.as_str() {
-            "kind" => {
-                let known = ["Mandatory", "Optional", "Serialize"];
-                match known.iter().find(|known| known.eq_ignore_ascii_case(value)) {
-                    Some(known) => {
-                        options.insert(name.clone(), (*known).to_owned());
-                        None
-                    }
-                    None => Some(quoted(known)),
-                }
+    for (name, value) in &mut options {
+        let words = match name.as_str() {
+            "kind" => KINDS,
+            "symmetrical" | "influence" => TRUTHS,
+            "loss-policy" if LOSS.contains(&value.as_str()) => continue,
+            "loss-policy" => return work.stop(messages::invalid_option_value(name, value, LOSS)),
+            "score" => {
+                check_score(work, value);
+                continue;
             }
-            "symmetrical" | "influence" => match truth(value) {
-                Some(truth) => {
-                    options.insert(name.clone(), truth);
-                    None
-                }
-                None => Some(quoted(TRUTHS)),
-            },
-            "loss-policy" if !LOSS.contains(&value.as_str()) => Some(quoted(LOSS)),
-            _ => None,
-        };
-        if let Some(hint) = wrong {
-            return work.stop("INVALID_OPTION_VALUE", values::invalid_value(value, name, &hint));
-        }
-        match name.as_str() {
-            "score" => check_score(work, value),
             "id" => {
-                if let Some((code, text)) = ids::problem(value, "constraint id") {
-                    work.error(code, text);
-                } else if ids::find(&work.cib, value).is_some() {
-                    work.error("ID_ALREADY_EXISTS", format!("'{value}' already exists"));
-                }
+                work.check_new_id(value, "constraint id");
+                continue;
             }
-            _ => {}
+            _ => continue,
+        };
+        match word(value, words) {
+            Some(word) => *value = word.to_owned(),
+            None => return work.stop(messages::invalid_option_value(name, value, words)),
         }
     }
     if kind == Kind::Ticket {
@@ -191,58 +179,20 @@ fn check_options(work: &mut Work<'_>, given: &Options, kind: Kind) -> Result<Opt
     Ok(options)
 }
 
-pub(crate) const LOSS: &[&str] = &["demote", "fence", "freeze", "stop"];
-
-/// Truths as schemas spell them.
-pub(crate) const TRUTHS: &[&str] = &["0", "1", "false", "true"];
-
-/// A truth in the schema's letters.
-pub(crate) fn truth(value: &str) -> Option<String> {
-    let value = value.to_ascii_lowercase();
-    TRUTHS.contains(&value.as_str()).then_some(value)
-}
-
 fn check_set(work: &mut Work<'_>, set: &Set) {
-    let allowed = ["action", "require-all", "role", "sequential"];
-    let invalid: Vec<String> =
-        set.options.keys().filter(|name| !allowed.contains(&name.as_str())).cloned().collect();
-    if !invalid.is_empty() {
-        let allowed: Vec<String> = allowed.iter().map(|name| (*name).to_owned()).collect();
-        work.error("INVALID_OPTIONS", invalid_text("set", &invalid, &allowed));
-    }
-    let actions = ["demote", "promote", "start", "stop"];
-    let roles = ["Promoted", "Started", "Stopped", "Unpromoted"];
+    let check = Check::new("set", SET);
+    check.names(set.options.keys(), &mut work.reports);
     for (name, value) in &set.options {
-        let hint = match name.as_str() {
-            "role" if !roles.contains(&value.as_str()) => Some(quoted(roles)),
-            "action" if !actions.contains(&value.as_str()) => Some(quoted(actions)),
-            "sequential" | "require-all" if !TRUTHS.contains(&value.as_str()) => {
-                Some(format!("a boolean value: {}", quoted(TRUTHS)))
-            }
-            _ => None,
-        };
-        if let Some(hint) = hint {
-            work.report(Report::error("INVALID_OPTION_VALUE", values::invalid_value(value, name, &hint)));
-        }
+        check.option(name, value, &mut work.reports);
     }
 }
 
-pub(crate) fn check_member(work: &mut Work<'_>, id: &str, force: bool) {
-    let doc = &work.cib;
-    let tag = ids::find(doc, id).is_some_and(|found| doc.name(found) == "tag");
-    let Some(resource) = tree::find(doc, id) else {
-        if !tag {
-            work.error("ID_NOT_FOUND", format!("'{id}' does not exist"));
-        }
-        return;
-    };
-    if let Some(outer) = clone_around(doc, resource) {
-        let kind = if doc.name(outer) == "bundle" { "bundle" } else { "clone" };
-        let text = format!(
-            "{id} is a {kind} resource, you should use the {kind} id: {} when adding constraints",
-            tree::id(doc, outer)
-        );
-        work.forceable(force, "RESOURCE_FOR_CONSTRAINT_IS_MULTIINSTANCE", text);
+/// A resource or a tag.
+pub(super) fn check_member(work: &mut Work<'_>, id: &str, force: bool) {
+    match tree::find(&work.cib, id) {
+        Some(resource) => check_not_inside(work, resource, force),
+        None if ids::find(&work.cib, id).is_some_and(|found| work.cib.name(found) == "tag") => {}
+        None => work.error(messages::id_not_found(id, &[])),
     }
 }
 
@@ -270,13 +220,9 @@ fn check_duplicates(work: &mut Work<'_>, sets: &[Set], kind: Kind, force: bool) 
 }
 
 /// Tells about constraints that say the same.
-pub(crate) fn duplicates(work: &mut Work<'_>, same: &[String], force: bool) {
-    if same.is_empty() {
-        return;
+pub(super) fn duplicates(work: &mut Work<'_>, same: &[String], force: bool) {
+    if !same.is_empty() {
+        work.report(Report::info(messages::duplicate_constraints_list(same)));
+        work.forceable(force, messages::duplicate_constraints_exist(same));
     }
-    work.report(Report::info(
-        "DUPLICATE_CONSTRAINTS_LIST",
-        format!("Duplicate constraints: {}", same.join(", ")),
-    ));
-    work.forceable(force, "DUPLICATE_CONSTRAINTS_EXIST", "Duplicate constraint already exists");
 }

@@ -1,11 +1,12 @@
 //! `constraint ticket add TICKET [ROLE] RESOURCE`, and its removal.
 
-use super::append;
-use super::set::{LOSS, Options, check_member, duplicates};
+use super::set::{check_member, duplicates};
+use super::{LOSS, append};
+use crate::options::{Check, Kind, Options};
 use crate::resource::{references, tree};
 use crate::work::{Stop, Work};
-use crate::{ids, sections, values};
-use rhapsody_agents_catalog::check::{invalid_text, quoted};
+use crate::{booth, ids, sections, values};
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -23,44 +24,29 @@ pub struct Request {
 /// booth must be able to have the ticket of a constraint.
 pub(super) fn check_name(work: &mut Work<'_>, ticket: &str) {
     if ticket.is_empty() {
-        work.error("REQUIRED_OPTIONS_ARE_MISSING", "required option 'ticket' is missing");
-    } else if let Some(text) = crate::booth::ticket::name_problem(ticket) {
-        work.error("BOOTH_TICKET_NAME_INVALID", text);
+        work.error(messages::required_options_are_missing("", &["ticket"]));
+    } else {
+        booth::ticket::check_name(ticket, &mut work.reports);
     }
 }
 
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let mut options = request.options.clone();
-    let invalid: Vec<String> = options
-        .keys()
-        .filter(|name| !matches!(name.as_str(), "id" | "loss-policy" | "rsc-role"))
-        .cloned()
-        .collect();
-    if !invalid.is_empty() {
-        work.error(
-            "INVALID_OPTIONS",
-            invalid_text("", &invalid, &["id".to_owned(), "loss-policy".to_owned()]),
-        );
-    }
-    if let Some(role) = options.get("rsc-role").cloned() {
-        match values::role(&role) {
-            Some(today) => {
-                options.insert("rsc-role".to_owned(), today.to_owned());
-            }
-            None => {
-                let hint = quoted(["Promoted", "Started", "Stopped", "Unpromoted"]);
-                work.error("INVALID_OPTION_VALUE", values::invalid_value(&role, "rsc-role", &hint));
-            }
+    let check = Check::new("", &[("id", Kind::Any), ("loss-policy", Kind::OneOf(LOSS))]);
+    // The role is not an option for users: they say it before the resource.
+    check.names(options.keys().filter(|name| *name != "rsc-role"), &mut work.reports);
+    if let Some(role) = options.get_mut("rsc-role") {
+        match values::role(role) {
+            Some(today) => *role = today.to_owned(),
+            None => work.error(messages::invalid_option_value("rsc-role", role, values::ROLES)),
         }
     }
-    if let Some(policy) =
-        options.get("loss-policy").filter(|policy| !LOSS.contains(&policy.as_str())).cloned()
-    {
-        work.error("INVALID_OPTION_VALUE", values::invalid_value(&policy, "loss-policy", &quoted(LOSS)));
+    if let Some(policy) = options.get("loss-policy") {
+        check.option("loss-policy", policy, &mut work.reports);
     }
     check_name(work, &request.ticket_key);
-    if let Some(id) = options.get("id").cloned() {
-        work.check_new_id(&id, "constraint id");
+    if let Some(id) = options.get("id") {
+        work.check_new_id(id, "constraint id");
     }
     check_member(work, &request.resource_id, request.resource_in_clone_alowed);
     work.check()?;

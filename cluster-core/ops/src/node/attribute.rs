@@ -4,6 +4,7 @@ use crate::dto::nvset::{self as dto, Nvset};
 use crate::resource::{create::Attributes, tree};
 use crate::work::{Nothing, Stop, Work};
 use crate::{nvset, sections, values};
+use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
@@ -61,16 +62,13 @@ pub fn set(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let remote =
         |work: &mut Work<'_>| if sets { super::standby::make_known(work, &request.name) } else { None };
     let Some(node) = super::find(work, &request.name).or_else(|| remote(work)) else {
-        let name = request.attributes.keys().next().cloned().unwrap_or_default();
-        let text =
-            format!("unable to set attribute {name}: there is no node {} in the configuration", request.name);
-        return work.stop("NODE_NOT_FOUND", text);
+        let attribute = request.attributes.keys().next().map(String::as_str).unwrap_or_default();
+        return work.stop(messages::node_not_found_for_attribute(&request.name, attribute));
     };
     for (name, value) in &request.attributes {
         let there = nvset::value(&work.cib, node, "instance_attributes", name).is_some();
         if value.is_empty() && !there && !request.force {
-            let text = format!("attribute: '{name}' doesn't exist for node: '{}'", request.name);
-            return work.stop("ATTRIBUTE_DOES_NOT_EXIST", text);
+            return work.stop(messages::attribute_does_not_exist(name, &request.name));
         }
         super::standby::set(work, node, name, value);
     }
@@ -81,10 +79,7 @@ pub fn set(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 fn check_numbers(work: &mut Work<'_>, attributes: &Attributes) -> Result<(), Stop> {
     for (name, value) in attributes {
         if !value.is_empty() && !values::is_integer(value) {
-            return work.stop(
-                "INVALID_UTILIZATION",
-                format!("Value of utilization attribute must be integer: '{name}={value}'"),
-            );
+            return work.stop(messages::invalid_utilization(name, value));
         }
     }
     Ok(())
@@ -93,7 +88,7 @@ fn check_numbers(work: &mut Work<'_>, attributes: &Attributes) -> Result<(), Sto
 /// `node utilization NODE name=number`.
 pub fn utilization(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let Some(node) = super::find(work, &request.name) else {
-        return work.stop("NODE_NOT_FOUND", format!("Unable to find a node: {}", request.name));
+        return work.stop(messages::node_not_found_for_utilization(&request.name));
     };
     check_numbers(work, &request.attributes)?;
     update(work, node, &request.attributes, "nodes-");
@@ -104,7 +99,7 @@ pub fn utilization(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 pub fn resource(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let found = tree::find(&work.cib, &request.name).filter(|found| work.cib.name(*found) == "primitive");
     let Some(primitive) = found else {
-        return work.stop("ID_NOT_FOUND", format!("Unable to find a resource: {}", request.name));
+        return work.stop(messages::id_not_found_for_utilization(&request.name));
     };
     check_numbers(work, &request.attributes)?;
     update(work, primitive, &request.attributes, "");

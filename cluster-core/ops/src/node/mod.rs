@@ -5,6 +5,7 @@ pub mod standby;
 
 use crate::sections;
 use crate::work::Work;
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 
 /// Addresses and names already in use by nodes, remote nodes and guest nodes.
@@ -31,11 +32,13 @@ pub fn addresses(work: &Work<'_>) -> Vec<String> {
 /// Reports an address that another node has.
 pub fn check_new_address(work: &mut Work<'_>, address: &str) {
     if addresses(work).iter().any(|used| used == address) {
-        work.error(
-            "NODE_ADDRESSES_ALREADY_EXIST",
-            format!("Node address '{address}' is already used by existing nodes; please, use other address"),
-        );
+        work.error(messages::node_addresses_already_exist_remote(address));
     }
+}
+
+/// Whether there is a node of this name: a member, a remote node or a guest.
+pub fn is_known(work: &Work<'_>, name: &str) -> bool {
+    find(work, name).is_some() || addresses(work).iter().any(|used| used == name)
 }
 
 /// The node element with this name.

@@ -3,6 +3,7 @@
 use crate::resource::tree;
 use crate::work::{Stop, Work};
 use crate::{ids, nvset, sections};
+use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
@@ -88,8 +89,7 @@ fn switch(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) -> R
             // There is nothing to switch off at a node that has never had an element.
             None if known && !on => {}
             None if known => nodes.extend(make_known(work, name)),
-            None => work
-                .error("NODE_NOT_FOUND", format!("Node '{name}' does not appear to exist in configuration")),
+            None => work.error(messages::node_not_found(name)),
         }
     }
     work.check()?;

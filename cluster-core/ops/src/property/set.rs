@@ -1,13 +1,13 @@
 //! `property set` and `unset`.
 
 use super::config::READONLY;
+use crate::options::{Check, Kind};
 use crate::values::{self, INTERVAL_HINT};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{nvset, sections};
 use indexmap::IndexMap;
-use rhapsody_agents_catalog::check::{deprecated_text, forceable, invalid_text, quoted};
 use rhapsody_agents_catalog::{Described, Parameter};
-use rhapsody_api::Report;
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, boolean, nvpair};
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
@@ -60,76 +60,63 @@ fn current<'a>(work: &'a Work<'_>, name: &str) -> Option<&'a str> {
 fn check_known(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bool) {
     let described = work.env.agents.described(Described::ClusterProperties);
     let set = |name: &&String| !given[name.as_str()].is_empty();
-    let readonly: Vec<String> =
-        given.keys().filter(|name| READONLY.contains(&name.as_str())).cloned().collect();
-    let known = |name: &str| described.parameter(name).is_some() && !READONLY.contains(&name);
-    let invalid: Vec<String> =
-        given.keys().filter(set).filter(|name| !known(name) && !readonly.contains(name)).cloned().collect();
-    let allowed: Vec<String> = described
-        .parameters
-        .iter()
-        .map(|parameter| parameter.name.clone())
-        .filter(|name| !READONLY.contains(&name.as_str()))
-        .collect();
+    let is_readonly = |name: &&String| READONLY.contains(&name.as_str());
+    let readonly: Vec<&String> = given.keys().filter(is_readonly).collect();
+    let is_unknown = |name: &&String| !is_readonly(name) && described.parameter(name).is_none();
+    let invalid: Vec<&String> = given.keys().filter(set).filter(is_unknown).collect();
+    let known = described.parameters.iter().map(|parameter| &parameter.name);
+    let allowed: Vec<&String> = known.filter(|name| !is_readonly(name)).collect();
     if !readonly.is_empty() {
-        work.error("INVALID_OPTIONS", invalid_text("cluster property", &readonly, &allowed));
+        work.error(messages::invalid_options("cluster property", &readonly, &allowed));
     }
     if !invalid.is_empty() {
-        work.report(forceable(
-            force,
-            "INVALID_OPTIONS",
-            invalid_text("cluster property", &invalid, &allowed),
-        ));
+        work.forceable(force, messages::invalid_options("cluster property", &invalid, &allowed));
     }
     for name in given.keys().filter(set) {
         if let Some(parameter) = described.parameter(name).filter(|parameter| parameter.deprecated) {
-            work.warning("DEPRECATED_OPTION", deprecated_text("cluster property", parameter));
+            work.warning(messages::deprecated_option("cluster property", name, &parameter.deprecated_by));
         }
     }
 }
 
 fn check_values(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bool) {
     let described = work.env.agents.described(Described::ClusterProperties);
-    let mut reports: Vec<Report> = Vec::new();
-    for (name, value) in given.iter().filter(|(_, value)| !value.is_empty()) {
-        let Some(parameter) = described.parameter(name) else { continue };
-        if READONLY.contains(&name.as_str()) {
-            continue;
-        }
-        if let Some(hint) = wrong(parameter, value) {
-            reports.push(forceable(force, "INVALID_OPTION_VALUE", values::invalid_value(value, name, &hint)));
+    let check = Check { update: true, force: Some(force), ..Check::new("cluster property", &[]) };
+    for (name, value) in given.iter().filter(|(name, _)| !READONLY.contains(&name.as_str())) {
+        match described.parameter(name) {
+            Some(Parameter { kind, enum_values, .. }) if kind == "select" => {
+                let allowed: Vec<&str> = enum_values.iter().flatten().map(String::as_str).collect();
+                if !value.is_empty() && !allowed.contains(&value.as_str()) {
+                    let message = messages::invalid_option_value(name, value, allowed.as_slice());
+                    work.forceable(force, message);
+                }
+            }
+            Some(parameter) => check.value(name, kind_of(parameter), value, &mut work.reports),
+            None => {}
         }
     }
-    work.reports(reports);
 }
 
-/// What a value should have been.
-fn wrong(parameter: &Parameter, value: &str) -> Option<String> {
-    let (ok, hint) = match parameter.kind.as_str() {
-        "boolean" => (
-            boolean::parse(value).is_some(),
-            "a pacemaker boolean value: '0', '1', 'false', 'n', 'no', 'off', 'on', 'true', 'y', 'yes'"
-                .to_owned(),
+/// What the value of a property must be, by the type in its description.
+fn kind_of(parameter: &Parameter) -> Kind {
+    match parameter.kind.as_str() {
+        "boolean" => Kind::Fits(
+            |value| boolean::parse(value).is_some(),
+            "a pacemaker boolean value: '0', '1', 'false', 'n', 'no', 'off', 'on', 'true', 'y', 'yes'",
         ),
-        "integer" => (values::is_integer(value) || values::is_score(value), "an integer".to_owned()),
-        "nonnegative_integer" => (value.parse::<u64>().is_ok(), "a non-negative integer".to_owned()),
-        "score" => (values::is_score(value), "an integer or INFINITY or -INFINITY".to_owned()),
-        "duration" | "time" => (values::is_duration(value), INTERVAL_HINT.to_owned()),
-        "timeout" => (
-            values::is_duration(value) || value.strip_prefix('-').is_some_and(values::is_duration),
-            INTERVAL_HINT.to_owned(),
-        ),
-        "percentage" => (
-            value.strip_suffix('%').is_some_and(|number| number.parse::<u32>().is_ok()),
-            "a non-negative integer followed by '%' (e.g. 0%, 50%, 200%, ...)".to_owned(),
-        ),
-        "select" => {
-            let allowed = parameter.enum_values.clone().unwrap_or_default();
-            (allowed.iter().any(|known| known == value), quoted(allowed))
+        "integer" => Kind::Fits(|value| values::is_integer(value) || values::is_score(value), "an integer"),
+        "nonnegative_integer" => Kind::Fits(|value| value.parse::<u64>().is_ok(), "a non-negative integer"),
+        "score" => Kind::Fits(values::is_score, "an integer or INFINITY or -INFINITY"),
+        "duration" | "time" => Kind::Fits(values::is_duration, INTERVAL_HINT),
+        "timeout" => {
+            Kind::Fits(|value| values::is_duration(value.strip_prefix('-').unwrap_or(value)), INTERVAL_HINT)
         }
-        _ => (true, String::new()),
-    };
-    (!ok).then_some(hint)
+        "percentage" => Kind::Fits(
+            |value| value.strip_suffix('%').is_some_and(|number| number.parse::<u32>().is_ok()),
+            "a non-negative integer followed by '%' (e.g. 0%, 50%, 200%, ...)",
+        ),
+        _ => Kind::Any,
+    }
 }
 
 fn check_removed(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bool) {
@@ -138,61 +125,35 @@ fn check_removed(work: &mut Work<'_>, given: &IndexMap<String, String>, force: b
         .filter(|(name, value)| value.is_empty() && current(work, name).is_none())
         .map(|(name, _)| name.clone())
         .collect();
-    if missing.is_empty() {
-        return;
+    if !missing.is_empty() {
+        work.forceable(force, messages::cannot_do_action_with_absent_property(&missing, BLOCK));
     }
-    let word = if missing.len() == 1 { "property" } else { "properties" };
-    let they = if missing.len() == 1 { "it is" } else { "they are" };
-    work.report(forceable(
-        force,
-        "CANNOT_DO_ACTION_WITH_ABSENT_PROPERTY",
-        format!("Cannot remove {word} {}, {they} not present in property set '{BLOCK}'", quoted(missing)),
-    ));
 }
 
 /// Of two nodes that lose each other one fences the other. Of more each part may fence nodes of the
 /// other and start what these ran, while the rest of that part does the same.
 ///
-/// The code and the text of a warning, where one is due.
-pub fn risk_of_quorum_policy(cib: &Cib, policy: Option<&str>, live: bool) -> Option<(&'static str, String)> {
+/// The warning, where one is due.
+pub fn risk_of_quorum_policy(cib: &Cib, policy: Option<&str>, live: bool) -> Option<Message> {
     let nodes = sections::get(cib, "nodes").map_or(0, |section| cib.children_named(section, "node").count());
-    match policy {
-        Some("ignore") if nodes > 2 => {
-            let text = format!(
-                "no-quorum-policy=ignore is not safe with {nodes} nodes: when they lose sight of each other, every part goes \
-                 on by itself, and a resource may be active in several of them, also with fencing"
-            );
-            Some(("QUORUM_IGNORED", text))
-        }
-        Some(policy @ ("suicide" | "fence")) if live => {
-            let text = format!(
-                "no-quorum-policy={policy} is not there yet: who loses quorum stops what it runs, as with 'stop', and is \
-                 fenced by the others only"
-            );
-            Some(("QUORUM_POLICY_NOT_THERE", text))
-        }
+    match policy? {
+        "ignore" if nodes > 2 => Some(messages::quorum_ignored(nodes)),
+        policy @ ("suicide" | "fence") if live => Some(messages::quorum_policy_not_there(policy)),
         _ => None,
     }
 }
 
 pub(crate) fn warn_of_quorum_policy(work: &mut Work<'_>, policy: Option<&str>) {
-    if let Some((code, text)) = risk_of_quorum_policy(&work.cib, policy, work.env.live) {
-        work.warning(code, text);
+    if let Some(message) = risk_of_quorum_policy(&work.cib, policy, work.env.live) {
+        work.warning(message);
     }
 }
 
 /// Without fencing the promise that nothing runs twice is off; say so.
 fn warn_fencing_off(work: &mut Work<'_>, given: &IndexMap<String, String>) {
     for name in ["fencing-enabled", "stonith-enabled"] {
-        if given.get(name).is_some_and(|value| boolean::parse(value) == Some(false)) {
-            work.warning(
-                "NO_STONITH_MEANS_WOULD_BE_LEFT_DUE_TO_PROPERTIES",
-                format!(
-                    "Setting property {name} to {} leaves the cluster with no enabled means to fence nodes: after the loss of \
-                     a node a resource may run in two places, or not be recovered",
-                    given[name]
-                ),
-            );
+        if let Some(value) = given.get(name).filter(|value| boolean::parse(value) == Some(false)) {
+            work.warning(messages::no_stonith_means_would_be_left_due_to_properties(name, value));
         }
     }
 }

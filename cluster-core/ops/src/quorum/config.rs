@@ -2,8 +2,8 @@
 
 use super::device_section;
 use crate::conf::ConfWork;
-use crate::conf::options::Options;
 use crate::conf::tables::QUORUM;
+use crate::options::Options;
 use crate::work::Stop;
 use rhapsody_conf::{Conf, Section};
 use serde::{Deserialize, Serialize};

@@ -3,11 +3,11 @@
 use super::update::WITHOUT_DEVICE;
 use super::{config, has_device, settle_two_node};
 use crate::conf::ConfWork;
-use crate::conf::options::{Check, Kind, Options};
 use crate::conf::tables::{DEVICE, DEVICE_NET, HEURISTICS};
+use crate::options::{Check, Kind, Options};
 use crate::reports::Reports;
 use crate::work::{ForceFlags, Stop};
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section};
 use serde::Deserialize;
 
@@ -44,7 +44,7 @@ pub struct Remove {}
 
 pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     if has_device(&work.conf) {
-        return work.reports.stop("QDEVICE_ALREADY_DEFINED", "quorum device is already defined");
+        return work.reports.stop(messages::qdevice_already_defined());
     }
     let force = request.force_flags.force();
     let given = Given {
@@ -155,7 +155,7 @@ pub fn heuristics_remove(work: &mut ConfWork<'_>, _: Remove) -> Result<(), Stop>
 }
 
 fn not_defined<T>(work: &mut ConfWork<'_>) -> Result<T, Stop> {
-    work.reports.stop("QDEVICE_NOT_DEFINED", "no quorum device is defined in this cluster")
+    work.reports.stop(messages::qdevice_not_defined())
 }
 
 /// What a command says about a device.
@@ -178,7 +178,7 @@ impl Given<'_> {
             self.algorithm_and_tie_breaker(&check, conf, reports);
         }
         if self.generic_options.contains_key("model") {
-            reports.error("INVALID_OPTIONS", "Model cannot be specified in generic options");
+            reports.error(messages::invalid_options_generic_model());
             return;
         }
         Check { kind: "quorum device", table: DEVICE, update: self.update, force }
@@ -195,9 +195,7 @@ impl Given<'_> {
             .filter(|name| !self.model_options.contains_key(*name))
             .collect();
         if !missing.is_empty() {
-            let (s, are) = if missing.len() == 1 { ("", "is") } else { ("s", "are") };
-            let text = format!("required quorum device model option{s} {} {are} missing", quoted(missing));
-            reports.error("REQUIRED_OPTIONS_ARE_MISSING", text);
+            reports.error(messages::required_options_are_missing("quorum device model", &missing));
         }
     }
 
@@ -208,14 +206,13 @@ impl Given<'_> {
         if let Some(algorithm) = value("algorithm") {
             check.value("algorithm", ALGORITHMS, algorithm, reports);
         }
-        let ids = conf.settings().nodes.into_iter().map(|node| node.id.to_string());
-        let mut allowed: Vec<String> = ids.collect();
-        allowed.extend(["highest".to_owned(), "lowest".to_owned()]);
+        let ids: Vec<String> = conf.settings().nodes.iter().map(|node| node.id.to_string()).collect();
+        let mut allowed: Vec<&str> = ids.iter().map(String::as_str).collect();
+        allowed.extend(["highest", "lowest"]);
         if let Some(node) = value("tie_breaker")
-            && !allowed.contains(node)
+            && !allowed.contains(&node.as_str())
         {
-            let text = format!("'{node}' is not a valid tie_breaker value, use {}", quoted(allowed));
-            check.tell("INVALID_OPTION_VALUE", text, reports);
+            check.tell(messages::invalid_option_value("tie_breaker", node, allowed.as_slice()), reports);
         }
     }
 
@@ -232,20 +229,18 @@ impl Given<'_> {
 }
 
 fn model(model: &str, force: bool, reports: &mut Reports) {
+    let invalid = |shown: &str| messages::invalid_option_value("model", shown, &["net"]);
     if !Section::can_hold(model) || model.is_empty() {
-        let text = format!("'{}' is not a valid model value, use 'net'", model.escape_debug());
-        reports.error("INVALID_OPTION_VALUE", text);
+        reports.error(invalid(&model.escape_debug().to_string()));
     } else if model != "net" {
-        let text = format!("'{model}' is not a valid model value, use 'net'");
-        reports.forceable(force, "INVALID_OPTION_VALUE", text);
+        reports.forceable(force, invalid(model));
     }
 }
 
 fn heuristics_run_something(options: &Options, reports: &mut Reports) {
     let on = options.get("mode").is_some_and(|mode| mode == "on" || mode == "sync");
     if on && !options.keys().any(|name| name.starts_with("exec_")) {
-        let text = "No exec_NAME options are specified, so heuristics are effectively disabled";
-        reports.warning("COROSYNC_QUORUM_HEURISTICS_ENABLED_WITH_NO_EXEC", text);
+        reports.warning(messages::corosync_quorum_heuristics_enabled_with_no_exec());
     }
 }
 

@@ -2,11 +2,11 @@
 
 use super::{has_device, settle_two_node};
 use crate::conf::ConfWork;
-use crate::conf::options::{Check, Options};
 use crate::conf::tables::QUORUM;
+use crate::options::{Check, Options};
 use crate::reports::Reports;
 use crate::work::Stop;
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::messages;
 use serde::Deserialize;
 
 #[derive(Debug, Deserialize)]
@@ -30,11 +30,7 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
             .map(|(name, _)| name)
             .collect();
         if !clashing.is_empty() {
-            let text = format!(
-                "These options cannot be set when the cluster uses a quorum device: {}",
-                quoted(clashing)
-            );
-            work.reports.error("COROSYNC_OPTIONS_INCOMPATIBLE_WITH_QDEVICE", text);
+            work.reports.error(messages::corosync_options_incompatible_with_qdevice(&clashing));
         }
     }
     let after = |name: &str| match options.get(name) {
@@ -60,7 +56,7 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
 
 pub(crate) fn window_needs_last_man(last_man_standing: Option<&str>, reports: &mut Reports) {
     if last_man_standing.is_none_or(|value| value == "0") {
-        let text = "If quorum option 'last_man_standing_window' is enabled, quorum option 'last_man_standing' must be enabled as well";
-        reports.error("PREREQUISITE_OPTION_MUST_BE_ENABLED_AS_WELL", text);
+        let (window, last_man) = ("last_man_standing_window", "last_man_standing");
+        reports.error(messages::prerequisite_option_must_be_enabled_as_well("quorum", window, last_man));
     }
 }

@@ -4,7 +4,8 @@ use super::create::{self, Kind};
 use super::tree;
 use crate::ids;
 use crate::work::{Stop, Work};
-use rhapsody_xml::Element;
+use rhapsody_api::messages;
+use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -18,27 +19,19 @@ pub struct CreateInRequest {
 
 /// A new primitive inside of a bundle.
 pub fn create_in(work: &mut Work<'_>, request: CreateInRequest) -> Result<(), Stop> {
-    let primitive = request.primitive.clone();
-    let prepared = create::prepare(work, &primitive, Kind::Resource)?;
+    let primitive = &request.primitive;
+    let prepared = create::prepare(work, primitive, Kind::Resource)?;
     let bundle = find(work, &request.bundle_id)?;
     if let Some(member) = tree::members(&work.cib, bundle).first() {
-        let text = format!(
-            "bundle '{}' already contains resource '{}', a bundle may contain at most one resource",
-            request.bundle_id,
-            tree::id(&work.cib, *member)
-        );
-        return work.stop("RESOURCE_BUNDLE_ALREADY_CONTAINS_A_RESOURCE", text);
+        let member = tree::id(&work.cib, *member);
+        return work.stop(messages::resource_bundle_already_contains_a_resource(&request.bundle_id, &member));
     }
-    if !ACCESS.iter().any(|name| network_has(work, bundle, name)) {
-        tell_not_accessible(
-            work,
-            &primitive.resource_id,
-            &request.bundle_id,
-            request.allow_not_accessible_resource,
-        );
+    if !is_accessible(&work.cib, bundle) {
+        let message = messages::resource_in_bundle_not_accessible(&request.bundle_id, &primitive.resource_id);
+        work.forceable(request.allow_not_accessible_resource, message);
     }
     work.check()?;
-    create::append(work, bundle, None, &primitive, &prepared);
+    create::append(work, bundle, None, primitive, &prepared);
     Ok(())
 }
 
@@ -46,23 +39,21 @@ pub fn create_in(work: &mut Work<'_>, request: CreateInRequest) -> Result<(), St
 pub fn find(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     match ids::find(&work.cib, id) {
         Some(found) if work.cib.name(found) == "bundle" => Ok(found),
-        Some(_) => work.stop("ID_BELONGS_TO_UNEXPECTED_TYPE", format!("'{id}' is not a bundle")),
-        None => work.stop("ID_NOT_FOUND", format!("bundle '{id}' does not exist")),
+        Some(found) => {
+            let message = messages::id_belongs_to_unexpected_type(id, &["bundle"], work.cib.name(found));
+            work.stop(message)
+        }
+        None => work.stop(messages::id_not_found(id, &["bundle"])),
     }
 }
 
 /// The cluster reaches into a bundle by an address or by a port.
 pub(super) const ACCESS: [&str; 2] = ["control-port", "ip-range-start"];
 
-pub(super) fn network_has(work: &Work<'_>, bundle: Element, option: &str) -> bool {
-    let doc = &work.cib;
+pub(super) fn network_has(doc: &Document, bundle: Element, option: &str) -> bool {
     doc.child(bundle, "network").is_some_and(|network| doc.has_attr(network, option))
 }
 
-pub(super) fn tell_not_accessible(work: &mut Work<'_>, resource: &str, bundle: &str, force: bool) {
-    let text = format!(
-        "Resource '{resource}' will not be accessible by the cluster inside bundle '{bundle}', at least one of bundle \
-         options 'control-port' or 'ip-range-start' has to be specified"
-    );
-    work.forceable(force, "RESOURCE_IN_BUNDLE_NOT_ACCESSIBLE", text);
+pub(super) fn is_accessible(doc: &Document, bundle: Element) -> bool {
+    ACCESS.iter().any(|name| network_has(doc, bundle, name))
 }

@@ -1,16 +1,15 @@
 //! `resource bundle create`, `update`, `reset`.
 
-use super::create::Attributes;
+use super::create::{Attributes, pairs};
+use super::update::set_meta;
 use super::{bundle, tree};
-use crate::values;
 use crate::work::{Stop, Work};
 use crate::{ids, nvset, sections};
-use rhapsody_agents_catalog::check::{invalid_text, quoted};
-use rhapsody_api::Report;
-use rhapsody_cib::nvpair;
+use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
 
+const TYPES: &[&str] = &["docker", "podman"];
 const CONTAINER: &[&str] =
     &["image", "network", "options", "promoted-max", "replicas", "replicas-per-host", "run-command"];
 const NETWORK: &[&str] = &["add-host", "control-port", "host-interface", "host-netmask", "ip-range-start"];
@@ -37,11 +36,8 @@ pub struct Request {
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     work.check_new_id(&request.bundle_id, "bundle name");
     let kind = request.container_type.clone().unwrap_or_default();
-    if !matches!(kind.as_str(), "docker" | "podman") {
-        work.error(
-            "INVALID_OPTION_VALUE",
-            values::invalid_value(&kind, "container type", "'docker', 'podman'"),
-        );
+    if !TYPES.contains(&kind.as_str()) {
+        work.error(messages::invalid_option_value("container type", &kind, TYPES));
     } else {
         check_container(work, &request, None);
     }
@@ -58,15 +54,11 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     fill(work, bundle, container, &request);
     let meta = meta_of(&request);
     if request.ensure_disabled && request.meta_attributes.is_empty() {
-        set_meta(work, bundle, &meta);
+        set_meta(work, bundle, &meta, Some(0));
     } else if !meta.is_empty() {
-        nvset::create_with_empty(&mut work.cib, bundle, "meta_attributes", None, &list(&meta));
+        nvset::create_with_empty(&mut work.cib, bundle, "meta_attributes", None, &pairs(&meta));
     }
     Ok(())
-}
-
-fn list(meta: &Attributes) -> Vec<(String, String)> {
-    meta.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 fn meta_of(request: &Request) -> Attributes {
@@ -79,10 +71,7 @@ fn meta_of(request: &Request) -> Attributes {
 
 fn tell_meta(work: &mut Work<'_>, meta: &Attributes) {
     if meta.values().any(|value| !value.is_empty()) {
-        work.warning(
-            "META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE",
-            "Meta attributes of bundle are not validated",
-        );
+        work.warning(messages::meta_attrs_not_validated_unsupported_type(&["bundle"]));
     }
 }
 
@@ -151,22 +140,6 @@ fn add_map(
     doc.set_attr(element, "id", &id);
 }
 
-/// Changes meta attributes; the first ones of a bundle are put before its parts.
-fn set_meta(work: &mut Work<'_>, bundle: Element, meta: &Attributes) {
-    let doc = &mut work.cib;
-    match doc.child(bundle, "meta_attributes") {
-        Some(block) => {
-            for (name, value) in meta {
-                nvpair::set_or_remove(doc, block, name, value);
-            }
-        }
-        None if meta.values().any(|value| !value.is_empty()) => {
-            nvset::create(doc, bundle, "meta_attributes", Some(0), &list(meta));
-        }
-        None => {}
-    }
-}
-
 pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let bundle = bundle::find(work, &request.bundle_id)?;
     let container = container(work, bundle)?;
@@ -187,7 +160,7 @@ pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         work.cib.remove(map);
     }
     add_maps(work, bundle, &request);
-    set_meta(work, bundle, &request.meta_attributes);
+    set_meta(work, bundle, &request.meta_attributes, Some(0));
     Ok(())
 }
 
@@ -195,7 +168,7 @@ pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 fn check_accessible(work: &mut Work<'_>, bundle: Element, request: &Request) {
     let stays = |name: &str| match request.network_options.get(name) {
         Some(value) => !value.is_empty(),
-        None => bundle::network_has(work, bundle, name),
+        None => bundle::network_has(&work.cib, bundle, name),
     };
     let taken = bundle::ACCESS.iter().any(|name| request.network_options.contains_key(*name));
     let inner = tree::members(&work.cib, bundle).first().map(|inner| tree::id(&work.cib, *inner));
@@ -203,20 +176,18 @@ fn check_accessible(work: &mut Work<'_>, bundle: Element, request: &Request) {
         && taken
         && !bundle::ACCESS.iter().any(|name| stays(name))
     {
-        bundle::tell_not_accessible(work, &inner, &request.bundle_id, request.force_options);
+        let message = messages::resource_in_bundle_not_accessible(&request.bundle_id, &inner);
+        work.forceable(request.force_options, message);
     }
 }
 
 fn container(work: &mut Work<'_>, bundle: Element) -> Result<Element, Stop> {
     let doc = &work.cib;
-    match doc.children(bundle).find(|child| matches!(doc.name(*child), "docker" | "podman")) {
+    match doc.children(bundle).find(|child| TYPES.contains(&doc.name(*child))) {
         Some(found) => Ok(found),
         None => {
             let id = tree::id(doc, bundle);
-            work.stop(
-                "RESOURCE_BUNDLE_UNSUPPORTED_CONTAINER_TYPE",
-                format!("Bundle '{id}' uses unsupported container type, therefore it is not possible to set its container options. Supported container types are: 'docker', 'podman'"),
-            )
+            work.stop(messages::resource_bundle_unsupported_container_type(&id, TYPES))
         }
     }
 }
@@ -234,10 +205,7 @@ fn find_maps(work: &mut Work<'_>, bundle: Element, request: &Request) -> Vec<Ele
                 .and_then(|part| doc.children_named(part, name).find(|map| doc.attr(*map, "id") == Some(id)));
             match map {
                 Some(map) => found.push(map),
-                None => {
-                    let bundle = &request.bundle_id;
-                    work.error("ID_NOT_FOUND", format!("there is no {word} '{id}' in the bundle '{bundle}'"));
-                }
+                None => work.error(messages::id_not_found_in_bundle(id, word, &request.bundle_id)),
             }
         }
     }
@@ -270,7 +238,7 @@ pub fn reset(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         }
     }
     fill(work, bundle, container, &request);
-    set_meta(work, bundle, &meta_of(&request));
+    set_meta(work, bundle, &meta_of(&request), Some(0));
     Ok(())
 }
 
@@ -287,15 +255,14 @@ fn check_container(work: &mut Work<'_>, request: &Request, now: Option<Element>)
     let removing = |name: &str| options.get(name).is_some_and(String::is_empty);
     let image = options.get("image");
     if (now.is_none() && image.is_none_or(String::is_empty)) || removing("image") {
-        work.error("REQUIRED_OPTIONS_ARE_MISSING", "required container option 'image' is missing");
+        work.error(messages::required_options_are_missing("container", &["image"]));
     }
-    let mut reports: Vec<Report> = Vec::new();
     for name in ["promoted-max", "replicas", "replicas-per-host"] {
         if let Some(value) = options.get(name).filter(|value| now.is_none() || !value.is_empty()) {
             let least = u64::from(name != "promoted-max");
             if !value.parse::<u64>().is_ok_and(|number| number >= least) {
                 let hint = if least == 0 { "a non-negative integer" } else { "a positive integer" };
-                reports.push(Report::error("INVALID_OPTION_VALUE", values::invalid_value(value, name, hint)));
+                work.error(messages::invalid_option_value(name, value, hint));
             }
         }
     }
@@ -304,12 +271,8 @@ fn check_container(work: &mut Work<'_>, request: &Request, now: Option<Element>)
         && work.cib.has_attr(now, "masters")
         && !removing("masters")
     {
-        reports.push(Report::error(
-            "PREREQUISITE_OPTION_MUST_NOT_BE_SET",
-            "Cannot set container option 'promoted-max' because container option 'masters' is already set",
-        ));
+        work.error(messages::prerequisite_option_must_not_be_set("container", "promoted-max", "masters"));
     }
-    work.reports(reports);
     check_names(work, options, now.is_none(), CONTAINER, "container", request.force_options);
 }
 
@@ -330,14 +293,10 @@ fn check_names(
     if invalid.is_empty() {
         return;
     }
-    let allowed: Vec<String> = known.iter().map(|name| (*name).to_owned()).collect();
-    work.forceable(force, "INVALID_OPTIONS", invalid_text(word, &invalid, &allowed));
+    work.forceable(force, messages::invalid_options(word, &invalid, known));
     // Words that no schema knows would make the whole CIB invalid.
     if force && invalid.iter().any(|name| name != "masters" && !options[name].is_empty()) {
-        work.error(
-            "CIB_PUSH_ERROR",
-            "Unable to update cib: the update does not conform to the configured schema",
-        );
+        work.error(messages::cib_push_error_schema());
     }
 }
 
@@ -351,8 +310,7 @@ fn check_parts(work: &mut Work<'_>, request: &Request, bundle: Option<Element>) 
         {
             work.forceable(
                 force && name == "host-netmask",
-                "INVALID_OPTION_VALUE",
-                values::invalid_value(value, name, hint),
+                messages::invalid_option_value(name, value, hint),
             );
         }
     };
@@ -377,7 +335,7 @@ fn check_map_ids(work: &mut Work<'_>, request: &Request) {
     let storages = request.storage_map_add.iter().map(|map| (map, "storage-map id"));
     for (id, what) in ports.chain(storages).filter_map(|(map, what)| Some((map.get("id")?, what))) {
         if asked.contains(&id) {
-            work.error("ID_ALREADY_EXISTS", format!("'{id}' already exists"));
+            work.error(messages::id_already_exists(id));
         } else {
             work.check_new_id(id, what);
             asked.push(id);
@@ -387,44 +345,28 @@ fn check_map_ids(work: &mut Work<'_>, request: &Request) {
 
 fn exactly_one(work: &mut Work<'_>, map: &Attributes, names: [&str; 2], word: &str) {
     match names.iter().filter(|name| map.contains_key(**name)).count() {
-        0 => work.error(
-            "REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING",
-            format!("exactly one of {word} options {} has to be specified", quoted(names)),
-        ),
+        0 => work.error(messages::required_options_of_alternatives_missing(word, &names)),
         1 => {}
-        _ => work.error(
-            "MUTUALLY_EXCLUSIVE_OPTIONS",
-            format!("Only one of {word} options {} can be used", quoted(names)),
-        ),
+        _ => work.error(messages::mutually_exclusive_options(word, &names)),
     }
 }
 
 fn check_port(work: &mut Work<'_>, map: &Attributes, force: bool) {
     check_names(work, map, false, PORT, "port-map", force);
     if map.contains_key("internal-port") && !map.contains_key("port") {
-        work.error(
-            "PREREQUISITE_OPTION_IS_MISSING",
-            "If port-map option 'internal-port' is specified, port-map option 'port' must be specified as well",
-        );
+        work.error(messages::prerequisite_option_is_missing("port-map", "internal-port", "port"));
     }
     exactly_one(work, map, ["port", "range"], "port-map");
     let port = |value: &str| value.parse::<u16>().is_ok_and(|port| port > 0);
     for name in ["port", "internal-port"] {
         if let Some(value) = map.get(name).filter(|value| !port(value)).cloned() {
-            work.error(
-                "INVALID_OPTION_VALUE",
-                values::invalid_value(&value, name, "a port number (1..65535)"),
-            );
+            work.error(messages::invalid_option_value(name, &value, "a port number (1..65535)"));
         }
     }
     if let Some(range) = map.get("range").cloned() {
         let valid = range.split_once('-').is_some_and(|(from, to)| port(from) && port(to));
         if !valid {
-            work.forceable(
-                force,
-                "INVALID_OPTION_VALUE",
-                values::invalid_value(&range, "range", "port-port"),
-            );
+            work.forceable(force, messages::invalid_option_value("range", &range, "port-port"));
         }
     }
 }
@@ -433,6 +375,6 @@ fn check_storage(work: &mut Work<'_>, map: &Attributes, force: bool) {
     check_names(work, map, false, STORAGE, "storage-map", force);
     exactly_one(work, map, ["source-dir", "source-dir-root"], "storage-map");
     if !map.contains_key("target-dir") {
-        work.error("REQUIRED_OPTIONS_ARE_MISSING", "required storage-map option 'target-dir' is missing");
+        work.error(messages::required_options_are_missing("storage-map", &["target-dir"]));
     }
 }

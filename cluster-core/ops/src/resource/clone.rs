@@ -1,13 +1,13 @@
 //! `resource clone` and `promotable`: instances of a primitive or group on many nodes.
 
-use super::create::Attributes;
+use super::create::{Attributes, pairs};
 use super::tree;
 use crate::work::{Stop, Work};
 use crate::{ids, nvset};
-use rhapsody_agents_catalog::{AgentName, Metadata, check};
-use rhapsody_api::Report;
+use rhapsody_agents_catalog::{AgentName, Metadata};
+use rhapsody_api::messages;
 use rhapsody_cib::boolean;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -26,42 +26,31 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let found =
         tree::find(&work.cib, id).filter(|found| matches!(work.cib.name(*found), "primitive" | "group"));
     let Some(resource) = found else {
-        return work.stop("ID_NOT_FOUND", format!("unable to find group or resource: {id}"));
+        return work.stop(messages::id_not_found_to_clone(id));
     };
     if tree::is_stonith(&work.cib, resource) {
-        return work
-            .stop("RESOURCE_DOES_NOT_ACCEPT_STONITH", "This command does not accept stonith resources.");
+        return work.stop(messages::resource_does_not_accept_stonith(None));
     }
-    if let Some(parent) = tree::parent(&work.cib, resource) {
-        match work.cib.name(parent) {
-            "bundle" => return work.stop("CANNOT_CLONE", "cannot clone bundle resource"),
-            "clone" | "master" => {
-                return work.stop("CANNOT_CLONE", format!("{id} is already a clone resource"));
-            }
-            "group"
-                if tree::parent(&work.cib, parent).is_some_and(|outer| tree::is_clone(&work.cib, outer)) =>
-            {
-                return work.stop("CANNOT_CLONE", "cannot clone a group that has already been cloned");
-            }
-            _ => {}
-        }
+    let cloned =
+        |group: Element| tree::parent(&work.cib, group).is_some_and(|outer| tree::is_clone(&work.cib, outer));
+    if let Some(parent) = tree::parent(&work.cib, resource)
+        && (work.cib.name(parent) != "group" || cloned(parent))
+    {
+        return work.stop(messages::cannot_clone(id, work.cib.name(parent)));
     }
     if let Some(clone_id) = &request.clone_id {
-        if let Some((code, text)) = ids::problem(clone_id, "clone name") {
-            return work.stop(code, text);
+        if let Some(message) = ids::problem(clone_id, "clone name") {
+            return work.stop(message);
         }
         if ids::find(&work.cib, clone_id).is_some() {
-            return work.stop("ID_ALREADY_EXISTS", format!("id '{clone_id}' already exists"));
+            return work.stop(messages::id_already_exists_for_clone(clone_id));
         }
     }
     let agents = agents_in(work, resource);
     check_options(work, &request.meta_attributes, &agents, request.allow_incompatible_clone_meta_attributes);
     work.check()?;
     if request.meta_attributes.keys().any(|name| !request.promotable || name != "promotable") {
-        work.warning(
-            "META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE",
-            "Meta attributes of clone are not validated",
-        );
+        work.warning(messages::meta_attrs_not_validated_unsupported_type(&["clone"]));
     }
     let options =
         CloneOptions { id: request.clone_id, meta: request.meta_attributes.clone(), disabled: false };
@@ -108,36 +97,26 @@ pub fn check_options(
     force: bool,
 ) {
     let is_on = |name: &str| meta.get(name).is_some_and(|value| boolean::is_true(value));
-    let mut reports = Vec::new();
     for (id, agent, metadata) in agents {
+        let group = group_of(&work.cib, id);
+        let wrong =
+            |option| messages::clone_incompatible_meta_attributes(option, agent, id, group.as_deref());
         if !agent.starts_with("ocf:") {
-            for option in ["globally-unique", "promotable"] {
-                if is_on(option) {
-                    reports.push(Report::error(
-                        "CLONING_STONITH_RESOURCES_HAS_NO_EFFECT",
-                        format!("Clone option '{option}' is not compatible with '{agent}' resource agent of resource '{id}'{}", in_group(work, id)),
-                    ));
-                }
+            for option in ["globally-unique", "promotable"].into_iter().filter(|option| is_on(option)) {
+                work.error(wrong(option));
             }
         } else if is_on("promotable")
             && let Some(metadata) = metadata
             && !(metadata.has_action("promote") && metadata.has_action("demote"))
         {
-            reports.push(check::forceable(
-                force,
-                "CLONE_INCOMPATIBLE_META_ATTRIBUTES",
-                format!("Clone option 'promotable' is not compatible with '{agent}' resource agent of resource '{id}'{}", in_group(work, id)),
-            ));
+            work.forceable(force, wrong("promotable"));
         }
     }
-    work.reports(reports);
 }
 
-fn in_group(work: &Work<'_>, id: &str) -> String {
-    let doc = &work.cib;
-    let parent = tree::find(doc, id).and_then(|found| tree::parent(doc, found));
-    let group = parent.filter(|parent| doc.name(*parent) == "group");
-    group.map(|group| format!(" in group '{}'", tree::id(doc, group))).unwrap_or_default()
+fn group_of(doc: &Document, id: &str) -> Option<String> {
+    let group = tree::parent(doc, tree::find(doc, id)?).filter(|parent| doc.name(*parent) == "group")?;
+    Some(tree::id(doc, group))
 }
 
 pub struct CloneOptions {
@@ -158,8 +137,7 @@ pub fn wrap(work: &mut Work<'_>, resource: Element, options: &CloneOptions) -> S
     let home = group.and_then(|group| doc.parent(group)).unwrap_or(parent);
     let clone = doc.append(home, "clone");
     doc.set_attr(clone, "id", &id);
-    let mut meta: Vec<(String, String)> =
-        options.meta.iter().map(|(name, value)| (name.clone(), value.clone())).collect();
+    let mut meta = pairs(&options.meta);
     if options.disabled {
         nvset::create(
             doc,
@@ -195,12 +173,6 @@ pub fn warn_notify(work: &mut Work<'_>, metadata: Option<&Metadata>, clone: &str
         && !is_on("notify")
         && metadata.is_some_and(|metadata| metadata.has_action("notify"))
     {
-        work.report(Report::info(
-            "CLONE_WITHOUT_NOTIFY",
-            format!(
-                "Hint: the agent acts on notifications, but clone {clone} does not ask for them; \
-                 'rhapsody resource meta {clone} notify=true' turns them on"
-            ),
-        ));
+        work.reports.info(messages::clone_without_notify(clone));
     }
 }

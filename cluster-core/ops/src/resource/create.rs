@@ -8,6 +8,7 @@ use indexmap::IndexMap;
 use rhapsody_agents_catalog::check::{self, Subject};
 use rhapsody_agents_catalog::{AgentName, Metadata, Validation};
 use rhapsody_agents_catalog::{Described, Parameter};
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -58,15 +59,12 @@ pub struct Prepared {
 /// All checks of a new primitive; nothing is written yet.
 pub fn prepare(work: &mut Work<'_>, request: &Request, kind: Kind) -> Result<Prepared, Stop> {
     let name = match kind {
-        Kind::Resource | Kind::Remote => agent::find(work, &request.resource_agent_name)?,
-        Kind::Stonith => AgentName::stonith(&request.resource_agent_name),
+        Kind::Resource | Kind::Remote => agent::find_to_run(work, &request.resource_agent_name)?,
+        Kind::Stonith => agent::stonith(work, &request.resource_agent_name)?,
     };
     let metadata = agent::metadata(work, &name, request.allow_absent_agent);
     if kind == Kind::Resource && name.is_stonith() {
-        work.error(
-            "RESOURCE_DOES_NOT_ACCEPT_STONITH",
-            "This command does not accept stonith resource. Use 'rhapsody stonith create' command instead.",
-        );
+        work.error(messages::resource_does_not_accept_stonith(Some("stonith create")));
     }
     work.check()?;
     check_id(work, &request.resource_id)?;
@@ -77,7 +75,7 @@ pub fn prepare(work: &mut Work<'_>, request: &Request, kind: Kind) -> Result<Pre
     }
     for id in given.iter().filter_map(|operation| operation.get("id")) {
         if *id == request.resource_id || ids::find(&work.cib, id).is_some() {
-            return work.stop("ID_ALREADY_EXISTS", format!("'{id}' already exists"));
+            return work.stop(messages::id_already_exists(id));
         }
     }
     let with_defaults = request.use_default_operations.unwrap_or(true);
@@ -90,16 +88,16 @@ pub fn prepare(work: &mut Work<'_>, request: &Request, kind: Kind) -> Result<Pre
 }
 
 fn check_id(work: &mut Work<'_>, id: &str) -> Result<(), Stop> {
-    if let Some((code, text)) = ids::problem(id, "resource name") {
-        return work.stop(code, text);
+    if let Some(message) = ids::problem(id, "resource name") {
+        return work.stop(message);
     }
     if ids::find(&work.cib, id).is_some() {
-        return work.stop("ID_ALREADY_EXISTS", format!("'{id}' already exists"));
+        return work.stop(messages::id_already_exists(id));
     }
     Ok(())
 }
 
-fn list(attributes: &Attributes) -> Vec<(String, String)> {
+pub fn pairs(attributes: &Attributes) -> Vec<(String, String)> {
     attributes.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
@@ -125,21 +123,14 @@ fn check_attributes(
         Kind::Resource | Kind::Remote => ("resource", &[]),
         Kind::Stonith => ("stonith", &fencing.parameters),
     };
-    let mut given = list(&request.instance_attributes);
+    let mut given = pairs(&request.instance_attributes);
     if kind == Kind::Remote {
         given.retain(|(name, _)| name != "server");
     }
     for (name, _) in given.iter().filter(|(_, value)| value.is_empty()) {
-        work.error("INVALID_OPTION_VALUE", format!("{name} cannot be empty"));
+        work.error(messages::option_cannot_be_empty(name));
     }
-    let mut reports = check::new_options(Subject { kind: word, force }, metadata, extra, &given);
-    if kind == Kind::Stonith {
-        reports.retain(|report| {
-            report.message.code != "DEPRECATED_OPTION" || !report.message.message.contains("'action'")
-        });
-        reports.extend(super::super::stonith::check_action(&given, force));
-    }
-    work.reports(reports);
+    work.report_all(check::new_options(Subject { kind: word, force }, metadata, extra, &given));
     check_unique(work, name, metadata, &given, None, force);
     validate(work, request, name, metadata, &given);
 }
@@ -168,7 +159,6 @@ pub fn check_unique(
             groups.entry(group.clone()).or_default().push((parameter.name.clone(), value.clone()));
         }
     }
-    let mut reports = Vec::new();
     for options in groups.values() {
         let mut same: Vec<String> = others
             .iter()
@@ -183,23 +173,9 @@ pub fn check_unique(
             continue;
         }
         same.sort();
-        let text = match options.as_slice() {
-            [(option, value)] => format!(
-                "Value '{value}' of option '{option}' is not unique across '{agent}' resources. Following resources are \
-                 configured with the same value of the instance attribute: {}",
-                check::quoted(&same)
-            ),
-            _ => format!(
-                "Value {} of options {} is not unique across '{agent}' resources. Following resources are configured with \
-                 the same values of the instance attributes: {}",
-                options.iter().map(|(_, value)| format!("'{value}'")).collect::<Vec<_>>().join(", "),
-                options.iter().map(|(name, _)| format!("'{name}'")).collect::<Vec<_>>().join(", "),
-                check::quoted(&same)
-            ),
-        };
-        reports.push(check::forceable(force, "RESOURCE_INSTANCE_ATTR_VALUE_NOT_UNIQUE", text));
+        let message = messages::resource_instance_attr_value_not_unique(options, &agent, &same);
+        work.reports.forceable(force, message);
     }
-    work.reports(reports);
 }
 
 /// Lets the agent judge its options.
@@ -225,83 +201,50 @@ fn validate(
 
 /// Tells what the agent said.
 pub fn validation_failed(work: &mut Work<'_>, output: &str, strict: bool, force: bool) {
-    let lines: Vec<String> = output.lines().map(|line| format!("  {line}")).collect();
-    let text = format!("Validation result from agent:\n{}", lines.join("\n"));
+    let result = messages::agent_self_validation_result(output);
     if strict {
-        work.forceable(force, "AGENT_SELF_VALIDATION_RESULT", text);
+        work.forceable(force, result);
         return;
     }
-    work.warning(
-        "AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS",
-        "Validating resource options using the resource agent itself is enabled by default and produces warnings. In a \
-         future version, this might be changed to errors. Specify --agent-validation to switch to the future behavior.",
-    );
-    work.warning("AGENT_SELF_VALIDATION_RESULT", text);
+    work.warning(messages::agent_self_validation_auto_on_with_warnings());
+    work.warning(result);
 }
 
 fn check_meta(work: &mut Work<'_>, request: &Request, kind: Kind) {
-    let word = match kind {
-        Kind::Resource | Kind::Remote => "Resource",
-        Kind::Stonith => "Stonith",
-    };
-    let given: Vec<String> = request
-        .meta_attributes
-        .iter()
-        .filter(|(_, value)| !value.is_empty())
-        .map(|(name, _)| name.clone())
-        .collect();
-    warn_meta_without_effect(work, word, &given);
+    let what = if kind == Kind::Stonith { "stonith" } else { "primitive" };
+    warn_meta_without_effect(work, what, &request.meta_attributes);
 }
 
-/// Meta attributes that the cluster does not know.
-pub fn warn_meta_without_effect(work: &mut Work<'_>, word: &str, given: &[String]) {
+/// Meta attributes that the cluster does not know; `what` is a `primitive` or `stonith`.
+pub fn warn_meta_without_effect(work: &mut Work<'_>, what: &str, given: &Attributes) {
     let described = work.env.agents.described(Described::PrimitiveMeta);
     let mut known: Vec<&str> = described.parameters.iter().map(|parameter| parameter.name.as_str()).collect();
-    if word == "Stonith" {
+    if what == "stonith" {
         // Says what a fence device is needed for; resources have no use for it.
         known.push("provides");
     }
-    let unknown: Vec<&String> = given.iter().filter(|name| !known.contains(&name.as_str())).collect();
-    if unknown.is_empty() {
-        return;
+    let set = given.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name);
+    let unknown: Vec<&String> = set.filter(|name| !known.contains(&name.as_str())).collect();
+    if !unknown.is_empty() {
+        work.warning(messages::meta_attrs_unknown_to_pcmk(&[what], &unknown, &known));
     }
-    let names = check::quoted(&unknown);
-    let known = check::quoted(known);
-    let (s, have) = if unknown.len() == 1 { ("", "has") } else { ("s", "have") };
-    work.warning(
-        "META_ATTRS_UNKNOWN_TO_PCMK",
-        format!(
-            "{word} meta attribute{s} {names} {have} no effect on cluster resource handling, meta attributes with effect: {known}"
-        ),
-    );
 }
 
 /// Remote and guest nodes are more than a resource.
 fn check_special(work: &mut Work<'_>, request: &Request, kind: Kind, name: &AgentName) {
     let force = request.allow_not_suitable_command;
     if name.is_remote() && kind != Kind::Remote {
-        work.forceable(
-            force,
-            "USE_COMMAND_NODE_ADD_REMOTE",
-            "this command is not sufficient for creating a remote connection, use 'rhapsody cluster node add-remote'",
-        );
+        work.forceable(force, messages::use_command_node_add_remote());
         let address = request.instance_attributes.get("server").unwrap_or(&request.resource_id).clone();
         crate::node::check_new_address(work, &address);
     }
     if let Some(guest) = request.meta_attributes.get("remote-node").filter(|guest| !guest.is_empty()).cloned()
     {
-        work.forceable(
-            force,
-            "USE_COMMAND_NODE_ADD_GUEST",
-            "this command is not sufficient for creating a guest node, use 'rhapsody cluster node add-guest'",
-        );
+        work.forceable(force, messages::use_command_node_add_guest());
         let address = request.meta_attributes.get("remote-addr").unwrap_or(&guest).clone();
         let used = crate::node::addresses(work).contains(&guest);
         if used || ids::find(&work.cib, &guest).is_some() || guest == request.resource_id {
-            work.error(
-                "GUEST_NODE_NAME_ALREADY_EXISTS",
-                format!("Cannot set name of the guest node to '{guest}' because that ID already exists in the cluster configuration."),
-            );
+            work.error(messages::guest_node_name_already_exists(&guest));
         }
         if address != guest {
             crate::node::check_new_address(work, &address);
@@ -336,7 +279,7 @@ pub fn append(
     for (kind, attributes) in
         [("instance_attributes", &request.instance_attributes), ("meta_attributes", &meta)]
     {
-        let pairs = list(attributes);
+        let pairs = pairs(attributes);
         if !pairs.is_empty() {
             nvset::create_with_empty(doc, primitive, kind, None, &pairs);
         }

@@ -4,79 +4,63 @@ use super::clone::{self, CloneOptions};
 use super::create::{self, Attributes, Kind};
 use crate::sections;
 use crate::work::{Stop, Work};
+use rhapsody_api::messages;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
-    pub resource_id: String,
-    pub resource_agent_name: String,
-    pub operation_list: Vec<super::operations::OperationOptions>,
-    pub meta_attributes: Attributes,
-    pub instance_attributes: Attributes,
+    #[serde(flatten)]
+    pub primitive: create::Request,
     pub clone_meta_options: Attributes,
     pub clone_id: Option<String>,
-    pub allow_absent_agent: bool,
-    pub allow_invalid_operation: bool,
-    pub allow_invalid_instance_attributes: bool,
-    pub allow_not_suitable_command: bool,
     pub allow_incompatible_clone_meta_attributes: bool,
-    pub use_default_operations: Option<bool>,
-    pub ensure_disabled: bool,
-    pub enable_agent_self_validation: bool,
-}
-
-impl Request {
-    fn primitive(&self) -> create::Request {
-        create::Request {
-            resource_id: self.resource_id.clone(),
-            resource_agent_name: self.resource_agent_name.clone(),
-            operation_list: self.operation_list.clone(),
-            meta_attributes: self.meta_attributes.clone(),
-            instance_attributes: self.instance_attributes.clone(),
-            allow_absent_agent: self.allow_absent_agent,
-            allow_invalid_operation: self.allow_invalid_operation,
-            allow_invalid_instance_attributes: self.allow_invalid_instance_attributes,
-            allow_not_suitable_command: self.allow_not_suitable_command,
-            use_default_operations: self.use_default_operations,
-            // It is the clone that is disabled.
-            ensure_disabled: false,
-            enable_agent_self_validation: self.enable_agent_self_validation,
-        }
-    }
 }
 
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let primitive = request.primitive();
+    let mut primitive = request.primitive;
+    // It is the clone that is disabled.
+    let disabled = std::mem::take(&mut primitive.ensure_disabled);
     if !request.clone_meta_options.is_empty() {
-        work.warning(
-            "META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE",
-            "Meta attributes of clone are not validated",
-        );
+        work.warning(messages::meta_attrs_not_validated_unsupported_type(&["clone"]));
     }
     let prepared = create::prepare(work, &primitive, Kind::Resource)?;
     if let Some(id) = &request.clone_id {
         work.check_new_id(id, "clone name");
-        if *id == request.resource_id {
-            work.error("ID_ALREADY_EXISTS", format!("'{id}' already exists"));
+        if *id == primitive.resource_id {
+            work.error(messages::id_already_exists(id));
         }
     }
-    let agent = (prepared.name.to_string(), prepared.metadata.as_deref());
+    let metadata = prepared.metadata.as_deref();
     clone::check_options(
         work,
         &request.clone_meta_options,
-        &[(request.resource_id.clone(), agent.0, agent.1.cloned())],
+        &[(primitive.resource_id.clone(), prepared.name.to_string(), metadata.cloned())],
         request.allow_incompatible_clone_meta_attributes,
     );
     work.check()?;
     let section = sections::make(&mut work.cib, "resources");
     let element = create::append(work, section, None, &primitive, &prepared);
-    let options = CloneOptions {
-        id: request.clone_id.clone(),
-        meta: request.clone_meta_options.clone(),
-        disabled: request.ensure_disabled,
-    };
+    let options = CloneOptions { id: request.clone_id, meta: request.clone_meta_options, disabled };
     let id = clone::wrap(work, element, &options);
-    clone::warn_notify(work, prepared.metadata.as_deref(), &id, &request.clone_meta_options);
+    clone::warn_notify(work, metadata, &id, &options.meta);
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::resource::group;
+    use serde_json::{from_value, json};
+
+    #[test]
+    fn fields_of_the_primitive_are_beside_the_others_and_no_more_are_taken() {
+        let request: Request = from_value(json!({"resource_id": "r", "clone_id": "c"})).unwrap();
+        assert_eq!((request.primitive.resource_id.as_str(), request.clone_id.as_deref()), ("r", Some("c")));
+        let request: group::CreateRequest = from_value(json!({"resource_id": "r", "group_id": "g"})).unwrap();
+        assert_eq!((request.primitive.resource_id.as_str(), request.group_id.as_str()), ("r", "g"));
+        let misspelt = json!({"resource_id": "r", "gruop_id": "g"});
+        assert!(from_value::<Request>(misspelt.clone()).is_err());
+        assert!(from_value::<group::CreateRequest>(misspelt).is_err());
+    }
 }

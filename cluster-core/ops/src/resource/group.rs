@@ -3,7 +3,7 @@
 use super::{create, references, tree};
 use crate::work::{Stop, Work};
 use crate::{ids, sections};
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -27,8 +27,11 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
         }
         match tree::find(&work.cib, id) {
             None => match ids::find(&work.cib, id) {
-                None => work.error("ID_NOT_FOUND", format!("'{id}' does not exist")),
-                Some(_) => work.error("ID_BELONGS_TO_UNEXPECTED_TYPE", format!("'{id}' is not a resource")),
+                None => work.error(messages::id_not_found(id, &[])),
+                Some(other) => {
+                    let what = work.cib.name(other);
+                    work.error(messages::id_belongs_to_unexpected_type(id, &["primitive"], what));
+                }
             },
             Some(element) => {
                 found.push(id.clone());
@@ -37,17 +40,12 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
             }
         }
     }
-    let mut told: Vec<&String> = Vec::new();
-    for id in &request.resource_id_list {
-        if request.resource_id_list.iter().filter(|other| *other == id).count() > 1 && !told.contains(&id) {
-            told.push(id);
-        }
-    }
-    if !told.is_empty() {
-        work.error(
-            "ADD_REMOVE_ITEMS_DUPLICATION",
-            format!("Resources specified more than once: {}", quoted(told)),
-        );
+    let mut repeated = request.resource_id_list.clone();
+    repeated.retain(|id| request.resource_id_list.iter().filter(|other| *other == id).count() > 1);
+    repeated.sort();
+    repeated.dedup();
+    if !repeated.is_empty() {
+        work.error(messages::add_remove_items_duplication(&request.group_id, &repeated));
     }
     if let Some(group) = group.flatten() {
         let inside: Vec<String> = elements
@@ -58,10 +56,9 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
             .map(|element| tree::id(&work.cib, *element))
             .collect();
         if !inside.is_empty() {
-            work.error(
-                "ADD_REMOVE_CANNOT_ADD_ITEMS_ALREADY_IN_THE_CONTAINER",
-                format!("Cannot add resources already in group '{}': {}", request.group_id, quoted(inside)),
-            );
+            let message =
+                messages::add_remove_cannot_add_items_already_in_the_container(&request.group_id, &inside);
+            work.error(message);
         }
     }
     let adjacent = check_adjacent(
@@ -72,10 +69,7 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
         &request.resource_id_list,
     );
     if elements.is_empty() {
-        work.error(
-            "ADD_REMOVE_ITEMS_NOT_SPECIFIED",
-            format!("Cannot modify group '{}', no resources to add or remove specified", request.group_id),
-        );
+        work.error(messages::add_remove_items_not_specified(&request.group_id));
     }
     check_left_behind(work, group.flatten(), &elements);
     work.check()?;
@@ -93,39 +87,27 @@ fn find_or_check(work: &mut Work<'_>, id: &str, members: &[String]) -> Option<Op
         if work.cib.name(found) == "group" {
             return Some(Some(found));
         }
-        work.error("ID_BELONGS_TO_UNEXPECTED_TYPE", format!("'{id}' is not a group"));
+        work.error(messages::id_belongs_to_unexpected_type(id, &["group"], work.cib.name(found)));
         return None;
     }
-    if let Some((code, text)) = ids::problem(id, "group name") {
-        work.error(code, text);
+    if let Some(message) = ids::problem(id, "group name") {
+        work.error(message);
     } else if members.iter().any(|member| member == id) {
-        work.error("ID_ALREADY_EXISTS", format!("'{id}' already exists"));
+        work.error(messages::id_already_exists(id));
     }
     Some(None)
 }
 
 fn check_member(work: &mut Work<'_>, element: Element) {
-    let id = tree::id(&work.cib, element);
     let doc = &work.cib;
-    if doc.name(element) != "primitive" {
-        let kind = tree::kind_of(doc, element);
-        work.error(
-            "CANNOT_GROUP_RESOURCE_WRONG_TYPE",
-            format!("'{id}' is a {kind} resource, {kind} resources cannot be put into a group"),
-        );
-    } else if tree::is_stonith(doc, element) {
-        work.error(
-            "CANNOT_GROUP_RESOURCE_WRONG_TYPE",
-            format!("'{id}' is a stonith resource, stonith resources cannot be put into a group"),
-        );
-    } else if let Some(parent) = tree::parent(doc, element)
-        && doc.name(parent) != "group"
-    {
-        let (kind, parent) = (tree::kind_of(doc, parent), tree::id(doc, parent));
-        work.error(
-            "CANNOT_GROUP_RESOURCE_WRONG_TYPE",
-            format!("'{id}' cannot be put into a group because its parent '{parent}' is a {kind} resource"),
-        );
+    let id = tree::id(doc, element);
+    let what = if tree::is_stonith(doc, element) { "stonith" } else { doc.name(element) };
+    if what != "primitive" {
+        work.reports.error(messages::cannot_group_resource_wrong_type(&id, what, None));
+    } else if let Some(parent) = tree::parent(doc, element).filter(|parent| doc.name(*parent) != "group") {
+        let parent = (tree::id(doc, parent), doc.name(parent));
+        let parent = Some((parent.0.as_str(), parent.1));
+        work.reports.error(messages::cannot_group_resource_wrong_type(&id, what, parent));
     }
 }
 
@@ -140,21 +122,13 @@ fn check_adjacent(
     let id = adjacent?;
     let found = tree::find(&work.cib, id).filter(|found| group.is_some() && work.cib.parent(*found) == group);
     if found.is_none() {
-        match ids::find(&work.cib, id) {
-            Some(_) => work.error(
-                "ADD_REMOVE_ADJACENT_ITEM_NOT_IN_THE_CONTAINER",
-                format!(
-                    "There is no resource '{id}' in the group '{group_id}', cannot add resources next to it"
-                ),
-            ),
-            None => work.error("ID_NOT_FOUND", format!("'{id}' does not exist")),
-        }
+        work.error(match ids::find(&work.cib, id) {
+            Some(_) => messages::add_remove_adjacent_item_not_in_the_container(group_id, id),
+            None => messages::id_not_found(id, &[]),
+        });
     }
     if moving.iter().any(|other| other == id) && tree::find(&work.cib, id).is_some() {
-        work.error(
-            "ADD_REMOVE_CANNOT_PUT_ITEM_NEXT_TO_ITSELF",
-            format!("Cannot put resource '{id}' next to itself"),
-        );
+        work.error(messages::add_remove_cannot_put_item_next_to_itself(group_id, id));
         return None;
     }
     found
@@ -172,7 +146,6 @@ fn check_left_behind(work: &mut Work<'_>, target: Option<Element>, moving: &[Ele
             groups.push(group);
         }
     }
-    let mut texts: Vec<String> = Vec::new();
     for group in groups {
         let id = tree::id(doc, group);
         let clone = tree::parent(doc, group).map(|clone| tree::id(doc, clone));
@@ -181,17 +154,9 @@ fn check_left_behind(work: &mut Work<'_>, target: Option<Element>, moving: &[Ele
         let named =
             references::is_needed(doc, &id) || clone.is_some_and(|id| references::is_needed(doc, &id));
         if left.is_empty() && named {
-            let s = if gone.len() == 1 { "" } else { "s" };
             let gone: Vec<String> = gone.iter().map(|member| tree::id(doc, *member)).collect();
-            texts.push(format!(
-                "Unable to move resource{s} {} as it would leave group '{id}' empty. Please, use the \
-                 'rhapsody resource ungroup {id}' command first.",
-                quoted(gone)
-            ));
+            work.reports.error(messages::cannot_leave_group_empty_after_move(&id, &gone));
         }
-    }
-    for text in texts {
-        work.error("CANNOT_LEAVE_GROUP_EMPTY_AFTER_MOVE", text);
     }
 }
 
@@ -252,47 +217,24 @@ fn dissolve(doc: &mut rhapsody_xml::Document, group: Element) {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct CreateRequest {
-    pub resource_id: String,
-    pub resource_agent_name: String,
+    #[serde(flatten)]
+    pub primitive: create::Request,
     pub group_id: String,
-    pub operation_list: Vec<super::operations::OperationOptions>,
-    pub meta_attributes: create::Attributes,
-    pub instance_attributes: create::Attributes,
-    pub allow_absent_agent: bool,
-    pub allow_invalid_operation: bool,
-    pub allow_invalid_instance_attributes: bool,
-    pub allow_not_suitable_command: bool,
-    pub use_default_operations: Option<bool>,
-    pub ensure_disabled: bool,
     pub adjacent_resource_id: Option<String>,
     pub put_after_adjacent: Option<bool>,
-    pub enable_agent_self_validation: bool,
 }
 
 /// `resource.create_in_group`.
 pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
-    let primitive = create::Request {
-        resource_id: request.resource_id.clone(),
-        resource_agent_name: request.resource_agent_name.clone(),
-        operation_list: request.operation_list.clone(),
-        meta_attributes: request.meta_attributes.clone(),
-        instance_attributes: request.instance_attributes.clone(),
-        allow_absent_agent: request.allow_absent_agent,
-        allow_invalid_operation: request.allow_invalid_operation,
-        allow_invalid_instance_attributes: request.allow_invalid_instance_attributes,
-        allow_not_suitable_command: request.allow_not_suitable_command,
-        use_default_operations: request.use_default_operations,
-        ensure_disabled: request.ensure_disabled,
-        enable_agent_self_validation: request.enable_agent_self_validation,
-    };
-    let prepared = create::prepare(work, &primitive, create::Kind::Resource);
-    let group = find_or_check(work, &request.group_id, std::slice::from_ref(&request.resource_id));
+    let primitive = &request.primitive;
+    let prepared = create::prepare(work, primitive, create::Kind::Resource);
+    let group = find_or_check(work, &request.group_id, std::slice::from_ref(&primitive.resource_id));
     let adjacent = check_adjacent(
         work,
         group.flatten(),
         &request.group_id,
         request.adjacent_resource_id.as_deref(),
-        std::slice::from_ref(&request.resource_id),
+        std::slice::from_ref(&primitive.resource_id),
     );
     let prepared = prepared?;
     work.check()?;
@@ -300,7 +242,7 @@ pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
         Some(group) => group,
         None => new(work, &request.group_id, None),
     };
-    let element = create::append(work, group, None, &primitive, &prepared);
+    let element = create::append(work, group, None, primitive, &prepared);
     if adjacent.is_some() {
         place(work, group, &[element], adjacent, request.put_after_adjacent.unwrap_or(true));
     }

@@ -4,7 +4,7 @@ use super::tree;
 use crate::rules::in_effect;
 use crate::sections;
 use crate::work::{Stop, Work};
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use rhapsody_cib::{duration, time};
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
@@ -22,10 +22,10 @@ pub struct Request {
 fn find(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     match tree::find(&work.cib, id) {
         Some(found) if tree::is_stonith(&work.cib, found) => {
-            work.stop("RESOURCE_DOES_NOT_ACCEPT_STONITH", "This command does not accept stonith resources.")
+            work.stop(messages::resource_does_not_accept_stonith(None))
         }
         Some(found) => Ok(found),
-        None => work.stop("ID_NOT_FOUND", format!("bundle / clone / group / resource '{id}' does not exist")),
+        None => work.stop(messages::id_not_found(id, tree::KINDS)),
     }
 }
 
@@ -75,18 +75,23 @@ fn is_active(work: &Work<'_>, resource: Element) -> Option<Active> {
 
 fn node(work: &mut Work<'_>, request: &Request) -> Result<String, Stop> {
     if let Some(node) = &request.node {
-        return Ok(node.clone());
+        return known(work, node).map(|()| node.clone());
     }
     let found = tree::find(&work.cib, &request.resource_id);
     let inner = found.map(|found| tree::primitives_in(&work.cib, found)).unwrap_or_default();
     let ids: Vec<String> = inner.iter().map(|primitive| tree::id(&work.cib, *primitive)).collect();
     match ids.first().and_then(|id| current_node(work, id)) {
         Some(node) => Ok(node),
-        None => work.stop(
-            "CANNOT_MOVE_RESOURCE_STOPPED_NO_NODE_SPECIFIED",
-            "You must specify a node when moving/banning a stopped resource",
-        ),
+        None => work.stop(messages::cannot_move_resource_stopped_no_node_specified(&request.resource_id)),
     }
+}
+
+/// In a running cluster all nodes are known: another name would send the resource nowhere.
+fn known(work: &mut Work<'_>, node: &str) -> Result<(), Stop> {
+    if !work.env.live || crate::node::is_known(work, node) {
+        return Ok(());
+    }
+    work.stop(messages::node_not_found(node))
 }
 
 pub fn ban(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
@@ -102,15 +107,11 @@ fn until(work: &mut Work<'_>, request: Request) -> Result<Request, Stop> {
     let end = duration::iso(lifetime).and_then(|lifetime| time::add(work.env.now, lifetime, 0));
     // Years beyond those of the calendar are no time either.
     let Some(end) = end.filter(|end| time::civil(*end, 0).is_some()) else {
-        let text =
-            format!("'{lifetime}' is not a valid lifetime value, use an ISO 8601 duration (e.g. P1D, PT30M)");
-        return work.stop("INVALID_OPTION_VALUE", text);
+        let hint = "an ISO 8601 duration (e.g. P1D, PT30M)";
+        return work.stop(messages::invalid_option_value("lifetime", lifetime, hint));
     };
     let end = time::format_utc(end);
-    work.report(Report::info(
-        "RESOURCE_CONSTRAINT_LIFETIME",
-        format!("Migration will take effect until: {end}"),
-    ));
+    work.reports.info(messages::resource_constraint_lifetime(&end));
     Ok(Request { lifetime: Some(end), ..request })
 }
 
@@ -118,14 +119,10 @@ fn ban_until(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let node = node(work, &request)?;
     let id = &request.resource_id;
     let name = format!("cli-ban-{id}-on-{node}");
-    let what = if request.master { "being promoted" } else { "running" };
-    let text = format!(
-        "Creating location constraint '{name}' with a score of -INFINITY for resource {id} on {node}.\n\tThis will prevent {id} \
-         from {what} on {node} until the constraint is removed.\n\tThis will be the case even if {node} is the last node in the cluster"
-    );
+    let message = messages::resource_ban_constraint_created(id, &node, &name, request.master);
     // Who bans from being promoted is told twice by pcs, and scripts count.
     for _ in 0..if request.master { 2 } else { 1 } {
-        work.warning("RESOURCE_BAN_CONSTRAINT_CREATED", text.clone());
+        work.warning(message.clone());
     }
     put(work, &name, &request, &node, "-INFINITY");
     Ok(())
@@ -139,14 +136,12 @@ pub fn move_with_constraint(work: &mut Work<'_>, request: Request) -> Result<(),
     match &request.node {
         Some(node) => {
             let node = node.clone();
+            known(work, &node)?;
             // Each of the two is a change of its own.
             if remove(work, &format!("cli-ban-{id}-on-{node}")) {
                 work.count_changes(2);
             }
-            work.warning(
-                "RESOURCE_MOVE_CONSTRAINT_CREATED",
-                format!("A move constraint has been created and the resource '{id}' may or may not move depending on other configuration"),
-            );
+            work.warning(messages::resource_move_constraint_created(&id));
             put(work, &format!("cli-prefer-{id}"), &request, &node, "INFINITY");
             Ok(())
         }
@@ -161,11 +156,8 @@ pub fn move_with_constraint(work: &mut Work<'_>, request: Request) -> Result<(),
 fn check_promoted(work: &mut Work<'_>, resource: Element, request: &Request, verb: &str) -> Result<(), Stop> {
     let doc = &work.cib;
     if request.master && !(tree::is_clone(doc, resource) && tree::is_promotable(doc, resource)) {
-        let text = format!(
-            "when specifying promoted you must use the promotable clone id, to {verb} '{}'",
-            request.resource_id
-        );
-        return work.stop("CANNOT_BAN_RESOURCE_MASTER_RESOURCE_NOT_PROMOTABLE", text);
+        let id = &request.resource_id;
+        return work.stop(messages::cannot_ban_resource_master_resource_not_promotable(id, verb));
     }
     Ok(())
 }
@@ -256,10 +248,7 @@ pub fn clear(work: &mut Work<'_>, request: ClearRequest) -> Result<(), Stop> {
     }
     work.count_changes(found.len());
     for (constraint, name) in found {
-        work.report(Report::info(
-            "RESOURCE_UNMOVE_UNBAN_PCMK_SUCCESS",
-            format!("Removing constraint: {name}"),
-        ));
+        work.reports.info(messages::resource_unmove_unban_pcmk_success(id, &name));
         work.cib.remove(constraint);
     }
     Ok(())

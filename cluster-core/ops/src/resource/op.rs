@@ -5,9 +5,8 @@ use super::tree;
 use crate::ids;
 use crate::values;
 use crate::work::{Stop, Work};
-use rhapsody_agents_catalog::check::{forceable, quoted};
 use rhapsody_agents_catalog::{AgentName, Metadata};
-use rhapsody_api::Report;
+use rhapsody_api::messages::{self, Operation};
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -42,13 +41,8 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
         })
         .collect();
     if !same.is_empty() && !request.force {
-        let list: Vec<String> = same.iter().map(|op| describe(&work.cib, *op)).collect();
-        let text = format!(
-            "operation {name} already specified for {}, use --force to override:\n{}",
-            request.resource_id,
-            list.join("\n")
-        );
-        return work.stop("OPERATION_ALREADY_EXISTS", text);
+        let same: Vec<Operation<'_>> = same.iter().map(|op| work.cib.attrs(*op).collect()).collect();
+        return work.stop(messages::operation_already_exists(&request.resource_id, name, &same));
     }
     insert(work, primitive, &operation, None);
     Ok(())
@@ -57,7 +51,7 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
 fn primitive(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     match tree::find(&work.cib, id).filter(|found| work.cib.name(*found) == "primitive") {
         Some(found) => Ok(found),
-        None => work.stop("ID_NOT_FOUND", format!("Unable to find resource: {id}")),
+        None => work.stop(messages::id_not_found_to_update(id)),
     }
 }
 
@@ -70,10 +64,7 @@ fn metadata(work: &Work<'_>, primitive: Element) -> Option<Arc<Metadata>> {
 fn refuse_old_role(work: &mut Work<'_>, operation: &OperationOptions) -> Result<(), Stop> {
     match operation.get("role").filter(|role| values::is_old_role(role)) {
         None => Ok(()),
-        Some(role) => work.stop(
-            "INVALID_OPTION_VALUE",
-            values::invalid_value(role, "role", &quoted(["Promoted", "Started", "Stopped", "Unpromoted"])),
-        ),
+        Some(role) => work.stop(messages::invalid_option_value("role", role, operations::ROLES)),
     }
 }
 
@@ -94,8 +85,7 @@ fn prepare(
     if let Some(id) = operation.get("id").cloned()
         && ids::find(&work.cib, &id).is_some_and(|found| Some(found) != old)
     {
-        return work
-            .stop("ID_ALREADY_EXISTS", format!("id '{id}' is already in use, please specify another one"));
+        return work.stop(messages::id_already_exists_for_operation(&id));
     }
     if !operation.contains_key("interval") {
         let default = if operation["name"] == "monitor" { "60s" } else { "0s" };
@@ -109,22 +99,6 @@ fn ops(doc: &Document, primitive: Element) -> Vec<Element> {
     doc.children_named(operations, "op").collect()
 }
 
-/// An operation as messages show it.
-fn describe(doc: &Document, op: Element) -> String {
-    let mut options: Vec<String> = doc
-        .attrs(op)
-        .filter(|(name, _)| !matches!(*name, "id" | "name"))
-        .map(|(name, value)| format!("{name}={value}"))
-        .collect();
-    options.sort();
-    format!(
-        "{} {} ({})",
-        doc.attr(op, "name").unwrap_or(""),
-        options.join(" "),
-        doc.attr(op, "id").unwrap_or("")
-    )
-}
-
 /// The same operation with the same interval may be there once only.
 fn check_same_interval(
     work: &mut Work<'_>,
@@ -135,21 +109,18 @@ fn check_same_interval(
     let doc = &work.cib;
     let name = operation["name"].as_str();
     let wanted = values::interval_ms(&operation["interval"]);
-    let same: Vec<String> = ops(doc, primitive)
+    let same: Vec<Operation<'_>> = ops(doc, primitive)
         .into_iter()
         .filter(|op| Some(*op) != except && doc.attr(*op, "name") == Some(name))
         .filter(|op| doc.attr(*op, "interval").and_then(values::interval_ms) == wanted)
-        .map(|op| describe(doc, op))
+        .map(|op| doc.attrs(op).collect())
         .collect();
     if same.is_empty() {
         return Ok(());
     }
     let seconds = wanted.unwrap_or(0) / 1000;
     let id = tree::id(doc, primitive);
-    work.stop(
-        "OPERATION_ALREADY_EXISTS",
-        format!("operation {name} with interval {seconds}s already specified for {id}:\n{}", same.join("\n")),
-    )
+    work.reports.stop(messages::operation_already_exists_with_interval(&id, name, seconds, &same))
 }
 
 fn insert(
@@ -240,7 +211,7 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
                 work.cib.remove(op);
                 Ok(())
             }
-            None => work.stop("ID_NOT_FOUND", format!("unable to find operation id: {}", request.id)),
+            None => work.stop(messages::id_not_found_to_remove_operation(&request.id)),
         };
     };
     let primitive = primitive(work, &request.id)?;
@@ -254,24 +225,14 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     };
     let found: Vec<Element> = ops(doc, primitive).into_iter().filter(fits).collect();
     if found.is_empty() {
-        let mut words: Vec<String> = vec![wanted.get("name").cloned().unwrap_or_default()];
-        words.extend(
-            wanted.iter().filter(|(name, _)| *name != "name").map(|(name, value)| format!("{name}={value}")),
-        );
-        return work
-            .stop("OPERATION_NOT_FOUND", format!("Unable to find operation matching: {}", words.join(" ")));
+        let name = wanted.get("name").map_or("", String::as_str);
+        let options = wanted.iter().filter(|(name, _)| *name != "name");
+        let options: Vec<(&str, &str)> =
+            options.map(|(name, value)| (name.as_str(), value.as_str())).collect();
+        return work.stop(messages::operation_not_found(&request.id, name, &options));
     }
     for op in found {
         work.cib.remove(op);
     }
     Ok(())
-}
-
-/// Told before anything else when the word before the options is no action.
-pub fn not_an_action(word: &str) -> Report {
-    forceable(
-        false,
-        "INVALID_OPERATION_NAME",
-        format!("{word} does not appear to be a valid operation action"),
-    )
 }

@@ -1,14 +1,13 @@
 //! Operations of a resource: checks, defaults from the agent, writing them.
 
+use crate::reports::Reports;
 use crate::values::{self, INTERVAL_HINT};
 use crate::work::Work;
 use crate::{ids, nvset};
 use indexmap::IndexMap;
 use rhapsody_agents_catalog::Metadata;
-use rhapsody_agents_catalog::check::{invalid_text, quoted};
-use rhapsody_api::Report;
+use rhapsody_api::messages::{self, Allowed};
 use rhapsody_xml::{Document, Element};
-use std::collections::BTreeMap;
 
 /// One operation as it was written: `name` and its options.
 pub type OperationOptions = IndexMap<String, String>;
@@ -29,6 +28,8 @@ const OPTIONS: &[&str] = &[
 ];
 const ON_FAIL: &[&str] =
     &["block", "demote", "fence", "ignore", "restart", "restart-container", "standby", "stop"];
+/// Those of an operation, in today's words.
+pub const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
 /// Actions of an agent that the cluster never schedules by itself.
 const NEVER_DEFAULT: &[&str] = &["meta-data", "metadata", "status", "validate-all"];
 
@@ -38,27 +39,22 @@ fn option<'a>(operation: &'a OperationOptions, name: &str) -> Option<&'a str> {
 
 /// Checks operations that a user gave, and brings their roles to today's words.
 pub fn check(work: &mut Work<'_>, given: &mut [OperationOptions], metadata: Option<&Metadata>, force: bool) {
-    let mut reports = Vec::new();
     for operation in given.iter_mut() {
         if let Some(role) = operation.get("role").cloned()
             && let Some(today) = values::role(&role)
         {
             if values::is_old_role(&role) {
-                reports.push(Report::deprecation(
-                    "DEPRECATED_OPTION_VALUE",
-                    format!("Value '{role}' of option role is deprecated and should not be used, use '{today}' value instead"),
-                ));
+                work.reports.deprecation(messages::deprecated_option_value("role", &role, today));
             }
             operation.insert("role".to_owned(), today.to_owned());
         }
-        check_options(operation, &mut reports);
+        check_options(operation, &mut work.reports);
     }
     let names: Vec<String> = given.iter().filter_map(|operation| operation.get("name").cloned()).collect();
     if let Some(metadata) = metadata {
         let allowed: Vec<&str> = metadata.actions.iter().map(|action| action.name.as_str()).collect();
-        check_names(&names, &allowed, force, &mut reports);
+        check_names(&names, &allowed, force, &mut work.reports);
     }
-    work.reports(reports);
     if given.iter().any(|operation| option(operation, "on-fail") == Some("demote")) && !work.failed() {
         work.require_schema((3, 4));
     }
@@ -68,60 +64,55 @@ pub fn check(work: &mut Work<'_>, given: &mut [OperationOptions], metadata: Opti
 /// The actions of an agent that nobody can ask are not known to be any.
 pub fn check_of_absent_agent(work: &mut Work<'_>, given: &[OperationOptions]) {
     let names: Vec<String> = given.iter().filter_map(|operation| operation.get("name").cloned()).collect();
-    let mut reports = Vec::new();
-    check_names(&names, &[], true, &mut reports);
-    work.reports(reports);
+    check_names(&names, &[], true, &mut work.reports);
 }
 
-fn check_names(names: &[String], allowed: &[&str], force: bool, reports: &mut Vec<Report>) {
+fn check_names(names: &[String], allowed: &[&str], force: bool, reports: &mut Reports) {
     let mut told: Vec<&String> = Vec::new();
     for name in names {
         if !allowed.contains(&name.as_str()) && !told.contains(&name) {
             told.push(name);
-            let text = match allowed {
-                [] => format!("'{name}' is not a valid operation name value"),
-                _ => values::invalid_value(name, "operation name", &quoted(allowed)),
+            let message = match allowed {
+                [] => messages::invalid_option_value_without_hint("operation name", name),
+                _ => messages::invalid_option_value("operation name", name, allowed),
             };
-            reports.push(rhapsody_agents_catalog::check::forceable(force, "INVALID_OPTION_VALUE", text));
+            reports.forceable(force, message);
         }
     }
 }
 
-fn check_options(operation: &OperationOptions, reports: &mut Vec<Report>) {
+fn check_options(operation: &OperationOptions, reports: &mut Reports) {
     let invalid: Vec<String> =
         operation.keys().filter(|name| !OPTIONS.contains(&name.as_str())).cloned().collect();
     if !invalid.is_empty() {
-        let allowed: Vec<String> = OPTIONS.iter().map(|name| (*name).to_owned()).collect();
-        reports
-            .push(Report::error("INVALID_OPTIONS", invalid_text("resource operation", &invalid, &allowed)));
+        reports.error(messages::invalid_options("resource operation", &invalid, OPTIONS));
     }
-    let mut bad = |name: &str, hint: &str, valid: &dyn Fn(&str) -> bool| {
+    let mut bad = |name: &str, allowed: Allowed<'_>, valid: &dyn Fn(&str) -> bool| {
         if let Some(value) = option(operation, name).filter(|value| !valid(value)) {
-            reports.push(Report::error("INVALID_OPTION_VALUE", values::invalid_value(value, name, hint)));
+            reports.error(messages::invalid_option_value(name, value, allowed));
         }
     };
-    bad("role", &quoted(["Promoted", "Started", "Stopped", "Unpromoted"]), &|value| {
-        values::role(value).is_some()
-    });
-    bad("on-fail", &quoted(ON_FAIL), &|value| ON_FAIL.contains(&value));
-    let truths = format!("a boolean value: {}", quoted(["0", "1", "false", "true"]));
+    bad("role", ROLES.into(), &|value| values::role(value).is_some());
+    bad("on-fail", ON_FAIL.into(), &|value| ON_FAIL.contains(&value));
+    let truths = "a boolean value: '0', '1', 'false', 'true'";
     let is_boolean =
         |value: &str| matches!(value.to_ascii_lowercase().as_str(), "0" | "1" | "true" | "false");
-    bad("record-pending", &truths, &is_boolean);
-    bad("enabled", &truths, &is_boolean);
+    bad("record-pending", truths.into(), &is_boolean);
+    bad("enabled", truths.into(), &is_boolean);
     for name in ["interval", "timeout", "start-delay"] {
-        bad(name, INTERVAL_HINT, &values::is_duration);
+        bad(name, INTERVAL_HINT.into(), &values::is_duration);
     }
     if operation.contains_key("interval-origin") && operation.contains_key("start-delay") {
-        reports.push(Report::error(
-            "MUTUALLY_EXCLUSIVE_OPTIONS",
-            "Only one of resource operation options 'interval-origin' and 'start-delay' can be used",
+        reports.error(messages::mutually_exclusive_pair(
+            "resource operation",
+            "interval-origin",
+            "start-delay",
         ));
     }
     if let Some(id) = option(operation, "id")
-        && let Some((code, text)) = ids::problem(id, "operation id")
+        && let Some(message) = ids::problem(id, "operation id")
     {
-        reports.push(Report::error(code, text));
+        reports.error(message);
     }
 }
 
@@ -131,31 +122,20 @@ fn same_kind(left: &OperationOptions, right: &OperationOptions) -> bool {
 
 /// The same operation may be there twice with different intervals only.
 fn check_repeated(work: &mut Work<'_>, given: &[OperationOptions]) {
-    let mut found: BTreeMap<(String, u64), Vec<String>> = BTreeMap::new();
-    let mut order: Vec<(String, u64)> = Vec::new();
+    let mut found: IndexMap<(String, u64), Vec<String>> = IndexMap::new();
     for operation in given {
         let name = option(operation, "name").unwrap_or_default().to_owned();
         let interval = option(operation, "interval").map_or_else(|| default_interval(&name), str::to_owned);
         let Some(ms) = values::interval_ms(&interval) else { continue };
-        let key = (name, ms);
-        if !order.contains(&key) {
-            order.push(key.clone());
-        }
-        found.entry(key).or_default().push(interval);
+        found.entry((name, ms)).or_default().push(interval);
     }
-    let repeated: Vec<String> = order
-        .iter()
-        .filter(|key| found[*key].len() > 1)
-        .map(|key| format!("{} with intervals {}", key.0, found[key].join(", ")))
+    let repeated: Vec<(String, Vec<String>)> = found
+        .into_iter()
+        .filter(|(_, intervals)| intervals.len() > 1)
+        .map(|((name, _), intervals)| (name, intervals))
         .collect();
     if !repeated.is_empty() {
-        work.error(
-            "RESOURCE_OPERATION_INTERVAL_DUPLICATION",
-            format!(
-                "multiple specification of the same operation with the same interval:\n{}",
-                repeated.join("\n")
-            ),
-        );
+        work.error(messages::resource_operation_interval_duplication(&repeated));
     }
 }
 
@@ -235,10 +215,7 @@ fn make_unique(work: &mut Work<'_>, defaults: &mut [OperationOptions]) {
         }
         if ms != wanted {
             let adapted = (ms / 1000).to_string();
-            work.warning(
-                "RESOURCE_OPERATION_INTERVAL_ADAPTED",
-                format!("changing a {name} operation interval from {interval} to {adapted} to make the operation unique"),
-            );
+            work.warning(messages::resource_operation_interval_adapted(&name, &interval, &adapted));
             operation.insert("interval".to_owned(), adapted);
         }
         used.push((name, ms));

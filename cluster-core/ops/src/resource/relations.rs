@@ -7,6 +7,7 @@
 use super::tree;
 use crate::sections;
 use crate::work::{Stop, Work};
+use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet, VecDeque};
@@ -45,11 +46,10 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<Node, Stop> {
     let id = &request.resource_id;
     let doc = &work.cib;
     let Some(root) = tree::find(doc, id) else {
-        return work.stop("ID_NOT_FOUND", format!("resource '{id}' does not exist"));
+        return work.stop(messages::id_not_found(id, &["primitive"]));
     };
     if tree::is_stonith(doc, root) {
-        return work
-            .stop("RESOURCE_DOES_NOT_ACCEPT_STONITH", "This command does not accept stonith resources.");
+        return work.stop(messages::resource_does_not_accept_stonith(None));
     }
     Ok(grow(doc, root))
 }

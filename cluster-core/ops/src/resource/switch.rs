@@ -1,9 +1,9 @@
 //! `resource enable`, `disable`, `manage`, `unmanage`: meta attributes of resources and what is around them.
 
-use super::tree;
+use super::{bundle, tree};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, nvset};
-use rhapsody_agents_catalog::check::quoted;
+use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
@@ -23,6 +23,9 @@ pub struct ManageRequest {
     pub with_monitor: bool,
 }
 
+/// What can be named: resources, and tags for their members.
+const SWITCHED: &[&str] = &["bundle", "clone", "group", "master", "primitive", "tag"];
+
 /// The resources with these ids; a tag stands for its members.
 pub fn find(work: &mut Work<'_>, names: &[String]) -> Result<Vec<Element>, Stop> {
     let mut found: Vec<Element> = Vec::new();
@@ -41,14 +44,11 @@ pub fn find(work: &mut Work<'_>, names: &[String]) -> Result<Vec<Element>, Stop>
                 };
                 elements.extend(members.iter().filter_map(|id| tree::find(&work.cib, id)));
             }
-            Some(_) => work.error(
-                "ID_BELONGS_TO_UNEXPECTED_TYPE",
-                format!("'{name}' is not a bundle / clone / group / resource / tag"),
-            ),
-            None => work.error(
-                "ID_NOT_FOUND",
-                format!("bundle / clone / group / resource / tag '{name}' does not exist"),
-            ),
+            Some(other) => {
+                let what = work.cib.name(other);
+                work.error(messages::id_belongs_to_unexpected_type(name, SWITCHED, what));
+            }
+            None => work.error(messages::id_not_found(name, SWITCHED)),
         }
         for element in elements {
             if !found.contains(&element) {
@@ -88,17 +88,9 @@ fn refuse_unusable(work: &mut Work<'_>, resources: &[Element]) {
         if doc.name(top) != "bundle" || inner.is_empty() {
             continue;
         }
-        let address = doc.child(top, "network").is_some_and(|network| {
-            doc.has_attr(network, "ip-range-start") || doc.has_attr(network, "control-port")
-        });
-        if !address {
+        if !bundle::is_accessible(doc, top) {
             let inner: Vec<String> = inner.iter().map(|inner| tree::id(doc, *inner)).collect();
-            let text = format!(
-                "bundle '{}' does not exist for the cluster: to run {} inside it needs 'ip-range-start' or 'control-port' in its network",
-                tree::id(doc, top),
-                quoted(&inner)
-            );
-            work.error("ID_NOT_FOUND", text);
+            work.error(messages::id_not_found_closed_bundle(&tree::id(doc, top), &inner));
         }
     }
 }
@@ -149,12 +141,7 @@ fn warn_fencing(work: &mut Work<'_>, resources: &[Element], force: bool) {
     if left || resources.iter().all(off) {
         return;
     }
-    work.forceable(
-        force,
-        "NO_STONITH_MEANS_WOULD_BE_LEFT",
-        "Requested action leaves the cluster with no enabled means to fence nodes, resulting in the cluster not being able to \
-         recover from certain failure conditions",
-    );
+    work.forceable(force, messages::no_stonith_means_would_be_left());
 }
 
 fn warn_unmanaged(work: &mut Work<'_>, resource: Element) {
@@ -170,8 +157,7 @@ fn warn_unmanaged(work: &mut Work<'_>, resource: Element) {
         around = tree::parent(doc, element);
     }
     if found {
-        let id = tree::id(doc, resource);
-        work.warning("RESOURCE_IS_UNMANAGED", format!("'{id}' is unmanaged"));
+        work.warning(messages::resource_is_unmanaged(&tree::id(doc, resource)));
     }
 }
 
@@ -233,10 +219,7 @@ pub fn manage(work: &mut Work<'_>, request: ManageRequest) -> Result<(), Stop> {
             }
         } else if !monitors.is_empty() && monitors.iter().all(|op| is_off(&work.cib, *op)) {
             let id = tree::id(&work.cib, primitive);
-            work.warning(
-                "RESOURCE_MANAGED_NO_MONITOR_ENABLED",
-                format!("Resource '{id}' has no enabled monitor operations. Re-run with '--monitor' to enable them."),
-            );
+            work.warning(messages::resource_managed_no_monitor_enabled(&id));
         }
     }
     Ok(())
@@ -276,13 +259,4 @@ fn monitors(doc: &Document, primitive: Element) -> Vec<Element> {
 
 fn is_off(doc: &Document, op: Element) -> bool {
     doc.attr(op, "enabled").and_then(rhapsody_cib::boolean::parse) == Some(false)
-}
-
-/// Ids of fence devices among the resources named, for commands that refuse them.
-pub fn stonith_among(doc: &Document, names: &[String]) -> String {
-    let found: Vec<&String> = names
-        .iter()
-        .filter(|name| tree::find(doc, name).is_some_and(|element| tree::is_stonith(doc, element)))
-        .collect();
-    quoted(found)
 }

@@ -3,7 +3,7 @@
 use super::{references, tree};
 use crate::sections;
 use crate::work::{Stop, Work};
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -16,14 +16,14 @@ pub struct Request {
 pub fn unclone(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let id = &request.resource_id;
     let Some(found) = tree::find(&work.cib, id) else {
-        return work.stop("ID_NOT_FOUND", format!("could not find resource: {id}"));
+        return work.stop(messages::id_not_found_to_unclone(id));
     };
     let mut clone = Some(found);
     while let Some(element) = clone.filter(|element| !tree::is_clone(&work.cib, *element)) {
         clone = tree::parent(&work.cib, element);
     }
     let Some(clone) = clone else {
-        return work.stop("NOT_A_CLONE", format!("'{id}' is not a clone resource"));
+        return work.stop(messages::not_a_clone(id));
     };
     let parent = work.cib.parent(clone);
     // A member of a cloned group leaves the group, the rest stays a clone.
@@ -58,19 +58,14 @@ pub struct UngroupRequest {
 pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop> {
     let id = &request.group_id;
     let Some(group) = tree::find(&work.cib, id).filter(|found| work.cib.name(*found) == "group") else {
-        return work.stop("ID_NOT_FOUND", format!("Group '{id}' does not exist"));
+        return work.stop(messages::id_not_found_to_ungroup(id));
     };
     let members = tree::members(&work.cib, group);
     let mut leaving: Vec<Element> = Vec::new();
     for name in &request.resource_ids {
         match members.iter().find(|member| work.cib.attr(**member, "id") == Some(name)) {
             Some(member) => leaving.push(*member),
-            None => {
-                return work.stop(
-                    "RESOURCE_NOT_IN_GROUP",
-                    format!("Resource '{name}' does not exist in group '{id}'"),
-                );
-            }
+            None => return work.stop(messages::resource_not_in_group(name, id)),
         }
     }
     if request.resource_ids.is_empty() {
@@ -79,8 +74,7 @@ pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop>
     let whole = leaving.len() == members.len();
     let clone = tree::parent(&work.cib, group).filter(|parent| tree::is_clone(&work.cib, *parent));
     if whole && leaving.len() > 1 && clone.is_some() {
-        return work
-            .stop("CANNOT_REMOVE_ALL_FROM_CLONED_GROUP", "Cannot remove all resources from a cloned group");
+        return work.stop(messages::cannot_remove_all_from_cloned_group(id));
     }
     let home = match clone {
         Some(clone) if whole => clone,
@@ -92,7 +86,7 @@ pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop>
     if whole {
         for constraint in dependent_constraints(work, id) {
             let id = tree::id(&work.cib, constraint);
-            work.report(Report::info("CIB_REMOVE_DEPENDANT_ELEMENTS", format!("Removing Constraint - {id}")));
+            work.reports.info(messages::cib_remove_dependant_constraint(&id));
         }
         references::remove(&mut work.cib, group);
     }

@@ -1,13 +1,13 @@
 //! `resource update`, `stonith update` and `meta`: options, meta attributes and operations.
 
-use super::create::{self, Attributes};
+use super::create::{self, Attributes, pairs};
 use super::operations::OperationOptions;
-use super::{clone, op, tree};
+use super::{agent, clone, op, tree};
 use crate::nvset;
 use crate::work::{ForceFlags, Stop, Work};
 use rhapsody_agents_catalog::check::{self, Subject};
 use rhapsody_agents_catalog::{AgentName, Described, Metadata, Parameter, Validation};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
@@ -26,39 +26,32 @@ pub struct Request {
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let id = &request.resource_id;
     let Some(resource) = tree::find(&work.cib, id) else {
-        return work.stop("ID_NOT_FOUND", format!("Unable to find resource: {id}"));
+        return work.stop(messages::id_not_found_to_update(id));
     };
     if tree::is_clone(&work.cib, resource) {
         return update_clone(work, resource, &request);
     }
     if work.cib.name(resource) != "primitive" {
-        return work.stop("ID_NOT_FOUND", format!("Unable to find resource: {id}"));
+        return work.stop(messages::id_not_found_to_update(id));
     }
     check_guest(work, resource, &request.meta_attributes, request.force);
     if !work.failed() && request.meta_attributes.values().any(|value| !value.is_empty()) {
         let noun = if tree::is_stonith(&work.cib, resource) { "stonith" } else { "resource" };
-        let text = format!(
-            "Meta attributes are not validated by this command. For validation, please use 'rhapsody {noun} meta' instead."
-        );
-        work.warning("META_ATTRS_NOT_VALIDATED_BY_COMMAND", text);
+        work.warning(messages::meta_attrs_not_validated_by_command(noun));
     }
     check_options(work, resource, &request);
     work.check()?;
     work.touch();
-    let pairs = list(&request.instance_attributes);
-    nvset::update(&mut work.cib, resource, "instance_attributes", &pairs);
-    set_meta(work, resource, &request.meta_attributes);
+    nvset::update(&mut work.cib, resource, "instance_attributes", &pairs(&request.instance_attributes));
+    set_meta(work, resource, &request.meta_attributes, None);
     for operation in request.operations {
         op::update(work, resource, operation, request.force)?;
     }
     Ok(())
 }
 
-fn list(attributes: &Attributes) -> Vec<(String, String)> {
-    attributes.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
-}
-
-fn set_meta(work: &mut Work<'_>, resource: Element, meta: &Attributes) {
+/// Changes meta attributes; where there are none yet, they are put at `position` or last.
+pub(super) fn set_meta(work: &mut Work<'_>, resource: Element, meta: &Attributes, position: Option<usize>) {
     let doc = &mut work.cib;
     match doc.child(resource, "meta_attributes") {
         Some(block) => {
@@ -67,7 +60,7 @@ fn set_meta(work: &mut Work<'_>, resource: Element, meta: &Attributes) {
             }
         }
         None if meta.values().any(|value| !value.is_empty()) => {
-            nvset::create(doc, resource, "meta_attributes", None, &list(meta));
+            nvset::create(doc, resource, "meta_attributes", position, &pairs(meta));
         }
         None => {}
     }
@@ -76,7 +69,7 @@ fn set_meta(work: &mut Work<'_>, resource: Element, meta: &Attributes) {
 /// Options of a clone are its meta attributes.
 fn update_clone(work: &mut Work<'_>, clone: Element, request: &Request) -> Result<(), Stop> {
     if !request.operations.is_empty() {
-        return work.stop("OP_ON_CLONE", "op settings must be changed on base resource, not the clone");
+        return work.stop(messages::op_on_clone(&request.resource_id));
     }
     let mut meta = request.meta_attributes.clone();
     meta.extend(request.instance_attributes.clone());
@@ -84,13 +77,10 @@ fn update_clone(work: &mut Work<'_>, clone: Element, request: &Request) -> Resul
     clone::check_options(work, &meta, &agents, request.force);
     work.check()?;
     if meta.values().any(|value| !value.is_empty()) {
-        work.warning(
-            "META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE",
-            "Meta attributes of clone are not validated",
-        );
+        work.warning(messages::meta_attrs_not_validated_unsupported_type(&["clone"]));
     }
     modernise(work, clone);
-    set_meta(work, clone, &meta);
+    set_meta(work, clone, &meta, None);
     Ok(())
 }
 
@@ -108,18 +98,12 @@ fn check_options(work: &mut Work<'_>, resource: Element, request: &Request) {
         return;
     }
     let Ok(name) = AgentName::parse(&tree::agent_of(&work.cib, resource)) else { return };
-    let metadata = match work.env.agents.metadata(&name) {
-        Ok(metadata) => metadata,
-        Err(error) => {
-            work.report(check::forceable(request.force, "UNABLE_TO_GET_AGENT_METADATA", error.to_string()));
-            return;
-        }
-    };
+    let Some(metadata) = agent::metadata(work, &name, request.force) else { return };
     let stonith = name.is_stonith();
     let fencing = work.env.agents.described(Described::FencingDevice);
     let extra: &[Parameter] = if stonith { &fencing.parameters } else { &[] };
     let subject = Subject { kind: if stonith { "stonith" } else { "resource" }, force: request.force };
-    let given = list(&request.instance_attributes);
+    let given = pairs(&request.instance_attributes);
     let current = current(work, resource);
     let has_now = |name: &str| current.iter().any(|(known, _)| known == name);
     // What is already there may be removed or changed, even when the agent does not know it.
@@ -132,15 +116,8 @@ fn check_options(work: &mut Work<'_>, resource: Element, request: &Request) {
             .extend(check::required(subject, &metadata, |name| after.iter().any(|(known, _)| known == name)));
     }
     let set: Vec<(String, String)> = given.iter().filter(|(_, value)| !value.is_empty()).cloned().collect();
-    reports.extend(
-        check::deprecated(subject, &metadata, &set)
-            .into_iter()
-            .filter(|report| !stonith || !report.message.message.contains("'action'")),
-    );
-    if stonith {
-        reports.extend(crate::stonith::check_action(&set, request.force));
-    }
-    work.reports(reports);
+    reports.extend(check::deprecated(subject, &metadata, &set));
+    work.report_all(reports);
     create::check_unique(work, &name, &metadata, &set, Some(resource), request.force);
     if work.failed() || !metadata.has_action("validate-all") {
         return;
@@ -166,12 +143,8 @@ fn validate(
             Validation::Valid => {}
             Validation::Unknown => return,
             Validation::Invalid(output) => {
-                let text = format!(
-                    "The resource was misconfigured before the update, therefore agent self-validation will not be run for the \
-                     updated configuration. Validation output of the original configuration:\n  {}",
-                    output.trim_end().replace('\n', "\n  ")
-                );
-                work.warning("AGENT_SELF_VALIDATION_SKIPPED_UPDATED_RESOURCE_MISCONFIGURED", text);
+                let message = messages::agent_self_validation_skipped_updated_resource_misconfigured(&output);
+                work.warning(message);
                 return;
             }
         }
@@ -212,16 +185,10 @@ fn after(current: &[(String, String)], given: &[(String, String)]) -> Vec<(Strin
 fn check_guest(work: &mut Work<'_>, resource: Element, meta: &Attributes, force: bool) {
     let now = nvset::value(&work.cib, resource, "meta_attributes", "remote-node").map(str::to_owned);
     match (meta.get("remote-node").map(String::as_str), now) {
-        (Some(""), Some(_)) => work.forceable(
-            force,
-            "USE_COMMAND_NODE_REMOVE_GUEST",
-            "this command is not sufficient for removing a guest node, use 'rhapsody cluster node remove-guest'",
-        ),
-        (Some(name), now) if !name.is_empty() && now.as_deref() != Some(name) => work.forceable(
-            force,
-            "USE_COMMAND_NODE_ADD_GUEST",
-            "this command is not sufficient for creating a guest node, use 'rhapsody cluster node add-guest'",
-        ),
+        (Some(""), Some(_)) => work.forceable(force, messages::use_command_node_remove_guest()),
+        (Some(name), now) if !name.is_empty() && now.as_deref() != Some(name) => {
+            work.forceable(force, messages::use_command_node_add_guest())
+        }
         _ => {}
     }
 }
@@ -238,33 +205,24 @@ pub struct MetaRequest {
 pub fn meta(work: &mut Work<'_>, request: MetaRequest) -> Result<(), Stop> {
     let id = &request.resource_id;
     let Some(resource) = tree::find(&work.cib, id) else {
-        return work.stop("ID_NOT_FOUND", format!("resource '{id}' does not exist"));
+        return work.stop(messages::id_not_found(id, &["primitive"]));
     };
     let force = request.force_flags.force();
-    let stonith = tree::is_stonith(&work.cib, resource);
     let wraps = matches!(work.cib.name(resource), "clone" | "master" | "bundle");
     check_guest(work, resource, &request.meta_attrs, force);
-    let set: Vec<String> = request
-        .meta_attrs
-        .iter()
-        .filter(|(_, value)| !value.is_empty())
-        .map(|(name, _)| name.clone())
-        .collect();
-    if wraps && !set.is_empty() {
-        work.warning(
-            "META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE",
-            "Meta attributes of bundle / clone are not validated",
-        );
+    if wraps && request.meta_attrs.values().any(|value| !value.is_empty()) {
+        work.warning(messages::meta_attrs_not_validated_unsupported_type(&["bundle", "clone"]));
         let agents = clone::agents_in(work, resource);
         if tree::is_clone(&work.cib, resource) {
             clone::check_options(work, &request.meta_attrs, &agents, force);
         }
     } else if !wraps {
-        create::warn_meta_without_effect(work, if stonith { "Stonith" } else { "Resource" }, &set);
+        let what = if tree::is_stonith(&work.cib, resource) { "stonith" } else { "primitive" };
+        create::warn_meta_without_effect(work, what, &request.meta_attrs);
     }
     work.check()?;
     modernise(work, resource);
-    set_meta(work, resource, &request.meta_attrs);
+    set_meta(work, resource, &request.meta_attrs, None);
     Ok(())
 }
 

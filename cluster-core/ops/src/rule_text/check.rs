@@ -1,9 +1,10 @@
 //! What is wrong with the dates, numbers and places of a [`Rule`].
 
 use super::{Pairs, Rule};
+use crate::options::{Check, Kind, Table};
+use crate::reports::Reports;
 use crate::values;
-use rhapsody_agents_catalog::check::{invalid_text, quoted};
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use rhapsody_cib::time;
 use std::cmp::Ordering;
 
@@ -15,30 +16,37 @@ pub struct Takes {
     pub operations: bool,
 }
 
-const DURATION: &[&str] = &["days", "hours", "minutes", "months", "seconds", "weeks", "years"];
-const DATE_SPEC: &[(&str, u32, u32)] = &[
-    ("hours", 0, 23),
-    ("minutes", 0, 59),
-    ("monthdays", 1, 31),
-    ("months", 1, 12),
-    ("seconds", 0, 59),
-    ("weekdays", 1, 7),
-    ("weeks", 1, 53),
-    ("weekyears", 0, u32::MAX),
-    ("yeardays", 1, 366),
-    ("years", 0, u32::MAX),
+const COUNT: Kind =
+    Kind::Fits(|value| value.parse::<u64>().is_ok_and(|number| number > 0), "a positive integer");
+const DURATION: &Table = &[
+    ("days", COUNT),
+    ("hours", COUNT),
+    ("minutes", COUNT),
+    ("months", COUNT),
+    ("seconds", COUNT),
+    ("weeks", COUNT),
+    ("years", COUNT),
+];
+const DATE_SPEC: &Table = &[
+    ("hours", Kind::Span(0, 23)),
+    ("minutes", Kind::Span(0, 59)),
+    ("monthdays", Kind::Span(1, 31)),
+    ("months", Kind::Span(1, 12)),
+    ("seconds", Kind::Span(0, 59)),
+    ("weekdays", Kind::Span(1, 7)),
+    ("weeks", Kind::Span(1, 53)),
+    ("weekyears", Kind::Span(0, u32::MAX)),
+    ("yeardays", Kind::Span(1, 366)),
+    ("years", Kind::Span(0, u32::MAX)),
 ];
 
 impl Rule {
-    /// Everything that is wrong with the values.
-    pub fn check(&self, takes: Takes) -> Vec<Report> {
-        let mut reports = Vec::new();
+    /// Reports everything that is wrong with the values.
+    pub(super) fn check(&self, takes: Takes, reports: &mut Reports) {
         if !takes.attributes && self.asks_for_attribute() {
-            let words = "s 'defined', 'not_defined', 'eq', 'ne', 'gte', 'gt', 'lte' and 'lt'";
-            reports.push(not_allowed(words));
+            reports.error(messages::rule_expression_not_allowed("EXPRESSION"));
         }
-        self.check_into(takes, &mut reports);
-        reports
+        self.check_values(takes, reports);
     }
 
     fn asks_for_attribute(&self) -> bool {
@@ -48,128 +56,74 @@ impl Rule {
         }
     }
 
-    fn check_into(&self, takes: Takes, reports: &mut Vec<Report>) {
-        let invalid = |value: &str, name: &str, hint: &str| {
-            Report::error("INVALID_OPTION_VALUE", values::invalid_value(value, name, hint))
-        };
+    fn check_values(&self, takes: Takes, reports: &mut Reports) {
         match self {
             Rule::All(parts) | Rule::Any(parts) => {
                 for part in parts {
-                    part.check_into(takes, reports);
+                    part.check_values(takes, reports);
                 }
             }
             Rule::Defined { .. } => {}
             Rule::Compare { attribute, kind, value, .. } => {
-                let valid = match kind.as_deref() {
-                    Some("integer") => values::is_integer(value),
-                    Some("number") => value.parse::<f64>().is_ok(),
-                    Some("version") => value.split('.').all(|part| part.parse::<u64>().is_ok()),
-                    _ => true,
+                let kind = match kind.as_deref() {
+                    Some("integer") => Kind::Fits(values::is_integer, "an integer"),
+                    Some("number") => {
+                        Kind::Fits(|value| value.parse::<f64>().is_ok(), "a floating-point number")
+                    }
+                    Some("version") => Kind::Fits(
+                        |value| value.split('.').all(|part| part.parse::<u64>().is_ok()),
+                        "a version number (e.g. 1, 1.2, 1.23.45, ...)",
+                    ),
+                    _ => Kind::Any,
                 };
-                if !valid {
-                    let hint = match kind.as_deref() {
-                        Some("integer") => "an integer",
-                        Some("number") => "a floating-point number",
-                        _ => "a version number (e.g. 1, 1.2, 1.23.45, ...)",
-                    };
-                    reports.push(invalid(value, attribute, hint));
-                }
+                kind.check(attribute, value, reports);
             }
             Rule::Date { start, end, duration, .. } => {
+                let date = Kind::Fits(|value| time::parse(value, 0, 0).is_some(), "ISO 8601 date");
                 for value in [start, end].into_iter().flatten() {
-                    if time::parse(value, 0, 0).is_none() {
-                        reports.push(invalid(value, "date", "ISO 8601 date"));
-                    }
+                    date.check("date", value, reports);
                 }
                 if let (Some(start), Some(end)) = (start, end)
                     && let (Some(from), Some(to)) = (time::parse(start, 0, 0), time::parse(end, 0, 0))
                     && from.cmp(&to) != Ordering::Less
                 {
-                    reports.push(Report::error(
-                        "RULE_EXPRESSION_SINCE_GREATER_THAN_UNTIL",
-                        format!("Since '{start}' is not sooner than until '{end}'"),
-                    ));
+                    reports.error(messages::rule_expression_since_greater_than_until(start, end));
                 }
                 if let Some(duration) = duration {
                     check_pairs(duration, DURATION, "duration", reports);
-                    for (name, value) in duration.iter().filter(|(name, _)| DURATION.contains(&name.as_str()))
-                    {
-                        if value.parse::<u64>().is_ok_and(|number| number > 0) {
-                            continue;
-                        }
-                        reports.push(invalid(value, name, "a positive integer"));
-                    }
                 }
             }
-            Rule::DateSpec(pairs) => {
-                let names: Vec<&str> = DATE_SPEC.iter().map(|(name, ..)| *name).collect();
-                check_pairs(pairs, &names, "datespec", reports);
-                for (name, value) in pairs {
-                    if let Some((_, low, high)) = DATE_SPEC.iter().find(|(known, ..)| known == name)
-                        && !in_range(value, *low, *high)
-                    {
-                        let hint = match *high {
-                            u32::MAX => "an integer or integer-integer".to_owned(),
-                            high => format!("{low}..{high} or {low}..{}-{}..{high}", high - 1, low + 1),
-                        };
-                        reports.push(invalid(value, name, &hint));
-                    }
-                }
-            }
+            Rule::DateSpec(pairs) => check_pairs(pairs, DATE_SPEC, "datespec", reports),
             Rule::Resource { .. } => {
                 if !takes.resources {
-                    reports.push(not_allowed(" 'resource'"));
+                    reports.error(messages::rule_expression_not_allowed("RSC_EXPRESSION"));
                 }
             }
             Rule::Op { interval, .. } => {
                 if !takes.operations {
-                    reports.push(not_allowed(" 'op'"));
+                    reports.error(messages::rule_expression_not_allowed("OP_EXPRESSION"));
                 }
-                if let Some(interval) = interval
-                    && values::interval_ms(interval).is_none()
-                {
-                    reports.push(invalid(interval, "interval", values::INTERVAL_HINT));
+                if let Some(interval) = interval {
+                    let kind =
+                        Kind::Fits(|value| values::interval_ms(value).is_some(), values::INTERVAL_HINT);
+                    kind.check("interval", interval, reports);
                 }
             }
         }
     }
 }
 
-fn not_allowed(what: &str) -> Report {
-    Report::error(
-        "RULE_EXPRESSION_NOT_ALLOWED",
-        format!("Keyword{what} cannot be used in a rule in this command"),
-    )
-}
-
-fn check_pairs(pairs: &Pairs, known: &[&str], what: &str, reports: &mut Vec<Report>) {
-    let invalid: Vec<String> = pairs
-        .iter()
-        .filter(|(name, _)| !known.contains(&name.as_str()))
-        .map(|(name, _)| name.clone())
-        .collect();
-    if !invalid.is_empty() {
-        let allowed: Vec<String> = known.iter().map(|name| (*name).to_owned()).collect();
-        reports.push(Report::error("INVALID_OPTIONS", invalid_text(what, &invalid, &allowed)));
-    }
-    let twice: Vec<&String> = pairs
-        .iter()
-        .map(|(name, _)| name)
-        .filter(|name| pairs.iter().filter(|(other, _)| other == *name).count() > 1)
-        .collect();
+fn check_pairs(pairs: &Pairs, table: &Table, kind: &str, reports: &mut Reports) {
+    let check = Check::new(kind, table);
+    check.names(pairs.iter().map(|(name, _)| name), reports);
+    let is_twice = |name: &&String| pairs.iter().filter(|(other, _)| other == *name).count() > 1;
+    let mut twice: Vec<&String> = pairs.iter().map(|(name, _)| name).filter(is_twice).collect();
+    twice.sort();
+    twice.dedup();
     if !twice.is_empty() {
-        reports.push(Report::error(
-            "RULE_EXPRESSION_OPTIONS_DUPLICATION",
-            format!("Duplicate options in a single (sub)expression: {}", quoted(twice)),
-        ));
+        reports.error(messages::rule_expression_options_duplication(&twice));
     }
-}
-
-/// `5`, `1-3`, `2020-`.
-fn in_range(text: &str, low: u32, high: u32) -> bool {
-    let number = |text: &str| text.parse::<u32>().ok().filter(|number| (low..=high).contains(number));
-    match text.split_once('-') {
-        None => number(text).is_some(),
-        Some((from, to)) => matches!((number(from), number(to)), (Some(from), Some(to)) if from < to),
+    for (name, value) in pairs {
+        check.option(name, value, reports);
     }
 }

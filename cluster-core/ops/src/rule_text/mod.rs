@@ -1,15 +1,15 @@
 //! Rules as users write them: `#uname eq n1 and (date gt 2030-01-01 or defined ping)`.
 //!
-//! [`parse`] reads the words, [`Rule::check`] judges dates and numbers, [`Rule::write`] makes the
-//! elements.
+//! [`read`] parses the words and judges dates and numbers, [`Rule::write`] makes the elements.
 
 mod check;
 mod parse;
 mod write;
 
+use crate::reports::Reports;
 pub use check::Takes;
-pub use parse::parse;
-use rhapsody_api::Report;
+use parse::parse;
+use rhapsody_api::messages;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Rule {
@@ -48,21 +48,21 @@ type Pairs = Vec<(String, String)>;
 
 /// Where the words stop making sense (columns begin at 1).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ParseError {
-    pub column: usize,
+struct ParseError {
+    column: usize,
 }
 
-impl ParseError {
-    /// The message, with the rule and a mark below the place.
-    pub fn report(&self, text: &str) -> Report {
-        Report::error(
-            "RULE_EXPRESSION_PARSE_ERROR",
-            format!(
-                "'{text}' is not a valid rule expression, parse error near or after line 1 column {}\n  {text}\n  {}^",
-                self.column,
-                "-".repeat(self.column.saturating_sub(1))
-            ),
-        )
+/// A rule, or None where it makes no sense; the reports also have what is wrong with its values.
+pub fn read(text: &str, takes: Takes, reports: &mut Reports) -> Option<Rule> {
+    match parse(text) {
+        Ok(rule) => {
+            rule.check(takes, reports);
+            Some(rule)
+        }
+        Err(error) => {
+            reports.error(messages::rule_expression_parse_error(text, error.column));
+            None
+        }
     }
 }
 
@@ -83,10 +83,13 @@ mod tests {
 
     #[test]
     fn dates_are_judged() {
-        let rule = parse("date in_range 2020-01-02 to 2020-01-01").unwrap();
-        assert_eq!(rule.check(Takes::default()).len(), 1);
-        let rule = parse("date-spec hours=8-17 weekdays=9 x=1").unwrap();
-        assert_eq!(rule.check(Takes::default()).len(), 2);
-        assert!(parse("date gt 2030-01-01").unwrap().check(Takes::default()).is_empty());
+        let problems = |text: &str| {
+            let mut reports = Reports::default();
+            read(text, Takes::default(), &mut reports).unwrap();
+            reports.list().len()
+        };
+        assert_eq!(problems("date in_range 2020-01-02 to 2020-01-01"), 1);
+        assert_eq!(problems("date-spec hours=8-17 weekdays=9 x=1"), 2);
+        assert_eq!(problems("date gt 2030-01-01"), 0);
     }
 }

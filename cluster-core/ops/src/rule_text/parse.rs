@@ -88,7 +88,7 @@ const KINDS: &[&str] = &["string", "integer", "number", "version"];
 const COMPARISONS: &[&str] = &["lt", "gt", "lte", "gte", "eq", "ne"];
 
 /// Reads a rule.
-pub fn parse(text: &str) -> Result<Rule, ParseError> {
+pub(super) fn parse(text: &str) -> Result<Rule, ParseError> {
     let mut parser = Parser { tokens: tokens(text)?, at: 0, end: text.chars().count() + 1 };
     let rule = parser.chain(0)?;
     match parser.tokens.get(parser.at) {

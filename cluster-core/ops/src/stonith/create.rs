@@ -23,18 +23,12 @@ pub struct Request {
 }
 
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    if request.stonith_agent_name.contains(':') {
-        return work.stop(
-            "INVALID_STONITH_AGENT_NAME",
-            format!("Invalid stonith agent name '{}'. Agent name cannot contain the ':' character, do not use the 'stonith:' prefix.", request.stonith_agent_name),
-        );
-    }
     let mut primitive = create::Request {
-        resource_id: request.stonith_id.clone(),
-        resource_agent_name: request.stonith_agent_name.clone(),
-        operation_list: request.operations.clone(),
-        meta_attributes: request.meta_attributes.clone(),
-        instance_attributes: request.instance_attributes.clone(),
+        resource_id: request.stonith_id,
+        resource_agent_name: request.stonith_agent_name,
+        operation_list: request.operations,
+        meta_attributes: request.meta_attributes,
+        instance_attributes: request.instance_attributes,
         allow_absent_agent: request.allow_absent_agent,
         allow_invalid_operation: request.allow_invalid_operation,
         allow_invalid_instance_attributes: request.allow_invalid_instance_attributes,

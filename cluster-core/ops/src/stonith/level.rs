@@ -4,6 +4,7 @@ use crate::dto::levels::{self, Levels};
 use crate::resource::tree;
 use crate::work::{Nothing, Stop, Work};
 use crate::{ids, sections};
+use rhapsody_api::{Message, messages};
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -22,10 +23,12 @@ pub enum Target {
 }
 
 impl Target {
-    fn text(&self) -> String {
+    /// Its type and its value, as messages have them.
+    fn told(&self) -> (&'static str, String) {
         match self {
-            Target::Node(name) | Target::Pattern(name) => name.clone(),
-            Target::Attribute(name, value) => format!("{name}={value}"),
+            Target::Node(name) => ("node", name.clone()),
+            Target::Pattern(pattern) => ("pattern", pattern.clone()),
+            Target::Attribute(name, value) => ("attribute", format!("{name}={value}")),
         }
     }
 
@@ -61,13 +64,13 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
     check_node(work, &request.target, request.force);
     let mut malformed = false;
     for device in &request.devices {
-        if let Some((code, text)) = ids::problem(device, "device id") {
+        if let Some(message) = ids::problem(device, "device id") {
             malformed = true;
-            work.error(code, text);
+            work.error(message);
         }
     }
-    if !malformed {
-        check_devices(work, &request.devices, request.force);
+    if let Some(message) = check_devices(work, &request.devices).filter(|_| !malformed) {
+        work.forceable(request.force, message);
     }
     if let Some(id) = &request.level_id {
         work.check_new_id(id, "fencing level id");
@@ -75,8 +78,12 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
     work.check()?;
     let same = find(work, Some(&request.level), Some(&request.target), &request.devices);
     if !same.is_empty() {
-        let text = describe(Some(&request.level), Some(&request.target), &request.devices);
-        return work.stop("CIB_FENCING_LEVEL_ALREADY_EXISTS", format!("{text} already exists"));
+        let (kind, target) = request.target.told();
+        return work.stop(messages::cib_fencing_level_already_exists(
+            &request.level,
+            (kind, &target),
+            &request.devices,
+        ));
     }
     let id = match &request.level_id {
         Some(id) => id.clone(),
@@ -101,7 +108,7 @@ fn check_level(work: &mut Work<'_>, level: &str) {
     let digits = level.trim_start_matches('0');
     let valid = digits.len() == 1 && digits.chars().all(|c| c.is_ascii_digit());
     if !valid {
-        work.error("INVALID_OPTION_VALUE", crate::values::invalid_value(level, "level", "1..9"));
+        work.error(messages::invalid_option_value("level", level, "1..9"));
     }
 }
 
@@ -110,25 +117,16 @@ fn check_node(work: &mut Work<'_>, target: &Target, force: bool) {
         && crate::node::find(work, name).is_none()
         && !crate::node::addresses(work).contains(name)
     {
-        work.forceable(
-            force,
-            "NODE_NOT_FOUND",
-            format!("Node '{name}' does not appear to exist in configuration"),
-        );
+        work.forceable(force, messages::node_not_found(name));
     }
 }
 
-fn check_devices(work: &mut Work<'_>, devices: &[String], force: bool) {
+/// Those that are no fence devices.
+fn check_devices(work: &Work<'_>, devices: &[String]) -> Option<Message> {
     let doc = &work.cib;
-    let missing: Vec<String> = devices
-        .iter()
-        .filter(|device| !tree::find(doc, device).is_some_and(|found| tree::is_stonith(doc, found)))
-        .map(|device| format!("'{device}'"))
-        .collect();
-    if !missing.is_empty() {
-        let text = format!("Stonith resource(s) {} do not exist", missing.join(", "));
-        work.forceable(force, "STONITH_RESOURCES_DO_NOT_EXIST", text);
-    }
+    let is_device = |id: &String| tree::find(doc, id).is_some_and(|found| tree::is_stonith(doc, found));
+    let missing: Vec<String> = devices.iter().filter(|id| !is_device(id)).cloned().collect();
+    (!missing.is_empty()).then(|| messages::stonith_resources_do_not_exist(&missing))
 }
 
 /// Levels that fit all that is given.
@@ -148,21 +146,6 @@ fn find(work: &Work<'_>, level: Option<&str>, target: Option<&Target>, devices: 
         .collect()
 }
 
-fn describe(level: Option<&str>, target: Option<&Target>, devices: &[String]) -> String {
-    let mut text = String::from("Fencing level");
-    if let Some(target) = target {
-        text.push_str(&format!(" for '{}'", target.text()));
-    }
-    if let Some(level) = level {
-        text.push_str(&format!(" at level '{level}'"));
-    }
-    if !devices.is_empty() {
-        let devices: Vec<String> = devices.iter().map(|device| format!("'{device}'")).collect();
-        text.push_str(&format!(" with device(s) {}", devices.join(", ")));
-    }
-    text
-}
-
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
@@ -178,15 +161,19 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
         check_level(work, level);
     }
     for device in &request.devices {
-        if let Some((code, text)) = ids::problem(device, "stonith id") {
-            work.error(code, text);
+        if let Some(message) = ids::problem(device, "stonith id") {
+            work.error(message);
         }
     }
     work.check()?;
     let found = find(work, request.level.as_deref(), request.target.as_ref(), &request.devices);
     if found.is_empty() && !request.ignore_missing {
-        let text = describe(request.level.as_deref(), request.target.as_ref(), &request.devices);
-        return work.stop("CIB_FENCING_LEVEL_DOES_NOT_EXIST", format!("{text} does not exist"));
+        let target = request.target.as_ref().map(Target::told);
+        return work.stop(messages::cib_fencing_level_does_not_exist(
+            request.level.as_deref(),
+            target.as_ref().map(|(kind, value)| (*kind, value.as_str())),
+            &request.devices,
+        ));
     }
     for level in found {
         work.cib.remove(level);
@@ -216,24 +203,15 @@ pub fn verify(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
         .collect();
     devices.sort();
     devices.dedup();
-    let doc = &work.cib;
-    let missing: Vec<String> = devices
-        .iter()
-        .filter(|device| !tree::find(doc, device).is_some_and(|found| tree::is_stonith(doc, found)))
-        .map(|device| format!("'{device}'"))
-        .collect();
-    if !missing.is_empty() {
-        work.error(
-            "STONITH_RESOURCES_DO_NOT_EXIST",
-            format!("Stonith resource(s) {} do not exist", missing.join(", ")),
-        );
+    if let Some(message) = check_devices(work, &devices) {
+        work.error(message);
     }
     let mut nodes: Vec<String> = all.target_node.iter().map(|level| level.target.clone()).collect();
     nodes.sort();
     nodes.dedup();
     for node in nodes {
         if crate::node::find(work, &node).is_none() {
-            work.error("NODE_NOT_FOUND", format!("Node '{node}' does not appear to exist in configuration"));
+            work.error(messages::node_not_found(&node));
         }
     }
     work.check()

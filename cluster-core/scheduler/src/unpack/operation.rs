@@ -72,8 +72,18 @@ impl Reader<'_> {
         on_fail: &mut OnFail,
     ) {
         // `asyncmon` is how a failure is injected (`crm_resource --fail`).
-        const AFFECTING: [&str; 8] =
-            ["monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"];
+        const AFFECTING: [&str; 10] = [
+            "monitor",
+            "start",
+            "stop",
+            "promote",
+            "demote",
+            "migrate_to",
+            "migrate_from",
+            "reload",
+            "reload-agent",
+            "asyncmon",
+        ];
         if !AFFECTING.contains(&entry.task.as_str()) {
             return;
         }

@@ -2,6 +2,7 @@
 
 mod agents;
 mod configuration;
+mod idle;
 mod quorum;
 mod settled;
 
@@ -61,6 +62,8 @@ pub struct Checks {
     pub undisturbed: u64,
     /// The number of the view before the last step.
     pub view_before: u64,
+    /// Since when each machine has coordinated and had nothing to do.
+    idle_since: Vec<Option<u64>>,
 }
 
 impl Checks {
@@ -98,6 +101,7 @@ impl Checks {
             network_hurt_at: 0,
             undisturbed: 0,
             view_before: 0,
+            idle_since: vec![None; n],
         }
     }
 
@@ -231,6 +235,7 @@ impl Checks {
         }
         for m in 0..world.plan.nodes {
             Self::same_configuration(world, m);
+            Self::rests_with_reason(world, m);
         }
         if Self::undisturbed(world, world.now) {
             world.checks.undisturbed += 1;

@@ -25,6 +25,8 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         world.request(edited, Request::Stop);
         world.later(4000, move |world| {
             let id = world.machines[other].id;
+            // It is no part of a majority before it has the right one.
+            world.checks.hurt(Some(edited), world.now + 10_000);
             let corosync = &mut world.machines[edited].corosync;
             if raises_version {
                 // By this one it has more votes than all others together.

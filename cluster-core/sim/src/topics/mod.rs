@@ -11,10 +11,14 @@ mod clocks;
 mod configuration;
 mod devices;
 pub mod leaving;
+mod maintenance;
+mod mid_sentence;
 mod nodes;
 mod operators;
 pub mod resources;
 mod upgrades;
+
+pub use operators::set as attribute;
 
 use crate::plan::Plan;
 use crate::rng::Rng;
@@ -41,6 +45,8 @@ const ALL: &[(&str, Topic)] = &[
     ("by hand", by_hand::TOPIC),
     ("nodes", nodes::TOPIC),
     ("leaving", leaving::TOPIC),
+    ("maintenance", maintenance::TOPIC),
+    ("mid sentence", mid_sentence::TOPIC),
 ];
 
 pub fn draw(plan: &mut Plan, seed: u64) {

@@ -52,7 +52,9 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 
 fn when_stopped(world: &mut World, m: usize, looks: u32, back: u64) {
     world.later(300, move |world| {
-        if world.machines[m].process.is_none() && !world.machines[m].enabled {
+        // What is left alone there runs on: the operator is refused.
+        let is_empty = world.machines[m].active.is_empty();
+        if world.machines[m].process.is_none() && !world.machines[m].enabled && is_empty {
             world.checks.spared.insert(m);
             take_out(world, m);
             world.later(back, move |world| put_in(world, m));

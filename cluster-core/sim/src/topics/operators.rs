@@ -25,6 +25,11 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 }
 
 pub(super) fn standby(cib: &mut Cib, m: usize, on: bool) {
+    set(cib, m, "standby", on);
+}
+
+/// An attribute of a node that is on or off.
+pub fn set(cib: &mut Cib, m: usize, what: &str, on: bool) {
     let name = format!("n{}", m + 1);
     let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
     let Some(node) = nodes.into_iter().find(|node| cib.attr(*node, "uname") == Some(&name)) else { return };
@@ -34,18 +39,26 @@ pub(super) fn standby(cib: &mut Cib, m: usize, on: bool) {
         cib.set_attr(set, "id", &format!("{name}-attributes"));
         set
     });
-    nvpair::set(cib, set, "standby", if on { "on" } else { "off" });
+    nvpair::set(cib, set, what, if on { "on" } else { "off" });
 }
 
 fn repair(world: &mut World) {
+    clear(world, "standby");
+}
+
+/// Takes an attribute from all nodes that have it, once somebody is there to say which.
+pub(super) fn clear(world: &mut World, what: &'static str) {
+    if world.machines.iter().all(|machine| machine.process.is_none()) {
+        world.later(1000, move |world| clear(world, what));
+        return;
+    }
     for m in 0..world.plan.nodes {
-        let name = format!("n{}", m + 1);
-        let stands_by = |cib: &Cib| cib.to_xml().contains(&format!("id=\"{name}-attributes-standby\""));
+        let id = format!("id=\"n{}-attributes-{what}\"", m + 1);
         let known = |m: &crate::machine::Machine| {
-            m.process.as_ref().is_some_and(|p| stands_by(p.node.configuration()))
+            m.process.as_ref().is_some_and(|p| p.node.configuration().to_xml().contains(&id))
         };
         if world.machines.iter().any(known) {
-            world.insist(Arc::new(move |cib| standby(cib, m, false)));
+            world.insist(Arc::new(move |cib| set(cib, m, what, false)));
         }
     }
 }

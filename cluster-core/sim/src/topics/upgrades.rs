@@ -9,7 +9,8 @@ use rhapsody_api::core::Request;
 pub const TOPIC: Topic = Topic { acts: &["detach"], draw, repair: |_: &mut World| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    if !rng.percent(15) {
+    // In the stories of `configuration` nothing else goes wrong.
+    if plan.faults.is_empty() || !rng.percent(15) {
         return;
     }
     let m = rng.below(plan.nodes as u64) as usize;

@@ -61,7 +61,9 @@ impl World {
     }
 
     pub(super) fn reply(&mut self, m: usize, id: u64, response: Response) {
-        let Some(marker) = self.asked.remove(&(m, id)) else { return };
+        let Some(marker) = self.asked.remove(&(m, id)) else {
+            return self.say(m, || format!("is answered: {response:?}"));
+        };
         match response {
             Response::Applied { version } => {
                 self.say(m, || format!("ACKNOWLEDGED {marker} as {}.{}", version.admin_epoch, version.epoch));
@@ -71,7 +73,7 @@ impl World {
                 self.say(m, || format!("{marker} was refused: {text}"));
                 Checks::refused(self, m, &marker);
             }
-            Response::Error(CoreError::NotReady { text }) => {
+            Response::Error(CoreError::NotReady { text } | CoreError::Uncertain { text }) => {
                 self.say(m, || format!("{marker} is uncertain: {text}"));
                 Checks::uncertain(self, m, &marker, &text);
             }

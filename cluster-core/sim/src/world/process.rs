@@ -10,7 +10,7 @@ use rhapsody_node::{Document, Exit, Input, Now, Output};
 use std::time::Instant;
 
 impl World {
-    pub(super) fn clock(&self, m: usize) -> Now {
+    pub fn clock(&self, m: usize) -> Now {
         let machine = &self.machines[m];
         let wall = (WALL_START_MS + self.now).saturating_add_signed(machine.wall_skew);
         Now { mono_ms: self.now - machine.booted_at + 1000, wall_ms: wall }
@@ -79,6 +79,7 @@ impl World {
         let now = self.clock(m);
         let Some(process) = &mut self.machines[m].process else { return };
         self.checks.view_before = process.node.view_id().map_or(0, |v| v.counter);
+        let is_result = matches!(input, Input::Executed(_));
         let began = Instant::now();
         process.node.handle(now, input);
         self.longest_step = self.longest_step.max(began.elapsed());
@@ -87,8 +88,15 @@ impl World {
             outputs.push(output);
         }
         Checks::look(self, m);
-        for output in outputs {
+        let words = self.machines[m].dies_after.filter(|words| is_result && *words < outputs.len());
+        for output in outputs.into_iter().take(words.unwrap_or(usize::MAX)) {
             self.output(m, output);
+        }
+        if words.is_some() {
+            self.machines[m].dies_after = None;
+            self.kill_process(m, false);
+            let boot = self.machines[m].boot;
+            self.after(50, Event::StartProcess { m, boot });
         }
         self.schedule_wake(m);
     }

@@ -6,8 +6,9 @@ pub mod push;
 pub mod whole;
 
 use super::{Ctx, Done, Stop, live};
+use crate::known_hosts::Host;
 use crate::permissions::{Access, Permission};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_ops::Outcome;
 use rhapsody_ops::conf::Env;
@@ -53,20 +54,19 @@ pub fn has_flag(params: &Value, wanted: &str) -> bool {
 
 /// This node's file, as it is in force.
 pub fn read(ctx: &Ctx) -> Result<Conf, Stop> {
-    let path = ctx.app.paths.corosync_conf();
+    let path = ctx.app.paths.corosync_conf().display().to_string();
     let why = match crate::corosync::text(&ctx.app.paths) {
         Ok(Some(text)) => match Conf::parse(&text) {
             Ok(conf) => return Ok(conf),
             Err(error) => {
-                let text = format!("Unable to parse {}: {error}", path.display());
-                return Err(ctx.fail(Report::error("PARSE_ERROR_COROSYNC_CONF", text)));
+                let message = messages::parse_error_corosync_conf_file(&path, &error.to_string());
+                return Err(ctx.fail(Report::error(message)));
             }
         },
         Ok(None) => "it does not exist; is this node in a cluster?".to_owned(),
         Err(error) => error.to_string(),
     };
-    let text = format!("Unable to read {}: {why}", path.display());
-    Err(ctx.fail(Report::error("UNABLE_TO_READ_COROSYNC_CONFIG", text)))
+    Err(ctx.fail(Report::error(messages::unable_to_read_corosync_config(&path, &why))))
 }
 
 /// The operation itself, on a thread where looking up a name may take its time.
@@ -78,22 +78,23 @@ pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut conf: Conf) -> Re
         let outcome = rhapsody_ops::conf::run(&name, params, &mut conf, &env);
         (conf, outcome)
     });
-    running.await.map_err(|_| {
-        ctx.fail(Report::error("INTERNAL_ERROR", "internal error; see the log of rhapsody-pcsd"))
-    })
+    running.await.map_err(|_| ctx.fail(Report::error(messages::internal_error())))
+}
+
+fn known_hosts(ctx: &Ctx) -> Result<BTreeMap<String, Host>, Stop> {
+    let file = ctx.app.known_hosts.load().map_err(|error| {
+        ctx.fail(Report::error(messages::unable_to_read_known_hosts(format!("{error:#}"))))
+    })?;
+    Ok(file.known_hosts)
 }
 
 /// Where each known host was authenticated.
 pub fn first_addresses(ctx: &Ctx) -> Result<BTreeMap<String, String>, Stop> {
-    let known = ctx
-        .app
-        .known_hosts
-        .load()
-        .map_err(|error| ctx.fail(Report::error("UNABLE_TO_READ_KNOWN_HOSTS", format!("{error:#}"))))?;
-    let address = |name: &String, host: &crate::known_hosts::Host| {
-        Some((name.clone(), host.destinations(name).into_iter().next()?.addr))
+    let address = |(name, host): (String, Host)| {
+        let first = host.destinations(&name).into_iter().next()?;
+        Some((name, first.addr))
     };
-    Ok(known.known_hosts.iter().filter_map(|(name, host)| address(name, host)).collect())
+    Ok(known_hosts(ctx)?.into_iter().filter_map(address).collect())
 }
 
 pub fn resolves(name: &str) -> bool {

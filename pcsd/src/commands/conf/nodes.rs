@@ -1,19 +1,21 @@
 //! `cluster node add`, `remove`, `clear`, and a node's new name: the nodelist, and what else each
 //! node has to know or to forget.
 
+use super::super::cib::current;
 use super::super::hosts::unreachable_report;
 use super::super::setup::{check_hosts, put_files, unknown_hosts};
-use super::super::wait::{Wait, quoted};
+use super::super::wait::Wait;
 use super::super::{Ctx, Done, Stop, cluster, lifecycle, live};
 use super::push::{self, NotTaken};
 use crate::peers::{self, Ask};
 use crate::{cluster_files, permissions};
 use base64::Engine as _;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
-use rhapsody_host::files;
+use rhapsody_host::{files, unix_seconds};
 use rhapsody_ops::Outcome;
 use rhapsody_ops::cluster::setup::Node;
+use rhapsody_status::Status;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -58,12 +60,7 @@ pub async fn add(ctx: &Ctx, params: Add) -> Done {
     let (forced, skip_offline) = (has(flags, "FORCE"), has(flags, "SKIP_OFFLINE_NODES"));
     let before = super::read(ctx)?;
     let new: Vec<String> = params.nodes.iter().map(|node| node.name.clone()).collect();
-    let known = ctx
-        .app
-        .known_hosts
-        .load()
-        .map_err(|error| ctx.fail(Report::error("UNABLE_TO_READ_KNOWN_HOSTS", format!("{error:#}"))))?
-        .known_hosts;
+    let known = super::known_hosts(ctx)?;
     let unknown: Vec<&str> =
         new.iter().filter(|name| !known.contains_key(*name)).map(String::as_str).collect();
     if !unknown.is_empty() {
@@ -104,8 +101,7 @@ async fn prepare(
     members: &[String],
     known: &BTreeMap<String, crate::known_hosts::Host>,
 ) -> Result<(), Stop> {
-    let list = quoted(new);
-    ctx.report(Report::info("CLUSTER_DESTROY_STARTED", format!("Destroying cluster on hosts: {list}...")));
+    ctx.report(Report::info(messages::cluster_destroy_started(new)));
     let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(DESTROY_TIME);
     if !lifecycle::everywhere(ctx, new, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
@@ -124,8 +120,8 @@ async fn prepare(
         ("pacemaker authkey", "pcmk_remote_authkey", ctx.app.paths.pacemaker_authkey()),
     ] {
         let key = files::read_optional(&path).map_err(|error| {
-            let text = format!("Unable to read {}: {error}", path.display());
-            ctx.fail(Report::error("FILE_DISTRIBUTION_ERROR", text))
+            let path = path.display().to_string();
+            ctx.fail(Report::error(messages::file_distribution_error_unreadable(&path, &error.to_string())))
         })?;
         if let Some(key) = key {
             let key = base64::engine::general_purpose::STANDARD.encode(key);
@@ -134,12 +130,12 @@ async fn prepare(
         }
     }
     // What it had as a node of another cluster counts for nothing here.
-    let unreadable = |error| ctx.fail(Report::error("PERMISSIONS_UNREADABLE", format!("{error:#}")));
-    let permissions = permissions::text(&ctx.app.paths).map_err(unreadable)?;
+    let permissions = permissions::text(&ctx.app.paths)
+        .map_err(|error| ctx.fail(Report::error(messages::permissions_unreadable(format!("{error:#}")))))?;
     let file = json!({"type": "pcs_settings_conf", "data": permissions, "rewrite_existing": true});
     data.insert("permissions".to_owned(), file);
-    let text = format!("Sending {} to {list}", quoted(&data.keys().cloned().collect::<Vec<_>>()));
-    ctx.report(Report::info("FILES_DISTRIBUTION_STARTED", text));
+    let files: Vec<&str> = data.keys().map(String::as_str).collect();
+    ctx.report(Report::info(messages::files_distribution_started(&files, new)));
     if put_files(ctx, new, &Value::Object(data)).await { Ok(()) } else { Err(Stop) }
 }
 
@@ -169,12 +165,7 @@ async fn taken_back(ctx: &Ctx, new: &[String]) -> Stop {
     for (node, answer) in peers::ask_all(&ctx.app, new, &destroy).await {
         left.extend(answer.is_err().then_some(node));
     }
-    let text = if left.is_empty() {
-        "no node was added; the same command can be repeated".to_owned()
-    } else {
-        format!("no node was added, but run 'rhapsody cluster destroy' on: {}", left.join(", "))
-    };
-    ctx.fail(Report::error("CLUSTER_NODE_ADD_FAILED", text))
+    ctx.fail(Report::error(messages::cluster_node_add_failed(&left)))
 }
 
 #[derive(Deserialize)]
@@ -198,37 +189,54 @@ pub async fn remove(ctx: &Ctx, params: Remove) -> Done {
     if !running.is_empty() && !has(&params.force_flags, "FORCE") {
         lifecycle::quorum_check(ctx, gone).await?;
     }
-    let silent: Vec<&str> = gone.iter().filter(|name| !leaving.contains(name)).map(String::as_str).collect();
+    stops_all(ctx, gone, has(&params.force_flags, "FORCE")).await?;
+    let silent: Vec<&String> = gone.iter().filter(|name| !leaving.contains(name)).collect();
     if !silent.is_empty() {
-        let text = format!(
-            "Removed node(s) {} could not be reached and subsequently deconfigured. If they run, the cluster no longer knows of them: run 'rhapsody cluster destroy' on them",
-            silent.join(", ")
-        );
-        ctx.report(Report::warning("NODES_TO_REMOVE_UNREACHABLE", text));
+        ctx.report(Report::warning(messages::nodes_to_remove_unreachable(&silent)));
     }
     if staying.is_empty() {
-        let text = "none of the nodes that stay answers";
-        return Err(ctx.fail(Report::error("NODES_TO_REMOVE_UNREACHABLE", text)));
+        return Err(ctx.fail(Report::error(messages::nodes_to_remove_unreachable_as_all_others())));
     }
     let after = push::next(ctx, &before, after, &staying).await?;
     if !leaving.is_empty() {
-        let text = format!("Destroying cluster on hosts: {}...", quoted(&leaving));
-        ctx.report(Report::info("CLUSTER_DESTROY_STARTED", text));
+        ctx.report(Report::info(messages::cluster_destroy_started(&leaving)));
     }
     let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(DESTROY_TIME);
     if !lifecycle::everywhere(ctx, &leaving, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
     }
-    let mut had = push::Had::unchanged(&staying, &before);
-    if !leaving.is_empty() {
-        had.then = format!(
-            "the cluster was destroyed on {}, but still counts it as a node, repeat the command",
-            leaving.join(", ")
-        );
-    }
+    let had = push::Had { destroyed: leaving, ..push::Had::unchanged(&staying, &before) };
     push::send(ctx, &staying, Some(&had), &after, skip_offline).await?;
     push::put_in_force(ctx, &running, &had).await?;
     forget(ctx, &running, gone).await
+}
+
+/// What is in maintenance or unmanaged is not stopped with the cluster, and runs on: once the others have
+/// forgotten the node, they start it once more.
+async fn stops_all(ctx: &Ctx, gone: &[String], forced: bool) -> Result<(), Stop> {
+    if !ctx.app.engine.is_running().await.unwrap_or(false) {
+        return Ok(());
+    }
+    let cib = current(ctx).await?;
+    let status = Status::new(&cib, unix_seconds() as i64);
+    let mut done = Ok(());
+    for node in status.nodes.iter().filter(|node| gone.contains(&node.name)) {
+        let runs_on = |id: &&String| {
+            status.find(id).iter().any(|resource| {
+                let here = resource.nodes.iter().any(|place| place.name == node.name);
+                here && resource.active && (resource.maintenance || !resource.managed)
+            })
+        };
+        let left: Vec<&String> = node.resources.iter().filter(runs_on).collect();
+        if !left.is_empty() {
+            ctx.report(Report::unless_forced(
+                forced,
+                messages::node_to_remove_runs_unmanaged(&node.name, &left),
+            ));
+            done = if forced { done } else { Err(Stop) };
+        }
+    }
+    done
 }
 
 /// What is left of them in the CIB, through a node that runs.
@@ -249,21 +257,15 @@ async fn forget(ctx: &Ctx, running: &[String], gone: &[String]) -> Done {
             if answer["code"] == "success" {
                 return Ok(Value::Null);
             }
-            let text = answer["message"].as_str().unwrap_or("unexpected answer").to_owned();
-            why = Some(Report::error("NODE_REMOVE_IN_PACEMAKER_FAILED", text).on_node(node));
+            let reason = answer["message"].as_str().unwrap_or("unexpected answer");
+            why = Some(Report::error(messages::node_remove_in_pacemaker_failed(reason)).on_node(node));
         }
     }
-    let text = format!(
-        "the CIB still lists {}; when the cluster runs, remove it with 'rhapsody cluster node clear'",
-        gone.join(", ")
-    );
-    match why {
-        None => ctx.report(Report::warning("NODE_REMOVE_IN_PACEMAKER_SKIPPED", text)),
-        Some(why) => {
-            ctx.report(why);
-            return Err(ctx.fail(Report::error("NODE_REMOVE_IN_PACEMAKER_FAILED", text)));
-        }
+    if let Some(why) = why {
+        ctx.report(why);
+        return Err(ctx.fail(Report::error(messages::node_remove_in_pacemaker_failed_everywhere(gone))));
     }
+    ctx.report(Report::warning(messages::node_remove_in_pacemaker_skipped(gone)));
     Ok(Value::Null)
 }
 
@@ -284,17 +286,12 @@ pub async fn clear(ctx: &Ctx, params: Clear) -> Done {
     if cluster_files::node_names(&ctx.app).contains(name) {
         let members = ctx.app.engine.members().await.map_err(|error| cluster::refused(ctx, &error))?;
         if members.members.iter().any(|member| member.name == *name && member.online) {
-            let text = format!("node '{name}' is a member of the cluster: stop it and remove it first");
-            return Err(ctx.fail(Report::error("NODE_TO_CLEAR_IS_STILL_IN_CLUSTER", text)));
+            return Err(ctx.fail(Report::error(messages::node_to_clear_is_still_in_cluster_online(name))));
         }
-        let text = format!(
-            "node '{name}' seems to be still in the cluster; this command should be used only with nodes that have been removed from the cluster"
-        );
+        ctx.report(Report::unless_forced(forced, messages::node_to_clear_is_still_in_cluster(name)));
         if !forced {
-            let report = Report::error("NODE_TO_CLEAR_IS_STILL_IN_CLUSTER", text);
-            return Err(ctx.fail(report.forceable("FORCE")));
+            return Err(Stop);
         }
-        ctx.report(Report::warning("NODE_TO_CLEAR_IS_STILL_IN_CLUSTER", text));
     }
     live::run(ctx, "rhapsody.cluster.node_forget", json!({ "node_list": [name] })).await
 }

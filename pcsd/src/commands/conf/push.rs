@@ -3,14 +3,14 @@
 //! the old one back: a file that is on the disk counts at the next start.
 
 use super::super::hosts::unreachable_report;
-use super::super::wait::quoted;
 use super::super::{Ctx, Stop};
 use crate::cluster_files::NOT_NEWER;
 use crate::peers::{self, Ask};
-use rhapsody_api::Report;
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::{Conf, needs_stop};
 use serde_json::Value;
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A node has a file that the change was not made from.
@@ -36,6 +36,7 @@ pub fn names(conf: &Conf) -> Vec<String> {
 pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -> Result<(), Stop> {
     let nodes = ask_nodes(ctx, &names(before), skip_offline).await?;
     check_running(ctx, before, &after, &nodes.running)?;
+    check_addresses(ctx, before, &after, &nodes.running).await?;
     let after = next(ctx, before, after, &nodes.reached).await?;
     let had = Had::unchanged(&nodes.reached, before);
     send(ctx, &had.nodes, Some(&had), &after, skip_offline).await?;
@@ -43,34 +44,60 @@ pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -
     Ok(())
 }
 
+/// A running node that keeps none of its addresses must have the new ones: the others would lose it.
+async fn check_addresses(ctx: &Ctx, before: &Conf, after: &Conf, running: &[String]) -> Result<(), Stop> {
+    let had: BTreeMap<String, Vec<(u8, String)>> =
+        before.settings().nodes.into_iter().map(|node| (node.name, node.addresses)).collect();
+    let mut done = Ok(());
+    for node in after.settings().nodes.into_iter().filter(|node| running.contains(&node.name)) {
+        let known = had.get(&node.name).map(Vec::as_slice).unwrap_or_default();
+        let new = node.addresses.iter().filter(|address| !known.contains(address));
+        let new: Vec<&str> = new.map(|(_, address)| address.as_str()).collect();
+        if new.len() < node.addresses.len() {
+            continue;
+        }
+        let ask = Ask::post("remote/check_host", &ctx.user, &[("addresses", &new.join(" "))]);
+        let ask = ask.within(ctx.request_time(ASK_TIME));
+        // Who does not answer is missed by others here.
+        for (name, answer) in peers::ask_all(&ctx.app, &[node.name], &ask).await {
+            let answer: Value =
+                answer.ok().and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
+            let elsewhere: Vec<&str> = answer["addresses_elsewhere"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter_map(Value::as_str)
+                .collect();
+            if !elsewhere.is_empty() {
+                let report = Report::error(messages::node_addresses_elsewhere(&elsewhere));
+                done = Err(ctx.fail(report.on_node(name)));
+            }
+        }
+    }
+    done
+}
+
 /// What nodes had before they were sent a new file.
 pub struct Had<'a> {
     pub nodes: Vec<String>,
     pub conf: &'a Conf,
-    /// How things stand once they have it again.
-    pub then: String,
+    /// Nodes that left the cluster before, and do not come back with it.
+    pub destroyed: Vec<String>,
 }
 
 impl Had<'_> {
     pub fn unchanged<'a>(nodes: &[String], conf: &'a Conf) -> Had<'a> {
-        Had { nodes: nodes.to_vec(), conf, then: "nothing was changed".to_owned() }
+        Had { nodes: nodes.to_vec(), conf, destroyed: Vec::new() }
     }
 
-    /// Gives it back to those of them that took the new one, and says how that went.
-    async fn give_back(&self, ctx: &Ctx, code: &str, took: &[String]) {
+    /// Gives it back to those of them that took the new one, and says how that went: of the nodes
+    /// destroyed, and of those that still have the new one.
+    async fn give_back(&self, ctx: &Ctx, took: &[String], said: fn(&[String], &[String]) -> Message) {
         let mut left = Vec::new();
         for (node, answer) in put(ctx, took, self.conf, false).await {
             left.extend(answer.is_err().then_some(node));
         }
-        let text = if left.is_empty() {
-            format!("{}: the nodes that took the new corosync.conf have the old one again", self.then)
-        } else {
-            format!(
-                "these nodes have the new corosync.conf, all others the old one: {}; repeat the command, or run 'rhapsody cluster sync corosync' where the right one is",
-                left.join(", ")
-            )
-        };
-        ctx.report(Report::error(code, text));
+        ctx.report(Report::error(said(&self.destroyed, &left)));
     }
 }
 
@@ -105,8 +132,7 @@ fn omitted(report: Report, skip_offline: bool) -> Report {
     if !skip_offline {
         return report.forceable("SKIP_OFFLINE_NODES");
     }
-    let node = report.context.as_ref().map(|context| context.node.clone()).unwrap_or_default();
-    Report::warning(&report.message.code, report.message.message).on_node(node)
+    Report { context: report.context, ..Report::warning(report.message) }
 }
 
 /// What a running cluster cannot take is refused while one runs.
@@ -115,18 +141,16 @@ pub fn check_running(ctx: &Ctx, before: &Conf, after: &Conf, running: &[String])
     if stops.is_empty() || running.is_empty() {
         return Ok(());
     }
-    must_be_stopped(ctx, &stops.join(", "), running)
+    must_be_stopped(ctx, &stops, running)
 }
 
-pub fn must_be_stopped(ctx: &Ctx, what: &str, running: &[String]) -> Result<(), Stop> {
+/// Unless it is, tells what cannot be changed.
+pub fn must_be_stopped(ctx: &Ctx, changes: &[impl AsRef<str>], running: &[String]) -> Result<(), Stop> {
     if running.is_empty() {
         return Ok(());
     }
-    let text = format!(
-        "The cluster must be stopped to change {what}, but it runs on: {}; stop it with 'rhapsody cluster stop --all'",
-        quoted(running)
-    );
-    Err(ctx.fail(Report::error("COROSYNC_NOT_RUNNING_CHECK_FINISHED_RUNNING", text)))
+    let message = messages::corosync_not_running_check_finished_running(changes, running);
+    Err(ctx.fail(Report::error(message)))
 }
 
 /// The changed file as the one that follows `before` on all nodes. Where a node has something else than
@@ -137,18 +161,14 @@ pub async fn next(ctx: &Ctx, before: &Conf, mut after: Conf, nodes: &[String]) -
     let are_written = !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths);
     let mut done = Ok(());
     for (node, there) in files_of(ctx, nodes).await {
-        let why = match there.config_version().cmp(&version) {
-            Ordering::Greater => format!(
-                "this node has a newer corosync.conf than {}; run 'rhapsody cluster sync corosync' on it, then repeat the command",
-                ctx.app.host
-            ),
-            Ordering::Equal if are_written && there.canonical() != before.canonical() => format!(
-                "this node has another corosync.conf than {}; run 'rhapsody cluster sync corosync' on the node that has the right one, then repeat the command",
-                ctx.app.host
-            ),
+        let message = match there.config_version().cmp(&version) {
+            Ordering::Greater => messages::corosync_config_differs_newer(&ctx.app.host),
+            Ordering::Equal if are_written && there.canonical() != before.canonical() => {
+                messages::corosync_config_differs(&ctx.app.host)
+            }
             _ => continue,
         };
-        done = Err(ctx.fail(Report::error(DIFFERS, why).on_node(node)));
+        done = Err(ctx.fail(Report::error(message).on_node(node)));
     }
     done?;
     after.succeed(version.max(after.config_version()));
@@ -167,8 +187,7 @@ pub async fn newest(ctx: &Ctx, mut conf: Conf, nodes: &[String]) -> Result<Conf,
 /// What no node would take is not sent to any.
 fn check(ctx: &Ctx, conf: &Conf) -> Result<(), Stop> {
     crate::corosync::check(&conf.tidy()).map_err(|error| {
-        let text = format!("nothing was changed: {error:#}");
-        ctx.fail(Report::error("COROSYNC_CONFIG_INVALID", text))
+        ctx.fail(Report::error(messages::corosync_config_invalid_not_sent(&format!("{error:#}"))))
     })
 }
 
@@ -186,8 +205,7 @@ pub async fn send(
     after: &Conf,
     skip_offline: bool,
 ) -> Result<(), Stop> {
-    let text = "Sending updated corosync.conf to nodes...";
-    ctx.report(Report::info("COROSYNC_CONFIG_DISTRIBUTION_STARTED", text));
+    ctx.report(Report::info(messages::corosync_config_distribution_started()));
     let mut written = Vec::new();
     let mut failed = false;
     for (node, answer) in put(ctx, nodes, after, true).await {
@@ -200,17 +218,16 @@ pub async fn send(
         }
     }
     if !failed && written.is_empty() {
-        let text = "nothing was changed: no node took the new corosync.conf";
-        return Err(ctx.fail(Report::error("COROSYNC_CONFIG_DISTRIBUTION_FAILED", text)));
+        return Err(ctx.fail(Report::error(messages::corosync_config_distribution_failed())));
     }
     if !failed {
         for node in written {
-            ctx.report(Report::info("COROSYNC_CONFIG_ACCEPTED_BY_NODE", "Succeeded").on_node(node));
+            ctx.report(Report::info(messages::corosync_config_accepted_by_node()).on_node(node));
         }
         return Ok(());
     }
     if let Some(had) = had {
-        had.give_back(ctx, "COROSYNC_CONFIG_DISTRIBUTION_FAILED", &written).await;
+        had.give_back(ctx, &written, messages::corosync_config_distribution_failed_given_back).await;
     }
     Err(Stop)
 }
@@ -225,11 +242,11 @@ async fn put(ctx: &Ctx, nodes: &[String], conf: &Conf, if_newer: bool) -> Vec<(S
     let answers = answers.map(|(node, answer)| {
         let answer = answer.map(drop).map_err(|error| {
             let why = unreachable_report(&node, &ask.path, &error).message.message;
-            let code = match why == NOT_NEWER {
-                true => DIFFERS,
-                false => "COROSYNC_CONFIG_DISTRIBUTION_NODE_ERROR",
+            let message = match why == NOT_NEWER {
+                true => messages::corosync_config_differs_meanwhile(&why),
+                false => messages::corosync_config_distribution_node_error(&why),
             };
-            Report::error(code, format!("Unable to set corosync config: {why}")).on_node(&*node)
+            Report::error(message).on_node(&*node)
         });
         (node, answer)
     });
@@ -257,7 +274,7 @@ pub async fn put_in_force(ctx: &Ctx, running: &[String], had: &Had<'_>) -> Resul
     match done {
         Ok(()) => {}
         Err(NotTaken::Refused) => {
-            had.give_back(ctx, "COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE", &had.nodes).await;
+            had.give_back(ctx, &had.nodes, messages::corosync_config_reload_not_possible_given_back).await;
         }
         Err(NotTaken::Unknown) => stays_on_the_nodes(ctx),
     }
@@ -274,8 +291,7 @@ pub async fn reload(ctx: &Ctx, running: &[String]) -> Result<(), Stop> {
 }
 
 fn stays_on_the_nodes(ctx: &Ctx) {
-    let text = "the new corosync.conf is on the nodes, but the running cluster has not taken it; repeat with 'rhapsody cluster reload corosync', otherwise it is taken at the next start";
-    ctx.report(Report::error("COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE", text));
+    ctx.report(Report::error(messages::corosync_config_reload_not_possible()));
 }
 
 /// One of the nodes that run tells the cluster to take its new file.
@@ -298,15 +314,13 @@ async fn ask_for_reload(ctx: &Ctx, running: &[String]) -> Result<(), NotTaken> {
             };
             match answer["code"].as_str() {
                 Some("reloaded") => {
-                    let text = "Corosync configuration reloaded";
-                    ctx.report(Report::info("COROSYNC_CONFIG_RELOADED", text).on_node(node));
+                    ctx.report(Report::info(messages::corosync_config_reloaded()).on_node(node));
                     return Ok(());
                 }
                 Some("not_running") => {}
                 _ => {
-                    let message = answer["message"].as_str().unwrap_or("unexpected answer");
-                    let text = format!("Unable to reload corosync configuration: {message}");
-                    why.push(Report::error("COROSYNC_CONFIG_RELOAD_ERROR", text).on_node(node));
+                    let reason = answer["message"].as_str().unwrap_or("unexpected answer");
+                    why.push(Report::error(messages::corosync_config_reload_error(reason)).on_node(node));
                     let is_refusal = answer["refused"] == Value::Bool(true);
                     if is_refusal && refused {
                         // The cluster has said it; the next node would think about it as long.

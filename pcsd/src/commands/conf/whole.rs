@@ -5,7 +5,7 @@ use super::super::{Ctx, Done, Stop, setup};
 use super::push;
 use crate::cluster_files;
 use base64::Engine as _;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -41,12 +41,10 @@ pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
 pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     let mut conf = super::read(ctx)?;
     if !conf.searches().is_empty() {
-        let text = "no nodes were found yet; start the cluster on all of them first";
-        return Err(ctx.fail(Report::error("COROSYNC_CONFIG_NO_NODES", text)));
+        return Err(ctx.fail(Report::error(messages::corosync_config_no_nodes())));
     }
     if !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths) {
-        let text = "corosync.conf lists its nodes already, nothing was changed";
-        ctx.report(Report::info("COROSYNC_CONFIG_LISTS_NODES", text));
+        ctx.report(Report::info(messages::corosync_config_lists_nodes()));
         return Ok(Value::Null);
     }
     conf.succeed(conf.config_version());
@@ -54,8 +52,7 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     if ctx.app.engine.is_running().await.unwrap_or(false) {
         return reload(ctx, Nothing {}).await;
     }
-    let text = "corosync.conf was written on this node; the others get it when the cluster runs";
-    ctx.report(Report::info("COROSYNC_CONFIG_WRITTEN", text));
+    ctx.report(Report::info(messages::corosync_config_written()));
     Ok(Value::Null)
 }
 
@@ -64,10 +61,9 @@ pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
     use rhapsody_api::core::Request;
     let reloading = ctx.app.engine.request(Request::Reload, push::RELOAD_TIME).await;
     reloading.map_err(|error| {
-        let text = format!("Unable to reload corosync configuration: {error}");
-        ctx.fail(Report::error("COROSYNC_CONFIG_RELOAD_ERROR", text))
+        ctx.fail(Report::error(messages::corosync_config_reload_error(&error.to_string())))
     })?;
-    ctx.report(Report::info("COROSYNC_CONFIG_RELOADED", "Corosync configuration reloaded"));
+    ctx.report(Report::info(messages::corosync_config_reloaded()));
     Ok(Value::Null)
 }
 
@@ -82,8 +78,8 @@ pub async fn set(ctx: &Ctx, params: Set) -> Done {
     match cluster_files::replace_corosync_conf(&ctx.app, &params.file_content, false) {
         Ok(()) => Ok(Value::Null),
         Err(error) => {
-            let text = format!("Unable to write corosync.conf: {error:#}");
-            Err(ctx.fail(Report::error("COROSYNC_CONFIG_DISTRIBUTION_NODE_ERROR", text)))
+            let reason = format!("{error:#}");
+            Err(ctx.fail(Report::error(messages::corosync_config_distribution_node_error_here(&reason))))
         }
     }
 }
@@ -108,9 +104,8 @@ pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
     };
     let conf: Conf = super::read(ctx)?;
     let nodes = push::ask_nodes(ctx, &push::names(&conf), everywhere.skip_offline()).await?;
-    push::must_be_stopped(ctx, "the authkey", &nodes.running)?;
-    let list = super::super::wait::quoted(&nodes.reached);
-    ctx.report(Report::info("FILES_DISTRIBUTION_STARTED", format!("Sending 'corosync authkey' to {list}")));
+    push::must_be_stopped(ctx, &["the authkey"], &nodes.running)?;
+    ctx.report(Report::info(messages::files_distribution_started(&["corosync authkey"], &nodes.reached)));
     let data = json!({
         "corosync authkey": {"type": "corosync_authkey", "data": key, "rewrite_existing": true},
     });
@@ -122,11 +117,6 @@ fn checked_key(ctx: &Ctx, text: &str) -> Result<String, Stop> {
     if KEY_BYTES.contains(&bytes.len()) {
         return Ok(text.to_owned());
     }
-    let text = format!(
-        "an authkey has {} to {} bytes, this one has {}",
-        KEY_BYTES.start(),
-        KEY_BYTES.end(),
-        bytes.len()
-    );
-    Err(ctx.fail(Report::error("INVALID_AUTHKEY", text)))
+    let message = messages::invalid_authkey(bytes.len(), *KEY_BYTES.start(), *KEY_BYTES.end());
+    Err(ctx.fail(Report::error(message)))
 }

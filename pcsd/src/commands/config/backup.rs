@@ -5,20 +5,16 @@ use crate::commands::hosts::{Nothing, unreachable_report};
 use crate::commands::{Ctx, Done, Stop};
 use crate::http;
 use crate::peers::{self, Ask, PeerError};
+use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use serde::Deserialize;
 use serde_json::Value;
 
 pub async fn backup(ctx: &Ctx, _: Nothing) -> Done {
-    match backup::make(&ctx.app) {
-        Ok(bytes) => Ok(Value::from(BASE64_STANDARD.encode(bytes))),
-        Err(error) => {
-            let text = format!("unable to create tarball: {error:#}");
-            Err(ctx.fail(Report::error("CONFIG_BACKUP_FAILED", text)))
-        }
-    }
+    let bytes = backup::make(&ctx.app).map_err(|error| ctx.stop(messages::config_backup_failed(error)))?;
+    Ok(Value::from(BASE64_STANDARD.encode(bytes)))
 }
 
 #[derive(Deserialize)]
@@ -32,12 +28,12 @@ pub struct Restore {
 }
 
 pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
-    let bytes = BASE64_STANDARD
-        .decode(params.tarball.trim())
-        .map_err(|_| failed(ctx, "the tarball is not valid base64"))?;
-    let backup = Backup::parse(&bytes).map_err(|error| failed(ctx, &format!("{error:#}")))?;
+    let failed = |error| ctx.stop(messages::config_restore_failed(error));
+    let bytes = BASE64_STANDARD.decode(params.tarball.trim());
+    let bytes = bytes.map_err(|_| failed(anyhow!("the tarball is not valid base64")))?;
+    let backup = Backup::parse(&bytes).map_err(failed)?;
     if params.local {
-        backup.restore(&ctx.app).map_err(|error| failed(ctx, &format!("{error:#}")))?;
+        backup.restore(&ctx.app).map_err(failed)?;
         return Ok(Value::Null);
     }
     let nodes = nodes_of(&backup);
@@ -53,7 +49,7 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
             _ => Err(PeerError::Refused(text)),
         });
         match answer {
-            Ok(()) => ctx.report(Report::info("CONFIG_RESTORE_SUCCESS", "Succeeded").on_node(node)),
+            Ok(()) => ctx.report(Report::info(messages::config_restore_success()).on_node(node)),
             Err(error) => {
                 well = false;
                 ctx.report(unreachable_report(&node, &ask.path, &error));
@@ -61,10 +57,6 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
         }
     }
     if well { Ok(Value::Null) } else { Err(Stop) }
-}
-
-fn failed(ctx: &Ctx, why: &str) -> Stop {
-    ctx.fail(Report::error("CONFIG_RESTORE_FAILED", format!("unable to restore the cluster: {why}")))
 }
 
 fn nodes_of(backup: &Backup) -> Vec<String> {
@@ -84,9 +76,7 @@ async fn check_stopped(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
         match answer {
             Ok(host) if is_running(&host) => {
                 well = false;
-                let text =
-                    "the cluster is running on this node, stop it in order to restore the configuration";
-                ctx.report(Report::error("CLUSTER_IS_RUNNING", text).on_node(node));
+                ctx.report(Report::error(messages::cluster_is_running()).on_node(node));
             }
             Ok(_) => {}
             Err(error) => {

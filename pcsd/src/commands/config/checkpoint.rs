@@ -4,16 +4,15 @@ use crate::checkpoints;
 use crate::commands::hosts::Nothing;
 use crate::commands::{Ctx, Done, Stop, cib};
 use crate::sight;
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done {
-    match checkpoints::list(&ctx.app.paths) {
-        Ok(found) => Ok(json!({ "checkpoints": found })),
-        Err(error) => Err(ctx.fail(Report::error("CHECKPOINT_UNREADABLE", format!("{error:#}")))),
-    }
+    let found = checkpoints::list(&ctx.app.paths);
+    let found = found.map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?;
+    Ok(json!({ "checkpoints": found }))
 }
 
 #[derive(Deserialize)]
@@ -25,25 +24,16 @@ pub struct Get {
 /// The CIB of one.
 pub async fn get(ctx: &Ctx, params: Get) -> Done {
     let number = params.number;
-    match checkpoints::read(&ctx.app.paths, number) {
-        Ok(Some(xml)) if ctx.user.is_superuser() => Ok(Value::from(xml)),
-        Ok(Some(xml)) => match Cib::parse(&xml) {
-            Ok(old) => {
-                let now = newest(ctx).await?;
-                let seen = sight::of_earlier(&ctx.app, &ctx.user, &now, old);
-                Ok(Value::from(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml()))
-            }
-            Err(error) => Err(ctx.fail(Report::error("CHECKPOINT_UNREADABLE", error.to_string()))),
-        },
-        Ok(None) => {
-            let text = format!("unable to read checkpoint '{number}': this node has none of this number");
-            Err(ctx.fail(Report::error("CHECKPOINT_NOT_FOUND", text).with("number", number)))
-        }
-        Err(error) => {
-            let text = format!("unable to read checkpoint '{number}': {error:#}");
-            Err(ctx.fail(Report::error("CHECKPOINT_UNREADABLE", text).with("number", number)))
-        }
+    let found = checkpoints::read(&ctx.app.paths, number)
+        .map_err(|error| ctx.stop(messages::checkpoint_unreadable(number, error)))?;
+    let xml = found.ok_or_else(|| ctx.stop(messages::checkpoint_not_found(number)))?;
+    if ctx.user.is_superuser() {
+        return Ok(Value::from(xml));
     }
+    let old = Cib::parse(&xml).map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?;
+    let now = newest(ctx).await?;
+    let seen = sight::of_earlier(&ctx.app, &ctx.user, &now, old);
+    Ok(Value::from(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml()))
 }
 
 /// The configuration whose ACLs count: that of the cluster, or the last one where it does not run.
@@ -51,7 +41,8 @@ pub async fn newest(ctx: &Ctx) -> Result<Cib, Stop> {
     if ctx.app.engine.is_running().await.unwrap_or(true) {
         return cib::whole(ctx).await;
     }
-    let unreadable = |text: String| ctx.fail(Report::error("CHECKPOINT_UNREADABLE", text));
-    let newest = checkpoints::newest(&ctx.app.paths).map_err(|error| unreadable(format!("{error:#}")))?;
-    Cib::parse(&newest.unwrap_or_default()).map_err(|error| unreadable(error.to_string()))
+    let newest = checkpoints::newest(&ctx.app.paths)
+        .map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?
+        .unwrap_or_default();
+    Cib::parse(&newest).map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))
 }

@@ -1,15 +1,15 @@
 //! What became of a resource after `--wait`: where it is now, and whether that is what was asked.
 
-use super::{inside, nodes_of, on_nodes};
+use super::{inside, nodes_of};
 use crate::commands::cib::current;
 use crate::commands::{Ctx, Stop};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::awaited::Wish;
 use rhapsody_status::Status;
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Where a resource is to be, by what is known of where it was.
 #[derive(Debug, PartialEq, Eq)]
@@ -54,11 +54,12 @@ impl Awaited {
                 Place::Beside(left) => !now.is_empty() && now != left,
             };
             met &= good;
-            let (code, text) = match places(&cib, &id) {
-                Some(places) => ("RESOURCE_RUNNING_ON_NODES", format!("resource '{id}' is {places}")),
-                None => ("RESOURCE_DOES_NOT_RUN", format!("resource '{id}' is not running on any node")),
+            let places = places(&cib, &id);
+            let message = match places.is_empty() {
+                true => messages::resource_does_not_run(&id),
+                false => messages::resource_running_on_nodes(&id, &places),
             };
-            ctx.report(if good { Report::info(code, text) } else { Report::error(code, text) });
+            ctx.report(if good { Report::info(message) } else { Report::error(message) });
         }
         if met { Ok(()) } else { Err(Stop) }
     }
@@ -81,22 +82,15 @@ fn place(awaited: &rhapsody_ops::awaited::Awaited, old: &Cib) -> Place {
     }
 }
 
-/// `promoted on node 'n1'; unpromoted on nodes 'n2', 'n3'`; `None` if it runs nowhere.
-fn places(cib: &Cib, id: &str) -> Option<String> {
+/// The nodes by role, where there are some.
+fn places(cib: &Cib, id: &str) -> Vec<(&'static str, BTreeSet<String>)> {
     let status = Status::new(cib, unix_seconds() as i64);
-    let members = inside(cib, &[id.to_owned()]);
-    let mut by_role: BTreeMap<u8, BTreeSet<String>> = BTreeMap::new();
-    for resource in members.iter().flat_map(|member| status.find(member)).filter(|found| found.active) {
-        let role = match resource.role {
-            "Promoted" => 0,
-            "Unpromoted" => 1,
-            _ => 2,
-        };
-        by_role.entry(role).or_default().extend(resource.nodes.iter().map(|node| node.name.clone()));
+    let mut by_role = ["Promoted", "Unpromoted", "Started"].map(|role| (role, BTreeSet::new()));
+    for member in inside(cib, &[id.to_owned()]) {
+        for resource in status.find(&member).into_iter().filter(|found| found.active) {
+            let at = by_role.iter().position(|(role, _)| *role == resource.role).unwrap_or(2);
+            by_role[at].1.extend(resource.nodes.iter().map(|node| node.name.clone()));
+        }
     }
-    let words = ["promoted", "unpromoted", "running"];
-    let parts = by_role.iter().filter(|(_, nodes)| !nodes.is_empty());
-    let parts: Vec<String> =
-        parts.map(|(role, nodes)| format!("{} on {}", words[usize::from(*role)], on_nodes(nodes))).collect();
-    if parts.is_empty() { None } else { Some(parts.join("; ")) }
+    by_role.into_iter().filter(|(_, nodes)| !nodes.is_empty()).collect()
 }

@@ -5,16 +5,18 @@
 
 pub mod awaited;
 pub mod moving;
+pub mod owed;
 pub mod relocate;
 pub mod remove;
 pub mod restart;
 pub mod safely;
+mod stopping;
 
 use super::cib::{current, whole};
 use super::live::{ATTEMPTS_MAX, apply, operate};
 use super::{Ctx, Stop};
 use crate::sight;
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::tree;
@@ -40,7 +42,7 @@ async fn attempt(ctx: &Ctx, name: &str, params: Value) -> Result<Trial, Stop> {
     }
     if !ctx.user.is_superuser() {
         sight::may_change(&ctx.app, &ctx.user, &whole(ctx).await?, &old, &new)
-            .map_err(|text| ctx.fail(Report::error("NOT_AUTHORIZED", text)))?;
+            .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))?;
     }
     Ok(Trial { old, new, reports: outcome.reports })
 }
@@ -59,14 +61,17 @@ async fn change(ctx: &Ctx, name: &str, params: Value) -> Result<(), Stop> {
 /// What the scheduler would do for a CIB.
 async fn effects(ctx: &Ctx, cib: &Cib) -> Result<Effects, Stop> {
     let cib = cib.clone();
-    let planned =
-        tokio::task::spawn_blocking(move || effects::of(cib.document(), unix_seconds() as i64)).await;
-    let text = match planned {
-        Ok(Ok(effects)) => return Ok(effects),
-        Ok(Err(text)) => text,
-        Err(_) => "the scheduler failed; see the log of rhapsody-pcsd".to_owned(),
-    };
-    Err(ctx.fail(Report::error("CIB_SIMULATE_ERROR", format!("Unable to simulate changes in CIB: {text}"))))
+    simulate(ctx, move || effects::of(cib.document(), unix_seconds() as i64)).await
+}
+
+/// Asks the scheduler, where it may take its time.
+async fn simulate<T: Send + 'static>(
+    ctx: &Ctx,
+    ask: impl FnOnce() -> Result<T, String> + Send + 'static,
+) -> Result<T, Stop> {
+    let failed = |_| Err("the scheduler failed; see the log of rhapsody-pcsd".to_owned());
+    let planned = tokio::task::spawn_blocking(ask).await.unwrap_or_else(failed);
+    planned.map_err(|reason| ctx.stop(messages::cib_simulate_error(reason)))
 }
 
 /// What a change would touch, without what is going on anyway.
@@ -110,14 +115,4 @@ fn nodes_of(cib: &Cib, id: &str, promoted: bool) -> BTreeSet<String> {
     let here =
         found.into_iter().filter(|resource| resource.active && (!promoted || resource.role == "Promoted"));
     here.flat_map(|resource| &resource.nodes).map(|node| node.name.clone()).collect()
-}
-
-/// `node 'n1'`, `nodes 'n1', 'n2'`
-fn on_nodes(nodes: &BTreeSet<String>) -> String {
-    let names: Vec<String> = nodes.iter().map(|node| format!("'{node}'")).collect();
-    format!("node{} {}", if names.len() == 1 { "" } else { "s" }, names.join(", "))
-}
-
-fn quoted<'a>(ids: impl IntoIterator<Item = &'a String>) -> String {
-    ids.into_iter().map(|id| format!("'{id}'")).collect::<Vec<_>>().join(", ")
 }

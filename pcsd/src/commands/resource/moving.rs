@@ -1,11 +1,12 @@
 //! `resource.move_autoclean`: away from a node and stay away, without a constraint left behind.
 
-use super::{Trial, attempt, change, effects, inside, nodes_of, on_nodes, quoted, touched_by};
+use super::owed::Owed;
+use super::{Trial, attempt, effects, inside, nodes_of, touched_by};
 use crate::commands::cib::current;
 use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::wait::{self, Wait};
 use crate::commands::{Ctx, Done, Stop};
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 use serde::Deserialize;
@@ -36,58 +37,44 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     };
     let id = &params.resource_id;
     let request = json!({ "resource_id": id, "node": params.node, "master": params.master });
-    let mut made = String::new();
+    let mut owed = None;
     for n in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, "resource.move", request.clone()).await?;
-        made = check(ctx, &params, &trial).await?;
+        let made = check(ctx, &params, &trial).await?;
+        owed.get_or_insert_with(|| Owed::note(ctx, "rhapsody.constraint.remove", json!({ "ids": [made] })));
         if apply(ctx, &trial.old, trial.new, false, n < ATTEMPTS_MAX).await? {
             break;
         }
     }
-    let text = format!("Location constraint to move resource '{id}' has been created");
-    ctx.report(Report::info("RESOURCE_MOVE_CONSTRAINT_CREATED_FOR_NOW", text));
+    ctx.info(messages::resource_move_constraint_created_for_now(id));
     let arrived = wait::idle(ctx, wait).await;
     // Taken back in any case: it was for the moment only.
-    change(ctx, "rhapsody.constraint.remove", json!({ "ids": [made] })).await?;
-    let text = format!("Location constraint created to move resource '{id}' has been removed");
-    ctx.report(Report::info("RESOURCE_MOVE_CONSTRAINT_REMOVED", text));
+    if let Some(owed) = owed {
+        owed.pay(ctx).await?;
+    }
+    ctx.info(messages::resource_move_constraint_removed(id));
     arrived?;
     wait::idle(ctx, wait).await?;
     let now = nodes_of(&current(ctx).await?, id, params.master);
     if params.node.as_ref().is_some_and(|node| !now.contains(node)) || now.is_empty() {
-        let place = if now.is_empty() {
-            "is not running".to_owned()
-        } else {
-            format!("is running on {}", on_nodes(&now))
-        };
-        let text = format!("resource '{id}' {place}; it did not stay where it was to go");
-        return Err(ctx.fail(Report::error("RESOURCE_MOVE_DID_NOT_SUCCEED", text)));
+        return Err(ctx.stop(messages::resource_move_did_not_succeed(id, &now)));
     }
-    ctx.report(Report::info(
-        "RESOURCE_RUNNING_ON_NODES",
-        format!("resource '{id}' is running on {}", on_nodes(&now)),
-    ));
+    ctx.info(messages::resource_running_on_nodes(id, &[("Started", now)]));
     Ok(Value::Null)
 }
 
 /// Would it go, and stay? The id of the constraint that is to be made.
 async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Result<String, Stop> {
     let id = &params.resource_id;
-    let refuse = |code: &str, text: String| ctx.fail(Report::error(code, text));
     let now = nodes_of(&trial.old, id, params.master);
     if now.is_empty() {
-        let text = format!("It is not possible to move resource '{id}' as it is not running on any node");
-        return Err(refuse("CANNOT_MOVE_RESOURCE_NOT_RUNNING", text));
+        return Err(ctx.stop(messages::cannot_move_resource_not_running(id)));
     }
     if params.node.as_ref().is_some_and(|node| now.contains(node)) {
-        let text = format!("resource '{id}' is already running on {}, nothing was changed", on_nodes(&now));
-        return Err(refuse("RESOURCE_ALREADY_RUNNING_ON_NODE", text));
+        return Err(ctx.stop(messages::resource_already_running_on_node(id, &now)));
     }
     let Some(made) = new_constraint(&trial.old, &trial.new) else {
-        let text = format!(
-            "there is a constraint that moves resource '{id}' already; see 'rhapsody resource clear'"
-        );
-        return Err(refuse("RESOURCE_MOVE_NOT_AFFECTING_RESOURCE", text));
+        return Err(ctx.stop(messages::resource_move_not_affecting_resource_again(id)));
     };
     let (touched, planned) = touched_by(ctx, &trial.old, &trial.new).await?;
     let moved = parse(ctx, &planned.after.to_xml())?;
@@ -97,17 +84,12 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Result<String, Stop> 
         None => then != now && !then.is_empty(),
     };
     if !goes {
-        let text = format!(
-            "Unable to move resource '{id}' using a location constraint. Current location of the resource may be affected by some \
-             other constraint."
-        );
-        return Err(refuse("RESOURCE_MOVE_NOT_AFFECTING_RESOURCE", text));
+        return Err(ctx.stop(messages::resource_move_not_affecting_resource(id)));
     }
     let meant = inside(&trial.old, std::slice::from_ref(id));
     let others: BTreeSet<String> = touched.into_keys().filter(|other| !meant.contains(other)).collect();
     if params.strict && !others.is_empty() {
-        let text = format!("Moving resource '{id}' affects resources: {}", quoted(&others));
-        return Err(refuse("RESOURCE_MOVE_AFFECTS_OTHER_RESOURCES", text));
+        return Err(ctx.stop(messages::resource_move_affects_other_resources(id, &others)));
     }
     let mut clean = moved;
     if let Some(constraint) = rhapsody_ops::ids::find(&clean, &made) {
@@ -115,19 +97,13 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Result<String, Stop> 
     }
     let back = effects(ctx, &clean).await?.touched;
     if back.keys().any(|other| meant.contains(other) || params.strict) {
-        let text = format!(
-            "Unable to ensure that moved resource '{id}' will stay on the same node after a constraint created for moving the \
-             resource is removed; 'rhapsody resource move-with-constraint' moves it and keeps the constraint"
-        );
-        return Err(refuse("RESOURCE_MOVE_AUTOCLEAN_SIMULATION_FAILURE", text));
+        return Err(ctx.stop(messages::resource_move_autoclean_simulation_failure(id)));
     }
     Ok(made)
 }
 
 fn parse(ctx: &Ctx, text: &str) -> Result<Cib, Stop> {
-    Cib::parse(text).map_err(|error| {
-        ctx.fail(Report::error("CIB_SIMULATE_ERROR", format!("Unable to simulate changes in CIB: {error}")))
-    })
+    Cib::parse(text).map_err(|error| ctx.stop(messages::cib_simulate_error(error)))
 }
 
 /// The id of the location constraint that only `new` has.

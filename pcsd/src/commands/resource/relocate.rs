@@ -1,10 +1,10 @@
 //! `resource relocate run`: resources to where they would be if nothing kept them where they are.
 
-use super::change;
+use super::{change, simulate};
 use crate::commands::cib::current;
 use crate::commands::wait::{self, Wait};
 use crate::commands::{Ctx, Done, Stop};
-use rhapsody_api::Report;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_status::relocation::{self, Relocation};
@@ -26,8 +26,7 @@ pub async fn run(ctx: &Ctx, params: Run) -> Done {
     let cib = current(ctx).await?;
     for id in &params.resource_ids {
         if rhapsody_ops::resource::tree::find(&cib, id).is_none() {
-            let text = format!("resource '{id}' does not exist");
-            ctx.report(Report::error("ID_NOT_FOUND", text));
+            ctx.report(Report::error(messages::id_not_found(id, &["primitive"])));
         }
     }
     if ctx.reports.list().iter().any(Report::is_error) {
@@ -35,10 +34,7 @@ pub async fn run(ctx: &Ctx, params: Run) -> Done {
     }
     let plan = plan(ctx, cib, params.resource_ids).await?;
     if plan.is_empty() {
-        ctx.report(Report::info(
-            "RESOURCE_RELOCATE_NOTHING_TO_DO",
-            "every resource is at its best node already",
-        ));
+        ctx.info(messages::resource_relocate_nothing_to_do());
         return Ok(Value::Null);
     }
     let mut made = Vec::new();
@@ -46,8 +42,7 @@ pub async fn run(ctx: &Ctx, params: Run) -> Done {
     for found in &plan {
         for node in found.to.difference(&found.from) {
             let constraint = format!("{PREFIX}{}-{node}", found.resource);
-            let text = format!("Creating location constraint: {} prefers {node}=INFINITY", found.resource);
-            ctx.report(Report::info("RESOURCE_RELOCATE_CONSTRAINT_CREATED", text));
+            ctx.info(messages::resource_relocate_constraint_created(&found.resource, node));
             let request = json!({
                 "resource": found.resource,
                 "preferences": [{ "node": node, "score": "INFINITY" }],
@@ -60,10 +55,7 @@ pub async fn run(ctx: &Ctx, params: Run) -> Done {
             made.push(constraint);
         }
     }
-    ctx.report(Report::info(
-        "WAIT_FOR_IDLE_STARTED",
-        "Waiting for the cluster to apply configuration changes...",
-    ));
+    ctx.info(messages::wait_for_idle_started(None));
     let arrived = match constrained {
         Ok(()) => wait::quietly(ctx, Wait::AsLongAsUsual).await,
         refused => refused,
@@ -97,12 +89,5 @@ async fn remove(ctx: &Ctx, ids: Vec<String>) -> Result<(), Stop> {
 }
 
 async fn plan(ctx: &Ctx, cib: Cib, ids: Vec<String>) -> Result<Vec<Relocation>, Stop> {
-    let planned =
-        tokio::task::spawn_blocking(move || relocation::plan(&cib, unix_seconds() as i64, &ids)).await;
-    let text = match planned {
-        Ok(Ok(plan)) => return Ok(plan),
-        Ok(Err(text)) => text,
-        Err(_) => "the scheduler failed; see the log of rhapsody-pcsd".to_owned(),
-    };
-    Err(ctx.fail(Report::error("CIB_SIMULATE_ERROR", format!("Unable to simulate changes in CIB: {text}"))))
+    simulate(ctx, move || relocation::plan(&cib, unix_seconds() as i64, &ids)).await
 }

@@ -1,15 +1,16 @@
 //! `resource.restart`: stop and start, everywhere or on one node, and leave the configuration as it was.
 
-use super::{change, nodes_of, on_nodes};
+use super::owed::Owed;
+use super::{change, nodes_of, stopping};
 use crate::commands::cib::current;
 use crate::commands::wait::{self, Wait};
 use crate::commands::{Ctx, Done, Stop};
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use rhapsody_cib::Cib;
-use rhapsody_ops::nvset;
 use rhapsody_ops::resource::tree;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -23,39 +24,29 @@ pub struct Restart {
 }
 
 pub async fn run(ctx: &Ctx, params: Restart) -> Done {
-    let Some(wait) = Wait::parse(&params.timeout.clone().unwrap_or(Value::Bool(true))) else {
-        let text = "'timeout' is no number of seconds up to a day";
-        return Err(ctx.fail(Report::error("INVALID_OPTION_VALUE", text)));
-    };
+    let timeout = params.timeout.clone().unwrap_or(Value::Bool(true));
+    let wait =
+        Wait::parse(&timeout).ok_or_else(|| ctx.stop(messages::invalid_option_value_timeout(&timeout)))?;
     let cib = current(ctx).await?;
     let id = whole(ctx, &cib, &params)?;
     let before = nodes_of(&cib, &id, false);
     let here = params.node.as_ref().is_none_or(|node| before.contains(node));
     if before.is_empty() || !here {
-        let place = params.node.as_ref().map(|node| format!(" on node '{node}'")).unwrap_or_default();
-        let text = format!("resource '{id}' is not running{place} and so cannot be restarted");
-        return Err(ctx.fail(Report::error("RESOURCE_NOT_RUNNING", text)));
+        return Err(ctx.stop(messages::resource_not_running(&id, params.node.as_deref())));
     }
-    let stop = Step::to_stop(&cib, &id, params.node.as_deref());
-    change(ctx, stop.name, stop.there).await?;
-    let stopped = wait::quietly(ctx, wait).await;
-    let left = current(ctx).await.map(|cib| nodes_of(&cib, &id, false));
-    // Whatever became of it, the configuration is what it was before.
-    change(ctx, stop.back_name, stop.back).await?;
-    stopped?;
-    let left = left?;
+    let left = match &params.node {
+        None => stop_everywhere(ctx, &cib, &id, wait).await?,
+        Some(node) => stop_on(ctx, &id, node, wait).await?,
+    };
     if params.node.as_ref().map_or(!left.is_empty(), |node| left.contains(node)) {
-        let text = format!("resource '{id}' did not stop on {}; nothing was restarted", on_nodes(&left));
-        return Err(ctx.fail(Report::error("RESOURCE_RESTART_ERROR", text)));
+        return Err(ctx.stop(messages::resource_restart_error_not_stopped(&id, &left)));
     }
     wait::quietly(ctx, wait).await?;
     let after = nodes_of(&current(ctx).await?, &id, false);
     if after.is_empty() || params.node.as_ref().is_some_and(|node| !after.contains(node)) {
-        let text =
-            format!("resource '{id}' was stopped and did not start again; 'rhapsody status --full' says why");
-        return Err(ctx.fail(Report::error("RESOURCE_RESTART_ERROR", text)));
+        return Err(ctx.stop(messages::resource_restart_error_not_started(&id)));
     }
-    ctx.report(Report::info("RESOURCE_RESTARTED", format!("{id} successfully restarted")));
+    ctx.info(messages::resource_restarted(&id));
     Ok(Value::Null)
 }
 
@@ -63,55 +54,50 @@ pub async fn run(ctx: &Ctx, params: Restart) -> Done {
 fn whole(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop> {
     let id = &params.resource_id;
     let Some(resource) = tree::find(cib, id) else {
-        let text = format!("bundle / clone / group / resource '{id}' does not exist");
-        return Err(ctx.fail(Report::error("ID_NOT_FOUND", text)));
+        return Err(ctx.stop(messages::id_not_found(id, &["bundle", "clone", "group", "primitive"])));
     };
     if tree::is_stonith(cib, resource) {
-        let text = "This command does not accept stonith resources.";
-        return Err(ctx.fail(Report::error("RESOURCE_DOES_NOT_ACCEPT_STONITH", text)));
+        return Err(ctx.stop(messages::resource_does_not_accept_stonith(None)));
     }
     let top = tree::top(cib, resource);
     let many = tree::is_clone(cib, top) || cib.name(top) == "bundle";
     if params.node.is_some() && !many {
-        let text = "can only restart on a specific node for a clone or bundle resource";
-        return Err(ctx.fail(Report::error("RESOURCE_RESTART_NODE_IS_FOR_MULTIINSTANCE_ONLY", text)));
+        return Err(ctx.stop(messages::resource_restart_node_is_for_multiinstance_only()));
     }
     if many && top != resource {
         let outer = tree::id(cib, top);
-        let text = format!("using '{outer}', because '{id}' runs in it as one of several instances");
-        ctx.report(Report::warning("RESOURCE_RESTART_USING_PARENT_RESOURCE", text));
+        ctx.warning(messages::resource_restart_using_parent_resource(id, &outer));
         return Ok(outer);
     }
     Ok(id.clone())
 }
 
-/// A temporary change, and how it is taken back.
-struct Step {
-    name: &'static str,
-    there: Value,
-    back_name: &'static str,
-    back: Value,
+/// Where it is still active after that.
+async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
+    let inner: Vec<String> = tree::find(cib, id)
+        .into_iter()
+        .flat_map(|resource| tree::primitives_in(cib, resource))
+        .map(|primitive| tree::id(cib, primitive))
+        .collect();
+    let running: Vec<String> =
+        inner.iter().filter(|id| !nodes_of(cib, id, false).is_empty()).cloned().collect();
+    let all: Vec<String> = inner.into_iter().chain([id.to_owned()]).collect();
+    let left = stopping::stop(ctx, &all, &running, wait.at_most()).await;
+    stopping::release(ctx, &all).await?;
+    if left?.is_empty() { Ok(BTreeSet::new()) } else { Ok(nodes_of(&current(ctx).await?, id, false)) }
 }
 
-impl Step {
-    fn to_stop(cib: &Cib, id: &str, node: Option<&str>) -> Step {
-        if let Some(node) = node {
-            return Step {
-                name: "resource.ban",
-                there: json!({ "resource_id": id, "node": node }),
-                back_name: "rhapsody.constraint.remove",
-                back: json!({ "ids": [format!("cli-ban-{id}-on-{node}")] }),
-            };
-        }
-        let role = tree::find(cib, id)
-            .and_then(|resource| nvset::value(cib, resource, "meta_attributes", "target-role"))
-            .unwrap_or("");
-        let set = |role: &str| json!({ "resource_id": id, "meta_attrs": { "target-role": role }, "force_flags": [] });
-        Step {
-            name: "resource.update_meta",
-            there: set("Stopped"),
-            back_name: "resource.update_meta",
-            back: set(role),
-        }
+/// By a ban that is taken back, whatever comes of it.
+async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
+    let ban = json!({ "ids": [format!("cli-ban-{id}-on-{node}")] });
+    let owed = Owed::note(ctx, "rhapsody.constraint.remove", ban);
+    if let Err(refused) = change(ctx, "resource.ban", json!({ "resource_id": id, "node": node })).await {
+        owed.forget();
+        return Err(refused);
     }
+    let stopped = wait::quietly(ctx, wait).await;
+    let left = current(ctx).await.map(|cib| nodes_of(&cib, id, false));
+    owed.pay(ctx).await?;
+    stopped?;
+    left
 }

@@ -1,10 +1,10 @@
 //! `resource.disable_safe`, `resource.disable_simulate`: disable only what nothing else needs.
 
-use super::{Trial, attempt, inside, quoted, touched_by};
+use super::{Trial, attempt, inside, touched_by};
 use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::wait::{self, Wait};
 use crate::commands::{Ctx, Done, Stop};
-use rhapsody_api::Report;
+use rhapsody_api::messages;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -42,13 +42,10 @@ pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
     for n in 1..=ATTEMPTS_MAX {
         let Look { trial, text, others } = look(ctx, &params).await?;
         if !others.is_empty() {
-            let text = format!(
-                "Disabling {} would have an effect on other resources: {}\n{}",
-                quoted(&params.resource_or_tag_ids),
-                quoted(&others),
-                text.trim_end()
+            let disabled = &params.resource_or_tag_ids;
+            return Err(
+                ctx.stop(messages::resource_disable_affects_other_resources(disabled, &others, &text))
             );
-            return Err(ctx.fail(Report::error("RESOURCE_DISABLE_AFFECTS_OTHER_RESOURCES", text)));
         }
         if apply(ctx, &trial.old, trial.new, false, n < ATTEMPTS_MAX).await? {
             trial.reports.into_iter().for_each(|report| ctx.report(report));

@@ -1,0 +1,77 @@
+//! Agents: their names, their metadata, and what they say of options.
+
+use crate::Message;
+
+/// Only the type was given, and one agent has it.
+pub fn agent_name_guessed(entered: &str, guessed: &str) -> Message {
+    let text = format!("Assumed agent name '{guessed}' (deduced from '{entered}')");
+    Message::new("AGENT_NAME_GUESSED", text).with("entered_name", entered).with("guessed_name", guessed)
+}
+
+pub fn agent_name_guess_found_none(agent: &str) -> Message {
+    let text = format!("Unable to find agent '{agent}', try specifying its full name");
+    Message::new("AGENT_NAME_GUESS_FOUND_NONE", text).with("agent", agent)
+}
+
+pub fn agent_name_guess_found_more_than_one(agent: &str, possible: &[String]) -> Message {
+    let names: Vec<String> = possible.iter().map(|name| format!("'{name}'")).collect();
+    let names = match names.split_last() {
+        Some((last, rest)) if !rest.is_empty() => format!("{} or {last}", rest.join(", ")),
+        _ => names.concat(),
+    };
+    let text = format!("Multiple agents match '{agent}', please specify full name: {names}");
+    Message::new("AGENT_NAME_GUESS_FOUND_MORE_THAN_ONE", text)
+        .with("agent", agent)
+        .with("possible_agents", possible)
+}
+
+/// A unit that systemd makes others of.
+pub fn agent_name_is_template(agent: &str) -> Message {
+    let text = format!("'{agent}' is a template of units: name one, as in '{agent}NAME'");
+    Message::new("AGENT_NAME_IS_TEMPLATE", text).with("agent", agent)
+}
+
+pub fn invalid_resource_agent_name(name: &str) -> Message {
+    let text = format!(
+        "Invalid resource agent name '{name}'. Use standard:provider:type when standard is 'ocf' or standard:type \
+         otherwise."
+    );
+    Message::new("INVALID_RESOURCE_AGENT_NAME", text).with("name", name)
+}
+
+pub fn invalid_stonith_agent_name(name: &str) -> Message {
+    let text = format!(
+        "Invalid stonith agent name '{name}'. Agent name cannot contain the ':' character, do not use the 'stonith:' \
+         prefix."
+    );
+    Message::new("INVALID_STONITH_AGENT_NAME", text).with("name", name)
+}
+
+pub fn unable_to_get_agent_metadata(agent: &str, reason: &str) -> Message {
+    let text = format!("Agent '{agent}' is not installed or does not provide valid metadata: {reason}");
+    Message::new("UNABLE_TO_GET_AGENT_METADATA", text).with("agent", agent).with("reason", reason)
+}
+
+/// What the agent said of its options.
+pub fn agent_self_validation_result(output: &str) -> Message {
+    let lines: Vec<String> = output.lines().map(|line| format!("  {line}")).collect();
+    let text = format!("Validation result from agent:\n{}", lines.join("\n"));
+    Message::new("AGENT_SELF_VALIDATION_RESULT", text).with("result", output)
+}
+
+pub fn agent_self_validation_auto_on_with_warnings() -> Message {
+    let text = "Validating resource options using the resource agent itself is enabled by default and produces \
+                warnings. In a future version, this might be changed to errors. Specify --agent-validation to switch to \
+                the future behavior.";
+    Message::new("AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS", text)
+}
+
+/// `output` is what the agent said of the options as they were.
+pub fn agent_self_validation_skipped_updated_resource_misconfigured(output: &str) -> Message {
+    let text = format!(
+        "The resource was misconfigured before the update, therefore agent self-validation will not be run for the \
+         updated configuration. Validation output of the original configuration:\n  {}",
+        output.trim_end().replace('\n', "\n  ")
+    );
+    Message::new("AGENT_SELF_VALIDATION_SKIPPED_UPDATED_RESOURCE_MISCONFIGURED", text).with("result", output)
+}

@@ -1,0 +1,179 @@
+//! The CIB as a whole: properties, defaults, what is removed from it, and whether it takes a change.
+
+use super::{list, plural, quoted};
+use crate::Message;
+use std::collections::BTreeMap;
+
+pub fn cib_element_description_not_supported(id: &str, what: &str) -> Message {
+    let text = format!("'{id}' is a {what}, which cannot have a description");
+    Message::new("CIB_ELEMENT_DESCRIPTION_NOT_SUPPORTED", text).with("id", id).with("current_type", what)
+}
+
+/// The first problems that a change would bring.
+pub fn cib_push_error_problems(problems: &[String]) -> Message {
+    let text = format!(
+        "Unable to update cib: the update does not conform to the configured schema\n  {}",
+        problems.join("\n  ")
+    );
+    Message::new("CIB_PUSH_ERROR", text).with("problems", problems)
+}
+
+pub fn cib_upgrade_successful() -> Message {
+    Message::new("CIB_UPGRADE_SUCCESSFUL", "CIB has been upgraded to the latest schema version.")
+}
+
+/// The address of a recipient has no name.
+pub fn secret_is_hidden(name: &str, owner: &str) -> Message {
+    let what = if name.is_empty() { "the address of a recipient" } else { name };
+    let text = format!(
+        "{what} of '{owner}' is no value but '****', which stands where a secret was hidden from somebody who may \
+         only read; give the value itself"
+    );
+    Message::new("SECRET_IS_HIDDEN", text).with("option_name", name).with("owner_id", owner)
+}
+
+// Properties.
+
+pub fn cannot_do_action_with_absent_property(names: &[String], set: &str) -> Message {
+    let text = format!(
+        "Cannot remove {} {}, {} not present in property set '{set}'",
+        plural(names.len(), "property", "properties"),
+        quoted(names),
+        plural(names.len(), "it is", "they are")
+    );
+    Message::new("CANNOT_DO_ACTION_WITH_ABSENT_PROPERTY", text)
+        .with("property_names", names)
+        .with("property_set_id", set)
+}
+
+pub fn no_stonith_means_would_be_left_due_to_properties(name: &str, value: &str) -> Message {
+    let text = format!(
+        "Setting property {name} to {value} leaves the cluster with no enabled means to fence nodes: after the loss of \
+         a node a resource may run in two places, or not be recovered"
+    );
+    Message::new("NO_STONITH_MEANS_WOULD_BE_LEFT_DUE_TO_PROPERTIES", text)
+        .with("property_name", name)
+        .with("property_value", value)
+}
+
+pub fn quorum_ignored(nodes: usize) -> Message {
+    let text = format!(
+        "no-quorum-policy=ignore is not safe with {nodes} nodes: when they lose sight of each other, every part goes \
+         on by itself, and a resource may be active in several of them, also with fencing"
+    );
+    Message::new("QUORUM_IGNORED", text).with("node_count", nodes)
+}
+
+pub fn quorum_policy_not_there(policy: &str) -> Message {
+    let text = format!(
+        "no-quorum-policy={policy} is not there yet: who loses quorum stops what it runs, as with 'stop', and is \
+         fenced by the others only"
+    );
+    Message::new("QUORUM_POLICY_NOT_THERE", text).with("policy", policy)
+}
+
+// Defaults.
+
+pub fn cib_nvset_ambiguous_provide_nvset_id(ids: &[String]) -> Message {
+    let text = format!(
+        "Several options sets exist, please use the 'set update' command and specify an option set ID: {}",
+        quoted(ids)
+    );
+    Message::new("CIB_NVSET_AMBIGUOUS_PROVIDE_NVSET_ID", text).with("nvset_ids", ids)
+}
+
+pub fn defaults_can_be_overridden() -> Message {
+    let text = "Defaults do not apply to resources which override them with their own defined values";
+    Message::new("DEFAULTS_CAN_BE_OVERRIDDEN", text)
+}
+
+// Removal.
+
+pub fn cannot_check_resources_stopped_before_deletion(ids: &[String]) -> Message {
+    let text = format!(
+        "Not checking if resource{} {} {} stopped before deletion because the command does not run on a live cluster. \
+         Deleting unstopped resources may result in orphaned resources being present in the cluster.",
+        plural(ids.len(), "", "s"),
+        quoted(ids),
+        plural(ids.len(), "is", "are")
+    );
+    Message::new("CANNOT_CHECK_RESOURCES_STOPPED_BEFORE_DELETION", text).with("resource_id_list", ids)
+}
+
+/// Ids with what they belong to, in people's words: `resource`, `constraint`.
+pub fn cib_remove_dependant_elements(elements: &BTreeMap<String, String>) -> Message {
+    let mut names: Vec<String> = elements.iter().map(|(id, what)| format!("{what} '{id}'")).collect();
+    names.sort();
+    Message::new(
+        "CIB_REMOVE_DEPENDANT_ELEMENTS",
+        format!("Removing dependant elements: {}", names.join(", ")),
+    )
+    .with("id_type_map", elements)
+}
+
+pub fn stopping_resources_before_deleting_skipped() -> Message {
+    let text = "Resources are not going to be stopped before deletion because the command does not run on a live \
+                cluster";
+    Message::new("STOPPING_RESOURCES_BEFORE_DELETING_SKIPPED", text)
+}
+
+pub fn cluster_cib_upgrade_successful() -> Message {
+    Message::new("CIB_UPGRADE_SUCCESSFUL", "Cluster CIB has been upgraded to latest version")
+}
+
+pub fn cib_push_nothing() -> Message {
+    let text = "The new CIB is the same as the original CIB, nothing to push.";
+    Message::new("CIB_PUSH_NOTHING", text)
+}
+
+pub fn cib_push_error_scope_and_diff() -> Message {
+    Message::new("CIB_PUSH_ERROR", "Cannot use both scope and diff-against")
+}
+
+/// `what`: "new cib".
+pub fn cib_push_error_unreadable(what: &str, reason: &str) -> Message {
+    Message::new("CIB_PUSH_ERROR", format!("unable to parse {what}: {reason}"))
+        .with("file", what)
+        .with("reason", reason)
+}
+
+pub fn cib_push_error_difference(reason: &str) -> Message {
+    Message::new("CIB_PUSH_ERROR", format!("the difference does not fit the CIB: {reason}"))
+        .with("reason", reason)
+}
+
+pub fn cib_push_error_scope_missing(scope: &str) -> Message {
+    let text = format!("unable to push cib, scope '{scope}' not present in new cib");
+    Message::new("CIB_PUSH_ERROR", text).with("scope", scope)
+}
+
+/// Versions are the first two numbers: "0.12".
+pub fn cib_push_error_older(pushed: &str, existing: &str) -> Message {
+    let text = format!(
+        "Unable to push to the CIB because pushed configuration ({pushed}) is older than existing one ({existing}). \
+         If you are sure you want to push this configuration, try to use --config to replace only configuration part \
+         instead of whole CIB. Otherwise get current configuration by running command 'pcs cluster cib' and update that"
+    );
+    Message::new("CIB_PUSH_ERROR", text).with("pushed_version", pushed).with("current_version", existing)
+}
+
+/// Times are those of the CIB: when the cluster last wrote its configuration, now and in the copy.
+pub fn cib_push_error_changed_meanwhile(now: &str, copied: &str) -> Message {
+    let text = format!(
+        "Unable to push to the CIB because the cluster's configuration was changed ({now}) after the pushed one was \
+         copied ({copied}), and that would be undone. Push only what you have changed, with diff-against=ORIGINAL, \
+         or use --config to replace the configuration all the same"
+    );
+    Message::new("CIB_PUSH_ERROR", text).with("last_written", now).with("last_written_in_copy", copied)
+}
+
+pub fn cib_push_error_invalid(problems: &[impl AsRef<str>]) -> Message {
+    const SHOWN_MAX: usize = 10;
+    let mut lines: Vec<String> =
+        problems.iter().take(SHOWN_MAX).map(|problem| format!("  {}", problem.as_ref())).collect();
+    if problems.len() > SHOWN_MAX {
+        lines.push(format!("  and {} more", problems.len() - SHOWN_MAX));
+    }
+    let text = format!("the CIB to push is not valid, nothing was changed:\n{}", lines.join("\n"));
+    Message::new("CIB_PUSH_ERROR", text).with("problems", list(problems))
+}

@@ -1,0 +1,98 @@
+//! Constraints and their rules: what they cannot say, and what is said already.
+
+use super::quoted;
+use crate::Message;
+use std::collections::BTreeMap;
+
+pub fn cannot_order_in_group() -> Message {
+    let text = "Cannot create an order constraint for resources in the same group";
+    Message::new("CANNOT_ORDER_IN_GROUP", text)
+}
+
+/// `weight` is the kind or the score, with its name in front.
+pub fn constraint_adding(first: &str, then: &str, weight: (&str, &str), options: &[(&str, &str)]) -> Message {
+    let words: Vec<String> = options.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    let (name, value) = weight;
+    let text = format!("Adding {first} {then} ({name}: {value}) (Options: {})", words.join(" "));
+    let options: BTreeMap<_, _> = options.iter().copied().chain([weight]).collect();
+    Message::new("CONSTRAINT_ADDING", text).with("first", first).with("then", then).with("options", options)
+}
+
+pub fn constraint_not_found(id: &str) -> Message {
+    Message::new("CONSTRAINT_NOT_FOUND", format!("Unable to find constraint - '{id}'")).with("id", id)
+}
+
+/// No constraint of this type names the resources.
+pub fn constraint_not_found_of_resources(constraint_type: &str, resources: &[impl AsRef<str>]) -> Message {
+    let list = if constraint_type == "order" { "ordering" } else { constraint_type };
+    let resources: Vec<&str> = resources.iter().map(AsRef::as_ref).collect();
+    Message::new("CONSTRAINT_NOT_FOUND", format!("No matching resources found in {list} list"))
+        .with("constraint_type", constraint_type)
+        .with("resource_ids", resources)
+}
+
+pub fn duplicate_constraints_exist(ids: &[String]) -> Message {
+    Message::new("DUPLICATE_CONSTRAINTS_EXIST", "Duplicate constraint already exists")
+        .with("constraint_ids", ids)
+}
+
+/// As [`duplicate_constraints_exist`], with a line for each of them.
+pub fn duplicate_constraints_exist_shown(ids: &[String], lines: &[String]) -> Message {
+    let text = format!("duplicate constraint already exists\n  {}", lines.join("\n  "));
+    Message { message: text, ..duplicate_constraints_exist(ids) }
+}
+
+pub fn duplicate_constraints_list(ids: &[String]) -> Message {
+    Message::new("DUPLICATE_CONSTRAINTS_LIST", format!("Duplicate constraints: {}", ids.join(", ")))
+        .with("constraint_ids", ids)
+}
+
+pub fn location_node_existence_not_checked() -> Message {
+    let text = "Validation for node existence in the cluster will be skipped";
+    Message::new("LOCATION_NODE_EXISTENCE_NOT_CHECKED", text)
+}
+
+/// `parent_type` is `clone` or `bundle`.
+pub fn resource_for_constraint_is_multiinstance(resource: &str, parent_type: &str, parent: &str) -> Message {
+    let text = format!(
+        "{resource} is a {parent_type} resource, you should use the {parent_type} id: {parent} when adding constraints"
+    );
+    Message::new("RESOURCE_FOR_CONSTRAINT_IS_MULTIINSTANCE", text)
+        .with("resource_id", resource)
+        .with("parent_type", parent_type)
+        .with("parent_id", parent)
+}
+
+/// `expression_type` as constraints are told as data: `RSC_EXPRESSION`, `OP_EXPRESSION`, or `EXPRESSION` for
+/// what asks for attributes of nodes.
+pub fn rule_expression_not_allowed(expression_type: &str) -> Message {
+    let keywords = match expression_type {
+        "RSC_EXPRESSION" => " 'resource'",
+        "OP_EXPRESSION" => " 'op'",
+        _ => "s 'defined', 'not_defined', 'eq', 'ne', 'gte', 'gt', 'lte' and 'lt'",
+    };
+    let text = format!("Keyword{keywords} cannot be used in a rule in this command");
+    Message::new("RULE_EXPRESSION_NOT_ALLOWED", text).with("expression_type", expression_type)
+}
+
+pub fn rule_expression_options_duplication(names: &[&String]) -> Message {
+    let text = format!("Duplicate options in a single (sub)expression: {}", quoted(names));
+    Message::new("RULE_EXPRESSION_OPTIONS_DUPLICATION", text).with("duplicate_option_list", names)
+}
+
+/// With the rule, and a mark below the place; columns begin at 1.
+pub fn rule_expression_parse_error(rule: &str, column: usize) -> Message {
+    let line = "-".repeat(column.saturating_sub(1));
+    let text = format!(
+        "'{rule}' is not a valid rule expression, parse error near or after line 1 column {column}\n  {rule}\n  {line}^"
+    );
+    Message::new("RULE_EXPRESSION_PARSE_ERROR", text)
+        .with("rule_string", rule)
+        .with("line_number", 1)
+        .with("column_number", column)
+}
+
+pub fn rule_expression_since_greater_than_until(since: &str, until: &str) -> Message {
+    let text = format!("Since '{since}' is not sooner than until '{until}'");
+    Message::new("RULE_EXPRESSION_SINCE_GREATER_THAN_UNTIL", text).with("since", since).with("until", until)
+}

@@ -1,0 +1,173 @@
+//! Groups, clones and bundles: resources that hold others.
+
+use super::{plural, quoted, words};
+use crate::Message;
+
+// Groups.
+
+/// What is wrong with the members that a group is to get.
+fn of_group(code: &str, group: &str, text: String) -> Message {
+    Message::new(code, text)
+        .with("container_type", "group")
+        .with("item_type", "resource")
+        .with("container_id", group)
+}
+
+pub fn add_remove_items_not_specified(group: &str) -> Message {
+    let text = format!("Cannot modify group '{group}', no resources to add or remove specified");
+    of_group("ADD_REMOVE_ITEMS_NOT_SPECIFIED", group, text)
+}
+
+pub fn add_remove_items_duplication(group: &str, resources: &[String]) -> Message {
+    let text = format!("Resources specified more than once: {}", quoted(resources));
+    of_group("ADD_REMOVE_ITEMS_DUPLICATION", group, text).with("duplicate_items_list", resources)
+}
+
+pub fn add_remove_cannot_add_items_already_in_the_container(group: &str, resources: &[String]) -> Message {
+    let text = format!("Cannot add resources already in group '{group}': {}", quoted(resources));
+    of_group("ADD_REMOVE_CANNOT_ADD_ITEMS_ALREADY_IN_THE_CONTAINER", group, text).with("item_list", resources)
+}
+
+/// `adjacent` is the member beside which others are to be put.
+pub fn add_remove_adjacent_item_not_in_the_container(group: &str, adjacent: &str) -> Message {
+    let text =
+        format!("There is no resource '{adjacent}' in the group '{group}', cannot add resources next to it");
+    of_group("ADD_REMOVE_ADJACENT_ITEM_NOT_IN_THE_CONTAINER", group, text).with("adjacent_item_id", adjacent)
+}
+
+pub fn add_remove_cannot_put_item_next_to_itself(group: &str, adjacent: &str) -> Message {
+    let text = format!("Cannot put resource '{adjacent}' next to itself");
+    of_group("ADD_REMOVE_CANNOT_PUT_ITEM_NEXT_TO_ITSELF", group, text).with("adjacent_item_id", adjacent)
+}
+
+/// `parent` is id and type of what is around the resource, where that is the reason.
+pub fn cannot_group_resource_wrong_type(id: &str, what: &str, parent: Option<(&str, &str)>) -> Message {
+    let text = match parent {
+        None => {
+            let word = words(&[what]);
+            format!("'{id}' is a {word} resource, {word} resources cannot be put into a group")
+        }
+        Some((parent, what)) => {
+            let word = words(&[what]);
+            format!("'{id}' cannot be put into a group because its parent '{parent}' is a {word} resource")
+        }
+    };
+    Message::new("CANNOT_GROUP_RESOURCE_WRONG_TYPE", text)
+        .with("resource_id", id)
+        .with("resource_type", what)
+        .with("parent_id", parent.map(|(id, _)| id))
+        .with("parent_type", parent.map(|(_, what)| what))
+}
+
+pub fn cannot_leave_group_empty_after_move(group: &str, resources: &[String]) -> Message {
+    let text = format!(
+        "Unable to move {} {} as it would leave group '{group}' empty. Please, use the 'rhapsody resource ungroup \
+         {group}' command first.",
+        plural(resources.len(), "resource", "resources"),
+        quoted(resources)
+    );
+    Message::new("CANNOT_LEAVE_GROUP_EMPTY_AFTER_MOVE", text)
+        .with("group_id", group)
+        .with("inner_resource_ids", resources)
+}
+
+pub fn resource_not_in_group(resource: &str, group: &str) -> Message {
+    let text = format!("Resource '{resource}' does not exist in group '{group}'");
+    Message::new("RESOURCE_NOT_IN_GROUP", text).with("resource_id", resource).with("group_id", group)
+}
+
+pub fn cannot_remove_all_from_cloned_group(group: &str) -> Message {
+    let text = "Cannot remove all resources from a cloned group";
+    Message::new("CANNOT_REMOVE_ALL_FROM_CLONED_GROUP", text).with("group_id", group)
+}
+
+/// A constraint goes with the resource that it is about.
+pub fn cib_remove_dependant_constraint(constraint: &str) -> Message {
+    Message::new("CIB_REMOVE_DEPENDANT_ELEMENTS", format!("Removing Constraint - {constraint}"))
+        .with("constraint_id", constraint)
+}
+
+// Clones.
+
+/// `parent` is the type of what is around the resource.
+pub fn cannot_clone(id: &str, parent: &str) -> Message {
+    let text = match parent {
+        "bundle" => "cannot clone bundle resource".to_owned(),
+        "group" => "cannot clone a group that has already been cloned".to_owned(),
+        _ => format!("{id} is already a clone resource"),
+    };
+    Message::new("CANNOT_CLONE", text).with("resource_id", id).with("parent_type", parent)
+}
+
+/// `group` is where the resource is, if it is in one.
+pub fn clone_incompatible_meta_attributes(
+    attribute: &str,
+    agent: &str,
+    resource: &str,
+    group: Option<&str>,
+) -> Message {
+    let in_group = group.map(|group| format!(" in group '{group}'")).unwrap_or_default();
+    let text = format!(
+        "Clone option '{attribute}' is not compatible with '{agent}' resource agent of resource '{resource}'{in_group}"
+    );
+    Message::new("CLONE_INCOMPATIBLE_META_ATTRIBUTES", text)
+        .with("attribute", attribute)
+        .with("resource_agent", agent)
+        .with("resource_id", resource)
+        .with("group_id", group)
+}
+
+pub fn clone_without_notify(clone: &str) -> Message {
+    let text = format!(
+        "Hint: the agent acts on notifications, but clone {clone} does not ask for them; 'rhapsody resource meta {clone} \
+         notify=true' turns them on"
+    );
+    Message::new("CLONE_WITHOUT_NOTIFY", text).with("clone_id", clone)
+}
+
+pub fn not_a_clone(id: &str) -> Message {
+    Message::new("NOT_A_CLONE", format!("'{id}' is not a clone resource")).with("resource_id", id)
+}
+
+pub fn op_on_clone(clone: &str) -> Message {
+    let text = "op settings must be changed on base resource, not the clone";
+    Message::new("OP_ON_CLONE", text).with("clone_id", clone)
+}
+
+// Bundles.
+
+pub fn resource_bundle_already_contains_a_resource(bundle: &str, resource: &str) -> Message {
+    let text = format!(
+        "bundle '{bundle}' already contains resource '{resource}', a bundle may contain at most one resource"
+    );
+    Message::new("RESOURCE_BUNDLE_ALREADY_CONTAINS_A_RESOURCE", text)
+        .with("bundle_id", bundle)
+        .with("resource_id", resource)
+}
+
+pub fn resource_bundle_unsupported_container_type(bundle: &str, supported: &[&str]) -> Message {
+    let text = format!(
+        "Bundle '{bundle}' uses unsupported container type, therefore it is not possible to set its container options. \
+         Supported container types are: {}",
+        quoted(supported)
+    );
+    Message::new("RESOURCE_BUNDLE_UNSUPPORTED_CONTAINER_TYPE", text)
+        .with("bundle_id", bundle)
+        .with("supported_container_types", supported)
+}
+
+pub fn resource_in_bundle_not_accessible(bundle: &str, resource: &str) -> Message {
+    let text = format!(
+        "Resource '{resource}' will not be accessible by the cluster inside bundle '{bundle}', at least one of bundle \
+         options 'control-port' or 'ip-range-start' has to be specified"
+    );
+    Message::new("RESOURCE_IN_BUNDLE_NOT_ACCESSIBLE", text)
+        .with("bundle_id", bundle)
+        .with("inner_resource_id", resource)
+}
+
+/// An option that no schema knows was forced.
+pub fn cib_push_error_schema() -> Message {
+    let text = "Unable to update cib: the update does not conform to the configured schema";
+    Message::new("CIB_PUSH_ERROR", text)
+}

@@ -1,0 +1,79 @@
+//! What happened, as data and as one sentence: a function for each thing that can be told.
+//!
+//! Its parameters are the fields of the report, which programs read, and the sentence is made of them. So
+//! who raises a report never words it, and the same thing is told in the same words everywhere. Codes and
+//! fields are those of pcs where it has them. How bad it is ([`Report::error`](crate::Report::error), ...)
+//! and which node it is about is said where it is raised.
+//!
+//! The files are topics, as those with the explanations for `rhapsody explain` (`cli/src/explain`) are.
+
+mod agents;
+mod booth;
+mod cib;
+mod cluster;
+mod commands;
+mod constraints;
+mod containers;
+mod corosync;
+mod files;
+mod hosts;
+mod ids;
+mod live;
+mod nodes;
+mod options;
+mod resources;
+mod setup;
+mod stonith;
+mod tags;
+
+pub use agents::*;
+pub use booth::*;
+pub use cib::*;
+pub use cluster::*;
+pub use commands::*;
+pub use constraints::*;
+pub use containers::*;
+pub use corosync::*;
+pub use files::*;
+pub use hosts::*;
+pub use ids::*;
+pub use live::*;
+pub use nodes::*;
+pub use options::*;
+pub use resources::*;
+pub use setup::*;
+pub use stonith::*;
+pub use tags::*;
+
+use crate::Message;
+use std::fmt::Display;
+
+/// Names quoted and joined as sentences list them, sorted.
+pub fn quoted<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
+    let mut names: Vec<String> = names.into_iter().map(|name| format!("'{}'", name.as_ref())).collect();
+    names.sort();
+    names.dedup();
+    names.join(", ")
+}
+
+/// `one` where there is one, otherwise `more`.
+pub fn plural<'a>(count: usize, one: &'a str, more: &'a str) -> &'a str {
+    if count == 1 { one } else { more }
+}
+
+/// What happened, and why: `reason` ends the sentence, or is all of it.
+pub(super) fn because(code: &str, what: &str, reason: impl Display) -> Message {
+    // An anyhow::Error tells its causes only so.
+    let reason = format!("{reason:#}");
+    Message::new(code, format!("{what}{reason}")).with("reason", reason)
+}
+
+/// Names quoted and joined in the order in which they were given.
+pub(super) fn listed(names: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    names.into_iter().map(|name| format!("'{}'", name.as_ref())).collect::<Vec<_>>().join(", ")
+}
+
+/// Names as a field has them.
+pub(super) fn list(names: &[impl AsRef<str>]) -> Vec<&str> {
+    names.iter().map(AsRef::as_ref).collect()
+}

@@ -1,0 +1,302 @@
+//! `name=value` options: which there are, and what values they have.
+//!
+//! `kind` says whose options they are (`totem`, `cluster property`), and is empty where that is clear.
+
+use super::{list, quoted};
+use crate::Message;
+use serde::Serialize;
+use std::borrow::Cow;
+
+/// What a value may be.
+#[derive(Debug, Clone, Serialize)]
+#[serde(untagged)]
+pub enum Allowed<'a> {
+    OneOf(&'a [&'a str]),
+    /// In words: "a positive integer".
+    Described(Cow<'a, str>),
+}
+
+impl<'a> From<&'a str> for Allowed<'a> {
+    fn from(text: &'a str) -> Self {
+        Allowed::Described(Cow::Borrowed(text))
+    }
+}
+
+impl From<String> for Allowed<'_> {
+    fn from(text: String) -> Self {
+        Allowed::Described(Cow::Owned(text))
+    }
+}
+
+impl<'a> From<&'a [&'a str]> for Allowed<'a> {
+    fn from(values: &'a [&'a str]) -> Self {
+        Allowed::OneOf(values)
+    }
+}
+
+impl<'a, const N: usize> From<&'a [&'a str; N]> for Allowed<'a> {
+    fn from(values: &'a [&'a str; N]) -> Self {
+        Allowed::OneOf(values)
+    }
+}
+
+/// A kind in front of the word "option".
+fn before(kind: &str) -> String {
+    if kind.is_empty() { String::new() } else { format!("{kind} ") }
+}
+
+/// Options that are not among the allowed ones.
+pub fn invalid_options(kind: &str, invalid: &[impl AsRef<str>], allowed: &[impl AsRef<str>]) -> Message {
+    let names = quoted(invalid);
+    let begin = match invalid.len() {
+        1 => format!("invalid {}option {names}", before(kind)),
+        _ => format!("invalid {}options: {names}", before(kind)),
+    };
+    let text = match allowed.len() {
+        0 => format!("{begin}, there are no options allowed"),
+        1 => format!("{begin}, allowed option is {}", quoted(allowed)),
+        _ => format!("{begin}, allowed options are: {}", quoted(allowed)),
+    };
+    Message::new("INVALID_OPTIONS", text)
+        .with("option_names", list(invalid))
+        .with("allowed", list(allowed))
+        .with("option_type", kind)
+}
+
+/// As [`invalid_options`]; the pattern is told beside the names that are allowed.
+pub fn invalid_options_or_patterns(
+    kind: &str,
+    invalid: &[impl AsRef<str>],
+    allowed: &[impl AsRef<str>],
+    pattern: &str,
+) -> Message {
+    let mut message = invalid_options(kind, invalid, allowed).with("allowed_patterns", [pattern]);
+    message.message.push_str(&format!(" and options matching patterns: '{pattern}'"));
+    message
+}
+
+/// Names that nobody can write.
+pub fn invalid_userdefined_options(kind: &str, names: &[impl AsRef<str>]) -> Message {
+    let (s, colon) = if names.len() == 1 { ("", "") } else { ("s", ":") };
+    let characters = "a-z A-Z 0-9 /_-";
+    let text = format!(
+        "invalid {kind} option{s}{colon} {}, {kind} options may contain {characters} characters only",
+        quoted(names)
+    );
+    Message::new("INVALID_USERDEFINED_OPTIONS", text)
+        .with("option_names", list(names))
+        .with("allowed_characters", characters)
+        .with("option_type", kind)
+}
+
+pub fn invalid_option_value<'a>(name: &str, value: &str, allowed: impl Into<Allowed<'a>>) -> Message {
+    let allowed = allowed.into();
+    let hint = match &allowed {
+        Allowed::OneOf(values) => quoted(*values),
+        Allowed::Described(text) => text.to_string(),
+    };
+    invalid_value_text(name, value, format!("'{value}' is not a valid {name} value, use {hint}"))
+        .with("allowed_values", allowed)
+}
+
+/// An option that is given without a value.
+pub fn option_cannot_be_empty(name: &str) -> Message {
+    invalid_value_text(name, "", format!("{name} cannot be empty")).with("cannot_be_empty", true)
+}
+
+/// As [`option_cannot_be_empty`], with what would be right.
+pub fn option_cannot_be_empty_use(name: &str, hint: &str) -> Message {
+    invalid_value_text(name, "", format!("{name} cannot be empty, use {hint}"))
+        .with("cannot_be_empty", true)
+        .with("allowed_values", hint)
+}
+
+/// Characters that would end a line or a section of a file.
+pub fn option_cannot_contain(name: &str, value: &str, characters: &str) -> Message {
+    invalid_value_text(name, value, format!("{name} cannot contain {characters} characters"))
+        .with("forbidden_characters", characters)
+}
+
+/// For the few values whose sentence is of its own kind.
+fn invalid_value_text(name: &str, value: &str, text: String) -> Message {
+    Message::new("INVALID_OPTION_VALUE", text).with("option_name", name).with("option_value", value)
+}
+
+pub fn required_options_are_missing(kind: &str, names: &[impl AsRef<str>]) -> Message {
+    let kind_ = before(kind);
+    let text = match names.len() {
+        1 => format!("required {kind_}option {} is missing", quoted(names)),
+        _ => format!("required {kind_}options {} are missing", quoted(names)),
+    };
+    Message::new("REQUIRED_OPTIONS_ARE_MISSING", text)
+        .with("option_names", list(names))
+        .with("option_type", kind)
+}
+
+/// One of several would do, the deprecated ones too.
+pub fn required_option_of_alternatives_is_missing(
+    kind: &str,
+    name: &str,
+    deprecated: &[impl AsRef<str>],
+) -> Message {
+    let old: Vec<String> = deprecated.iter().map(|old| format!("'{}' (deprecated)", old.as_ref())).collect();
+    let text = format!("{}option '{name}' or {} has to be specified", before(kind), old.join(" or "));
+    Message::new("REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING", text)
+        .with("option_names", [name])
+        .with("deprecated_names", list(deprecated))
+        .with("option_type", kind)
+}
+
+pub fn mutually_exclusive_options(kind: &str, names: &[impl AsRef<str>]) -> Message {
+    let text = format!("Only one of {}options {} can be used", before(kind), quoted(names));
+    Message::new("MUTUALLY_EXCLUSIVE_OPTIONS", text)
+        .with("option_names", list(names))
+        .with("option_type", kind)
+}
+
+pub fn deprecated_option(kind: &str, name: &str, replaced_by: &[impl AsRef<str>]) -> Message {
+    let instead = match replaced_by.len() {
+        0 => String::new(),
+        _ => format!(", use {} instead", quoted(replaced_by)),
+    };
+    let text = format!(
+        "{}option '{name}' is deprecated and might be removed in a future release, \
+         therefore it should not be used{instead}",
+        before(kind)
+    );
+    Message::new("DEPRECATED_OPTION", text)
+        .with("option_name", name)
+        .with("replaced_by", list(replaced_by))
+        .with("option_type", kind)
+}
+
+pub fn invalid_score(score: &str) -> Message {
+    let text = format!("invalid score '{score}', use integer or INFINITY or -INFINITY");
+    Message::new("INVALID_SCORE", text).with("score", score)
+}
+
+/// As [`invalid_option_value`], in the words of the commands for two resources.
+pub fn invalid_option_value_allowed(name: &str, value: &str, allowed: &[&str]) -> Message {
+    let text = format!("invalid {name} value '{value}', allowed values are: {}", quoted(allowed));
+    Message { message: text, ..invalid_option_value(name, value, allowed) }
+}
+
+/// As [`option_cannot_be_empty`], in the words of the commands for two resources.
+pub fn option_cannot_be_empty_value(name: &str) -> Message {
+    Message { message: format!("value of '{name}' option is empty"), ..option_cannot_be_empty(name) }
+}
+
+/// As [`mutually_exclusive_options`], of two.
+pub fn mutually_exclusive_pair(kind: &str, one: &str, other: &str) -> Message {
+    let text = format!("Only one of {kind} options '{one}' and '{other}' can be used");
+    Message { message: text, ..mutually_exclusive_options(kind, &[one, other]) }
+}
+
+/// A role as it was called before Pacemaker 2.1.
+pub fn deprecated_option_value_role(role: &str, replaced_by: &str) -> Message {
+    let text = format!("role '{role}' is the old word for '{replaced_by}', please use '{replaced_by}'");
+    Message::new("DEPRECATED_OPTION_VALUE", text)
+        .with("option_name", "role")
+        .with("deprecated_value", role)
+        .with("replaced_by", replaced_by)
+}
+
+pub fn deprecated_option_value_to_be_removed(name: &str, value: &str) -> Message {
+    let text = format!(
+        "Value '{value}' of option {name} is deprecated and might be removed in a future release, \
+         therefore it should not be used"
+    );
+    Message::new("DEPRECATED_OPTION_VALUE", text).with("option_name", name).with("deprecated_value", value)
+}
+
+/// The device has a model of its own; the generic options cannot name another.
+pub fn invalid_options_generic_model() -> Message {
+    Message::new("INVALID_OPTIONS", "Model cannot be specified in generic options")
+        .with("option_names", ["model"])
+        .with("option_type", "quorum device")
+}
+
+pub fn prerequisite_option_is_missing(kind: &str, name: &str, prerequisite: &str) -> Message {
+    prerequisite_option(
+        "PREREQUISITE_OPTION_IS_MISSING",
+        ["specified", "specified as well"],
+        kind,
+        name,
+        prerequisite,
+    )
+}
+
+pub fn prerequisite_option_must_be_disabled(kind: &str, name: &str, prerequisite: &str) -> Message {
+    prerequisite_option(
+        "PREREQUISITE_OPTION_MUST_BE_DISABLED",
+        ["enabled", "disabled"],
+        kind,
+        name,
+        prerequisite,
+    )
+}
+
+pub fn prerequisite_option_must_be_enabled_as_well(kind: &str, name: &str, prerequisite: &str) -> Message {
+    prerequisite_option(
+        "PREREQUISITE_OPTION_MUST_BE_ENABLED_AS_WELL",
+        ["enabled", "enabled as well"],
+        kind,
+        name,
+        prerequisite,
+    )
+}
+
+fn prerequisite_option(code: &str, [is, must]: [&str; 2], kind: &str, name: &str, other: &str) -> Message {
+    let text = format!("If {kind} option '{name}' is {is}, {kind} option '{other}' must be {must}");
+    Message::new(code, text)
+        .with("option_name", name)
+        .with("prerequisite_name", other)
+        .with("option_type", kind)
+        .with("prerequisite_type", kind)
+}
+
+/// The address of a site or an arbitrator, with what is odd in it made visible.
+pub fn invalid_option_value_no_address(address: &str) -> Message {
+    Message::new("INVALID_OPTION_VALUE", format!("'{}' is not an address", address.escape_debug()))
+        .with("option_name", "address")
+        .with("option_value", address)
+}
+
+/// A value that nobody can say a better one for.
+pub fn invalid_option_value_without_hint(name: &str, value: &str) -> Message {
+    Message::new("INVALID_OPTION_VALUE", format!("'{value}' is not a valid {name} value"))
+        .with("option_name", name)
+        .with("option_value", value)
+}
+
+pub fn deprecated_option_value(name: &str, value: &str, replaced_by: &str) -> Message {
+    let text = format!(
+        "Value '{value}' of option {name} is deprecated and should not be used, use '{replaced_by}' value instead"
+    );
+    Message::new("DEPRECATED_OPTION_VALUE", text)
+        .with("option_name", name)
+        .with("deprecated_value", value)
+        .with("replaced_by", replaced_by)
+}
+
+/// One of several has to be there, whichever.
+pub fn required_options_of_alternatives_missing(kind: &str, names: &[&str]) -> Message {
+    let text = format!("exactly one of {kind} options {} has to be specified", quoted(names));
+    Message::new("REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING", text)
+        .with("option_names", names)
+        .with("option_type", kind)
+}
+
+/// `name` cannot be set beside `other`.
+pub fn prerequisite_option_must_not_be_set(kind: &str, name: &str, other: &str) -> Message {
+    let text = format!("Cannot set {kind} option '{name}' because {kind} option '{other}' is already set");
+    prerequisite("PREREQUISITE_OPTION_MUST_NOT_BE_SET", text, kind, name, other)
+}
+
+fn prerequisite(code: &str, text: String, kind: &str, name: &str, prerequisite: &str) -> Message {
+    Message::new(code, text)
+        .with("option_name", name)
+        .with("option_type", kind)
+        .with("prerequisite_name", prerequisite)
+        .with("prerequisite_type", kind)
+}

@@ -1,0 +1,242 @@
+//! Resources and fence devices: made, changed, switched, moved; and their operations.
+//!
+//! Types are those of `ids.rs`, and `stonith` for a fence device.
+
+use super::{listed, plural, quoted, words};
+use crate::Message;
+use serde::Serialize;
+use std::collections::BTreeMap;
+
+/// `instead` is the command that takes fence devices, where it has another name.
+pub fn resource_does_not_accept_stonith(instead: Option<&str>) -> Message {
+    let text = match instead {
+        None => "This command does not accept stonith resources.".to_owned(),
+        Some(command) => {
+            format!(
+                "This command does not accept stonith resource. Use 'rhapsody {command}' command instead."
+            )
+        }
+    };
+    Message::new("RESOURCE_DOES_NOT_ACCEPT_STONITH", text).with("command_to_use_instead", instead)
+}
+
+/// `resources` have the same values for `options`, which the agent wants to be unique together.
+pub fn resource_instance_attr_value_not_unique(
+    options: &[(String, String)],
+    agent: &str,
+    resources: &[String],
+) -> Message {
+    let message = |text: String| {
+        Message::new("RESOURCE_INSTANCE_ATTR_VALUE_NOT_UNIQUE", text + &quoted(resources))
+            .with("agent_name", agent)
+            .with("resource_id_list", resources)
+    };
+    if let [(name, value)] = options {
+        return message(format!(
+            "Value '{value}' of option '{name}' is not unique across '{agent}' resources. Following resources are \
+             configured with the same value of the instance attribute: "
+        ))
+        .with("instance_attr_name", name)
+        .with("instance_attr_value", value);
+    }
+    message(format!(
+        "Value {} of options {} is not unique across '{agent}' resources. Following resources are configured with the \
+         same values of the instance attributes: ",
+        listed(options.iter().map(|(_, value)| value)),
+        listed(options.iter().map(|(name, _)| name))
+    ))
+    .with("instance_attrs_map", options.iter().cloned().collect::<BTreeMap<_, _>>())
+}
+
+/// Of resources of these types nobody knows which meta attributes there are.
+pub fn meta_attrs_not_validated_unsupported_type(types: &[&str]) -> Message {
+    let text = format!("Meta attributes of {} are not validated", words(types));
+    Message::new("META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE", text).with("types", types)
+}
+
+/// `noun` is `resource` or `stonith`: whose command checks them.
+pub fn meta_attrs_not_validated_by_command(noun: &str) -> Message {
+    let text = format!(
+        "Meta attributes are not validated by this command. For validation, please use 'rhapsody {noun} meta' instead."
+    );
+    Message::new("META_ATTRS_NOT_VALIDATED_BY_COMMAND", text).with("command", format!("{noun} meta"))
+}
+
+/// Pacemaker takes them and does nothing with them.
+pub fn meta_attrs_unknown_to_pcmk(
+    types: &[&str],
+    unknown: &[impl AsRef<str> + Serialize],
+    known: &[impl AsRef<str> + Serialize],
+) -> Message {
+    let mut whose = words(types);
+    if let Some(first) = whose.get_mut(..1) {
+        first.make_ascii_uppercase();
+    }
+    let text = format!(
+        "{whose} meta {} {} {} no effect on cluster resource handling, meta attributes with effect: {}",
+        plural(unknown.len(), "attribute", "attributes"),
+        quoted(unknown),
+        plural(unknown.len(), "has", "have"),
+        quoted(known)
+    );
+    Message::new("META_ATTRS_UNKNOWN_TO_PCMK", text)
+        .with("types", types)
+        .with("unknown_meta_attributes", unknown)
+        .with("known_meta_attributes", known)
+}
+
+pub fn use_command_node_add_remote() -> Message {
+    let text = "this command is not sufficient for creating a remote connection, use 'rhapsody cluster node add-remote'";
+    Message::new("USE_COMMAND_NODE_ADD_REMOTE", text)
+}
+
+pub fn use_command_node_add_guest() -> Message {
+    let text =
+        "this command is not sufficient for creating a guest node, use 'rhapsody cluster node add-guest'";
+    Message::new("USE_COMMAND_NODE_ADD_GUEST", text)
+}
+
+pub fn use_command_node_remove_guest() -> Message {
+    let text =
+        "this command is not sufficient for removing a guest node, use 'rhapsody cluster node remove-guest'";
+    Message::new("USE_COMMAND_NODE_REMOVE_GUEST", text)
+}
+
+pub fn guest_node_name_already_exists(node: &str) -> Message {
+    let text = format!(
+        "Cannot set name of the guest node to '{node}' because that ID already exists in the cluster configuration."
+    );
+    Message::new("GUEST_NODE_NAME_ALREADY_EXISTS", text).with("node_name", node)
+}
+
+// Operations.
+
+/// The attributes of an operation, its id among them.
+pub type Operation<'a> = BTreeMap<&'a str, &'a str>;
+
+/// A line for each: "monitor interval=10s timeout=20s (r-monitor-interval-10s)".
+fn operations(all: &[Operation<'_>]) -> String {
+    let lines = all.iter().map(|operation| {
+        let get = |name: &str| operation.get(name).copied().unwrap_or_default();
+        let others = operation.iter().filter(|(name, _)| !matches!(**name, "id" | "name"));
+        let mut options: Vec<String> = others.map(|(name, value)| format!("{name}={value}")).collect();
+        options.sort();
+        format!("{} {} ({})", get("name"), options.join(" "), get("id"))
+    });
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// `same` are the operations of that name that the resource has.
+pub fn operation_already_exists(resource: &str, name: &str, same: &[Operation<'_>]) -> Message {
+    let text = format!(
+        "operation {name} already specified for {resource}, use --force to override:\n{}",
+        operations(same)
+    );
+    Message::new("OPERATION_ALREADY_EXISTS", text)
+        .with("resource_id", resource)
+        .with("operation_name", name)
+        .with("operations", same)
+}
+
+/// As [`operation_already_exists`]; the interval is the same too, which nothing can force.
+pub fn operation_already_exists_with_interval(
+    resource: &str,
+    name: &str,
+    seconds: u64,
+    same: &[Operation<'_>],
+) -> Message {
+    let text = format!(
+        "operation {name} with interval {seconds}s already specified for {resource}:\n{}",
+        operations(same)
+    );
+    Message { message: text, ..operation_already_exists(resource, name, same) }.with("interval", seconds)
+}
+
+/// `options` are what the operation should have besides its name.
+pub fn operation_not_found(resource: &str, name: &str, options: &[(&str, &str)]) -> Message {
+    let options_ = options.iter().map(|(name, value)| format!(" {name}={value}"));
+    let text = format!("Unable to find operation matching: {name}{}", options_.collect::<String>());
+    Message::new("OPERATION_NOT_FOUND", text)
+        .with("resource_id", resource)
+        .with("operation_name", name)
+        .with("options", options.iter().copied().collect::<BTreeMap<_, _>>())
+}
+
+/// Operations with their intervals, which all mean the same time.
+pub fn resource_operation_interval_duplication(repeated: &[(String, Vec<String>)]) -> Message {
+    let mut duplications: BTreeMap<&str, Vec<&[String]>> = BTreeMap::new();
+    let mut text = String::from("multiple specification of the same operation with the same interval:");
+    for (name, intervals) in repeated {
+        text += &format!("\n{name} with intervals {}", intervals.join(", "));
+        duplications.entry(name).or_default().push(intervals);
+    }
+    Message::new("RESOURCE_OPERATION_INTERVAL_DUPLICATION", text).with("duplications", duplications)
+}
+
+pub fn resource_operation_interval_adapted(operation: &str, original: &str, adapted: &str) -> Message {
+    let text = format!(
+        "changing a {operation} operation interval from {original} to {adapted} to make the operation unique"
+    );
+    Message::new("RESOURCE_OPERATION_INTERVAL_ADAPTED", text)
+        .with("operation_name", operation)
+        .with("original_interval", original)
+        .with("adapted_interval", adapted)
+}
+
+// Switching and moving.
+
+pub fn resource_is_unmanaged(id: &str) -> Message {
+    Message::new("RESOURCE_IS_UNMANAGED", format!("'{id}' is unmanaged")).with("resource_id", id)
+}
+
+pub fn resource_managed_no_monitor_enabled(id: &str) -> Message {
+    let text =
+        format!("Resource '{id}' has no enabled monitor operations. Re-run with '--monitor' to enable them.");
+    Message::new("RESOURCE_MANAGED_NO_MONITOR_ENABLED", text).with("resource_id", id)
+}
+
+pub fn cannot_move_resource_stopped_no_node_specified(id: &str) -> Message {
+    let text = "You must specify a node when moving/banning a stopped resource";
+    Message::new("CANNOT_MOVE_RESOURCE_STOPPED_NO_NODE_SPECIFIED", text).with("resource_id", id)
+}
+
+/// `action` is `ban` or `move`.
+pub fn cannot_ban_resource_master_resource_not_promotable(id: &str, action: &str) -> Message {
+    let text = format!("when specifying promoted you must use the promotable clone id, to {action} '{id}'");
+    Message::new("CANNOT_BAN_RESOURCE_MASTER_RESOURCE_NOT_PROMOTABLE", text)
+        .with("resource_id", id)
+        .with("action", action)
+}
+
+pub fn resource_constraint_lifetime(end: &str) -> Message {
+    Message::new("RESOURCE_CONSTRAINT_LIFETIME", format!("Migration will take effect until: {end}"))
+        .with("end", end)
+}
+
+/// `promoted`: the resource may run on the node, but not in that role.
+pub fn resource_ban_constraint_created(id: &str, node: &str, constraint: &str, promoted: bool) -> Message {
+    let what = if promoted { "being promoted" } else { "running" };
+    let text = format!(
+        "Creating location constraint '{constraint}' with a score of -INFINITY for resource {id} on {node}.\n\tThis will \
+         prevent {id} from {what} on {node} until the constraint is removed.\n\tThis will be the case even if {node} is \
+         the last node in the cluster"
+    );
+    Message::new("RESOURCE_BAN_CONSTRAINT_CREATED", text)
+        .with("resource_id", id)
+        .with("node", node)
+        .with("constraint_id", constraint)
+        .with("promoted", promoted)
+}
+
+pub fn resource_move_constraint_created(id: &str) -> Message {
+    let text = format!(
+        "A move constraint has been created and the resource '{id}' may or may not move depending on other configuration"
+    );
+    Message::new("RESOURCE_MOVE_CONSTRAINT_CREATED", text).with("resource_id", id)
+}
+
+pub fn resource_unmove_unban_pcmk_success(id: &str, constraint: &str) -> Message {
+    Message::new("RESOURCE_UNMOVE_UNBAN_PCMK_SUCCESS", format!("Removing constraint: {constraint}"))
+        .with("resource_id", id)
+        .with("constraint_id", constraint)
+}

@@ -1,0 +1,76 @@
+//! A new cluster: its hosts are looked at, cleaned up and given their files; or it is taken back.
+
+use super::{because, listed};
+use crate::Message;
+use std::fmt::Display;
+
+pub fn not_there_yet_setup_without_keys() -> Message {
+    Message::new("NOT_THERE_YET", "setup without keys is not there yet; leave --no-keys-sync out")
+}
+
+pub fn corosync_nodes_missing_or_too_many(max: usize) -> Message {
+    Message::new("COROSYNC_NODES_MISSING", format!("name between 1 and {max} nodes")).with("max", max)
+}
+
+// What a host lacks, or has too much.
+
+/// The addresses in corosync.conf are not those of the host.
+pub fn node_addresses_elsewhere(addresses: &[&str]) -> Message {
+    let text = format!("The host does not have the address {}", addresses.join(", "));
+    Message::new("NODE_ADDRESSES_ELSEWHERE", text).with("address_list", addresses)
+}
+
+pub fn service_not_installed(services: &[&str]) -> Message {
+    let text = format!("Required cluster services not installed: {}", listed(services));
+    Message::new("SERVICE_NOT_INSTALLED", text).with("service_list", services)
+}
+
+pub fn host_already_in_cluster_services(services: &[&str]) -> Message {
+    let text = format!(
+        "The host seems to be in a cluster already as the following services are found to be running: {}. If the host is not part of a cluster, stop the services and retry",
+        listed(services)
+    );
+    Message::new("HOST_ALREADY_IN_CLUSTER_SERVICES", text).with("service_list", services)
+}
+
+pub fn host_already_in_cluster_config() -> Message {
+    let text = "The host seems to be in a cluster already as cluster configuration files have been found on the host. If the host is not part of a cluster, run 'rhapsody cluster destroy' on it to remove those configuration files";
+    Message::new("HOST_ALREADY_IN_CLUSTER_CONFIG", text)
+}
+
+pub fn cluster_will_be_destroyed() -> Message {
+    let text = "Some nodes are already in a cluster. Enforcing this will destroy existing cluster on those nodes. You should remove the nodes from their clusters instead to keep the clusters working properly";
+    Message::new("CLUSTER_WILL_BE_DESTROYED", text)
+}
+
+// How it goes.
+
+/// `key`: `corosync authkey`
+pub fn unable_to_make_key(key: &str, reason: impl Display) -> Message {
+    because("UNABLE_TO_MAKE_KEY", &format!("no random numbers for the {key}: "), reason).with("key", key)
+}
+
+pub fn cluster_setup_success() -> Message {
+    Message::new("CLUSTER_SETUP_SUCCESS", "Cluster has been successfully set up.")
+}
+
+pub fn cluster_setup_rollback_started() -> Message {
+    let text = "Setup failed; removing its files from all nodes...";
+    Message::new("CLUSTER_SETUP_ROLLBACK_STARTED", text)
+}
+
+pub fn cluster_setup_rollback_success() -> Message {
+    Message::new("CLUSTER_SETUP_ROLLBACK_SUCCESS", "the files of this setup were removed")
+}
+
+/// `left` are the nodes that have still files of it.
+pub fn cluster_setup_failed(left: &[String]) -> Message {
+    let text = match left {
+        [] => "no node is in the new cluster; the same command can be repeated".to_owned(),
+        left => format!(
+            "could not remove the files of this setup from: {}; when they answer again, repeat the same command (with --force), or run 'rhapsody cluster destroy' on them",
+            left.join(", ")
+        ),
+    };
+    Message::new("CLUSTER_SETUP_FAILED", text).with("nodes_left", left)
+}

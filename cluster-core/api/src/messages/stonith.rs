@@ -1,0 +1,59 @@
+//! Fence devices and fencing levels.
+
+use super::{deprecated_option, listed};
+use crate::Message;
+
+pub fn no_stonith_means_would_be_left() -> Message {
+    let text = "Requested action leaves the cluster with no enabled means to fence nodes, resulting in the cluster not \
+                being able to recover from certain failure conditions";
+    Message::new("NO_STONITH_MEANS_WOULD_BE_LEFT", text)
+}
+
+/// Setting `action` makes every fence action the same.
+pub fn stonith_deprecated_action() -> Message {
+    let message = deprecated_option("stonith", "action", &["pcmk_off_action", "pcmk_reboot_action"]);
+    Message { code: "STONITH_DEPRECATED_ACTION".to_owned(), ..message }
+}
+
+pub fn stonith_resources_do_not_exist(ids: &[String]) -> Message {
+    let text = format!("Stonith resource(s) {} do not exist", listed(ids));
+    Message::new("STONITH_RESOURCES_DO_NOT_EXIST", text).with("stonith_ids", ids)
+}
+
+/// `target` is its type (`node`, `pattern`, `attribute`) and its value.
+pub fn cib_fencing_level_already_exists(level: &str, target: (&str, &str), devices: &[String]) -> Message {
+    fencing_level("CIB_FENCING_LEVEL_ALREADY_EXISTS", Some(level), Some(target), devices, "already exists")
+}
+
+/// With what was asked for.
+pub fn cib_fencing_level_does_not_exist(
+    level: Option<&str>,
+    target: Option<(&str, &str)>,
+    devices: &[String],
+) -> Message {
+    fencing_level("CIB_FENCING_LEVEL_DOES_NOT_EXIST", level, target, devices, "does not exist")
+}
+
+fn fencing_level(
+    code: &str,
+    level: Option<&str>,
+    target: Option<(&str, &str)>,
+    devices: &[String],
+    end: &str,
+) -> Message {
+    let mut text = String::from("Fencing level");
+    if let Some((_, value)) = target {
+        text += &format!(" for '{value}'");
+    }
+    if let Some(level) = level {
+        text += &format!(" at level '{level}'");
+    }
+    if !devices.is_empty() {
+        text += &format!(" with device(s) {}", listed(devices));
+    }
+    Message::new(code, format!("{text} {end}"))
+        .with("level", level)
+        .with("target_type", target.map(|(kind, _)| kind))
+        .with("target_value", target.map(|(_, value)| value))
+        .with("devices", devices)
+}

@@ -1,0 +1,272 @@
+//! Checks of `name=value` options against a table: which there are, and what values they have.
+
+use crate::reports::Reports;
+use crate::values;
+use indexmap::IndexMap;
+use rhapsody_api::messages::Allowed;
+use rhapsody_api::{Message, messages};
+use rhapsody_conf::Section;
+
+pub type Options = IndexMap<String, String>;
+
+/// What a value must be.
+#[derive(Debug, Clone, Copy)]
+pub enum Kind {
+    /// Whatever it is, or somebody else looks at it.
+    Any,
+    OneOf(&'static [&'static str]),
+    /// What this finds right; says what it should be.
+    Fits(fn(&str) -> bool, &'static str),
+    NonNegative,
+    Positive,
+    Range(u64, u64),
+    /// `5`, `1-3`, of numbers in this range.
+    Span(u32, u32),
+    Port,
+    IpAddress,
+    /// Of a constraint or a set; cannot be forced.
+    Score,
+    /// Anything but nothing; says what it should be.
+    Text(&'static str),
+    /// As `Text`, and it cannot be taken away either.
+    Required(&'static str),
+}
+
+impl Kind {
+    /// Reports a value that is wrong.
+    pub fn check(self, name: &str, value: &str, reports: &mut Reports) {
+        Check::new("", &[]).value(name, self, value, reports);
+    }
+}
+
+pub type Table = [(&'static str, Kind)];
+
+/// What the options are for, and how strict the check is.
+#[derive(Debug, Clone, Copy)]
+pub struct Check<'a> {
+    /// `totem`, `quorum device model`: in front of the word "option".
+    pub kind: &'a str,
+    pub table: &'a Table,
+    /// An empty value takes the option away; otherwise it is a wrong value.
+    pub update: bool,
+    /// Some: errors can be forced, and are (true) or are not.
+    pub force: Option<bool>,
+}
+
+/// corosync's booleans as pcs takes them.
+pub const FLAG: Kind = Kind::OneOf(&["0", "1"]);
+pub const ON_OFF: Kind = Kind::OneOf(&["off", "on"]);
+
+impl<'a> Check<'a> {
+    /// Of something new; nothing can be forced.
+    pub const fn new(kind: &'a str, table: &'a Table) -> Self {
+        Check { kind, table, update: false, force: None }
+    }
+
+    /// Options of a section in corosync.conf: names that are in no table, then values, in the order of
+    /// the table.
+    pub fn run(&self, options: &Options, reports: &mut Reports) {
+        self.run_with_pattern(options, None, reports);
+    }
+
+    /// As [`Check::run`]; the pattern is told beside the names that are allowed.
+    pub fn run_with_pattern(&self, options: &Options, pattern: Option<&str>, reports: &mut Reports) {
+        let (writable, odd): (Vec<&String>, Vec<&String>) =
+            self.unknown(options.keys()).partition(|name| is_name(name));
+        self.odd_names(&odd, reports);
+        self.unknown_names(&writable, pattern, reports);
+        self.values(options, reports);
+        one_line_values(options, reports);
+    }
+
+    /// As [`Check::run`], of an element in the CIB, which can hold every character.
+    pub fn attributes(&self, options: &Options, reports: &mut Reports) {
+        self.names(options.keys(), reports);
+        self.values(options, reports);
+    }
+
+    /// Options whose names are the user's own.
+    pub fn user_defined(&self, options: &Options, kind: Kind, reports: &mut Reports) {
+        let odd: Vec<&String> = options.keys().filter(|name| !is_name(name)).collect();
+        self.odd_names(&odd, reports);
+        for (name, value) in options {
+            self.value(name, kind, value, reports);
+        }
+        one_line_values(options, reports);
+    }
+
+    /// Names that are in no table.
+    pub fn names<'n>(&self, given: impl Iterator<Item = &'n String>, reports: &mut Reports) {
+        self.unknown_names(&self.unknown(given).collect::<Vec<_>>(), None, reports);
+    }
+
+    fn unknown<'n>(&self, given: impl Iterator<Item = &'n String>) -> impl Iterator<Item = &'n String> {
+        given.filter(|name| self.kind_of(name).is_none())
+    }
+
+    fn unknown_names(&self, unknown: &[&String], pattern: Option<&str>, reports: &mut Reports) {
+        if unknown.is_empty() {
+            return;
+        }
+        let known: Vec<&str> = self.table.iter().map(|(name, _)| *name).collect();
+        let message = match pattern {
+            None => messages::invalid_options(self.kind, unknown, &known),
+            Some(pattern) => messages::invalid_options_or_patterns(self.kind, unknown, &known, pattern),
+        };
+        self.tell(message, reports);
+    }
+
+    fn odd_names(&self, odd: &[&String], reports: &mut Reports) {
+        if !odd.is_empty() {
+            reports.error(messages::invalid_userdefined_options(self.kind, odd));
+        }
+    }
+
+    fn kind_of(&self, name: &str) -> Option<Kind> {
+        self.table.iter().find(|(known, _)| *known == name).map(|(_, kind)| *kind)
+    }
+
+    fn values(&self, options: &Options, reports: &mut Reports) {
+        for (name, kind) in self.table {
+            if let Some(value) = options.get(*name) {
+                self.value(name, *kind, value, reports);
+            }
+        }
+    }
+
+    /// The value of one option, if its name is in the table.
+    pub fn option(&self, name: &str, value: &str, reports: &mut Reports) {
+        self.value(name, self.kind_of(name).unwrap_or(Kind::Any), value, reports);
+    }
+
+    /// One value, for options that have no fixed name too.
+    pub fn value(&self, name: &str, kind: Kind, value: &str, reports: &mut Reports) {
+        if let (true, Kind::Text(hint) | Kind::Required(hint)) = (value.is_empty(), kind) {
+            if !self.update || matches!(kind, Kind::Required(_)) {
+                reports.error(messages::option_cannot_be_empty_use(name, hint));
+            }
+            return;
+        }
+        if self.update && value.is_empty() {
+            return;
+        }
+        if let (Kind::Score, false) = (kind, values::is_score(value)) {
+            reports.error(messages::invalid_score(value));
+        } else if let Some(allowed) = wanted_instead(kind, value) {
+            self.tell(messages::invalid_option_value(name, value, allowed), reports);
+        }
+    }
+
+    pub fn tell(&self, message: Message, reports: &mut Reports) {
+        match self.force {
+            None => reports.error(message),
+            Some(force) => reports.forceable(force, message),
+        }
+    }
+}
+
+fn is_name(name: &str) -> bool {
+    !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"/_-".contains(&b))
+}
+
+/// What no value in corosync.conf can hold.
+pub const FORBIDDEN: &str = r"{}\n\r";
+
+/// A value must not end its line or its section.
+fn one_line_values(options: &Options, reports: &mut Reports) {
+    for (name, value) in options.iter().filter(|(_, value)| !Section::can_hold(value)) {
+        reports.error(messages::option_cannot_contain(name, value, FORBIDDEN));
+    }
+}
+
+/// What it should be; `None` when it is.
+fn wanted_instead(kind: Kind, value: &str) -> Option<Allowed<'static>> {
+    let within = |from: u64, to: u64| {
+        value.bytes().all(|b| b.is_ascii_digit())
+            && value.parse().is_ok_and(|number| (from..=to).contains(&number))
+    };
+    let (good, wanted) = match kind {
+        Kind::Any | Kind::Score => return None,
+        Kind::OneOf(values) => (values.contains(&value), values.into()),
+        Kind::Fits(fits, hint) => (fits(value), hint.into()),
+        Kind::NonNegative => (within(0, u64::MAX), "a non-negative integer".into()),
+        Kind::Positive => (within(1, u64::MAX), "a positive integer".into()),
+        Kind::Range(from, to) => (within(from, to), format!("{from}..{to}").into()),
+        Kind::Span(low, u32::MAX) => (is_span(value, low, u32::MAX), "an integer or integer-integer".into()),
+        Kind::Span(low, high) => {
+            let hint = format!("{low}..{high} or {low}..{}-{}..{high}", high - 1, low + 1);
+            (is_span(value, low, high), hint.into())
+        }
+        Kind::Port => (within(1, 65535), "a port number (1..65535)".into()),
+        Kind::IpAddress => (value.parse::<std::net::IpAddr>().is_ok(), "an IP address".into()),
+        Kind::Text(hint) | Kind::Required(hint) => (!value.is_empty(), hint.into()),
+    };
+    (!good).then_some(wanted)
+}
+
+fn is_span(text: &str, low: u32, high: u32) -> bool {
+    let number = |text: &str| text.parse::<u32>().ok().filter(|number| (low..=high).contains(number));
+    match text.split_once('-') {
+        None => number(text).is_some(),
+        Some((from, to)) => matches!((number(from), number(to)), (Some(from), Some(to)) if from < to),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TABLE: &Table = &[
+        ("hold", Kind::NonNegative),
+        ("mode", Kind::OneOf(&["off", "on"])),
+        ("model", Kind::Text("a model")),
+        ("port", Kind::Port),
+    ];
+
+    fn told(update: bool, pairs: &[(&str, &str)]) -> Vec<String> {
+        let options = pairs.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
+        let mut reports = Reports::default();
+        Check { update, ..Check::new("test", TABLE) }.run(&options, &mut reports);
+        reports.into_list().into_iter().map(|report| report.message.message).collect()
+    }
+
+    #[test]
+    fn names_and_values_are_checked() {
+        let none: Vec<String> = Vec::new();
+        assert_eq!(told(false, &[("hold", "0"), ("mode", "on"), ("port", "65535"), ("model", "x")]), none);
+        assert_eq!(told(true, &[("hold", ""), ("mode", ""), ("port", ""), ("model", "")]), none);
+        assert_eq!(
+            told(false, &[("b", "1"), ("a", "1")]),
+            ["invalid test options: 'a', 'b', allowed options are: 'hold', 'mode', 'model', 'port'"]
+        );
+        for (name, value, word) in [
+            ("hold", "-1", "non-negative"),
+            ("hold", "0x10", "non-negative"),
+            ("hold", "", "non-negative"),
+            ("mode", "maybe", "'off', 'on'"),
+            ("port", "0", "1..65535"),
+            ("port", "65536", "1..65535"),
+            ("port", "99999999999999999999999", "1..65535"),
+            ("model", "", "cannot be empty"),
+            ("model", "a}b", "cannot contain"),
+            ("model", "a\nb", "cannot contain"),
+        ] {
+            let told = told(false, &[(name, value)]);
+            assert!(told.len() == 1 && told[0].contains(word), "{name}={value}: {told:?}");
+        }
+    }
+
+    #[test]
+    fn attributes_hold_any_character_and_no_force_makes_a_score() {
+        let table = &[("description", Kind::Any), ("score", Kind::Score), ("hours", Kind::Span(0, 23))];
+        let options = [("description", "a}b"), ("odd name", ""), ("hours", "9-8"), ("score", "x")];
+        let options = options.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
+        let mut reports = Reports::default();
+        Check { force: Some(true), ..Check::new("", table) }.attributes(&options, &mut reports);
+        let told = reports.list().iter().map(|report| (report.is_error(), report.message.code.as_str()));
+        assert_eq!(
+            told.collect::<Vec<_>>(),
+            [(false, "INVALID_OPTIONS"), (true, "INVALID_SCORE"), (false, "INVALID_OPTION_VALUE")]
+        );
+    }
+}

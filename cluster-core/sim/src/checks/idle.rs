@@ -1,0 +1,46 @@
+//! Who rests has nothing to do (L2).
+
+use super::Checks;
+use crate::world::World;
+use rhapsody_transition::ActionKind;
+
+/// So long after a coordinator has come to rest it is asked.
+const REST_MS: u64 = 3000;
+
+impl Checks {
+    /// L2: for what a coordinator at rest knows, the scheduler has no plan.
+    pub fn rests_with_reason(world: &mut World, m: usize) {
+        let idle = world.machines[m].process.as_ref().is_some_and(|process| {
+            let belief = process.node.belief();
+            belief.idle && belief.quorate
+        });
+        let now = world.now;
+        let since = &mut world.checks.idle_since[m];
+        if !idle {
+            *since = None;
+            return;
+        }
+        // Once in each rest: a plan is long work.
+        if now != *since.get_or_insert(now) + REST_MS {
+            return;
+        }
+        let Some(process) = &world.machines[m].process else { return };
+        let options = rhapsody_scheduler::Options {
+            now: i64::try_from(world.clock(m).wall_ms / 1000).unwrap_or(i64::MAX),
+            ..rhapsody_scheduler::Options::default()
+        };
+        let plan = rhapsody_scheduler::schedule(&process.node.to_plan_for().write(), &options).transition;
+        // Who is away for an upgrade is asked for nothing.
+        let members = process.node.belief().view.map(|view| view.members).unwrap_or_default();
+        let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
+        let work = plan.actions.iter().filter(|action| {
+            action.kind != ActionKind::Pseudo
+                && (action.task == "stonith" || action.node.as_deref().is_some_and(is_member))
+        });
+        let work: Vec<String> =
+            work.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect();
+        if !work.is_empty() {
+            Self::fail(world, format!("L2: n{} rests, and there is to do: {}", m + 1, work.join(", ")));
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! A node is put into maintenance: what runs there is let alone, until the node is lost.
+
+use super::Topic;
+use super::operators::{clear, set};
+use crate::plan::{FIRST_MS, LAST_MS, Plan};
+use crate::rng::Rng;
+use crate::world::{Event, World};
+
+pub const TOPIC: Topic =
+    Topic { acts: &["maintenance", "power cut in maintenance", "end of maintenance"], draw, repair };
+
+fn draw(plan: &mut Plan, rng: &mut Rng) {
+    // In the stories of `configuration` nothing else goes wrong.
+    if plan.faults.is_empty() || !rng.percent(15) {
+        return;
+    }
+    let nodes = plan.nodes as u64;
+    let (of, asked) = (rng.below(nodes) as usize, rng.below(nodes) as usize);
+    let at = rng.between(FIRST_MS, LAST_MS - 16_000);
+    plan.act(at, "maintenance", move |world| {
+        world.change(asked, |cib| set(cib, of, "maintenance", true));
+    });
+    if rng.percent(50) {
+        plan.act(at + rng.between(200, 4000), "power cut in maintenance", move |world| {
+            world.power_off(of, "power cut in maintenance");
+            world.checks.hurt(Some(of), world.now + 9000);
+            world.after(9000, Event::Boot { m: of });
+        });
+    }
+    plan.act(at + rng.between(4000, 15_000), "end of maintenance", move |world| {
+        world.change(asked, |cib| set(cib, of, "maintenance", false));
+    });
+}
+
+fn repair(world: &mut World) {
+    clear(world, "maintenance");
+}

@@ -1,0 +1,104 @@
+//! What a command has changed for the moment only, it owes to take back. That is written down first: the
+//! command may be ended, and so may this daemon (an upgrade, a power cut); then the next one does it.
+
+use super::change;
+use crate::app::App;
+use crate::auth::User;
+use crate::commands::{Ctx, Sink, Stop};
+use rhapsody_api::task::CommandOptions;
+use rhapsody_host::{files, unix_seconds};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+/// Where there is no quorum it is tried again so often, and so long. By then somebody has looked.
+const AGAIN: Duration = Duration::from_secs(2);
+const TRIES: u32 = 300;
+
+/// The operation that takes a change back.
+#[derive(Clone, Serialize, Deserialize)]
+struct Note {
+    command: String,
+    params: Value,
+}
+
+#[must_use]
+pub struct Owed {
+    app: Arc<App>,
+    path: PathBuf,
+    note: Note,
+    is_open: bool,
+}
+
+impl Owed {
+    /// To be said before the change.
+    pub fn note(ctx: &Ctx, command: &str, params: Value) -> Owed {
+        static LAST: AtomicU64 = AtomicU64::new(0);
+        let folder = ctx.app.paths.pcsd("owed");
+        let number = LAST.fetch_add(1, Ordering::Relaxed);
+        let path = folder.join(format!("{}-{}-{number}.json", unix_seconds(), std::process::id()));
+        let note = Note { command: command.to_owned(), params };
+        let text = serde_json::to_vec(&note).unwrap_or_default();
+        let kept = files::private_folder(&folder).and_then(|()| files::write_whole(&path, &text, 0o600));
+        if let Err(error) = kept {
+            // The command works all the same, as long as this daemon does.
+            tracing::warn!("{} cannot be written: {error}", path.display());
+        }
+        Owed { app: ctx.app.clone(), path, note, is_open: true }
+    }
+
+    pub async fn pay(self, ctx: &Ctx) -> Result<(), Stop> {
+        change(ctx, &self.note.command, self.note.params.clone()).await?;
+        self.forget();
+        Ok(())
+    }
+
+    /// Nothing was changed, or it is taken back.
+    pub fn forget(mut self) {
+        self.is_open = false;
+        let _ = files::remove(&self.path);
+    }
+}
+
+impl Drop for Owed {
+    fn drop(&mut self) {
+        if let (true, Ok(runtime)) = (self.is_open, tokio::runtime::Handle::try_current()) {
+            runtime.spawn(pay_later(self.app.clone(), self.path.clone(), self.note.clone()));
+        }
+    }
+}
+
+async fn pay_later(app: Arc<App>, path: PathBuf, note: Note) {
+    for _ in 0..TRIES {
+        let reports = Sink::default();
+        let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), reports.clone());
+        let done = change(&ctx, &note.command, note.params.clone()).await.is_ok();
+        // Or somebody else has taken it back.
+        if done || reports.list().iter().any(|report| report.message.code.ends_with("_NOT_FOUND")) {
+            tracing::info!("{} is done, which a command that was cut short had left", note.command);
+            let _ = files::remove(&path);
+            return;
+        }
+        tokio::time::sleep(AGAIN).await;
+    }
+    tracing::error!("{} {} was owed and is refused", note.command, note.params);
+    let _ = files::remove(&path);
+}
+
+/// What an earlier daemon has left.
+pub fn settle(app: &Arc<App>) {
+    let notes = std::fs::read_dir(app.paths.pcsd("owed")).into_iter().flatten().flatten();
+    for path in notes.map(|entry| entry.path()) {
+        match read(&path) {
+            Some(note) => drop(tokio::spawn(pay_later(app.clone(), path, note))),
+            None => drop(files::remove(&path)),
+        }
+    }
+}
+
+fn read(path: &Path) -> Option<Note> {
+    serde_json::from_slice(&std::fs::read(path).ok()?).ok()
+}
