@@ -389,6 +389,11 @@ impl Node {
         self.picture().write()
     }
 
+    /// Whether the history of any node tells of this resource.
+    pub fn has_history_of(&self, resource: &str) -> bool {
+        self.replica.status.parts.values().any(|part| part.resources.contains_key(resource))
+    }
+
     /// What this node knows of itself, whether others have heard of it or not.
     pub fn own_attribute(&self, name: &str) -> Option<&str> {
         self.local.part.attributes.get(name).map(String::as_str)

@@ -17,26 +17,39 @@ fn main() {
     let (nodes, resources) = (sizes.next().unwrap_or(16), sizes.next().unwrap_or(300));
     let mut plan = Plan { nodes, fencing: false, policy: "stop", token_ms: 1000, ..Plan::first(1) };
     plan.resources = (1..=resources).map(|number| format!("r{number}")).collect();
+    plan.writes_beats = true;
     let mut world = World::new(1, plan, false);
+    world.longest_step = Some(Duration::ZERO);
     (0..nodes).for_each(|m| world.at(m as u64, Event::Boot { m }));
     run(&mut world, SETTLE_MS, LOOK_MS, |world| Checks::settled(world).is_ok());
-    println!("{nodes} nodes with {resources} resources: settled after {} s", world.now / 1000);
+    println!("{nodes} nodes with {resources} resources");
+    let mut since = (0, 0);
+    tell(&mut world, &mut since, "from power-on until all runs");
 
-    let (lost_at, before) = (world.now, world.sent_bytes);
     let old = view(&world);
     world.power_off(0, "size");
-    world.longest_step = Duration::ZERO;
     run(&mut world, VIEW_MS, 1, |world| {
         world.machines[1..].iter().all(|machine| {
             let now = machine.process.as_ref().and_then(|process| process.node.view_id());
             now.is_some_and(|now| now.counter > old && now.counter == view(world))
         })
     });
+    tell(&mut world, &mut since, "from the loss of the coordinator to a new view");
+    run(&mut world, VIEW_MS, 10, |world| {
+        let idle = |m: usize| world.machines[m].process.as_ref().is_some_and(|p| p.node.belief().idle);
+        world.coordinator().is_some_and(idle)
+    });
+    tell(&mut world, &mut since, "from there until all runs again");
+}
+
+/// What has happened since this time and this count of bytes.
+fn tell(world: &mut World, since: &mut (u64, u64), what: &str) {
+    let (time, bytes) = std::mem::replace(since, (world.now, world.sent_bytes));
     println!(
-        "a new view after {} ms, {:.2} MB sent, the longest step of a node {:.1} ms",
-        world.now - lost_at,
-        (world.sent_bytes - before) as f64 / 1e6,
-        world.longest_step.as_secs_f64() * 1e3
+        "{what}: {} ms, {:.2} MB sent, the longest step of a node {:.1} ms",
+        world.now - time,
+        (world.sent_bytes - bytes) as f64 / 1e6,
+        world.longest_step.replace(Duration::ZERO).unwrap_or_default().as_secs_f64() * 1e3
     );
 }
 

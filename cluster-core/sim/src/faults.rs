@@ -1,5 +1,6 @@
 //! How the first kinds of faults begin and end.
 
+use crate::plan::Planned;
 use crate::tally::Fault;
 use crate::world::{Event, FenceMode, World};
 use rhapsody_node::Peer;
@@ -24,43 +25,13 @@ pub fn begin(world: &mut World, index: usize) {
         _ => world.checks.hurt((!network).then_some(m), until + 2000),
     }
     match planned.fault {
-        Fault::Delay | Fault::Loss | Fault::Duplicate | Fault::Reorder => {
-            let delay = world.rng.between(5, 60);
-            let loss = world.rng.between(5, 30);
-            for from in 0..nodes {
-                for to in 0..nodes {
-                    let link = world.network.link(from, to);
-                    match planned.fault {
-                        Fault::Delay => (link.delay_ms, link.jitter_ms) = (delay, delay),
-                        Fault::Loss => link.loss_percent = loss,
-                        _ => (link.duplicate_percent, link.jitter_ms) = (loss, 20),
-                    }
-                }
-            }
-        }
-        Fault::OneWayCut => {
-            world.tally.count(Fault::OneWayCut);
-            world.network.link(m, other).cut = true;
-        }
-        Fault::LinkCut => {
-            world.tally.count(Fault::LinkCut);
-            world.network.link(m, other).cut = true;
-            world.network.link(other, m).cut = true;
-        }
-        Fault::Partition => {
-            world.tally.count(Fault::Partition);
-            if nodes == 2 {
+        Fault::Delay | Fault::Loss | Fault::Duplicate | Fault::Reorder => disturb_network(world, &planned),
+        Fault::OneWayCut | Fault::LinkCut | Fault::Partition => {
+            world.tally.count(planned.fault);
+            if planned.fault == Fault::Partition && nodes == 2 {
                 world.tally.count(Fault::TwoNodeSplit);
             }
-            let minority = m % 2;
-            for from in 0..nodes {
-                for to in 0..nodes {
-                    let side = |i: usize| (i + minority) % nodes < nodes.div_ceil(2);
-                    if side(from) != side(to) {
-                        world.network.link(from, to).cut = true;
-                    }
-                }
-            }
+            disturb_network(world, &planned);
         }
         Fault::Pause => world.pause(m, planned.lasts, false),
         Fault::ProcessPause => world.pause(m, planned.lasts, true),
@@ -115,9 +86,6 @@ pub fn begin(world: &mut World, index: usize) {
                     m,
                     rhapsody_node::Input::Request { id: 0, request: rhapsody_api::core::Request::Stop },
                 );
-                let boot = world.machines[m].boot;
-                // The operator starts it again some time later.
-                let _ = boot;
             }
         }
         Fault::Reconfigured => {
@@ -131,6 +99,46 @@ pub fn begin(world: &mut World, index: usize) {
         Fault::Restart | Fault::DiskForgot | Fault::TwoNodeSplit | Fault::TwoNodeMerge => {}
     }
     world.after(planned.lasts, Event::FaultEnd(index));
+}
+
+/// What a fault does to the network, if anything.
+fn disturb_network(world: &mut World, planned: &Planned) {
+    let (m, other, nodes) = (planned.machine, planned.other, world.plan.nodes);
+    match planned.fault {
+        Fault::Delay | Fault::Loss | Fault::Duplicate | Fault::Reorder => {
+            let delay = world.rng.between(5, 60);
+            let loss = world.rng.between(5, 30);
+            for from in 0..nodes {
+                for to in 0..nodes {
+                    let link = world.network.link(from, to);
+                    match planned.fault {
+                        Fault::Delay => (link.delay_ms, link.jitter_ms) = (delay, delay),
+                        Fault::Loss => link.loss_percent = loss,
+                        _ => (link.duplicate_percent, link.jitter_ms) = (loss, 20),
+                    }
+                }
+            }
+        }
+        Fault::OneWayCut => {
+            world.network.link(m, other).cut = true;
+        }
+        Fault::LinkCut => {
+            world.network.link(m, other).cut = true;
+            world.network.link(other, m).cut = true;
+        }
+        Fault::Partition => {
+            let minority = m % 2;
+            for from in 0..nodes {
+                for to in 0..nodes {
+                    let side = |i: usize| (i + minority) % nodes < nodes.div_ceil(2);
+                    if side(from) != side(to) {
+                        world.network.link(from, to).cut = true;
+                    }
+                }
+            }
+        }
+        _ => {}
+    }
 }
 
 /// The operator changes corosync.conf: the token, or how much a vote weighs. Where he cannot reach a
@@ -178,7 +186,13 @@ pub fn end(world: &mut World, index: usize) {
                 world.tally.count(Fault::TwoNodeMerge);
             }
             world.network.heal();
-            world.say(m, || "---- the network is whole".to_owned());
+            world.say(m, || format!("---- {:?} is over", planned.fault));
+            // The others last as long as they were to.
+            for other in world.plan.faults.clone() {
+                if !world.end_of_faults && (other.at..other.at + other.lasts).contains(&world.now) {
+                    disturb_network(world, &other);
+                }
+            }
         }
         Fault::SlowSchedule => world.slow_schedules = false,
         Fault::FenceSlow | Fault::FenceFailed | Fault::FenceHung | Fault::FenceLied => {

@@ -2,6 +2,7 @@
 
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::format::{SPEAKS, Versions};
+use rhapsody_node::replica::picture::Picture;
 use rhapsody_node::{Document, Executed, Heartbeat, Node, NodeId, Operation, OperationId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,8 +54,10 @@ pub struct Process {
     pub heartbeat: Heartbeat,
     /// The earliest wake-up that is scheduled.
     pub wake_at: u64,
+    /// When the node wants to be called, by its own clock.
+    pub deadline: u64,
     /// Its CIB when it was last looked at, under the key that this had.
-    pub known: Option<((u64, u64, u64, u64), String)>,
+    pub known: Option<((u64, u64, u64, u64), Picture)>,
 }
 
 pub struct Running {

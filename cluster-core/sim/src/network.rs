@@ -17,6 +17,10 @@ pub struct Link {
 #[derive(Debug, Default)]
 pub struct Network {
     links: BTreeMap<(usize, usize), Link>,
+    /// There is a second network, slower by so many milliseconds. What [`Link`] says is true of both.
+    pub second_ms: Option<u64>,
+    /// A machine whose cable to the first network is out, and whether the senders have noticed.
+    pub unplugged: Option<(usize, bool)>,
 }
 
 impl Network {
@@ -34,6 +38,13 @@ impl Network {
 
     pub fn heal(&mut self) {
         self.links.clear();
+    }
+
+    /// What each network that this packet takes adds to its delay. As the daemon does it, beats take all, and
+    /// the rest takes the first that is believed to work.
+    pub fn ways(&self, from: usize, to: usize, beat: bool) -> [Option<u64>; 2] {
+        let noticed = self.unplugged.filter(|(m, _)| [from, to].contains(m)).map(|(_, noticed)| noticed);
+        [noticed.is_none().then_some(0), self.second_ms.filter(|_| beat || noticed == Some(true))]
     }
 
     /// After how many milliseconds copies of this packet arrive.

@@ -32,6 +32,8 @@ pub struct Plan {
     /// More in `<resources>` and in `<constraints>`, as XML.
     pub more_resources: String,
     pub constraints: String,
+    /// Beats travel as bytes. To write and read them takes longer than all else, so most worlds do without.
+    pub writes_beats: bool,
     /// Who listens gets all that the nodes send.
     pub listener: Option<Sender<Sent>>,
 }
@@ -196,6 +198,7 @@ impl Plan {
             properties: Vec::new(),
             more_resources: String::new(),
             constraints: String::new(),
+            writes_beats: seed % 11 == 0,
             listener: None,
         }
     }

@@ -119,9 +119,8 @@ impl Node {
             return false;
         };
         let same = (node, flight_key(task, key));
-        let changes =
-            |(other, flight): (&(NodeId, String), &Flight)| other.0 == node && flight.changes(resource);
-        !dc.flights.contains_key(&same) && dc.flights.iter().any(changes)
+        let mut there = dc.flights.range((node, String::new())..).take_while(|(key, _)| key.0 == node);
+        !dc.flights.contains_key(&same) && there.any(|(_, flight)| flight.changes(resource))
     }
 
     /// The members that stay take over what ran on the one that leaves, and their agents are told of it:

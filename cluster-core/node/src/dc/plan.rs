@@ -2,7 +2,7 @@
 
 use super::fire::flight_key;
 use super::runner::Runner;
-use super::{Requested, hold, names};
+use super::{Dc, Requested, hold};
 use crate::replica::picture::Picture;
 use crate::replica::render::Reader;
 use crate::{Node, Output};
@@ -51,6 +51,7 @@ impl Node {
         }
         if dc.requested.as_ref().is_some_and(|r| now >= r.at + PLAN_TIMEOUT_MS) {
             dc.requested = None;
+            dc.dirty_since.get_or_insert(now);
         }
         let Some(since) = dc.dirty_since else { return };
         if dc.requested.is_some() || (dc.runner.is_none() && now < self.plan_not_before()) {
@@ -96,10 +97,10 @@ impl Node {
             return None;
         }
         let dc = self.dc.as_ref()?;
-        let since = dc.dirty_since?;
-        if dc.requested.is_some() {
-            return None;
+        if let Some(requested) = &dc.requested {
+            return Some(requested.at + PLAN_TIMEOUT_MS);
         }
+        let since = dc.dirty_since?;
         if dc.runner.is_some() || !dc.flights.is_empty() {
             let until = [since + LANDING_MS, since + OWED_MS];
             return until.into_iter().find(|at| *at > self.now.mono_ms);
@@ -131,20 +132,15 @@ impl Node {
         }
     }
 
-    fn begin_transition(&mut self, transition: Transition) {
+    fn begin_transition(&mut self, mut transition: Transition) {
         let now = self.now.mono_ms;
         let wall_s = self.wall_s();
         let recheck = self.recheck_interval_ms();
         let frozen = self.frozen_resources();
         let node_limit = Some(self.node_action_limit());
         let number = self.transitions + 1;
-        let mut runner = Runner::new(transition, number);
-        runner.node_limit = node_limit;
-        names::as_started(&mut runner.transition, |action| {
-            self.action_node(action).and_then(|node| self.replica.status.parts.get(&node))
-        });
-        hold::stops(&mut runner.transition, |action| self.is_under_way(action));
-        let transition = &runner.transition;
+        self.name_instances(&mut transition);
+        hold::stops(&mut transition, |action| self.is_under_way(action));
         let Some(dc) = &mut self.dc else { return };
         dc.frozen = frozen;
         let at = transition.recheck_at.map(|at| {
@@ -159,7 +155,7 @@ impl Node {
         }
         self.transitions = number;
         let actions = transition.actions.len();
-        dc.runner = Some(runner);
+        dc.runner.insert(Runner::new(transition, number)).node_limit = node_limit;
         self.event(
             "transition",
             format!("transition {number}: {actions} actions"),
@@ -171,9 +167,10 @@ impl Node {
 
     /// An earlier transition has begun it, and it has not ended.
     fn is_under_way(&self, action: &Action) -> bool {
-        let Some((dc, node)) = self.dc.as_ref().zip(self.action_node(action)) else { return false };
+        let flies =
+            |(dc, node): (&Dc, _)| dc.flights.contains_key(&(node, flight_key(&action.task, &action.key)));
         matches!(action.task.as_str(), "start" | "promote")
-            && dc.flights.contains_key(&(node, flight_key(&action.task, &action.key)))
+            && self.dc.as_ref().zip(self.action_node(action)).is_some_and(flies)
     }
 
     /// `node-action-limit`; without it twice the cores of this node, as the others will have as many.

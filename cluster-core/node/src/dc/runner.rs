@@ -2,9 +2,13 @@
 //!
 //! Pure bookkeeping. Aborted means: what flies lands, what waits is dropped; only what completes a
 //! thing that was begun (a priority of [`COMPLETES`]: the notification after a promotion) still goes.
+//!
+//! It is asked after every input of the node, and a large cluster begins with tens of thousands of probes:
+//! only [`Runner::new`] looks at the whole graph.
 
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Actions of this priority are carried out although the transition was aborted, as Pacemaker does:
 /// an agent that was told "before" must be told "after" too.
@@ -18,28 +22,136 @@ enum State {
     Failed,
 }
 
+/// Which of a node's limits an action counts against; each kind also against those before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Load {
+    Nothing,
+    Operation,
+    Migration,
+}
+
+/// What is known of the action at the same place in the transition.
+#[derive(Debug)]
+struct Step {
+    state: State,
+    load: Load,
+    /// Its place in [`Runner::lanes`].
+    lane: usize,
+    /// Inputs that are not confirmed yet.
+    missing: usize,
+    followers: Vec<usize>,
+}
+
+/// The most important first, of equal priority in synapse order.
+type Turn = (Reverse<i32>, usize);
+
+/// The actions of one node.
+#[derive(Debug, Default)]
+struct Lane {
+    /// Those that wait for nothing but room, by [`Load`].
+    free: [BTreeSet<Turn>; 3],
+    operations: u32,
+    migrations: u32,
+}
+
 #[derive(Debug)]
 pub(crate) struct Runner {
-    pub transition: Transition,
+    transition: Transition,
     pub number: u32,
-    states: Vec<State>,
+    steps: Vec<Step>,
     index: BTreeMap<ActionId, usize>,
+    lanes: Vec<Lane>,
+    /// Pseudo actions whose inputs are confirmed.
+    passing: Vec<usize>,
+    flying: BTreeSet<usize>,
     pub aborted: Option<String>,
     /// So many operations run on a node at once.
     pub node_limit: Option<u32>,
 }
 
 impl Runner {
-    pub fn new(mut transition: Transition, number: u32) -> Runner {
-        transition.actions.iter_mut().for_each(name_as_history_does);
-        let index = transition.actions.iter().enumerate().map(|(i, a)| (a.id, i)).collect();
-        let states = vec![State::Waiting; transition.actions.len()];
-        Runner { transition, number, states, index, aborted: None, node_limit: None }
+    pub fn new(transition: Transition, number: u32) -> Runner {
+        let actions = &transition.actions;
+        let index: BTreeMap<ActionId, usize> = actions.iter().enumerate().map(|(i, a)| (a.id, i)).collect();
+        let mut nodes = BTreeMap::new();
+        let mut steps: Vec<Step> = Vec::with_capacity(actions.len());
+        for action in actions {
+            let next = nodes.len();
+            let lane = *nodes.entry(action.node.as_deref()).or_insert(next);
+            steps.push(Step {
+                state: State::Waiting,
+                load: load(action),
+                lane,
+                missing: 0,
+                followers: Vec::new(),
+            });
+        }
+        for (i, action) in actions.iter().enumerate() {
+            // An input that is not in the graph was optional.
+            for input in action.inputs.iter().filter_map(|id| index.get(id)) {
+                steps[*input].followers.push(i);
+                steps[i].missing += 1;
+            }
+        }
+        let lanes = nodes.values().map(|_| Lane::default()).collect();
+        let (passing, flying) = (Vec::new(), BTreeSet::new());
+        let mut runner = Runner {
+            transition,
+            number,
+            steps,
+            index,
+            lanes,
+            passing,
+            flying,
+            aborted: None,
+            node_limit: None,
+        };
+        (0..runner.steps.len()).for_each(|i| runner.offer(i));
+        runner
+    }
+
+    fn turn(&self, i: usize) -> Turn {
+        (Reverse(self.transition.actions[i].priority), i)
+    }
+
+    /// If it waits for no input any more, [`ready`](Self::ready) finds it from now on.
+    fn offer(&mut self, i: usize) {
+        let (step, turn) = (&self.steps[i], self.turn(i));
+        if step.missing > 0 || step.state != State::Waiting {
+            return;
+        }
+        if self.transition.actions[i].kind == ActionKind::Pseudo {
+            self.passing.push(i);
+        } else {
+            self.lanes[step.lane].free[step.load as usize].insert(turn);
+        }
     }
 
     fn set(&mut self, id: ActionId, state: State) {
-        if let Some(i) = self.index.get(&id) {
-            self.states[*i] = state;
+        let Some(&i) = self.index.get(&id) else { return };
+        let turn = self.turn(i);
+        let step = &mut self.steps[i];
+        let lane = &mut self.lanes[step.lane];
+        let (operation, migration) = (step.load >= Load::Operation, step.load == Load::Migration);
+        match step.state {
+            State::Waiting => drop(lane.free[step.load as usize].remove(&turn)),
+            State::Flying => {
+                self.flying.remove(&i);
+                lane.operations -= u32::from(operation);
+                lane.migrations -= u32::from(migration);
+            }
+            State::Confirmed | State::Failed => return,
+        }
+        step.state = state;
+        if state == State::Flying {
+            self.flying.insert(i);
+            lane.operations += u32::from(operation);
+            lane.migrations += u32::from(migration);
+        } else if state == State::Confirmed {
+            for follower in std::mem::take(&mut step.followers) {
+                self.steps[follower].missing -= 1;
+                self.offer(follower);
+            }
         }
     }
 
@@ -47,75 +159,30 @@ impl Runner {
     /// caller says with [`flies`](Self::flies) or [`confirm`](Self::confirm) what became of them.
     pub fn ready(&mut self) -> Vec<Action> {
         let at_least = if self.aborted.is_some() { COMPLETES } else { i32::MIN };
-        let mut ready: Vec<usize> = Vec::new();
-        loop {
-            let mut progress = false;
-            ready.clear();
-            for i in 0..self.states.len() {
-                let action = &self.transition.actions[i];
-                if self.states[i] != State::Waiting
-                    || action.priority < at_least
-                    || !action.inputs.iter().all(|id| self.is_confirmed(*id))
-                {
-                    continue;
-                }
-                if action.kind == ActionKind::Pseudo {
-                    self.states[i] = State::Confirmed;
-                    progress = true;
-                } else {
-                    ready.push(i);
-                }
-            }
-            if !progress {
-                break;
-            }
-        }
-        // Stable: of equal priority in synapse order.
-        ready.sort_by_key(|i| std::cmp::Reverse(self.transition.actions[*i].priority));
-        let flying = self.flying();
-        let room = match self.transition.batch_limit {
-            0 => usize::MAX,
-            limit => (limit as usize).saturating_sub(flying),
-        };
-        let mut migrations = self.flying_by_node(is_migration);
-        let mut busy = self.flying_by_node(is_operation);
-        let mut fired = Vec::new();
-        for i in ready {
-            if fired.len() >= room {
-                break;
-            }
+        while let Some(i) = self.passing.pop() {
             let action = &self.transition.actions[i];
-            let node = action.node.as_deref().unwrap_or_default();
-            let there = |by_node: &BTreeMap<String, u32>| by_node.get(node).copied().unwrap_or(0);
-            let migrations_full =
-                self.transition.migration_limit.is_some_and(|max| there(&migrations) >= max);
-            let node_full = self.node_limit.is_some_and(|max| there(&busy) >= max);
-            if (is_migration(action) && migrations_full) || (is_operation(action) && node_full) {
-                continue;
-            }
-            for (counts, by_node) in
-                [(is_migration(action), &mut migrations), (is_operation(action), &mut busy)]
-            {
-                *by_node.entry(node.to_owned()).or_insert(0) += u32::from(counts);
-            }
-            fired.push(action.clone());
-        }
-        fired
-    }
-
-    fn flying_by_node(&self, counts: fn(&Action) -> bool) -> BTreeMap<String, u32> {
-        let mut by_node = BTreeMap::new();
-        for (action, state) in self.transition.actions.iter().zip(&self.states) {
-            if let (State::Flying, true, Some(node)) = (state, counts(action), &action.node) {
-                *by_node.entry(node.clone()).or_insert(0) += 1;
+            if action.priority >= at_least {
+                self.confirm(action.id);
             }
         }
-        by_node
-    }
-
-    fn is_confirmed(&self, id: ActionId) -> bool {
-        // An input that is not in the graph was optional.
-        self.index.get(&id).is_none_or(|i| self.states[*i] == State::Confirmed)
+        let room =
+            |limit: Option<u32>, used: u32| limit.map_or(usize::MAX, |max| max.saturating_sub(used) as usize);
+        let mut ready: Vec<Turn> = Vec::new();
+        for lane in &self.lanes {
+            let free =
+                |load: Load| lane.free[load as usize].iter().copied().take_while(|t| t.0.0 >= at_least);
+            let operations = room(self.node_limit, lane.operations);
+            let migrations = room(self.transition.migration_limit, lane.migrations).min(operations);
+            let mut here: Vec<Turn> = free(Load::Operation).take(operations).collect();
+            here.extend(free(Load::Migration).take(migrations));
+            here.sort_unstable();
+            ready.extend(here.into_iter().take(operations).chain(free(Load::Nothing)));
+        }
+        ready.sort_unstable();
+        if self.transition.batch_limit > 0 {
+            ready.truncate((self.transition.batch_limit as usize).saturating_sub(self.flying()));
+        }
+        ready.into_iter().map(|(_, i)| self.transition.actions[i].clone()).collect()
     }
 
     pub fn flies(&mut self, id: ActionId) {
@@ -137,39 +204,33 @@ impl Runner {
     }
 
     pub fn flying(&self) -> usize {
-        self.states.iter().filter(|s| **s == State::Flying).count()
+        self.flying.len()
     }
 
     /// The flying action that this is the result of.
     pub fn flying_action(&self, is_it: impl Fn(&Action) -> bool) -> Option<ActionId> {
-        self.transition
-            .actions
-            .iter()
-            .zip(&self.states)
-            .find(|(a, s)| **s == State::Flying && is_it(a))
-            .map(|(a, _)| a.id)
+        self.flying.iter().map(|i| &self.transition.actions[*i]).find(|a| is_it(a)).map(|a| a.id)
     }
 
     /// After an abort: something that flies will be followed by what completes it.
     pub fn owes(&self) -> bool {
-        let mut comes: Vec<bool> = self.states.iter().map(|s| *s == State::Flying).collect();
-        // Each round follows the inputs one step further.
-        for _ in 0..self.states.len() {
-            let follows = (0..self.states.len()).find(|i| {
-                let action = &self.transition.actions[*i];
-                let input = |id: &ActionId| match self.index.get(id) {
-                    Some(i) => comes[*i] || self.states[*i] == State::Confirmed,
-                    None => true,
-                };
-                !comes[*i]
-                    && self.states[*i] == State::Waiting
-                    && action.priority >= COMPLETES
-                    && action.inputs.iter().all(input)
-            });
-            match follows {
-                Some(i) if self.transition.actions[i].kind != ActionKind::Pseudo => return true,
-                Some(i) => comes[i] = true,
-                None => return false,
+        let completes = |i: &usize| self.transition.actions[*i].priority >= COMPLETES;
+        let mut first = self.lanes.iter().flat_map(|lane| &lane.free).filter_map(BTreeSet::first);
+        if first.any(|(_, i)| completes(i)) {
+            return true;
+        }
+        let mut comes: Vec<usize> = self.flying.iter().copied().collect();
+        comes.extend(self.passing.iter().filter(|i| completes(i)));
+        let mut missing = BTreeMap::new();
+        while let Some(i) = comes.pop() {
+            for follower in self.steps[i].followers.iter().copied().filter(completes) {
+                let left = missing.entry(follower).or_insert(self.steps[follower].missing);
+                *left -= 1;
+                match self.transition.actions[follower].kind {
+                    _ if *left > 0 => {}
+                    ActionKind::Pseudo => comes.push(follower),
+                    _ => return true,
+                }
             }
         }
         false
@@ -182,173 +243,17 @@ impl Runner {
 
     /// Actions that were never carried out.
     pub fn left_over(&self) -> usize {
-        self.states.iter().filter(|s| matches!(s, State::Waiting)).count()
+        self.steps.iter().filter(|step| step.state == State::Waiting).count()
     }
 }
 
-fn is_operation(action: &Action) -> bool {
-    action.kind == ActionKind::Resource
-}
-
-fn is_migration(action: &Action) -> bool {
-    matches!(action.task.as_str(), "migrate_to" | "migrate_from")
-}
-
-/// The first operations of an anonymous clone are planned by instance (`redis:1_start_0`); in the
-/// history, and to its agents, it has one name on every node (`redis_start_0`).
-fn name_as_history_does(action: &mut Action) {
-    let Some(resource) = &action.resource else { return };
-    let Some(long_id) = &resource.long_id else { return };
-    let rest = action.key.strip_prefix(long_id.as_str()).filter(|rest| rest.starts_with('_'));
-    if let Some(key) = rest.map(|rest| format!("{}{rest}", resource.id)) {
-        action.key = key;
+fn load(action: &Action) -> Load {
+    match (action.kind, action.task.as_str()) {
+        (ActionKind::Resource, "migrate_to" | "migrate_from") => Load::Migration,
+        (ActionKind::Resource, _) => Load::Operation,
+        _ => Load::Nothing,
     }
-}
-
-/// The action is about a resource by this name.
-pub(super) fn rename(action: &mut Action, name: &str) {
-    let Some(resource) = &mut action.resource else { return };
-    if let Some(rest) = action.key.strip_prefix(&resource.id).filter(|rest| rest.starts_with('_')) {
-        action.key = format!("{name}{rest}");
-    }
-    name.clone_into(&mut resource.id);
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// `1 2<1 3<1,2!` is action 1, action 2 after 1, action 3 after both; `p` makes it pseudo, `!` raises its priority.
-    fn graph(text: &str) -> Runner {
-        let actions = text
-            .split_whitespace()
-            .map(|word| {
-                let (head, inputs) = word.split_once('<').unwrap_or((word, ""));
-                let id: u32 = head.trim_matches(|c: char| !c.is_ascii_digit()).parse().unwrap();
-                Action {
-                    id: ActionId(id),
-                    kind: if head.contains('p') { ActionKind::Pseudo } else { ActionKind::Resource },
-                    task: if head.contains('m') { "migrate_to".into() } else { "start".into() },
-                    key: format!("r{id}_start_0"),
-                    internal_key: None,
-                    node: Some("n1".into()),
-                    node_id: None,
-                    router_node: None,
-                    resource: None,
-                    params: BTreeMap::new(),
-                    reason: None,
-                    downed: Vec::new(),
-                    priority: if head.contains('!') { 10 } else { 0 },
-                    inputs: inputs.split(',').filter_map(|i| i.parse().ok().map(ActionId)).collect(),
-                }
-            })
-            .collect();
-        Runner::new(Transition { actions, ..Transition::default() }, 1)
-    }
-
-    fn fire(runner: &mut Runner) -> String {
-        let ready = runner.ready();
-        for a in &ready {
-            runner.flies(a.id);
-        }
-        ready.iter().map(|a| a.id.0.to_string()).collect::<Vec<_>>().join(" ")
-    }
-
-    #[test]
-    fn inputs_are_awaited_and_pseudo_actions_pass() {
-        let mut r = graph("1 2p<1 3<2 4");
-        assert_eq!(fire(&mut r), "1 4");
-        assert_eq!(fire(&mut r), "");
-        r.confirm(ActionId(1));
-        assert_eq!(fire(&mut r), "3");
-        r.confirm(ActionId(3));
-        assert!(!r.is_over());
-        r.confirm(ActionId(4));
-        assert!(r.is_over());
-        assert_eq!(r.left_over(), 0);
-    }
-
-    #[test]
-    fn the_important_goes_first_and_limits_hold() {
-        let mut r = graph("1 2! 3!");
-        r.transition.batch_limit = 2;
-        assert_eq!(fire(&mut r), "2 3");
-        assert_eq!(fire(&mut r), "");
-        r.confirm(ActionId(3));
-        assert_eq!(fire(&mut r), "1");
-        let mut r = graph("1m 2m 3");
-        r.transition.migration_limit = Some(1);
-        assert_eq!(fire(&mut r), "1 3");
-        let mut r = graph("1 2 3 4!");
-        (r.node_limit, r.transition.actions[1].node) = (Some(1), Some("n2".into()));
-        assert_eq!(fire(&mut r), "4 2");
-        r.confirm(ActionId(4));
-        assert_eq!(fire(&mut r), "1");
-    }
-
-    #[test]
-    fn an_abort_lets_the_running_finish_and_drops_the_rest() {
-        let mut r = graph("1 2<1");
-        fire(&mut r);
-        r.abort("test");
-        assert!(!r.is_over());
-        r.confirm(ActionId(1));
-        assert_eq!(fire(&mut r), "");
-        assert!(r.is_over());
-        assert_eq!(r.left_over(), 1);
-    }
-
-    #[test]
-    fn an_abort_still_completes_what_was_begun() {
-        let mut r = graph("1 2<1 3<2 4<1");
-        r.transition.actions[1].priority = COMPLETES;
-        r.transition.actions[2].priority = COMPLETES;
-        fire(&mut r);
-        r.abort("the promotion changed an attribute");
-        r.confirm(ActionId(1));
-        assert_eq!(fire(&mut r), "2");
-        r.confirm(ActionId(2));
-        assert_eq!(fire(&mut r), "3");
-        r.confirm(ActionId(3));
-        assert!(r.is_over());
-        assert_eq!(r.left_over(), 1);
-    }
-
-    #[test]
-    fn what_completes_a_thing_is_owed_as_long_as_that_can_be_done() {
-        let mut r = graph("1 2p<1 3<2 4 5<6 6");
-        for (i, priority) in [(1, COMPLETES), (2, COMPLETES), (4, COMPLETES)] {
-            r.transition.actions[i].priority = priority;
-        }
-        r.flies(ActionId(1));
-        r.flies(ActionId(4));
-        r.abort("test");
-        assert!(r.owes(), "3 follows 1 by way of 2");
-        r.fail(ActionId(1));
-        assert!(!r.owes(), "nothing follows 4, and 6 will never be done");
-    }
-
-    #[test]
-    fn an_anonymous_instance_has_one_name_on_every_node() {
-        let mut t = graph("1").transition;
-        let action = &mut t.actions[0];
-        action.key = "redis:1_monitor_0".to_owned();
-        let resource = rhapsody_transition::ActionResource {
-            id: "redis".to_owned(),
-            long_id: Some("redis:1".to_owned()),
-            class: "ocf".to_owned(),
-            provider: None,
-            agent: "redis".to_owned(),
-        };
-        action.resource = Some(resource);
-        assert_eq!(Runner::new(t, 1).transition.actions[0].key, "redis_monitor_0");
-    }
-
-    #[test]
-    fn a_failure_stops_what_depends_on_it() {
-        let mut r = graph("1 2<1");
-        fire(&mut r);
-        r.fail(ActionId(1));
-        assert!(r.is_over());
-    }
-}
+mod tests;

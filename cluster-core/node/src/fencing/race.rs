@@ -48,11 +48,11 @@ impl Node {
         let other = if one.id == self.me() { other.id } else { one.id };
         let cib = &self.replica.held.cib;
         let acts = view.quorum.quorate || cib.property("no-quorum-policy") == Some("ignore");
-        let can_fence = self.replica.fences() && !devices::devices(cib, self.wall_s()).is_empty();
+        let can_fence = || self.replica.fences() && !devices::devices(cib, self.wall_s()).is_empty();
         let part = self.replica.status.parts.get(&other);
         let is_lost = !view.members.contains_key(&other)
             && part.is_none_or(|part| part.expected && !part.fenced && !part.away);
-        if acts && can_fence && is_lost && !self.has_bug(Bug::AcknowledgesInDuels) {
+        if acts && is_lost && can_fence() && !self.has_bug(Bug::AcknowledgesInDuels) {
             self.membership.installed_at.max(self.awaited_until(other)) + DUEL_MS
         } else {
             0

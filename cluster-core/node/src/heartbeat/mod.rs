@@ -20,6 +20,8 @@ use crate::format::{self, Versions};
 use crate::{Config, Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+pub use wire::Beat;
 
 /// What a node tells about itself with each beat.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,7 +70,7 @@ pub struct Row {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Connectivity {
     /// This node's own row and every row heard within `token`, directly or through others.
-    pub rows: BTreeMap<NodeId, Row>,
+    pub rows: BTreeMap<NodeId, Arc<Row>>,
     /// When each peer was last heard directly, monotonic.
     pub last_heard: BTreeMap<NodeId, u64>,
     /// The longest time this machine did not run since the last report; 0 if it was on time.
@@ -84,12 +86,13 @@ pub struct Heartbeat {
     interval_ms: u64,
     #[cfg(debug_assertions)]
     bugs: crate::config::Bugs,
-    beacon: Beacon,
+    /// What this node says of itself.
+    own: Arc<Row>,
     sequence: u64,
     next_beat: u64,
     last_poll: Option<u64>,
     late_ms: u64,
-    reported: Option<BTreeMap<NodeId, Row>>,
+    reported: Option<BTreeMap<NodeId, Arc<Row>>>,
     /// Something may differ from what was reported.
     dirty: bool,
     /// Rows of others, with the number of the beat that they came from and when they changed here.
@@ -108,7 +111,7 @@ struct PeerState {
 
 #[derive(Debug)]
 struct HeardRow {
-    row: Row,
+    row: Arc<Row>,
     sequence: u64,
     seen: u64,
 }
@@ -143,12 +146,15 @@ impl Heartbeat {
             interval_ms: interval_ms(config.corosync.token_ms),
             #[cfg(debug_assertions)]
             bugs: config.bugs,
-            beacon: Beacon {
-                incarnation: config.incarnation,
-                corosync: config.corosync.version,
-                speaks: config.speaks,
-                ..Beacon::default()
-            },
+            own: Arc::new(Row {
+                hears: BTreeSet::new(),
+                beacon: Beacon {
+                    incarnation: config.incarnation,
+                    corosync: config.corosync.version,
+                    speaks: config.speaks,
+                    ..Beacon::default()
+                },
+            }),
             sequence: 0,
             next_beat: 0,
             last_poll: None,
@@ -161,8 +167,8 @@ impl Heartbeat {
 
     /// From [`crate::Output::Advertise`]; the next [`poll`](Self::poll) sends it at once.
     pub fn advertise(&mut self, beacon: Beacon) {
-        if beacon != self.beacon {
-            self.beacon = beacon;
+        if beacon != self.own.beacon {
+            Arc::make_mut(&mut self.own).beacon = beacon;
             self.dirty = true;
             self.next_beat = 0;
         }
@@ -173,6 +179,7 @@ impl Heartbeat {
         let listed = |id: &NodeId| corosync.nodes.iter().any(|peer| peer.id == *id);
         self.peers.retain(|id, _| listed(id));
         self.rows.retain(|id, _| listed(id));
+        Arc::make_mut(&mut self.own).hears.retain(listed);
         for peer in corosync.nodes.iter().filter(|peer| peer.id != self.id) {
             self.peers.entry(peer.id).or_default();
         }
@@ -189,7 +196,13 @@ impl Heartbeat {
 
     /// A beat arrived (already authenticated). Anything unreadable is ignored.
     pub fn receive(&mut self, now_ms: u64, from: NodeId, bytes: &[u8]) {
-        let Some(beat) = wire::decode(bytes) else { return };
+        if let Some(beat) = Beat::read(bytes) {
+            self.take(now_ms, from, &beat);
+        }
+    }
+
+    /// As [`receive`](Self::receive), of a beat that is read already.
+    pub fn take(&mut self, now_ms: u64, from: NodeId, beat: &Beat) {
         if !self.peers.contains_key(&from) {
             return;
         }
@@ -204,8 +217,8 @@ impl Heartbeat {
                 peer.trusted_from = 0;
             }
         }
-        self.learn(now_ms, from, beat.sequence, beat.row);
-        for (id, sequence, row) in beat.rows {
+        self.learn(now_ms, from, beat.sequence, &beat.row);
+        for &(id, sequence, ref row) in &beat.rows {
             if id != self.id && id != from && self.peers.contains_key(&id) {
                 self.learn(now_ms, id, sequence, row);
             }
@@ -217,7 +230,7 @@ impl Heartbeat {
     pub fn heard(&mut self, now_ms: u64, from: NodeId) {
         let token = self.token_ms;
         let speaks = self.rows.get(&from).map(|heard| heard.row.beacon.speaks);
-        let understood = speaks.is_some_and(|speaks| self.beacon.speaks.common(speaks).is_some());
+        let understood = speaks.is_some_and(|speaks| self.own.beacon.speaks.common(speaks).is_some());
         if let Some(peer) = self.peers.get_mut(&from) {
             if !understood {
                 // Nor does it count that an earlier life was.
@@ -234,17 +247,27 @@ impl Heartbeat {
     /// Beats to send now. Call it at [`deadline`](Self::deadline) at the latest, and after
     /// [`receive`](Self::receive).
     pub fn poll(&mut self, now_ms: u64) -> Vec<(NodeId, Vec<u8>)> {
+        let Some(bytes) = self.due(now_ms).map(|beat| beat.write()) else { return Vec::new() };
+        self.peers().map(|id| (id, bytes.clone())).collect()
+    }
+
+    /// To whom each beat goes.
+    pub fn peers(&self) -> impl Iterator<Item = NodeId> {
+        self.peers.keys().copied()
+    }
+
+    /// As [`poll`](Self::poll), with the beat not yet written.
+    pub fn due(&mut self, now_ms: u64) -> Option<Beat> {
         self.notice_time(now_ms);
         self.judge(now_ms);
         if now_ms < self.next_beat {
-            return Vec::new();
+            return None;
         }
         self.next_beat = now_ms + self.interval_ms;
         self.sequence += 1;
         let rows = self.rows.iter().filter(|(id, _)| self.peers.get(id).is_some_and(|p| p.heard));
-        let bytes =
-            wire::encode(self.sequence, &self.own_row(), rows.map(|(id, r)| (*id, r.sequence, &r.row)));
-        self.peers.keys().map(|id| (*id, bytes.clone())).collect()
+        let rows = rows.map(|(id, heard)| (*id, heard.sequence, heard.row.clone())).collect();
+        Some(Beat { sequence: self.sequence, row: self.own.clone(), rows })
     }
 
     /// When to call [`poll`](Self::poll) next.
@@ -261,13 +284,14 @@ impl Heartbeat {
     pub fn changed(&mut self, now_ms: u64) -> Option<Connectivity> {
         self.judge(now_ms);
         let token = self.token_ms;
-        let expired = self.rows.values().any(|r| now_ms.saturating_sub(r.seen) > token);
+        let is_reported = |id| self.reported.as_ref().is_some_and(|rows| rows.contains_key(id));
+        let expired =
+            self.rows.iter().any(|(id, r)| now_ms.saturating_sub(r.seen) > token && is_reported(id));
         if !self.dirty && !expired && self.late_ms == 0 {
             return None;
         }
         self.dirty = false;
-        let mut rows: BTreeMap<NodeId, Row> = BTreeMap::new();
-        rows.insert(self.id, self.own_row());
+        let mut rows = BTreeMap::from([(self.id, self.own.clone())]);
         for (id, heard) in &self.rows {
             // A row is as fresh as its last news; one that nobody renews any more says nothing.
             if now_ms.saturating_sub(heard.seen) <= self.token_ms {
@@ -283,22 +307,19 @@ impl Heartbeat {
         Some(Connectivity { rows, last_heard, late_ms })
     }
 
-    fn own_row(&self) -> Row {
-        let hears = self.peers.iter().filter(|(_, p)| p.heard).map(|(id, _)| *id).collect();
-        Row { beacon: self.beacon.clone(), hears }
-    }
-
-    fn learn(&mut self, now_ms: u64, id: NodeId, sequence: u64, row: Row) {
-        let newer = self.rows.get(&id).is_none_or(|old| {
-            (row.beacon.incarnation, sequence) > (old.row.beacon.incarnation, old.sequence)
-        });
-        if newer {
-            let token = self.token_ms;
-            self.dirty |= self
-                .rows
-                .get(&id)
-                .is_none_or(|old| old.row != row || now_ms.saturating_sub(old.seen) > token);
-            self.rows.insert(id, HeardRow { row, sequence, seen: now_ms });
+    fn learn(&mut self, now_ms: u64, id: NodeId, sequence: u64, row: &Arc<Row>) {
+        let Some(old) = self.rows.get_mut(&id) else {
+            self.rows.insert(id, HeardRow { row: row.clone(), sequence, seen: now_ms });
+            self.dirty = true;
+            return;
+        };
+        if (row.beacon.incarnation, sequence) > (old.row.beacon.incarnation, old.sequence) {
+            self.dirty |= now_ms.saturating_sub(old.seen) > self.token_ms;
+            (old.sequence, old.seen) = (sequence, now_ms);
+            if old.row != *row {
+                old.row = row.clone();
+                self.dirty = true;
+            }
         }
     }
 
@@ -323,10 +344,11 @@ impl Heartbeat {
 
     fn judge(&mut self, now_ms: u64) {
         let suspect = suspect_after_ms(self.token_ms);
-        for peer in self.peers.values_mut() {
+        for (id, peer) in &mut self.peers {
             let fresh = peer.last_heard.is_some_and(|at| now_ms.saturating_sub(at) < suspect);
             if peer.heard && !fresh {
                 peer.heard = false;
+                Arc::make_mut(&mut self.own).hears.remove(id);
                 self.dirty = true;
                 peer.losses = (peer.losses + 1).min(4);
                 // A flapping link has to prove itself for longer each time, up to eight tokens.
@@ -335,6 +357,7 @@ impl Heartbeat {
                 self.next_beat = 0;
             } else if !peer.heard && fresh && now_ms >= peer.trusted_from {
                 peer.heard = true;
+                Arc::make_mut(&mut self.own).hears.insert(*id);
                 self.dirty = true;
                 // The peer waits for nothing more than to be told so.
                 self.next_beat = 0;

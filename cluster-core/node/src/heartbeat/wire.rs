@@ -7,11 +7,14 @@ use super::{Beacon, Row};
 use crate::{DATAGRAM_MAX, NodeId, format};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-pub(super) struct Beat {
-    pub sequence: u64,
-    pub row: Row,
-    pub rows: Vec<(NodeId, u64, Row)>,
+/// The sender's own row, and those that it has heard, each with the number of the beat that it is from.
+#[derive(Debug)]
+pub struct Beat {
+    pub(super) sequence: u64,
+    pub(super) row: Arc<Row>,
+    pub(super) rows: Vec<(NodeId, u64, Arc<Row>)>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -39,37 +42,38 @@ struct Wire {
 /// What the head of a longer list takes more than that of an empty one.
 const LIST_BYTES: usize = 2;
 
-pub(super) fn encode<'a>(
-    sequence: u64,
-    own: &'a Row,
-    others: impl Iterator<Item = (NodeId, u64, &'a Row)>,
-) -> Vec<u8> {
-    let rows: Vec<(NodeId, u64, &Row)> = std::iter::once((0, sequence, own)).chain(others).collect();
-    let ids: BTreeSet<NodeId> = rows.iter().flat_map(|(_, _, row)| &row.hears).copied().collect();
-    let mut wire = Wire { ids: ids.into_iter().collect(), rows: Vec::new() };
-    let mut room = DATAGRAM_MAX.saturating_sub(format::write(&wire).len() + LIST_BYTES);
-    for (id, sequence, row) in rows {
-        let row = wire.row(id, sequence, row);
-        let bytes = format::write(&row).len();
-        // What does not fit is left out: the peers have these rows from their owners.
-        if bytes > room && !wire.rows.is_empty() {
-            break;
+impl Beat {
+    /// One datagram, with as many rows as fit.
+    pub fn write(&self) -> Vec<u8> {
+        let others = self.rows.iter().map(|(id, sequence, row)| (*id, *sequence, &**row));
+        let rows: Vec<(NodeId, u64, &Row)> =
+            std::iter::once((0, self.sequence, &*self.row)).chain(others).collect();
+        let ids: BTreeSet<NodeId> = rows.iter().flat_map(|(_, _, row)| &row.hears).copied().collect();
+        let mut wire = Wire { ids: ids.into_iter().collect(), rows: Vec::new() };
+        let mut room = DATAGRAM_MAX.saturating_sub(format::write(&wire).len() + LIST_BYTES);
+        for (id, sequence, row) in rows {
+            let row = wire.row(id, sequence, row);
+            let bytes = format::write(&row).len();
+            // What does not fit is left out: the peers have these rows from their owners.
+            if bytes > room && !wire.rows.is_empty() {
+                break;
+            }
+            room = room.saturating_sub(bytes);
+            wire.rows.push(row);
         }
-        room = room.saturating_sub(bytes);
-        wire.rows.push(row);
+        format::write(&wire)
     }
-    format::write(&wire)
-}
 
-pub(super) fn decode(bytes: &[u8]) -> Option<Beat> {
-    let wire: Wire = format::read(bytes)?;
-    let mut rows = wire.rows.into_iter().map(|row| {
-        let is_set = |i: usize| row.hears.get(i / 8).is_some_and(|byte| byte >> (i % 8) & 1 == 1);
-        let hears = wire.ids.iter().enumerate().filter(|(i, _)| is_set(*i)).map(|(_, id)| *id).collect();
-        (row.id, row.sequence, Row { beacon: row.beacon, hears })
-    });
-    let (_, sequence, row) = rows.next()?;
-    Some(Beat { sequence, row, rows: rows.collect() })
+    pub fn read(bytes: &[u8]) -> Option<Beat> {
+        let wire: Wire = format::read(bytes)?;
+        let mut rows = wire.rows.into_iter().map(|row| {
+            let is_set = |i: usize| row.hears.get(i / 8).is_some_and(|byte| byte >> (i % 8) & 1 == 1);
+            let hears = wire.ids.iter().enumerate().filter(|(i, _)| is_set(*i)).map(|(_, id)| *id).collect();
+            (row.id, row.sequence, Arc::new(Row { beacon: row.beacon, hears }))
+        });
+        let (_, sequence, row) = rows.next()?;
+        Some(Beat { sequence, row, rows: rows.collect() })
+    }
 }
 
 impl Wire {

@@ -97,13 +97,15 @@ impl Node {
         request: u64,
         plan: &Result<Box<Transition>, String>,
     ) -> bool {
-        let Some(stopping_alone) = &mut self.local.stopping_alone else { return false };
-        if stopping_alone.request != Some(request) {
+        if self.local.stopping_alone.as_ref().is_none_or(|alone| alone.request != Some(request)) {
             return false;
         }
-        if let Ok(transition) = plan {
+        if let Ok(mut transition) = plan.clone() {
             self.transitions += 1;
-            stopping_alone.runner = Some(Runner::new((**transition).clone(), self.transitions));
+            self.name_instances(&mut transition);
+            if let Some(stopping_alone) = &mut self.local.stopping_alone {
+                stopping_alone.runner = Some(Runner::new(*transition, self.transitions));
+            }
         }
         self.fire_stopping_alone();
         true

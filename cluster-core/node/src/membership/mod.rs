@@ -496,7 +496,7 @@ impl Node {
             .excluded
             .insert(from, (self.now.mono_ms + 2 * self.config.corosync.token_ms, incarnation));
         if let Some(row) = self.net.rows.get_mut(&self.config.id) {
-            row.hears.remove(&from);
+            std::sync::Arc::make_mut(row).hears.remove(&from);
         }
         self.net.rows.remove(&from);
         self.target_changes();

@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone)]
 pub struct Picture {
     pub(crate) configuration: Cib,
+    /// Of the configuration.
+    pub(crate) digest: String,
     pub(crate) status: Status,
     pub(crate) names: BTreeMap<NodeId, String>,
     pub(crate) updates: u64,
@@ -20,6 +22,12 @@ pub struct Picture {
 }
 
 impl Picture {
+    /// Both are made of the same: far quicker to know than whether they are written alike.
+    pub fn is_like(&self, other: &Picture) -> bool {
+        (&self.digest, &self.status, &self.names, self.updates, self.quorate, self.dc)
+            == (&other.digest, &other.status, &other.names, other.updates, other.quorate, other.dc)
+    }
+
     pub fn write(self) -> Cib {
         let mut cib = self.configuration;
         render::status(&mut cib, &self.status, &self.names, self.reader);
@@ -43,6 +51,7 @@ impl Node {
     pub(crate) fn picture_for(&self, reader: Reader) -> Picture {
         Picture {
             configuration: self.replica.held.cib.clone(),
+            digest: self.replica.held.stamp.digest.clone(),
             status: self.replica.status.clone(),
             names: self.names.clone(),
             updates: self.replica.updates,

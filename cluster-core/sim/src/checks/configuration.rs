@@ -2,6 +2,7 @@
 
 use super::Checks;
 use crate::world::World;
+use rhapsody_node::replica::picture::Picture;
 
 impl Checks {
     /// S3: quorate nodes with one version have one digest.
@@ -26,9 +27,15 @@ impl Checks {
     /// Whoever keeps what he made of a CIB finds out by its key that this has changed.
     pub(super) fn key_tells_changes(world: &mut World, m: usize) {
         let Some(process) = &mut world.machines[m].process else { return };
-        let now = (process.node.cib_key(), process.node.cib().to_xml());
-        let before = process.known.replace(now.clone());
-        if before.is_some_and(|(key, text)| key == now.0 && text != now.1) {
+        let now = (process.node.cib_key(), process.node.picture());
+        let is_stale = |(key, picture): (_, Picture)| {
+            key == now.0
+                && !picture.is_like(&now.1)
+                && picture.write().to_xml() != process.node.cib().to_xml()
+        };
+        let is_stale = process.known.take().is_some_and(is_stale);
+        process.known = Some(now);
+        if is_stale {
             Self::fail(world, format!("the CIB of n{} has changed and its key has not", m + 1));
         }
     }

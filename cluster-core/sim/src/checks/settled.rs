@@ -46,6 +46,7 @@ impl Checks {
                 return Err(format!("{rsc} is active on {on:?}"));
             }
         }
+        Self::migrated(world)?;
         Self::arranged(world)?;
         Self::as_configured(world)
     }

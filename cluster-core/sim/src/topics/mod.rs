@@ -11,8 +11,10 @@ mod clocks;
 mod configuration;
 mod devices;
 pub mod leaving;
+pub mod links;
 mod maintenance;
 mod mid_sentence;
+pub mod migration;
 mod nodes;
 mod operators;
 pub mod resources;
@@ -47,6 +49,8 @@ const ALL: &[(&str, Topic)] = &[
     ("leaving", leaving::TOPIC),
     ("maintenance", maintenance::TOPIC),
     ("mid sentence", mid_sentence::TOPIC),
+    ("links", links::TOPIC),
+    ("migration", migration::TOPIC),
 ];
 
 pub fn draw(plan: &mut Plan, seed: u64) {

@@ -139,9 +139,7 @@ impl Checks {
             .collect();
         match (&wanted, &running[..]) {
             (Some(value), [(_, one)]) if *one == value => Ok(()),
-            (None, []) if !process.node.cib().to_xml().contains(&format!("<lrm_resource id=\"{NAME}\"")) => {
-                Ok(())
-            }
+            (None, []) if !process.node.has_history_of(NAME) => Ok(()),
             _ => Err(format!("{NAME} is to have {wanted:?} and has {running:?}")),
         }
     }

@@ -4,7 +4,7 @@ use super::{Event, World};
 use crate::checks::Checks;
 use crate::machine::Running;
 use crate::tally::Fault;
-use crate::topics::{arrangements, leaving, resources};
+use crate::topics::{arrangements, leaving, migration, resources};
 use rhapsody_node::{Executed, Input, OpStatus, Operation, OperationId};
 
 impl World {
@@ -39,6 +39,7 @@ impl World {
         let mut delay = match task.as_str() {
             "start" => self.rng.between(5, 200),
             "stop" => leaving::stop_ms(&rsc).unwrap_or_else(|| self.rng.between(5, 100)),
+            "migrate_to" => migration::begins(self, m, &operation),
             _ => self.rng.between(1, 10),
         };
         if task == "start" && self.rng.percent(5) {
@@ -92,10 +93,12 @@ impl World {
         }
         let Some(running) = machine.running.remove(&id) else { return };
         let operation = &running.operation;
+        let failure = running.rc.or_else(|| migration::ends(self, m, operation));
+        let machine = &mut self.machines[m];
         let rsc = &operation.resource.id;
         let stonith = operation.resource.class == "stonith";
         let meant = resources::is_meant(machine, operation);
-        let (mut status, mut rc) = (OpStatus::Done, running.rc.unwrap_or(0));
+        let (mut status, mut rc) = (OpStatus::Done, failure.unwrap_or(0));
         if rc == -1 {
             status = OpStatus::Timeout;
         } else if rc == 0 {

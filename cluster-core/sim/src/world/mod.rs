@@ -6,6 +6,7 @@ mod document;
 mod fencing;
 mod power;
 mod process;
+mod queue;
 mod rack;
 
 use crate::checks::Checks;
@@ -17,11 +18,21 @@ use crate::rng::Rng;
 use crate::tally::{Fault, Tally};
 pub use clients::Edit;
 pub use fencing::FenceMode;
+use queue::Queue;
 pub use rack::{Device, Rack};
+use rhapsody_node::heartbeat::Beat;
 use rhapsody_node::{Document, FenceResult, Input, OperationId};
 use rhapsody_transition::Transition;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::time::Duration;
+
+/// What travels between machines.
+#[derive(Clone)]
+pub enum Packet {
+    Beat(Rc<Beat>),
+    Datagram(Vec<u8>),
+}
 
 /// What happens, and to which machine (by index).
 pub enum Event {
@@ -32,8 +43,7 @@ pub enum Event {
     Packet {
         m: usize,
         from: usize,
-        beat: bool,
-        bytes: Vec<u8>,
+        packet: Packet,
     },
     OpEnd {
         m: usize,
@@ -56,7 +66,7 @@ pub enum Event {
         boot: u64,
         life: u64,
         seq: u64,
-        document: Document,
+        document: Box<Document>,
         ok: bool,
     },
     Planned {
@@ -122,12 +132,11 @@ pub struct World {
     /// Every document that lost a merge, as text.
     pub kept: Vec<String>,
     pub end_of_faults: bool,
-    /// In datagrams between the nodes, beats included.
+    /// In datagrams between the nodes, with the beats where they are [written](Plan::writes_beats).
     pub sent_bytes: u64,
-    /// The longest that a node took for one input, by the real clock.
-    pub longest_step: Duration,
-    queue: BTreeMap<(u64, u64), Event>,
-    number: u64,
+    /// The longest that a node took for one input, by the real clock; `None`: nobody wants to know.
+    pub longest_step: Option<Duration>,
+    queue: Queue,
     /// Changes under way: request id -> marker.
     asked: BTreeMap<(usize, u64), String>,
     next_request: u64,
@@ -156,9 +165,8 @@ impl World {
             kept: Vec::new(),
             end_of_faults: false,
             sent_bytes: 0,
-            longest_step: Duration::ZERO,
-            queue: BTreeMap::new(),
-            number: 0,
+            longest_step: None,
+            queue: Queue::default(),
             asked: BTreeMap::new(),
             next_request: 1,
             plan,
@@ -166,8 +174,7 @@ impl World {
     }
 
     pub fn at(&mut self, time: u64, event: Event) {
-        self.number += 1;
-        self.queue.insert((time.max(self.now), self.number), event);
+        self.queue.push(time.max(self.now), event);
     }
 
     pub fn after(&mut self, ms: u64, event: Event) {
@@ -181,7 +188,7 @@ impl World {
 
     /// Handles the next event; false when there is none.
     pub fn step(&mut self) -> bool {
-        let Some(((time, _), event)) = self.queue.pop_first() else { return false };
+        let Some((time, event)) = self.queue.pop() else { return false };
         self.now = time;
         if let Some((m, process_too)) = event.held_by() {
             let machine = &mut self.machines[m];
@@ -202,21 +209,13 @@ impl World {
 
     fn happen(&mut self, event: Event) {
         match event {
-            Event::Wake { m, life } => {
-                if self.machines[m].life == life {
-                    if let Some(p) = &mut self.machines[m].process {
-                        p.wake_at = u64::MAX;
-                    }
-                    self.beat(m);
-                    self.drive(m, Input::Timer);
-                }
-            }
-            Event::Packet { m, from, beat, bytes } => self.packet(m, from, beat, bytes),
+            Event::Wake { m, life } => self.wake(m, life),
+            Event::Packet { m, from, packet } => self.packet(m, from, packet),
             Event::OpEnd { m, boot, id } => self.operation_ends(m, boot, id),
             Event::Result { m, boot, id } => self.report(m, boot, id),
             Event::FenceEnd { m, life, id, result } => self.fence_ends(m, life, id, result),
             Event::Stored { m, boot, life, seq, document, ok } => {
-                self.stored(m, boot, life, seq, document, ok)
+                self.stored(m, boot, life, seq, *document, ok)
             }
             Event::Planned { m, life, request, transition } => {
                 if self.machines[m].life == life {
@@ -261,7 +260,6 @@ impl World {
     }
 
     pub fn say(&mut self, m: usize, what: impl FnOnce() -> String) {
-        let name = format!("n{}", m + 1);
-        self.log.line(self.now, &name, what);
+        self.log.line(self.now, &self.machines[m].name, what);
     }
 }

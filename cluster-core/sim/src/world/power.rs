@@ -128,16 +128,16 @@ impl World {
             node: Node::new(config.clone()),
             heartbeat: Heartbeat::new(&config),
             wake_at: u64::MAX,
+            deadline: u64::MAX,
             known: None,
         });
-        let (boot, life) = (machine.boot, machine.life);
+        let boot = machine.boot;
         let waiting: Vec<OperationId> = machine.unreported.iter().map(|e| e.id).collect();
         self.say(m, || format!("node process starts, incarnation {}", config.incarnation));
         self.drive(m, Input::Start(Box::new(start)));
         for id in waiting {
             self.after(1, Event::Result { m, boot, id });
         }
-        self.after(0, Event::Wake { m, life });
     }
 
     pub(super) fn pause_ends(&mut self, m: usize) {

@@ -1,12 +1,15 @@
 //! What goes into a node process and what comes out of it.
 
-use super::{Event, WALL_START_MS, World};
+use super::{Event, Packet, WALL_START_MS, World};
 use crate::checks::Checks;
+use crate::machine::Process;
 use crate::plan::Sent;
 use crate::tally::Fault;
 #[cfg(debug_assertions)]
 use rhapsody_node::format::SPEAKS;
+use rhapsody_node::heartbeat::Beat;
 use rhapsody_node::{Document, Exit, Input, Now, Output};
+use std::rc::Rc;
 use std::time::Instant;
 
 impl World {
@@ -16,27 +19,51 @@ impl World {
         Now { mono_ms: self.now - machine.booted_at + 1000, wall_ms: wall }
     }
 
-    pub(super) fn packet(&mut self, m: usize, from: usize, beat: bool, bytes: Vec<u8>) {
+    /// A node is called when it has asked for it, and no sooner: a deadline that it forgets shows.
+    pub(super) fn wake(&mut self, m: usize, life: u64) {
+        let machine = &mut self.machines[m];
+        let is_awaited = |process: &&mut Process| machine.life == life && process.wake_at <= self.now;
+        let Some(process) = machine.process.as_mut().filter(is_awaited) else { return };
+        process.wake_at = u64::MAX;
+        self.beat(m);
+        let now = self.clock(m).mono_ms;
+        if self.machines[m].process.as_ref().is_some_and(|process| process.deadline <= now) {
+            self.drive(m, Input::Timer);
+        }
+    }
+
+    pub(super) fn packet(&mut self, m: usize, from: usize, packet: Packet) {
         let now = self.clock(m);
         let machine = &mut self.machines[m];
         let Some(process) = &mut machine.process else { return };
-        if beat {
-            machine.heard.insert(from, self.now);
-            process.heartbeat.receive(now.mono_ms, from as u32 + 1, &bytes);
-            self.beat(m);
-        } else {
-            self.drive(m, Input::Datagram { from: from as u32 + 1, bytes });
+        match packet {
+            Packet::Beat(beat) => {
+                machine.heard.insert(from, self.now);
+                process.heartbeat.take(now.mono_ms, from as u32 + 1, &beat);
+                self.beat(m);
+            }
+            Packet::Datagram(bytes) => self.drive(m, Input::Datagram { from: from as u32 + 1, bytes }),
         }
     }
 
     /// What the heartbeat thread does when it runs.
-    pub(super) fn beat(&mut self, m: usize) {
+    fn beat(&mut self, m: usize) {
         let now = self.clock(m);
         let Some(process) = &mut self.machines[m].process else { return };
-        let beats = process.heartbeat.poll(now.mono_ms);
+        let beat = process.heartbeat.due(now.mono_ms);
         let changed = process.heartbeat.changed(now.mono_ms);
-        for (to, bytes) in beats {
-            self.send(m, to as usize - 1, true, bytes);
+        if let Some(mut beat) = beat {
+            let peers: Vec<u32> = process.heartbeat.peers().collect();
+            if self.plan.writes_beats || self.plan.listener.is_some() {
+                match Beat::read(&self.said(m, true, beat.write(), peers.len())) {
+                    Some(read) => beat = read,
+                    None => Checks::fail(self, format!("a beat of n{} cannot be read", m + 1)),
+                }
+            }
+            let beat = Rc::new(beat);
+            for to in peers {
+                self.send(m, to as usize - 1, Packet::Beat(beat.clone()));
+            }
         }
         if let Some(connectivity) = changed {
             self.drive(m, Input::Connectivity(connectivity));
@@ -44,18 +71,24 @@ impl World {
         self.schedule_wake(m);
     }
 
-    pub(super) fn send(&mut self, from: usize, to: usize, beat: bool, bytes: Vec<u8>) {
+    /// These bytes as the program of a machine says them, to so many peers.
+    fn said(&mut self, _from: usize, beat: bool, bytes: Vec<u8>, peers: usize) -> Vec<u8> {
         #[cfg(debug_assertions)]
-        let later = self.machines[from].speaks.1 > SPEAKS.1;
+        let later = self.machines[_from].speaks.1 > SPEAKS.1;
         #[cfg(debug_assertions)]
         let bytes = if later { rhapsody_node::format::with_more(&bytes) } else { bytes };
-        self.sent_bytes += bytes.len() as u64;
+        self.sent_bytes += (bytes.len() * peers) as u64;
         if let Some(listener) = &self.plan.listener {
             let _ = listener.send(Sent { beat, bytes: bytes.clone() });
         }
-        let copies = self.network.carry(&mut self.rng, &mut self.tally, from, to);
-        for delay in copies.into_iter().flatten() {
-            self.after(delay, Event::Packet { m: to, from, beat, bytes: bytes.clone() });
+        bytes
+    }
+
+    fn send(&mut self, from: usize, to: usize, packet: Packet) {
+        for detour in self.network.ways(from, to, matches!(packet, Packet::Beat(_))).into_iter().flatten() {
+            for delay in self.network.carry(&mut self.rng, &mut self.tally, from, to).into_iter().flatten() {
+                self.after(detour + delay, Event::Packet { m: to, from, packet: packet.clone() });
+            }
         }
     }
 
@@ -63,8 +96,7 @@ impl World {
         let machine = &mut self.machines[m];
         let (offset, life) = (machine.booted_at, machine.life);
         let Some(process) = &mut machine.process else { return };
-        let node = process.node.deadline().unwrap_or(u64::MAX);
-        let mono = node.min(process.heartbeat.deadline());
+        let mono = process.deadline.min(process.heartbeat.deadline());
         if mono == u64::MAX {
             return;
         }
@@ -80,9 +112,10 @@ impl World {
         let Some(process) = &mut self.machines[m].process else { return };
         self.checks.view_before = process.node.view_id().map_or(0, |v| v.counter);
         let is_result = matches!(input, Input::Executed(_));
-        let began = Instant::now();
+        let began = self.longest_step.map(|_| Instant::now());
         process.node.handle(now, input);
-        self.longest_step = self.longest_step.max(began.elapsed());
+        process.deadline = process.node.deadline().unwrap_or(u64::MAX);
+        self.longest_step = self.longest_step.max(began.map(|began| began.elapsed()));
         let mut outputs = Vec::new();
         while let Some(output) = process.node.next_output() {
             outputs.push(output);
@@ -104,11 +137,13 @@ impl World {
     pub(super) fn output(&mut self, m: usize, output: Output) {
         let life = self.machines[m].life;
         match output {
-            Output::Datagram { to, bytes } => self.send(m, to as usize - 1, false, bytes),
+            Output::Datagram { to, bytes } => {
+                let bytes = self.said(m, false, bytes, 1);
+                self.send(m, to as usize - 1, Packet::Datagram(bytes));
+            }
             Output::Advertise(beacon) => {
                 if let Some(process) = &mut self.machines[m].process {
                     process.heartbeat.advertise(beacon);
-                    self.after(0, Event::Wake { m, life });
                 }
             }
             Output::Schedule { request, picture, now } => {
@@ -139,7 +174,10 @@ impl World {
                 if refuses {
                     self.tally.count(Fault::DiskRefused);
                 }
-                self.after(delay, Event::Stored { m, boot, life, seq, document, ok: !refuses });
+                self.after(
+                    delay,
+                    Event::Stored { m, boot, life, seq, document: Box::new(document), ok: !refuses },
+                );
             }
             Output::KeepLoser { origin, document } => {
                 self.say(m, || format!("keeps a loser: {origin}"));
@@ -153,7 +191,6 @@ impl World {
                 if corosync.version > self.machines[m].corosync.version {
                     self.machines[m].corosync = *corosync;
                 }
-                self.after(0, Event::Wake { m, life });
             }
             Output::Execute(operation) => self.execute(m, *operation),
             Output::Cancel(_) => {}

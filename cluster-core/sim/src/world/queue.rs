@@ -1,0 +1,34 @@
+//! Events by their time, and those of one time in the order in which they were put in.
+
+use super::Event;
+use std::collections::{BTreeMap, VecDeque};
+
+#[derive(Default)]
+pub(super) struct Queue {
+    now: u64,
+    /// Most packets arrive in the millisecond in which they are sent: they need no sorting.
+    present: VecDeque<Event>,
+    later: BTreeMap<(u64, u64), Box<Event>>,
+    number: u64,
+}
+
+impl Queue {
+    pub fn push(&mut self, time: u64, event: Event) {
+        if time <= self.now {
+            self.present.push_back(event);
+        } else {
+            self.number += 1;
+            self.later.insert((time, self.number), Box::new(event));
+        }
+    }
+
+    pub fn pop(&mut self) -> Option<(u64, Event)> {
+        if self.present.is_empty() {
+            self.now = self.later.first_key_value()?.0.0;
+            while let Some(next) = self.later.first_entry().filter(|next| next.key().0 == self.now) {
+                self.present.push_back(*next.remove());
+            }
+        }
+        Some((self.now, self.present.pop_front()?))
+    }
+}
