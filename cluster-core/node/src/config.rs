@@ -128,6 +128,9 @@ pub struct Bugs {
     /// What an earlier transition has begun and not ended is no concern of the next one.
     #[cfg(debug_assertions)]
     pub forget_what_flies: bool,
+    /// Only the source of a migration knows of it.
+    #[cfg(debug_assertions)]
+    pub forget_arrivals: bool,
     /// That an operation has ended is kept before what came of it.
     #[cfg(debug_assertions)]
     pub forget_jobs_first: bool,

@@ -152,7 +152,7 @@ impl Node {
             self.disk_deadline(),
             self.dc_deadline(),
             self.clients.deadline(),
-            self.corosync_confs.deadline(),
+            self.corosync_confs.deadline(self.now.mono_ms),
             self.detach_deadline(),
         ]
         .into_iter()
@@ -184,6 +184,9 @@ impl Node {
     /// Being called much later than asked for means that this process did not run: what it
     /// believes about the others is old (S5).
     fn notice_lateness(&mut self, now: Now) {
+        if now.mono_ms < self.now.mono_ms + self.config.corosync.token_ms {
+            return;
+        }
         if let Some(deadline) = self.deadline() {
             let late = now.mono_ms.saturating_sub(deadline);
             if late >= self.config.corosync.token_ms {

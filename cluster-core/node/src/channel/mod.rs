@@ -87,6 +87,8 @@ pub struct Channel {
     queue: VecDeque<Segment>,
     queued_bytes: usize,
     in_flight: BTreeMap<u64, InFlight>,
+    /// Nothing of that is to be sent again before this.
+    resend_at: u64,
     rtt_ms: u64,
     // Receiving.
     peer_session: u64,
@@ -177,6 +179,7 @@ impl Channel {
             .in_flight
             .keys()
             .copied()
+            .take_while(|n| *n <= ack.saturating_add(64))
             .filter(|n| *n < ack || (*n > ack && *n - ack <= 64 && sack >> (*n - ack - 1) & 1 == 1))
             .collect();
         for number in done {
@@ -224,24 +227,11 @@ impl Channel {
         if self.peer == 0 {
             return Vec::new();
         }
-        let mut packets = Vec::new();
-        let rto = self.rto();
-        let mut again = Vec::new();
-        for (number, sent) in &mut self.in_flight {
-            if now >= sent.sent_at + backoff(rto, sent.tries) {
-                sent.sent_at = now;
-                sent.tries += 1;
-                again.push(*number);
-            }
-        }
-        self.counters.resent += again.len() as u64;
-        for number in again {
-            let segment = self.in_flight.get(&number).map(|s| s.segment.clone());
-            packets.push(self.packet(segment));
-        }
+        let mut packets = self.resend(now);
         while self.in_flight.len() < WINDOW {
             let Some(segment) = self.queue.pop_front() else { break };
             packets.push(self.packet(Some(segment.clone())));
+            self.resend_at = self.resend_at.min(now + self.rto());
             self.in_flight.insert(segment.number, InFlight { segment, sent_at: now, tries: 1 });
         }
         if packets.is_empty() && self.ack_at.is_some_and(|at| now >= at) {
@@ -255,12 +245,30 @@ impl Channel {
         packets
     }
 
+    fn resend(&mut self, now: u64) -> Vec<Vec<u8>> {
+        if now < self.resend_at && !self.in_flight.is_empty() {
+            return Vec::new();
+        }
+        let rto = self.rto();
+        let mut again = Vec::new();
+        self.resend_at = u64::MAX;
+        for sent in self.in_flight.values_mut() {
+            if now >= sent.sent_at + backoff(rto, sent.tries) {
+                sent.sent_at = now;
+                sent.tries += 1;
+                again.push(sent.segment.clone());
+            }
+            self.resend_at = self.resend_at.min(sent.sent_at + backoff(rto, sent.tries));
+        }
+        self.counters.resent += again.len() as u64;
+        again.into_iter().map(|segment| self.packet(Some(segment))).collect()
+    }
+
     pub fn deadline(&self) -> Option<u64> {
         if self.peer == 0 {
             return None;
         }
-        let rto = self.rto();
-        let resend = self.in_flight.values().map(|s| s.sent_at + backoff(rto, s.tries)).min();
+        let resend = (!self.in_flight.is_empty()).then_some(self.resend_at);
         [resend, self.ack_at].into_iter().flatten().min()
     }
 

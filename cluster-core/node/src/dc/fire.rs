@@ -101,11 +101,13 @@ impl Node {
     }
 
     /// A stop that was ordered earlier is not in this transition; as long as it runs, so may the resource.
-    /// And a probe that has begun may find one.
+    /// And a probe that has begun may find one, and a migration may bring one.
     fn is_at_work(&self, node: NodeId) -> bool {
-        let flies = |dc: &super::Dc| dc.flights.iter().any(|(key, flight)| key.0 == node && flight.tells());
-        self.dc.as_ref().is_some_and(flies)
-            || self.replica.status.parts.get(&node).is_some_and(|part| part.pending().next().is_some())
+        let part = self.replica.status.parts.get(&node);
+        let brings = |flight: &Flight| part.is_some_and(|part| part.arrives_from(&flight.resource).is_some());
+        let mut flights = self.dc.iter().flat_map(|dc| &dc.flights);
+        flights.any(|(key, flight)| (key.0 == node && flight.tells()) || brings(flight))
+            || part.is_some_and(|part| part.pending().next().is_some())
     }
 
     /// What an earlier transition has begun with this resource may make of it what this plan does not know:
@@ -120,7 +122,9 @@ impl Node {
         };
         let same = (node, flight_key(task, key));
         let mut there = dc.flights.range((node, String::new())..).take_while(|(key, _)| key.0 == node);
-        !dc.flights.contains_key(&same) && there.any(|(_, flight)| flight.changes(resource))
+        // The same key does not say that a migration has the same target.
+        (task == "migrate_to" || !dc.flights.contains_key(&same))
+            && there.any(|(_, flight)| flight.changes(resource))
     }
 
     /// The members that stay take over what ran on the one that leaves, and their agents are told of it:

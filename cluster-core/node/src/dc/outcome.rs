@@ -1,8 +1,10 @@
 //! What an applied entry means for the coordinator's plans.
 
+use super::Flight;
 use super::fire::flight_key;
 use crate::fencing::{Bug, word_of};
 use crate::replica::entry::{Entry, Outcome};
+use crate::replica::migration::ARRIVING;
 use crate::{Incarnation, Node, NodeId};
 use serde_json::json;
 
@@ -22,6 +24,9 @@ impl Node {
             Entry::Forget { node, transition_key: Some(key), .. } => self.cancel_ended(*node, key),
             Entry::Forget { resource, transition_key: None, .. } => {
                 self.abort_transition(&format!("the history of {resource} was changed"));
+            }
+            Entry::Attribute { node, name, value } if name.starts_with(ARRIVING) => {
+                self.arrival_told(*node, &name[ARRIVING.len()..], value.is_some());
             }
             Entry::Attribute { name, .. } => {
                 self.abort_transition(&format!("attribute {name} was changed"));
@@ -58,6 +63,15 @@ impl Node {
         }
     }
 
+    /// It is news only where the migration has been given up before the word of its target is here.
+    fn arrival_told(&mut self, node: NodeId, resource: &str, arrives: bool) {
+        let migrates = |flight: &Flight| flight.resource == resource && flight.task.starts_with("migrate_");
+        if arrives && self.dc.as_ref().is_some_and(|dc| !dc.flights.values().any(migrates)) {
+            self.abort_transition(&format!("{resource} may have arrived on {}", self.name(node)));
+        }
+        self.touch_plan();
+    }
+
     /// Something is gone for good. What had to keep away from it, or had no room beside it, may run now;
     /// and what had failed may be tried again.
     fn look_at_what_is_free(&mut self, entry: &Entry) {
@@ -69,7 +83,14 @@ impl Node {
             Entry::Attribute { value: None, .. } => true,
             _ => false,
         };
-        if let Some(dc) = self.dc.as_mut().filter(|_| is_free) {
+        if is_free {
+            self.plan_again();
+        }
+    }
+
+    /// When this transition has come to its end there is another plan.
+    fn plan_again(&mut self) {
+        if let Some(dc) = &mut self.dc {
             dc.dirty_since.get_or_insert(self.now.mono_ms);
         }
     }
@@ -108,6 +129,12 @@ impl Node {
             self.abort_transition(&format!("{} ended on {}", record.key, self.name(outcome.node)));
         } else {
             self.touch_plan();
+            // The history of what was deleted goes with the next plan, if this one has not seen to it.
+            if record.task == "stop"
+                && !crate::cleanup::is_configured(&self.replica.held.cib, &outcome.resource.id)
+            {
+                self.plan_again();
+            }
         }
     }
 
@@ -172,14 +199,6 @@ impl Node {
         }
     }
 
-    /// What was let alone there may be started elsewhere now: no plan had that in it.
-    fn look_again_after_fencing(&mut self) {
-        let forgets = self.has_bug(Bug::RestsAfterFencing);
-        if let Some(dc) = self.dc.as_mut().filter(|_| !forgets) {
-            dc.dirty_since.get_or_insert(self.now.mono_ms);
-        }
-    }
-
     fn fencing_confirmed(&mut self, node: NodeId, incarnation: Incarnation) {
         // A late report of an earlier life says nothing about this one.
         if self.replica.status.parts.get(&node).is_some_and(|part| part.incarnation > incarnation) {
@@ -198,7 +217,10 @@ impl Node {
             (Some(id), Some(runner)) => {
                 runner.confirm(id);
                 self.touch_plan();
-                self.look_again_after_fencing();
+                // What was let alone there may be started elsewhere now: no plan had that in it.
+                if !self.has_bug(Bug::RestsAfterFencing) {
+                    self.plan_again();
+                }
             }
             _ => self.abort_transition(&format!("{name} was fenced")),
         }

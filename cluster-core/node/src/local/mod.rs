@@ -215,6 +215,7 @@ impl Node {
             record_outcome(&mut self.local.part, &outcome);
             self.remember_history(&outcome.resource.id);
             self.remember_call_id();
+            self.settle_arrival(&outcome);
         }
         if let Some(stopping_alone) = &mut self.local.stopping_alone {
             stopping_alone.ended(&outcome);

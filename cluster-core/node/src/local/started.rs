@@ -29,10 +29,10 @@ fn is_meta(name: &str) -> bool {
 }
 
 impl Started {
-    fn by(job: &Job) -> Started {
-        let own = job.intent.params.iter().filter(|(name, _)| !is_meta(name));
+    fn by(intent: &Intent) -> Started {
+        let own = intent.params.iter().filter(|(name, _)| !is_meta(name));
         Started {
-            resource: job.intent.resource.clone(),
+            resource: intent.resource.clone(),
             params: own.map(|(name, value)| (name.clone(), value.clone())).collect(),
         }
     }
@@ -60,8 +60,8 @@ impl Node {
         let known = self.local.started.get(&id);
         match job.intent.task.as_str() {
             _ if job.purpose != Purpose::Ordered => {}
-            "start" | "migrate_from" => self.remember_started(&id, Some(Started::by(job))),
-            task if is_reload(task) => self.remember_started(&id, Some(Started::by(job))),
+            "start" | "migrate_from" => self.remember_started(&id, Some(Started::by(&job.intent))),
+            task if is_reload(task) => self.remember_started(&id, Some(Started::by(&job.intent))),
             "stop" if !self.gives_the_new() => {
                 if let Some(started) = known {
                     started.give(job);
@@ -82,6 +82,11 @@ impl Node {
             }
             _ => {}
         }
+    }
+
+    /// Another node sends it here with this `migrate_to`.
+    pub(crate) fn remember_arrival(&mut self, intent: &Intent) {
+        self.remember_started(&intent.resource.id, Some(Started::by(intent)));
     }
 
     /// Nobody probes for what is not configured any more. Where its history is forgotten while it runs,
@@ -135,7 +140,7 @@ impl Node {
             ("monitor", 7) if known && record.interval_ms == 0 => self.remember_started(id, None),
             // Found running: there is no better knowledge of what it was started with.
             ("monitor", 0 | 8) if !known && record.interval_ms == 0 => {
-                self.remember_started(id, Some(Started::by(job)));
+                self.remember_started(id, Some(Started::by(&job.intent)));
             }
             _ => {}
         }

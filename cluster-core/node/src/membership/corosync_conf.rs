@@ -52,8 +52,9 @@ impl CorosyncConfs {
         CorosyncConfs { mark, ..CorosyncConfs::default() }
     }
 
-    pub fn deadline(&self) -> Option<u64> {
-        self.asked.values().map(|asked| asked.deadline).min()
+    pub fn deadline(&self, now: u64) -> Option<u64> {
+        let again = self.told.values().map(|(_, at)| at + TELL_AGAIN_MS).filter(|at| *at > now);
+        self.asked.values().map(|asked| asked.deadline).chain(again).min()
     }
 }
 

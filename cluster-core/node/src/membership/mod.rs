@@ -151,7 +151,7 @@ impl Node {
             quorate: self.quorate(),
             corosync: self.config.corosync.version,
             mark: self.corosync_confs.mark,
-            counted: self.membership.view.as_ref().is_some_and(|view| view.quorum.quorate),
+            counted: self.membership.quorate_since > 0,
             speaks: self.config.speaks,
             empty: self.is_empty(),
         }
@@ -401,6 +401,8 @@ impl Node {
         }
         self.leave_view();
         self.membership.promised = view;
+        // Left out for refusing, it would be dropped from its own view at once.
+        self.membership.excluded.remove(&from);
         let mut state = Box::new(self.flush_state(view, Some(&config)));
         let shown = Box::new(state.shown(self.me()));
         state.shorten(&known, self.me());

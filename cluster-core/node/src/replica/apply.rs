@@ -2,6 +2,7 @@
 
 use super::config::{Held, Stamp};
 use super::entry::{Change, Entry};
+use super::migration::ARRIVING;
 use super::status::{OpRecord, PENDING, RC_PENDING};
 use super::tickets;
 use crate::{Cib, Node};
@@ -27,6 +28,7 @@ impl Node {
                 if intent.node == me {
                     self.begin_intent(intent);
                 }
+                self.expect_arrival(intent);
             }
             Entry::Outcome(outcome) => {
                 if let Some(part) = self.replica.status.parts.get_mut(&outcome.node) {
@@ -51,12 +53,13 @@ impl Node {
                 let part = self.replica.status.parts.entry(*node).or_default();
                 let is_news = part.attributes.get(name) != value.as_ref();
                 part.change(touched, |part| part.set_attribute(name, value.as_deref()));
-                if is_news && self.is_dc() {
+                if is_news && self.is_dc() && !name.starts_with(ARRIVING) {
                     let node = self.name(*node);
                     let text = format!("{name} of {node} is {} now", value.as_deref().unwrap_or("not set"));
                     self.event("attribute", text, json!({"node": node, "name": name, "value": value}));
                 }
-                if *node == me {
+                // Of an arrival this node may know more by now than it has said.
+                if *node == me && !name.starts_with(ARRIVING) {
                     self.set_local_attribute(name, value.as_deref());
                 }
             }

@@ -8,6 +8,7 @@ pub mod entry;
 pub mod facts;
 pub mod fencings;
 pub mod merge;
+pub(crate) mod migration;
 pub mod picture;
 pub mod render;
 pub mod shared;

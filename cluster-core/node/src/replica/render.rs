@@ -1,5 +1,6 @@
 //! Status as Pacemaker writes it.
 
+use super::migration::Halves;
 use super::status::{History, OpRecord, Part, Status, is_reload};
 use crate::{Cib, NodeId};
 use rhapsody_cib::Element;
@@ -24,7 +25,7 @@ pub fn status(cib: &mut Cib, status: &Status, names: &BTreeMap<NodeId, String>, 
     let root = cib.status_mut();
     cib.clear(root);
     for (id, part) in &status.parts {
-        node_state(cib, root, *id, part, names, reader);
+        node_state(cib, root, *id, part, Halves { status, names }, reader);
     }
     status.tickets.render(cib, root);
 }
@@ -37,16 +38,9 @@ fn as_read(op: &OpRecord, reader: Reader) -> &OpRecord {
     }
 }
 
-fn node_state(
-    cib: &mut Cib,
-    status: Element,
-    id: NodeId,
-    part: &Part,
-    names: &BTreeMap<NodeId, String>,
-    reader: Reader,
-) {
+fn node_state(cib: &mut Cib, status: Element, id: NodeId, part: &Part, halves: Halves<'_>, reader: Reader) {
     let unknown = id.to_string();
-    let name = names.get(&id).unwrap_or(&unknown);
+    let name = halves.names.get(&id).unwrap_or(&unknown);
     // Who is away for an upgrade is in maintenance: what runs there is left alone, and runs nowhere else.
     let there = part.member || part.away;
     let mut attributes = part.attributes.clone();
@@ -71,7 +65,7 @@ fn node_state(
         cib.set_attr(lrm, "id", &unknown);
         let resources = cib.append(lrm, "lrm_resources");
         for (rsc, history) in &part.resources {
-            lrm_resource(cib, resources, rsc, history, name, reader);
+            lrm_resource(cib, resources, rsc, &halves.history(name, part, rsc, history), name, reader);
         }
     }
     if !attributes.is_empty() {

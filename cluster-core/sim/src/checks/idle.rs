@@ -34,7 +34,9 @@ impl Checks {
         let members = process.node.belief().view.map(|view| view.members).unwrap_or_default();
         let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
         let work = plan.actions.iter().filter(|action| {
+            // A monitor that has failed in maintenance is cancelled by every plan.
             action.kind != ActionKind::Pseudo
+                && action.task != "cancel"
                 && (action.task == "stonith" || action.node.as_deref().is_some_and(is_member))
         });
         let work: Vec<String> =

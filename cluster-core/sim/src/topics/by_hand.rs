@@ -52,6 +52,13 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 
 /// Whoever runs when the edited node comes keeps its quorum, but for the moment in which a view is formed.
 fn must_go_on(world: &mut World, m: usize, once_more: bool) {
+    // Other topics take machines away.
+    let calm = world.now.saturating_sub(2 * world.plan.token_ms);
+    if world.machines.iter().any(|machine| !machine.is_up() || machine.paused_until > calm)
+        && world.plan.acts.len() > 1
+    {
+        return;
+    }
     let has_quorum = world.machines[m].process.as_ref().is_none_or(|p| p.node.is_quorate());
     if !has_quorum && once_more {
         world.later(world.plan.token_ms, move |world| must_go_on(world, m, false));

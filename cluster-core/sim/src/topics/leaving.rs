@@ -52,7 +52,10 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 }
 
 fn two_leave(plan: &mut Plan, rng: &mut Rng) {
-    if plan.nodes < 3 || !rng.percent(8) {
+    // In the stories of `configuration` nobody else leaves.
+    let is_story =
+        plan.faults.is_empty() && !plan.acts.iter().any(|act| super::by_hand::TOPIC.acts.contains(&act.name));
+    if plan.nodes < 3 || is_story || !rng.percent(8) {
         return;
     }
     let nodes = plan.nodes;

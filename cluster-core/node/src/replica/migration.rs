@@ -1,0 +1,158 @@
+//! A live migration is written down in two histories, and either may be lost or overwritten without the other.
+//!
+//! The scheduler pairs the halves by the names of the nodes and by their clocks, to the second. Left to itself it
+//! pairs halves of different migrations, and restarts a healthy resource with every plan; and where the source is
+//! fenced or has moved on it forgets that something has arrived at the target, which then runs twice. So the
+//! target says itself that something may be there, with an attribute, and the scheduler is shown only the halves
+//! that still tell something.
+
+use super::entry::{Entry, Intent, Outcome};
+use super::status::{History, OpRecord, Part, Status};
+use crate::{Node, NodeId};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+/// With the name of a resource: from the order of its `migrate_to` until an agent here has dealt with it.
+/// The value is the source.
+pub(crate) const ARRIVING: &str = "#arriving-";
+
+const TO: &str = "migrate_to_0";
+const FROM: &str = "migrate_from_0";
+const LAST: &str = "last_0";
+
+impl Node {
+    /// Any intent that is ordered, for whatever node.
+    pub(crate) fn expect_arrival(&mut self, intent: &Intent) {
+        #[cfg(debug_assertions)]
+        if self.config.bugs.forget_arrivals {
+            return;
+        }
+        let Some((source, target)) = intent.migration().filter(|_| intent.task == "migrate_to") else {
+            return;
+        };
+        if target == self.name(self.me()) {
+            self.remember_arrival(intent);
+            self.say_arriving(&intent.resource.id, Some(source));
+        }
+    }
+
+    /// A result of this node, before it is told.
+    pub(crate) fn settle_arrival(&mut self, outcome: &Outcome) {
+        let (id, record) = (&outcome.resource.id, &outcome.record);
+        if self.local.part.arrives_from(id).is_none() {
+            return;
+        }
+        let sends = |part: &Part| {
+            part.resources.get(id).and_then(|h| h.ops.get(TO)).is_some_and(OpRecord::is_pending)
+        };
+        let tells = match record.task.as_str() {
+            "start" | "stop" | "migrate_from" => true,
+            // What a probe does not find may be still on its way.
+            "monitor" => record.interval_ms == 0 && !self.replica.status.parts.values().any(sends),
+            _ => false,
+        };
+        if tells {
+            self.say_arriving(id, None);
+        }
+    }
+
+    fn say_arriving(&mut self, resource: &str, source: Option<String>) {
+        let name = format!("{ARRIVING}{resource}");
+        self.set_local_attribute(&name, source.as_deref());
+        self.submit(Entry::Attribute { node: self.me(), name, value: source });
+    }
+}
+
+impl Part {
+    pub(crate) fn arrives_from(&self, resource: &str) -> Option<&str> {
+        let mut own = self.attributes.iter().take_while(|(name, _)| name.as_str() < "$");
+        own.find(|(name, _)| name.strip_prefix(ARRIVING) == Some(resource)).map(|(_, source)| source.as_str())
+    }
+}
+
+impl History {
+    /// The `migrate_to` after which nothing was done with the resource here.
+    fn departure(&self) -> Option<&OpRecord> {
+        let to = self.ops.get(TO)?;
+        let is_later = |op: &OpRecord| match (op.is_pending(), &op.previous) {
+            (true, previous) => previous.as_ref().is_some_and(|op| op.call_id > to.call_id),
+            (false, _) => op.call_id > to.call_id,
+        };
+        let is_over = [LAST, FROM].iter().filter_map(|slot| self.ops.get(*slot)).any(is_later);
+        (to.is_pending() || !is_over).then_some(to)
+    }
+}
+
+/// The status as one who reads migrations is to see it.
+#[derive(Clone, Copy)]
+pub(super) struct Halves<'a> {
+    pub status: &'a Status,
+    pub names: &'a BTreeMap<NodeId, String>,
+}
+
+impl<'a> Halves<'a> {
+    fn departure(self, resource: &str, source: &str, target: &str) -> Option<&'a OpRecord> {
+        let (id, _) = self.names.iter().find(|(_, name)| *name == source)?;
+        let part = self.status.parts.get(id).filter(|part| part.member || part.away)?;
+        let to = part.resources.get(resource)?.departure()?;
+        to.migration.as_ref().is_some_and(|(_, there)| there == target).then_some(to)
+    }
+
+    /// The history of a resource on the node that has this part.
+    pub fn history(self, node: &str, part: &Part, resource: &str, history: &'a History) -> Cow<'a, History> {
+        let mut shown = Cow::Borrowed(history);
+        if history.ops.contains_key(TO) && history.departure().is_none() {
+            unpair(shown.to_mut(), TO);
+        }
+        let arrives_from = part.arrives_from(resource);
+        if let Some(from) = history.ops.get(FROM).filter(|from| !from.is_pending()) {
+            let is_alone = |(source, _): &(String, String)| self.departure(resource, source, node).is_none();
+            if arrives_from.is_some() || (from.has_failed() && from.migration.as_ref().is_some_and(is_alone))
+            {
+                unpair(shown.to_mut(), FROM);
+            }
+        }
+        let Some(source) = arrives_from else { return shown };
+        let ops = &mut shown.to_mut().ops;
+        if let Some(to) = self.departure(resource, source, node) {
+            // All that is known here is from before, whatever the two clocks say.
+            ops.values_mut().for_each(|op| no_later_than(op, to.last_rc_change));
+        } else {
+            let left = left_behind(resource, source, history);
+            ops.insert(LAST.to_owned(), left);
+        }
+        shown
+    }
+}
+
+/// It says nothing of the other node any more. A failure is still one that people want to see.
+fn unpair(history: &mut History, slot: &str) {
+    match history.ops.get_mut(slot) {
+        Some(op) if op.has_failed() => op.migration = None,
+        _ => drop(history.ops.remove(slot)),
+    }
+}
+
+fn no_later_than(op: &mut OpRecord, time: i64) {
+    op.last_rc_change = op.last_rc_change.min(time);
+    if let Some(previous) = &mut op.previous {
+        no_later_than(previous, time);
+    }
+}
+
+/// As after a probe that could not tell: it is stopped there before it is started anywhere.
+fn left_behind(resource: &str, source: &str, history: &History) -> OpRecord {
+    let known = history.ops.values().map(|op| op.previous.as_deref().unwrap_or(op));
+    let last = known.max_by_key(|op| op.call_id).cloned().unwrap_or_default();
+    OpRecord {
+        key: format!("{resource}_monitor_0"),
+        task: "monitor".to_owned(),
+        transition_key: format!("0:0:7:{}", last.transition_key.rsplit(':').next().unwrap_or_default()),
+        call_id: last.call_id + 1,
+        rc: 1,
+        last_rc_change: last.last_rc_change,
+        digest: last.digest,
+        exit_reason: format!("a migration from {source} was cut short"),
+        ..OpRecord::default()
+    }
+}
