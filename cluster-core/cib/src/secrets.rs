@@ -24,6 +24,8 @@ const SECRET: &[&str] = &[
     "authkey",
     "auth_key",
     "private_key",
+    // The key of an IPMI board.
+    "hexadecimal_kg",
 ];
 
 /// Whether an option of this name holds a secret.

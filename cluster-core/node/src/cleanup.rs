@@ -34,7 +34,8 @@ impl Node {
         };
         // What may still run on a node that is away is known from its history alone: without it the
         // cluster would start it elsewhere, too, and fence nobody.
-        let here: BTreeSet<NodeId> = self.view().map(|view| view.ids()).unwrap_or_default();
+        let mut here: BTreeSet<NodeId> = self.view().map(|view| view.ids()).unwrap_or_default();
+        here.retain(|id| self.replica.status.parts.get(id).is_none_or(|part| !part.away));
         if let Some(id) = only.filter(|id| !here.contains(id)) {
             let text = format!(
                 "{} is not online, and what may still run there must not be forgotten; try again when it is back",
@@ -92,7 +93,9 @@ fn base(id: &str) -> &str {
 
 /// Whether something is configured that this is the history of.
 pub(crate) fn is_configured(cib: &Cib, history: &str) -> bool {
-    Meant::all(cib).takes(history)
+    // Most are found without a list of all.
+    let mut top = cib.resources().into_iter().flat_map(|all| cib.children_named(all, "primitive"));
+    top.any(|e| cib.attr(e, "id") == Some(history)) || Meant::all(cib).takes(history)
 }
 
 /// The histories that the name of a resource stands for.

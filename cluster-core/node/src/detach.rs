@@ -31,6 +31,10 @@ pub(crate) struct Detaching {
 /// too: if all others end at a time, nobody else knows that it is awaited, and what it runs.
 const AWAY: &str = "away/";
 
+/// The one of a pair that stays has nobody to tell its next process that the other has gone in order or was
+/// fenced. Kept until the other is heard again, or this one stops.
+const PARTNER_DOWN: &str = "partner-down";
+
 #[derive(Serialize, Deserialize)]
 struct Awaited {
     /// By the clock of this boot: then it is lost.
@@ -55,7 +59,18 @@ impl Node {
         }
     }
 
+    pub(crate) fn keep_that_partner_is_down(&mut self) {
+        let [one, other] = &self.config.corosync.nodes[..] else { return };
+        let id = if one.id == self.me() { other.id } else { one.id };
+        let life = self.channels.get(&id).map_or(0, |channel| channel.peer());
+        let is_down = |part: &&Part| !part.member && !part.away && !part.expected && part.incarnation >= life;
+        let value = self.replica.status.parts.get(&id).filter(is_down).map(|part| kept::write(&(id, part)));
+        self.put(Output::Remember { key: PARTNER_DOWN.to_owned(), value });
+    }
+
     pub(crate) fn restore_the_away(&mut self, remembered: &BTreeMap<String, Vec<u8>>) {
+        let down = remembered.get(PARTNER_DOWN).filter(|_| self.config.corosync.nodes.len() == 2);
+        self.replica.status.parts.extend(down.and_then(|value| kept::read::<(NodeId, Part)>(value)));
         for (key, value) in remembered {
             let id = key.strip_prefix(KEPT).and_then(|key| key.strip_prefix(AWAY)?.parse().ok());
             let Some((id, awaited)) = id.zip(kept::read::<Awaited>(value)) else { continue };
@@ -111,6 +126,7 @@ impl Node {
                 detaching.agreed.clear();
             }
             self.submit(Entry::Away { node, incarnation, away: true });
+            self.tick_dc();
         } else if members.iter().all(|id| *id == node || agreed.contains(id)) && !self.works() {
             self.let_go();
         }

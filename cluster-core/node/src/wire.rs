@@ -93,6 +93,12 @@ pub struct FlushState {
     /// What I last knew of the others, likewise.
     pub others: Status,
     pub shutting_down: bool,
+    /// No operation of its part is under way: the coordinator need not search all histories for one.
+    #[serde(default)]
+    pub at_rest: bool,
+    /// The last change that it has coordinated, if it has told somebody that this is not made.
+    #[serde(default)]
+    pub withdrawn: Option<Stamp>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -115,6 +121,9 @@ pub struct Install {
     pub doubtful: BTreeSet<NodeId>,
     /// num_updates.
     pub updates: u64,
+    /// Members that are [at rest](FlushState::at_rest).
+    #[serde(default)]
+    pub at_rest: BTreeSet<NodeId>,
 }
 
 /// What a member asks of the coordinator.

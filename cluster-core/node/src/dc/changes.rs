@@ -19,6 +19,8 @@ const QUEUE_MAX: usize = 1000;
 pub(crate) struct Changes {
     queue: VecDeque<Wanted>,
     preparing: Option<Preparing>,
+    /// The last one, if it was taken back.
+    pub withdrawn: Option<Stamp>,
 }
 
 /// A change that somebody wants.
@@ -55,8 +57,9 @@ impl Changes {
 
 impl Node {
     pub(crate) fn changes_deadline(&self) -> Option<u64> {
-        let due = self.dc.as_ref()?.changes.deadline()?;
-        Some(due.max(self.duel_until()))
+        let changes = &self.dc.as_ref().filter(|dc| !dc.changes.is_idle())?.changes;
+        let duel = self.duel_until();
+        changes.deadline().map(|due| due.max(duel)).or(Some(duel).filter(|at| *at > self.now.mono_ms))
     }
 
     /// For the whole cluster, not only for the nodes that are here.
@@ -89,11 +92,13 @@ impl Node {
     }
 
     fn next_change(&mut self) {
-        while let Some(dc) = &mut self.dc {
-            if dc.changes.preparing.is_some() {
+        while let Some(dc) = &self.dc {
+            // What the loser of a duel has on its disk would come back with it.
+            let is_asked = dc.changes.queue.front().is_some_and(|wanted| wanted.origin.is_some());
+            if dc.changes.preparing.is_some() || (is_asked && self.now.mono_ms < self.duel_until()) {
                 return;
             }
-            let Some(wanted) = dc.changes.queue.pop_front() else { return };
+            let Some(wanted) = self.dc.as_mut().and_then(|dc| dc.changes.queue.pop_front()) else { return };
             if let Err(error) = self.prepare_change(&wanted) {
                 if let Some(origin) = wanted.origin {
                     self.answer(origin, Response::Error(error));
@@ -103,6 +108,10 @@ impl Node {
     }
 
     fn prepare_change(&mut self, wanted: &Wanted) -> Result<(), CoreError> {
+        // It may have waited since an earlier view.
+        if !self.may_decide() && !wanted.force {
+            return Err(CoreError::NoQuorum);
+        }
         let held = &self.replica.held;
         let now = ConfigVersion { admin_epoch: held.stamp.admin_epoch, epoch: held.stamp.epoch };
         if wanted.base.is_some_and(|base| base != now) {
@@ -133,6 +142,7 @@ impl Node {
         let since = self.now.mono_ms;
         let force = wanted.force || !self.quorate();
         if let Some(dc) = &mut self.dc {
+            dc.changes.withdrawn = None;
             dc.changes.preparing = Some(Preparing {
                 stamp: stamp.clone(),
                 origin: wanted.origin,
@@ -266,6 +276,7 @@ impl Node {
             self.next_change();
         } else if all_that_can || hopeless {
             let Some(p) = dc.changes.preparing.take() else { return };
+            dc.changes.withdrawn = Some(p.stamp.clone()).filter(|_| !p.committed);
             // The disks of the others may only not have been heard of yet.
             let at_fault = |id: &NodeId| match p.refused.is_empty() {
                 true => !p.stored.contains(id),

@@ -18,7 +18,10 @@ impl Node {
         }
         let mut next = self.replica.held.cib.clone();
         self.complete(&mut next);
-        let patch = patch::diff(&self.replica.held.cib, &next);
+        // To compare all resources takes longer than a new view may.
+        let house = |cib: &Cib| [cib.nodes(), cib.crm_config()].map(|part| part.map(|e| cib.compact(e)));
+        let held = &self.replica.held.cib;
+        let patch = if house(held) == house(&next) { None } else { patch::diff(held, &next) };
         if let Some(dc) = &mut self.dc {
             dc.house_at = patch.as_ref().map(|_| now + LOOK_AGAIN_MS);
         }

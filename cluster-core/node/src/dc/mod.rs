@@ -7,6 +7,7 @@
 pub mod changes;
 pub mod fire;
 pub mod freeze;
+mod going;
 mod hold;
 pub mod housekeeping;
 mod names;
@@ -19,7 +20,7 @@ pub mod standing;
 use crate::replica::entry::Entry;
 use crate::requests::Origin;
 use crate::wire::{Message, Submission};
-use crate::{Node, NodeId};
+use crate::{Incarnation, Node, NodeId};
 use changes::Changes;
 use runner::Runner;
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +49,8 @@ pub(crate) struct Dc {
     leave_at: Option<u64>,
     /// Until when nodes that are away are awaited.
     pub absent: BTreeMap<NodeId, u64>,
+    /// Lives that want to go away, and are not known well enough yet.
+    pub going: BTreeMap<NodeId, Incarnation>,
     recent: Vec<u64>,
     removals: removal::Removals,
     pub changes: Changes,
@@ -96,10 +99,11 @@ impl Node {
         dc.house_at = Some(now);
         dc.flights.clear();
         dc.own.clear();
+        dc.going.clear();
         dc.leave_at = None;
         let members = self.view().map(|v| v.ids()).unwrap_or_default();
         for (id, part) in &self.replica.status.parts {
-            if !members.contains(id) {
+            if !members.contains(id) || self.membership.at_rest.contains(id) {
                 continue;
             }
             for (resource, op) in part.pending() {
@@ -160,12 +164,23 @@ impl Node {
     /// this node is in its own part and comes with the next view, and who is fenced is said again.
     pub(crate) fn submit(&mut self, entry: Entry) {
         if self.is_dc() {
-            self.order(entry);
+            self.take_entry(entry);
             return;
         }
         if let Some((view, dc)) = self.view().map(|v| (v.id, v.dc)) {
             self.send(dc, &Message::Submit { view, submission: Submission::Entry(entry) });
         }
+    }
+
+    fn take_entry(&mut self, entry: Entry) {
+        if let (Entry::Away { node, incarnation, away }, Some(dc)) = (&entry, &mut self.dc) {
+            if *away {
+                dc.going.insert(*node, *incarnation);
+                return;
+            }
+            dc.going.remove(node);
+        }
+        self.order(entry);
     }
 
     pub(crate) fn take_submission(
@@ -179,7 +194,7 @@ impl Node {
             return;
         }
         match submission {
-            Submission::Entry(entry) => self.order(entry),
+            Submission::Entry(entry) => self.take_entry(entry),
             Submission::Request { request, json } => match rhapsody_api::core::Request::from_json(&json) {
                 Ok(asked) => self.dc_request(Origin { node: from, request }, asked),
                 Err(_) => self.counters.unreadable += 1,
@@ -207,6 +222,7 @@ impl Node {
         self.tick_away();
         self.tick_foreigners();
         self.tick_plan();
+        self.let_go_away();
         // The plan's fencings begin at once.
         self.tick_fencing();
         self.tick_waiters();

@@ -4,7 +4,7 @@
 //! thing that was begun (a priority of [`COMPLETES`]: the notification after a promotion) still goes.
 //!
 //! It is asked after every input of the node, and a large cluster begins with tens of thousands of probes:
-//! only [`Runner::new`] looks at the whole graph.
+//! what is asked so often does not look at the whole graph.
 
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
 use std::cmp::Reverse;
@@ -243,7 +243,12 @@ impl Runner {
 
     /// Actions that were never carried out.
     pub fn left_over(&self) -> usize {
-        self.steps.iter().filter(|step| step.state == State::Waiting).count()
+        self.waiting().count()
+    }
+
+    pub fn waiting(&self) -> impl Iterator<Item = &Action> {
+        let all = self.steps.iter().zip(&self.transition.actions);
+        all.filter(|(step, _)| step.state == State::Waiting).map(|(_, action)| action)
     }
 }
 

@@ -144,6 +144,7 @@ impl Node {
         let target = self.name(node);
         self.fencing.failures.remove(&target);
         self.end_acts_on(&target, incarnation);
+        self.keep_that_partner_is_down();
     }
 
     pub(crate) fn fencing_view_began(&mut self) {

@@ -23,6 +23,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 pub use wire::Beat;
 
+/// With more peers a beat passes on only the rows of nodes that somebody does not hear himself: all rows to all
+/// nodes grow with the third power of their number.
+const FEW_PEERS: usize = 7;
+
 /// What a node tells about itself with each beat.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Beacon {
@@ -211,12 +215,6 @@ impl Heartbeat {
         if beat.row.beacon.incarnation < known {
             return;
         }
-        if beat.row.beacon.incarnation > known {
-            // A new life has nothing to do with how the link fared in the old one.
-            if let Some(peer) = self.peers.get_mut(&from) {
-                peer.trusted_from = 0;
-            }
-        }
         self.learn(now_ms, from, beat.sequence, &beat.row);
         for &(id, sequence, ref row) in &beat.rows {
             if id != self.id && id != from && self.peers.contains_key(&id) {
@@ -265,7 +263,10 @@ impl Heartbeat {
         }
         self.next_beat = now_ms + self.interval_ms;
         self.sequence += 1;
-        let rows = self.rows.iter().filter(|(id, _)| self.peers.get(id).is_some_and(|p| p.heard));
+        let heard = || self.rows.iter().filter(|(id, _)| self.own.hears.contains(id));
+        let is_missed =
+            |id: &NodeId| heard().any(|(other, heard)| other != id && !heard.row.hears.contains(id));
+        let rows = heard().filter(|(id, _)| self.peers.len() <= FEW_PEERS || is_missed(id));
         let rows = rows.map(|(id, heard)| (*id, heard.sequence, heard.row.clone())).collect();
         Some(Beat { sequence: self.sequence, row: self.own.clone(), rows })
     }
@@ -313,6 +314,12 @@ impl Heartbeat {
             self.dirty = true;
             return;
         };
+        if row.beacon.incarnation > old.row.beacon.incarnation
+            && let Some(peer) = self.peers.get_mut(&id)
+        {
+            // A new life has nothing to do with how the link fared in the old one, whoever tells of it first.
+            peer.trusted_from = 0;
+        }
         if (row.beacon.incarnation, sequence) > (old.row.beacon.incarnation, old.sequence) {
             self.dirty |= now_ms.saturating_sub(old.seen) > self.token_ms;
             (old.sequence, old.seen) = (sequence, now_ms);

@@ -159,3 +159,24 @@ fn beats_of_a_big_cluster_fit_a_datagram() {
     }
     assert_eq!(m[7].changed(1000).unwrap().rows.len(), 32);
 }
+
+#[test]
+fn a_new_life_is_heard_at_once_also_where_a_third_node_tells_of_it_first() {
+    let mut m = mesh(3);
+    run(&mut m, 0, 300, |_, _, _| false);
+    run(&mut m, 300, 1200, |from, _, _| from == 3);
+    m[2] = Heartbeat::new(&Config { incarnation: 2, ..config(3, 3) });
+    run(&mut m, 1200, 1450, |from, to, at| (from, to) == (3, 1) && at < 1320);
+    assert!(m[0].changed(1450).unwrap().rows[&1].hears.contains(&3));
+}
+
+#[test]
+fn many_nodes_pass_on_the_rows_that_somebody_misses() {
+    let mut m = mesh(12);
+    run(&mut m, 0, 500, |_, _, _| false);
+    m[1].beat_now();
+    assert!(m[1].due(500).unwrap().rows.is_empty());
+    run(&mut m, 500, 3000, |from, to, _| (from, to) == (12, 1));
+    let rows = m[0].changed(3000).unwrap().rows;
+    assert!(!rows[&1].hears.contains(&12) && rows[&12].hears.len() == 11);
+}

@@ -159,6 +159,10 @@ impl Node {
         }
         let outcome = self.outcome_of(job, executed, true);
         self.started_after(job, &outcome);
+        if job.intent.task == "stop" {
+            // Ordered meanwhile, by a coordinator that did not know that this node stops by itself.
+            self.drop_recurring_of(&job.intent.resource.id);
+        }
         if job.intent.interval_ms > 0 {
             self.first_result(&job.intent, &outcome);
         }
@@ -228,7 +232,7 @@ impl Node {
         self.counters.operations_refused += 1;
         let intent = &job.intent;
         let name = slot(&intent.task, intent.interval_ms);
-        if intent.interval_ms > 0 {
+        if intent.interval_ms > 0 && self.is_asked_for(job) {
             self.drop_recurring(&intent.resource.id, &intent.key);
         }
         if intent.recorded {

@@ -52,6 +52,9 @@ impl Node {
     /// S5: what makes a resource active here is only done in an installed view, in this life, and
     /// while those who are heard carry a quorum (or the view never had one).
     fn may_execute(&self, job: &Job) -> Result<(), String> {
+        if job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered && !self.is_asked_for(job) {
+            return Err("the role that it was to watch has ended while it waited".to_owned());
+        }
         let rises = matches!(job.intent.task.as_str(), "start" | "promote" | "migrate_from" | "migrate_to");
         if !rises || job.purpose != Purpose::Ordered {
             return Ok(());

@@ -35,10 +35,12 @@ impl Node {
         let awake = awake || self.config.bugs.believe_sleepers;
         let was_quorate = awake && view.is_some_and(|v| v.quorum.quorate) && !self.membership.quorum_lost;
         let ignores = self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
+        let at_rest = part.pending().next().is_none();
+        let acts = was_quorate || (awake && view.is_some() && ignores);
         FlushState {
             last_view: view.map(|v| v.id).unwrap_or_default(),
             was_quorate,
-            was_active: was_quorate || (awake && view.is_some() && ignores),
+            was_active: acts && self.now.mono_ms >= self.duel_until(),
             was_dc: view.is_some_and(|v| v.dc == self.me()),
             quorum: self.quorum.clone(),
             cannot_persist: self.replica.disk.broken,
@@ -47,6 +49,8 @@ impl Node {
             stamp: newest.stamp.clone(),
             lineage: newest.lineage.clone(),
             xml: known.is_none_or(|k| *k != newest.stamp).then(|| newest.cib.to_xml()),
+            at_rest,
+            withdrawn: self.dc.as_ref().and_then(|dc| dc.changes.withdrawn.clone()),
             part,
             others,
             shutting_down: self.local.part.attributes.contains_key("shutdown"),
@@ -143,6 +147,7 @@ impl Node {
             since: ViewId::default(),
             stored: BTreeSet::new(),
             doubtful,
+            at_rest: states.iter().filter(|(_, s)| s.at_rest).map(|(id, _)| *id).collect(),
             updates: self.replica.updates + 1,
         }
     }
@@ -204,6 +209,7 @@ impl Node {
         m.quorum_lost = false;
         m.overslept = false;
         m.stored = install.stored;
+        m.at_rest = install.at_rest;
         m.needed_since = None;
         m.attempts = 0;
         m.insists = false;
@@ -224,6 +230,8 @@ impl Node {
         self.target_changes();
         self.remember_boot();
         self.keep_the_away();
+        self.keep_that_partner_is_down();
+        self.keep_unstored();
         self.announce_view(was.as_ref(), &view);
         self.local_view_began(was.as_ref());
 

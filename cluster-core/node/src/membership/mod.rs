@@ -49,6 +49,8 @@ pub(crate) struct Membership {
     awake_from: u64,
     /// Members that brought the view's configuration on their disks.
     pub stored: BTreeSet<NodeId>,
+    /// Members that came into the view with no operation under way.
+    pub at_rest: BTreeSet<NodeId>,
     /// What members said of their disks before their view was installed here.
     pub early_stored: Vec<(NodeId, ViewId, Stamp, bool)>,
     target: Members,
@@ -185,6 +187,7 @@ impl Node {
                     channel.set_peer(row.beacon.incarnation);
                 }
                 self.membership.young.insert(id, self.now.mono_ms);
+                self.keep_that_partner_is_down();
                 let member = self.is_member(id);
                 if member {
                     let text = format!("{} is in a new life", self.name(id));

@@ -184,6 +184,7 @@ impl Node {
         let Some(staged) = self.replica.staged.take_if(|s| s.stamp == *stamp) else { return };
         self.replica.held = staged;
         self.replica.updates = 0;
+        self.keep_unstored();
         self.look_for_removed();
         self.forget_removed();
         self.forget_who_left();

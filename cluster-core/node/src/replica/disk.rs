@@ -3,7 +3,7 @@
 use super::config::{Beside, Held, Stamp};
 use super::entry::Entry;
 use crate::wire::Message;
-use crate::{Node, Output, Start};
+use crate::{Document, Node, Output, Start, kept};
 use serde_json::json;
 
 /// A disk that takes longer does not take changes: it is waited for by nobody.
@@ -14,6 +14,9 @@ const VIEWS_AHEAD: u64 = 20;
 const REFUSES: &str = "#disk-refuses";
 /// A disk that refused is tried again after this.
 const RETRY_MS: u64 = 5000;
+/// The executor keeps what is in force while the disk does not take it: one of a pair keeps its quorum over a
+/// restart of this process, and must not go on from an older configuration.
+const UNSTORED: &str = "unstored";
 
 #[derive(Default)]
 pub(crate) struct Disk {
@@ -27,6 +30,8 @@ pub(crate) struct Disk {
     /// It refuses, or it is slow.
     pub broken: bool,
     retry_at: Option<u64>,
+    /// What is kept as [`UNSTORED`].
+    unstored: Option<Stamp>,
 }
 
 struct Writing {
@@ -50,6 +55,28 @@ impl Beside {
 
 impl Node {
     pub(crate) fn load(&mut self, start: &Start) {
+        self.load_stored(start);
+        let document = start.remembered.get(UNSTORED).and_then(|bytes| kept::read::<Document>(bytes));
+        let Some(Ok((held, beside))) = document.as_ref().map(Held::load) else { return };
+        self.replica.disk.unstored = Some(held.stamp.clone());
+        if held.stamp.version() > self.replica.held.stamp.version() {
+            self.replica.held = held;
+            self.replica.disk.beside = beside;
+        }
+    }
+
+    pub(crate) fn keep_unstored(&mut self) {
+        let (held, disk) = (&self.replica.held, &mut self.replica.disk);
+        let lags = (disk.broken || disk.unstored.is_some()) && disk.stored.as_ref() != Some(&held.stamp);
+        let wanted = lags.then(|| held.stamp.clone());
+        if wanted != disk.unstored {
+            disk.unstored = wanted;
+            let value = lags.then(|| kept::write(&held.document(&disk.beside)));
+            self.put(Output::Remember { key: UNSTORED.to_owned(), value });
+        }
+    }
+
+    fn load_stored(&mut self, start: &Start) {
         self.replica.disk.beside.lost = start.lost;
         let Some(document) = &start.document else { return };
         match Held::load(document) {
@@ -159,6 +186,7 @@ impl Node {
 
     /// A coordinator that cannot persist hands over where another member can.
     fn disk_changed(&mut self) {
+        self.keep_unstored();
         let Some(view) = self.view() else { return };
         let other = view.members.keys().any(|id| *id != self.me() && !view.cannot_persist.contains(id));
         if self.replica.disk.broken && view.dc == self.me() && other {

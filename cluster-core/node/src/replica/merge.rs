@@ -51,11 +51,19 @@ pub fn winner(rule: Rule, states: &BTreeMap<NodeId, FlushState>) -> Option<NodeI
         });
         best.map(|(id, _)| *id)
     };
-    let first = best(&mut states.iter())?;
+    let standing = || states.iter().filter(|(_, s)| !is_withdrawn(s, states));
+    let first = best(&mut standing())?;
     let base = &states.get(&first)?.stamp;
     let adds = |(_, s): &(&NodeId, &FlushState)| s.stamp != *base && s.lineage.contains(base);
-    let heir = best(&mut states.iter().filter(adds)).filter(|_| !rule.is_mistaken());
+    let heir = best(&mut standing().filter(adds)).filter(|_| !rule.is_mistaken());
     heir.or(Some(first))
+}
+
+/// It has missed that its change was taken back, and no later view has put that in force.
+fn is_withdrawn(state: &FlushState, states: &BTreeMap<NodeId, FlushState>) -> bool {
+    let stamp = &state.stamp;
+    let takes_back = |s: &FlushState| s.withdrawn.as_ref() == Some(stamp) && s.stamp != *stamp;
+    state.last_view.max(state.beside.since) <= stamp.made_in && states.values().any(takes_back)
 }
 
 /// Members that have lost something: their disks say so, or they have nothing although the others
@@ -85,7 +93,9 @@ pub fn configuration(
         held.stamp.clone_from(&best.stamp);
         held
     };
-    let loses = |s: &&FlushState| s.stamp != held.stamp && !held.lineage.descends_from(&s.stamp);
+    let loses = |s: &&FlushState| {
+        s.stamp != held.stamp && !held.lineage.descends_from(&s.stamp) && !is_withdrawn(s, states)
+    };
     let losers: Vec<(NodeId, Stamp)> =
         states.iter().filter(|(_, s)| loses(s)).map(|(id, s)| (*id, s.stamp.clone())).collect();
     let since = states.values().filter(|s| !loses(s)).map(|s| s.beside.since).max().unwrap_or_default();

@@ -2,6 +2,7 @@
 
 use super::Checks;
 use crate::world::World;
+use rhapsody_cib::Cib;
 use rhapsody_transition::ActionKind;
 
 /// So long after a coordinator has come to rest it is asked.
@@ -41,8 +42,19 @@ impl Checks {
         });
         let work: Vec<String> =
             work.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect();
-        if !work.is_empty() {
+        if !work.is_empty() && !is_demoted_after_failure(&process.node.cib()) {
             Self::fail(world, format!("L2: n{} rests, and there is to do: {}", m + 1, work.join(", ")));
         }
     }
+}
+
+/// A history keeps the last failure and the last operation. Where that is a demote, the restart between the two
+/// is not seen, and the next plan has another one.
+fn is_demoted_after_failure(cib: &Cib) -> bool {
+    cib.descendants(cib.root()).filter(|e| cib.name(*e) == "lrm_resource").any(|history| {
+        let slot =
+            |name| cib.children(history).find(|op| cib.attr(*op, "id").is_some_and(|id| id.ends_with(name)));
+        slot("_last_failure_0").is_some()
+            && slot("_last_0").and_then(|op| cib.attr(op, "operation")) == Some("demote")
+    })
 }

@@ -43,7 +43,6 @@ pub struct Checks {
     fencing: bool,
     waits: bool,
     two_node: bool,
-    nodes: usize,
     ignore: bool,
     /// last_man_standing: a few nodes may be quorate.
     shrinks: bool,
@@ -89,7 +88,6 @@ impl Checks {
             fencing: plan.fencing,
             waits: plan.quorum.waits_for_all(),
             two_node: plan.quorum.two_node,
-            nodes: n,
             ignore: plan.policy == "ignore",
             shrinks: plan.quorum.last_man_standing,
             by_order: false,

@@ -32,7 +32,7 @@ impl Checks {
                 let life = |m: &usize| view.members.get(&(*m as u32 + 1)).copied();
                 checks.lied.retain(|m, since| life(m).is_none_or(|life| life <= *since));
             }
-            let all = view.members.len() == checks.nodes;
+            let all = process.node.corosync().nodes.iter().all(|peer| view.members.contains_key(&peer.id));
             if all || view.members.keys().any(|id| checks.has_waited[*id as usize - 1]) {
                 checks.has_waited[m] = true;
             }

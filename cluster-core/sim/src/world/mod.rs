@@ -134,7 +134,7 @@ pub struct World {
     pub end_of_faults: bool,
     /// In datagrams between the nodes, with the beats where they are [written](Plan::writes_beats).
     pub sent_bytes: u64,
-    /// The longest that a node took for one input, by the real clock; `None`: nobody wants to know.
+    /// The longest that a node took for one input, in processor time; `None`: nobody wants to know.
     pub longest_step: Option<Duration>,
     queue: Queue,
     /// Changes under way: request id -> marker.

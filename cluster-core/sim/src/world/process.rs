@@ -9,8 +9,9 @@ use crate::tally::Fault;
 use rhapsody_node::format::SPEAKS;
 use rhapsody_node::heartbeat::Beat;
 use rhapsody_node::{Document, Exit, Input, Now, Output};
+use rustix::time::{ClockId, clock_gettime};
 use std::rc::Rc;
-use std::time::Instant;
+use std::time::Duration;
 
 impl World {
     pub fn clock(&self, m: usize) -> Now {
@@ -112,10 +113,10 @@ impl World {
         let Some(process) = &mut self.machines[m].process else { return };
         self.checks.view_before = process.node.view_id().map_or(0, |v| v.counter);
         let is_result = matches!(input, Input::Executed(_));
-        let began = self.longest_step.map(|_| Instant::now());
+        let began = self.longest_step.map(|_| processor_time());
         process.node.handle(now, input);
         process.deadline = process.node.deadline().unwrap_or(u64::MAX);
-        self.longest_step = self.longest_step.max(began.map(|began| began.elapsed()));
+        self.longest_step = self.longest_step.max(began.map(|began| processor_time() - began));
         let mut outputs = Vec::new();
         while let Some(output) = process.node.next_output() {
             outputs.push(output);
@@ -251,4 +252,9 @@ impl World {
             self.drive(m, Input::Persisted { seq, result });
         }
     }
+}
+
+/// Of this thread: it does not count what else the machine does meanwhile.
+fn processor_time() -> Duration {
+    clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }

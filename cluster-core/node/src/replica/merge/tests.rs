@@ -27,6 +27,8 @@ fn state(held: &Held, was_quorate: bool) -> FlushState {
         part: Part::default(),
         others: Status::default(),
         shutting_down: false,
+        at_rest: false,
+        withdrawn: None,
     }
 }
 

@@ -1,0 +1,84 @@
+//! A node process that ends and begins again, for an upgrade or by accident: what operators did to it.
+
+use rhapsody_api::core::Request;
+use rhapsody_node::QuorumConfig;
+use rhapsody_sim::checks::Checks;
+use rhapsody_sim::plan::Plan;
+use rhapsody_sim::run;
+use rhapsody_sim::world::{Event, World};
+
+/// With fencing, and nothing goes wrong of itself.
+fn quiet(seed: u64, nodes: usize) -> Plan {
+    let quorum = QuorumConfig { two_node: nodes == 2, ..QuorumConfig::default() };
+    let (faults, clients, power_on) = (Vec::new(), Vec::new(), vec![0; nodes]);
+    Plan { nodes, policy: "stop", token_ms: 1000, quorum, faults, clients, power_on, ..Plan::first(2 * seed) }
+}
+
+/// The promises hold and nobody is fenced; the log.
+fn peaceful(seed: u64, plan: Plan) -> String {
+    let report = run(seed, plan, true);
+    let log = report.log.join("\n");
+    assert!(report.failure.is_none() && !log.contains("FENCE"), "{log}\nseed {seed}: {:?}", report.failure);
+    log
+}
+
+fn restart(world: &mut World, m: usize) {
+    world.kill_process(m, false);
+    let boot = world.machines[m].boot;
+    world.after(100, Event::StartProcess { m, boot });
+}
+
+#[test]
+fn what_is_refreshed_while_its_node_detaches_runs_once() {
+    for seed in 0..30 {
+        let mut plan = quiet(seed, 3);
+        plan.act(7985 + seed, "refresh", |world| {
+            world.request(0, Request::Refresh { resource: None, node: None, strict: false });
+        });
+        plan.act(8000, "detach", |world| {
+            world.network.link(1, 2).delay_ms = 20;
+            world.request(2, Request::Detach);
+        });
+        assert!(peaceful(seed, plan).contains("detached"), "seed {seed}");
+    }
+}
+
+#[test]
+fn the_one_of_a_pair_that_was_stopped_is_not_fenced_by_a_new_process_of_the_other() {
+    let mut plan = quiet(1, 2);
+    plan.act(8000, "stop", |world| _ = world.request(1, Request::Stop));
+    plan.act(10_000, "restart", |world| restart(world, 0));
+    peaceful(1, plan);
+}
+
+#[test]
+fn a_new_process_has_the_changes_that_its_disk_has_refused() {
+    let mut plan = quiet(1, 2);
+    plan.act(7000, "a change that one disk refuses", |world| {
+        world.machines[1].disk.refuses_until = 11_000;
+        world.change(0, |_| {});
+    });
+    plan.act(8000, "stop", |world| _ = world.request(0, Request::Stop));
+    plan.act(10_000, "restart", |world| restart(world, 1));
+    plan.act(18_000, "another change", |world| drop(world.change(1, |_| {})));
+    assert_eq!(peaceful(1, plan).matches("ACKNOWLEDGED").count(), 2);
+}
+
+/// The coordinator whose disk refuses takes the change back and hands over; the other has left the view by then.
+#[test]
+fn a_refused_change_stays_refused_where_the_withdrawal_is_missed() {
+    let mut refused = 0;
+    for seed in 1..=20 {
+        let mut plan = quiet(seed, 2);
+        plan.act(8000, "a change that the coordinator's disk refuses", |world| {
+            world.machines[0].disk.refuses_until = 12_000;
+            let Some(marker) = world.change(0, |_| {}) else { return };
+            world.network.link(0, 1).cut = true;
+            world.later(40, |world| restart(world, 1));
+            world.later(60, |world| world.network.heal());
+            world.later(3000, move |world| Checks::refused(world, 0, &marker));
+        });
+        refused += peaceful(seed, plan).matches("was refused").count();
+    }
+    assert_eq!(refused, 20);
+}
