@@ -51,6 +51,8 @@ pub struct Node {
     pub(crate) kept_away: BTreeSet<NodeId>,
     /// Ordered entries that still have to be applied here.
     pub(crate) todo: VecDeque<(u64, Entry)>,
+    /// Messages since the last input.
+    pub(crate) said_in_step: usize,
     pub(crate) counters: Counters,
 }
 
@@ -101,6 +103,7 @@ impl Node {
             detaching: None,
             kept_away: BTreeSet::new(),
             todo: VecDeque::new(),
+            said_in_step: 0,
             counters: Counters::default(),
             config,
         }
@@ -113,6 +116,7 @@ impl Node {
         }
         self.notice_lateness(now);
         self.now = now;
+        self.said_in_step = 0;
         match input {
             Input::Start(start) => self.start(*start),
             Input::Timer => {}
@@ -231,6 +235,7 @@ impl Node {
     }
 
     pub(crate) fn send_bytes(&mut self, to: NodeId, bytes: &[u8]) {
+        self.said_in_step += 1;
         if let Some(channel) = self.channels.get_mut(&to) {
             #[cfg(debug_assertions)]
             let later = (self.config.speaks.1 > format::SPEAKS.1).then(|| format::with_more(bytes));

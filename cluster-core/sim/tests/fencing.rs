@@ -364,3 +364,20 @@ fn halves_that_meet_again_fence_nobody() {
     }
     hold(world, Bug::FencesWhoComes);
 }
+
+/// A silent partner looks like a slow disk, and with a long token it is missed later than such a disk is given up.
+#[test]
+fn a_pair_with_a_long_token_acknowledges_nothing_that_dies_with_the_loser() {
+    for seed in 1..=6 {
+        let mut plan = Plan { token_ms: 3000, ..quiet(seed, 2, Rack::default(), Bugs::default()) };
+        plan.act(7000, "the coordinator has less to lose", |world| {
+            world.change(0, |cib| rhapsody_sim::topics::attribute(cib, 0, "standby", true));
+        });
+        cut_off(&mut plan, 12_000, 12_000);
+        plan.act(12_010, "a change on the loser", |world| drop(world.change(0, |_| {})));
+        plan.act(20_000, "a change on the winner", |world| drop(world.change(1, |_| {})));
+        let report = run(seed, plan, true);
+        kept(&report).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        assert_eq!(fenced(&report), ["n1"], "seed {seed}");
+    }
+}

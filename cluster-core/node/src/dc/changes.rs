@@ -49,17 +49,32 @@ impl Changes {
     pub fn is_idle(&self) -> bool {
         self.queue.is_empty() && self.preparing.is_none()
     }
-
-    fn deadline(&self) -> Option<u64> {
-        self.preparing.as_ref().map(|p| p.since + SLOW_MS)
-    }
 }
 
 impl Node {
     pub(crate) fn changes_deadline(&self) -> Option<u64> {
         let changes = &self.dc.as_ref().filter(|dc| !dc.changes.is_idle())?.changes;
         let duel = self.duel_until();
-        changes.deadline().map(|due| due.max(duel)).or(Some(duel).filter(|at| *at > self.now.mono_ms))
+        let due = changes.preparing.as_ref().filter(|_| self.counts_by_the_view());
+        let due = due.map(|p| duel.max(p.since + self.patience_with_disks()));
+        due.or(Some(duel).filter(|at| *at > self.now.mono_ms))
+    }
+
+    /// Otherwise a new corosync.conf is taken, and whose votes are a quorum is known with the next view.
+    fn counts_by_the_view(&self) -> bool {
+        self.view().is_some_and(|view| view.corosync == self.config.corosync.version)
+    }
+
+    /// Each of these two may go on without the other, so each must have what is acknowledged: in its memory, if
+    /// its disk does not take it.
+    pub(crate) fn is_whole_pair(&self) -> bool {
+        self.config.corosync.nodes.len() == 2
+            && self.membership.view.as_ref().is_some_and(|v| v.members.len() == 2)
+    }
+
+    /// A silent partner is not taken for a slow disk before it would have been missed.
+    fn patience_with_disks(&self) -> u64 {
+        SLOW_MS + if self.is_whole_pair() { self.config.corosync.token_ms } else { 0 }
     }
 
     /// For the whole cluster, not only for the nodes that are here.
@@ -235,25 +250,27 @@ impl Node {
     pub(super) fn judge_change(&mut self) {
         let now = self.now.mono_ms;
         let asked = self.dc.as_ref().and_then(|dc| dc.changes.preparing.as_ref()?.origin);
-        if asked.is_some() && now < self.duel_until() {
+        if (asked.is_some() && now < self.duel_until()) || !self.counts_by_the_view() {
             return;
         }
         let Some(view) = self.view().cloned() else { return };
+        let (patience, pair) = (self.patience_with_disks(), self.is_whole_pair());
         let votes = crate::quorum::votes(&self.config);
         let sum = |nodes: &BTreeSet<NodeId>| -> u32 { nodes.iter().filter_map(|n| votes.get(n)).sum() };
         let Some(dc) = &mut self.dc else { return };
         let Some(p) = &mut dc.changes.preparing else { return };
-        let late = now >= p.since + SLOW_MS;
+        let late = now >= p.since + patience;
         // Disks that are still worth waiting for.
         let awaited: BTreeSet<NodeId> = view
             .ids()
             .into_iter()
-            .filter(|n| !p.stored.contains(n) && !p.refused.contains(n) && !view.cannot_persist.contains(n))
+            .filter(|n| !p.stored.contains(n) && !p.refused.contains(n))
+            .filter(|n| pair || !view.cannot_persist.contains(n))
             .collect();
         let majority = view.quorum.expected / 2 + 1;
         let present = sum(&view.ids());
         // A quorum of votes; where quorum is a single vote of two, both as long as both can.
-        let wanted = majority.max(view.quorum.quorum).min(present);
+        let wanted = if pair { present } else { majority.max(view.quorum.quorum).min(present) };
         let mine = p.stored.contains(&view.dc);
         let enough = sum(&p.stored) >= wanted && mine;
         let all_that_can = awaited.is_empty() || late;

@@ -13,20 +13,31 @@ const GRACE_MS: u64 = 10_000;
 /// A node that has nothing left to stop stays so long at most, for the sake of the others.
 const LEAVE_MS: u64 = 5_000;
 const TIMEOUT_DEFAULT_MS: u64 = 20_000;
+/// Each action is told to each member. Beyond so many messages the rest waits for the next call, which is asked
+/// for at once: what has come in meanwhile is not kept waiting by a large transition.
+const MESSAGES_A_STEP: usize = 256;
 
 impl Node {
+    pub(crate) fn has_said_enough(&self) -> bool {
+        self.said_in_step >= MESSAGES_A_STEP
+    }
+
     pub(crate) fn fire_ready(&mut self) {
         // Each confirmation may free others; a graph is finite.
         for _ in 0..100_000 {
-            if !self.may_act() {
+            if !self.may_act() || self.has_said_enough() {
                 return;
             }
             let Some(runner) = self.dc.as_mut().and_then(|dc| dc.runner.as_mut()) else { return };
-            let mut ready = runner.ready();
+            let mut ready = runner.ready_ids();
             // Who leaves ends the view, and with it this transition: the rest goes first.
-            ready.sort_by_key(|action| action.task == "do_shutdown");
+            ready.sort_by_cached_key(|id| {
+                runner.action(*id).is_some_and(|action| action.task == "do_shutdown")
+            });
             let mut progress = false;
-            for action in ready {
+            for id in ready {
+                let action = self.dc.as_ref().and_then(|dc| dc.runner.as_ref()?.action(id));
+                let Some(action) = action.filter(|_| !self.has_said_enough()).cloned() else { return };
                 progress |= self.fire(&action);
             }
             if !progress {

@@ -276,6 +276,7 @@ impl Node {
         let removals = dc.removals.deadline();
         let house = dc.house_at.filter(|at| *at > self.now.mono_ms);
         [
+            self.has_said_enough().then_some(self.now.mono_ms),
             house,
             fencing,
             flights,

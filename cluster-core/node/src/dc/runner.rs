@@ -158,6 +158,15 @@ impl Runner {
     /// Actions to fire now, the most important first. Pseudo actions are confirmed on the way. The
     /// caller says with [`flies`](Self::flies) or [`confirm`](Self::confirm) what became of them.
     pub fn ready(&mut self) -> Vec<Action> {
+        self.ready_ids().into_iter().filter_map(|id| self.action(id).cloned()).collect()
+    }
+
+    pub fn action(&self, id: ActionId) -> Option<&Action> {
+        self.index.get(&id).map(|i| &self.transition.actions[*i])
+    }
+
+    /// As [`ready`](Self::ready), for one who may fire only some of them.
+    pub fn ready_ids(&mut self) -> Vec<ActionId> {
         let at_least = if self.aborted.is_some() { COMPLETES } else { i32::MIN };
         while let Some(i) = self.passing.pop() {
             let action = &self.transition.actions[i];
@@ -182,7 +191,7 @@ impl Runner {
         if self.transition.batch_limit > 0 {
             ready.truncate((self.transition.batch_limit as usize).saturating_sub(self.flying()));
         }
-        ready.into_iter().map(|(_, i)| self.transition.actions[i].clone()).collect()
+        ready.into_iter().map(|(_, i)| self.transition.actions[i].id).collect()
     }
 
     pub fn flies(&mut self, id: ActionId) {
@@ -238,7 +247,7 @@ impl Runner {
 
     /// Nothing flies and nothing can be fired any more.
     pub fn is_over(&mut self) -> bool {
-        self.flying() == 0 && self.ready().is_empty()
+        self.flying() == 0 && self.ready_ids().is_empty()
     }
 
     /// Actions that were never carried out.

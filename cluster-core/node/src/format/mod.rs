@@ -54,7 +54,8 @@ impl Versions {
 pub fn write<T: Serialize>(value: &T) -> Vec<u8> {
     let value: &dyn erased_serde::Serialize = value;
     // Plain data into memory, nowhere of unknown length: there is nothing to fail on.
-    rmp_serde::to_vec_named(value).unwrap_or_default()
+    let mut bytes = Vec::with_capacity(256);
+    rmp_serde::encode::write_named(&mut bytes, value).map(|()| bytes).unwrap_or_default()
 }
 
 pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {

@@ -236,6 +236,11 @@ impl<'de> Deserialize<'de> for Tree<'de> {
 
 struct Anything;
 
+/// The length that bytes claim is not believed beyond that of a struct.
+fn room(claimed: Option<usize>) -> usize {
+    claimed.unwrap_or(0).min(32)
+}
+
 macro_rules! takes {
     ($($method:ident($kind:ty) $tree:expr;)*) => {
         $(fn $method<E: de::Error>(self, value: $kind) -> Result<Tree<'de>, E> {
@@ -277,7 +282,7 @@ impl<'de> Visitor<'de> for Anything {
     }
 
     fn visit_seq<A: de::SeqAccess<'de>>(self, mut items: A) -> Result<Tree<'de>, A::Error> {
-        let mut list = Vec::new();
+        let mut list = Vec::with_capacity(room(items.size_hint()));
         while let Some(item) = items.next_element()? {
             list.push(item);
         }
@@ -285,7 +290,7 @@ impl<'de> Visitor<'de> for Anything {
     }
 
     fn visit_map<A: de::MapAccess<'de>>(self, mut entries: A) -> Result<Tree<'de>, A::Error> {
-        let mut map = Vec::new();
+        let mut map = Vec::with_capacity(room(entries.size_hint()));
         while let Some(entry) = entries.next_entry()? {
             map.push(entry);
         }

@@ -67,6 +67,19 @@ impl Node {
         }
     }
 
+    /// A result of this node that was on its way while the resource was refreshed is known to all but this node:
+    /// they would rely on a monitor that nobody runs.
+    pub(crate) fn forget_what_crossed(&mut self, outcome: &Outcome) {
+        let (node, resource, record) = (outcome.node, &outcome.resource.id, &outcome.record);
+        let name = slot(&record.task, record.interval_ms);
+        let is_forgotten = self.local.part.resources.get(resource).is_none_or(|history| {
+            history.ops.iter().all(|(slot, op)| *slot != name && op.task == "monitor" && op.interval_ms == 0)
+        });
+        if is_forgotten && outcome.recorded && outcome.incarnation == self.config.incarnation {
+            self.submit(Entry::Forget { node, resource: resource.clone(), slot: None, transition_key: None });
+        }
+    }
+
     pub(crate) fn restore_local(&mut self, start: Start) {
         self.local.next_operation = start.next_operation;
         let mut jobs: Vec<Job> = Vec::new();
@@ -125,7 +138,7 @@ impl Node {
             match job.purpose {
                 Purpose::Repeat => {}
                 Purpose::Ordered if job.executed => self.look_for(job),
-                Purpose::Look => self.look_again(job),
+                Purpose::Look => self.look_for(job),
                 Purpose::Ordered => self.finish(&job, &executed),
             }
             self.forget_job(id);
@@ -140,10 +153,6 @@ impl Node {
     pub(crate) fn look_for(&mut self, job: Job) {
         let look = self.new_job(job.intent, Purpose::Look, job.before);
         self.enqueue(look);
-    }
-
-    fn look_again(&mut self, job: Job) {
-        self.look_for(job);
     }
 
     /// The monitor after an unseen end: did the operation reach what it was for?
@@ -187,6 +196,9 @@ impl Node {
     pub fn untold(&self) -> Vec<Entry> {
         let me = self.me();
         let Some(known) = self.replica.status.parts.get(&me) else { return Vec::new() };
+        if known.facts == self.local.part.facts {
+            return Vec::new();
+        }
         let mut entries = self.untold_attributes(known);
         for (id, history) in &self.local.part.resources {
             let resource = history.resource(id);

@@ -17,16 +17,20 @@ impl Node {
 
     /// What this node brings into a view. A change that is only prepared counts once it is on this
     /// disk: then it may have been acknowledged. Before that nobody here can have helped it, nor while it
-    /// was open which of two nodes would be fenced.
+    /// was open which of two nodes would be fenced. Of a pair the other disk alone may have been enough.
     pub(crate) fn brings(&self) -> &Held {
         let stored = self.replica.disk.stored.as_ref();
-        let may_count = |s: &&Held| stored == Some(&s.stamp) && self.now.mono_ms >= self.duel_until();
+        let relies = self.replica.disk.broken && self.is_whole_pair() && self.dc.is_none();
+        let may_count =
+            |s: &&Held| (stored == Some(&s.stamp) || relies) && self.now.mono_ms >= self.duel_until();
         self.replica.staged.as_ref().filter(may_count).unwrap_or(&self.replica.held)
     }
 
     /// `known`: the configuration that the receiver has already.
-    pub(crate) fn flush_state(&self, into: ViewId, known: Option<&Stamp>) -> FlushState {
+    pub(crate) fn flush_state(&mut self, into: ViewId, known: Option<&Stamp>) -> FlushState {
         let (part, others) = self.shown(into);
+        // The same, and shared with the status from here on: nothing has to be compared twice.
+        self.local.part.facts = part.facts.clone();
         let newest = self.brings();
         let view = self.membership.view.as_ref();
         // Who slept does not know what he was when the others went on.
@@ -58,11 +62,11 @@ impl Node {
     }
 
     pub(crate) fn try_install(&mut self) {
-        let Phase::Proposing { view, members, states, .. } = &self.membership.phase else { return };
+        let Phase::Proposing { view, members, states, .. } = &mut self.membership.phase else { return };
         if members.keys().any(|id| !states.contains_key(id)) {
             return;
         }
-        let (view, members, states) = (*view, members.clone(), states.clone());
+        let (view, members, states) = (*view, members.clone(), std::mem::take(states));
         if self.finds_fenced(&states) {
             return;
         }
@@ -84,13 +88,14 @@ impl Node {
         let have = |state: &FlushState| state.stamp == install.stamp;
         let xml = (!states.values().all(have)).then(|| won.held.cib.to_xml());
         let me = self.me();
+        let status = std::mem::take(&mut install.status);
         for (id, state) in states.iter().filter(|(id, _)| **id != me) {
             let xml = xml.clone().filter(|_| state.stamp != install.stamp);
-            let status = install.status.told_to(|part| state.mark_of(part, *id));
+            let status = status.told_to(|part| state.mark_of(part, *id));
             let message = Message::Install(Box::new(Install { xml, status, ..install.clone() }));
             self.send(*id, &message);
         }
-        self.begin_view(install, Some(won.held));
+        self.begin_view(Install { status, ..install }, Some(won.held));
     }
 
     fn merge_rule(&self) -> merge::Rule {

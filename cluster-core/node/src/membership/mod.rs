@@ -346,6 +346,7 @@ impl Node {
         let since = *self.membership.needed_since.get_or_insert(now);
         let hold = self.await_the_young(&target).max(self.await_the_matrix(&target));
         let hold = hold.max(self.await_the_corosync_conf(&target, since)).max(self.membership.awake_from);
+        let hold = hold.max(self.await_the_members(&target));
         self.membership.hold_until = hold;
         if now < hold || now < self.membership.settle_until || now < self.membership.next_try {
             return;

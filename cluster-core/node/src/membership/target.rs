@@ -103,6 +103,15 @@ impl Node {
         if parts { self.membership.matrix_changed + beat + beat / 2 } else { 0 }
     }
 
+    /// The beats of a member may be older than the view that it has just agreed on.
+    pub(super) fn await_the_members(&self, target: &Members) -> u64 {
+        let is_dropped = |id: NodeId| {
+            !target.contains_key(&id) && self.is_member(id) && !self.has_left(id) && !self.is_fenced_life(id)
+        };
+        let beat = crate::heartbeat::interval_ms(self.config.corosync.token_ms);
+        if self.heard().into_iter().any(is_dropped) { self.membership.installed_at + 2 * beat } else { 0 }
+    }
+
     /// A view has one corosync.conf: those with another are on their way to it, for a moment.
     pub(super) fn await_the_corosync_conf(&self, target: &Members, since: u64) -> u64 {
         let held = self.config.corosync.version;

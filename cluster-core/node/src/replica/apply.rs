@@ -40,6 +40,9 @@ impl Node {
                         });
                     }
                 }
+                if outcome.node == me {
+                    self.forget_what_crossed(outcome);
+                }
             }
             Entry::Forget { node, resource, slot, .. } => {
                 if let Some(part) = self.replica.status.parts.get_mut(node) {
@@ -178,6 +181,7 @@ impl Node {
             }
         }
         self.persist_newest();
+        self.tell_that_disk_lags();
     }
 
     fn commit(&mut self, stamp: &Stamp) {

@@ -174,6 +174,18 @@ impl Node {
         self.submit(Entry::Attribute { node: self.me(), name: REFUSES.to_owned(), value });
     }
 
+    /// The coordinator of a pair waits for a word of its partner, and need not wait for a slow disk.
+    pub(crate) fn tell_that_disk_lags(&mut self) {
+        let lags = self.replica.disk.broken && self.is_whole_pair() && !self.is_dc();
+        if let Some(staged) = self.replica.staged.as_ref().filter(|_| lags && self.is_disk_slow()) {
+            self.tell_stored(staged.stamp.clone(), false);
+        }
+    }
+
+    fn is_disk_slow(&self) -> bool {
+        self.replica.disk.writing.as_ref().is_some_and(|w| self.now.mono_ms >= w.since + SLOW_MS)
+    }
+
     fn tell_stored(&mut self, stamp: Stamp, ok: bool) {
         let Some(view) = self.view() else { return };
         let (id, dc) = (view.id, view.dc);
@@ -196,10 +208,9 @@ impl Node {
 
     pub(crate) fn tick_disk(&mut self) {
         let now = self.now.mono_ms;
-        let disk = &mut self.replica.disk;
-        let slow = disk.writing.as_ref().is_some_and(|w| now >= w.since + SLOW_MS);
-        if slow && !disk.broken {
-            disk.broken = true;
+        if self.is_disk_slow() && !self.replica.disk.broken {
+            self.replica.disk.broken = true;
+            self.tell_that_disk_lags();
             self.event("disk", format!("the disk did not answer for {SLOW_MS} ms"), json!({"ok": false}));
             self.show_disk();
             self.disk_changed();

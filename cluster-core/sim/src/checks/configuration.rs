@@ -57,7 +57,8 @@ impl Checks {
     pub fn uncertain(world: &mut World, m: usize, marker: &str, text: &str) {
         let blames =
             text.split("not on disk on").nth(1).is_some_and(|rest| rest.contains(&format!("n{}", m + 1)));
-        if blames && world.machines[m].disk.has(marker) {
+        // A slow one may have it, and not have said so.
+        if blames && world.machines[m].disk.pending == 0 && world.machines[m].disk.has(marker) {
             Self::fail(world, format!("S3: {marker} is on the disk of n{}, but: {text}", m + 1));
         }
     }

@@ -42,19 +42,22 @@ impl Checks {
         });
         let work: Vec<String> =
             work.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect();
-        if !work.is_empty() && !is_demoted_after_failure(&process.node.cib()) {
+        if !work.is_empty() && !takes_two_plans(&process.node.cib()) {
             Self::fail(world, format!("L2: n{} rests, and there is to do: {}", m + 1, work.join(", ")));
         }
     }
 }
 
-/// A history keeps the last failure and the last operation. Where that is a demote, the restart between the two
-/// is not seen, and the next plan has another one.
-fn is_demoted_after_failure(cib: &Cib) -> bool {
+/// The scheduler has more to say after its own transition. Who failed to be promoted is passed over by one plan
+/// only. And a history keeps the last failure and the last operation: where that is a demote, the restart between
+/// the two is not seen, and the next plan has another one.
+fn takes_two_plans(cib: &Cib) -> bool {
     cib.descendants(cib.root()).filter(|e| cib.name(*e) == "lrm_resource").any(|history| {
-        let slot =
-            |name| cib.children(history).find(|op| cib.attr(*op, "id").is_some_and(|id| id.ends_with(name)));
-        slot("_last_failure_0").is_some()
-            && slot("_last_0").and_then(|op| cib.attr(op, "operation")) == Some("demote")
+        let task = |slot| {
+            let op =
+                cib.children(history).find(|op| cib.attr(*op, "id").is_some_and(|id| id.ends_with(slot)));
+            cib.attr(op?, "operation")
+        };
+        task("_last_failure_0").is_some_and(|failed| failed == "promote" || task("_last_0") == Some("demote"))
     })
 }

@@ -298,7 +298,7 @@ fn unblocked(plan: &mut Plan, rng: &mut Rng) {
                 world.checks.unblocked();
                 world.request(sleeps, Request::CancelWaitForAll);
             });
-            world.later(6400, move |world| {
+            world.later(6700, move |world| {
                 let Some(marker) = marker.filter(|marker| world.checks.acknowledged.last() == Some(marker))
                 else {
                     return;
@@ -339,7 +339,7 @@ fn survivor(plan: &mut Plan, rng: &mut Rng) {
                 world.checks.ordered();
                 world.request(alone, Request::ExpectedVotes { votes: 1 });
             });
-            world.later(5400, move |world| {
+            world.later(5700, move |world| {
                 let Some(marker) = marker.filter(|marker| world.checks.acknowledged.last() == Some(marker))
                 else {
                     return;

@@ -96,8 +96,20 @@ fn put_in(world: &mut World, m: usize) {
     if listed {
         return;
     }
-    // Of a cluster that never let it go it is a member that dies.
-    if has_left(world, world.machines[m].id).is_some() {
+    // Of a cluster that never let it go, or has lost it and not fenced it yet, it is a member that dies.
+    let name = Some(world.machines[m].name.as_str());
+    let misses = |process: &Process| {
+        let cib = process.node.cib();
+        let mut states = cib.status().into_iter().flat_map(|status| cib.children(status));
+        states.any(|e| cib.attr(e, "uname") == name && cib.attr(e, "expected") == Some("member"))
+    };
+    let witness = has_left(world, world.machines[m].id).and_then(|m| world.machines[m].process.as_ref());
+    let rests = world
+        .machines
+        .iter()
+        .flat_map(|machine| &machine.process)
+        .any(|p| p.node.is_quorate() && p.node.belief().idle);
+    if rests && witness.is_some_and(|process| !misses(process)) {
         world.checks.spared.insert(m);
     }
     world.power_off(m, "destroyed");
