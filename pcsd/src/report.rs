@@ -112,7 +112,7 @@ fn sysinfo(app: &App) -> String {
         let value = std::fs::read_to_string(path).unwrap_or_default();
         text.push_str(&format!("{name}: {}\n", value.trim()));
     }
-    text.push_str(&std::fs::read_to_string("/etc/os-release").unwrap_or_default());
+    text.push_str(&std::fs::read_to_string(rhapsody_host::system::OS_RELEASE).unwrap_or_default());
     text
 }
 

@@ -1,7 +1,7 @@
 //! The core's own unit. Where systemd runs, the core is started, stopped and enabled by it: then it has
 //! a control group of its own, and at a shutdown systemd knows in which order to end what.
 
-use rhapsody_host::Paths;
+use rhapsody_host::{Paths, system};
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
@@ -9,13 +9,12 @@ use tokio::process::Command;
 
 const NAME: &str = "rhapsody-core.service";
 const FOLDERS: [&str; 5] = [
-    "/etc/systemd/system",
+    system::ADMIN_UNITS,
     "/run/systemd/system",
     "/usr/local/lib/systemd/system",
     "/usr/lib/systemd/system",
     "/lib/systemd/system",
 ];
-const ENABLED: &str = "/etc/systemd/system/multi-user.target.wants/rhapsody-core.service";
 /// For what systemd answers from memory.
 const ANSWER_TIME: Duration = Duration::from_secs(20);
 
@@ -41,7 +40,7 @@ impl Unit {
     }
 
     pub fn is_enabled(self) -> bool {
-        std::fs::symlink_metadata(ENABLED).is_ok()
+        std::fs::symlink_metadata(Path::new(system::ENABLED_UNITS).join(NAME)).is_ok()
     }
 
     /// At the next boot; what runs now is not touched.

@@ -6,6 +6,7 @@
 use crate::exec::{self, Command, End};
 use crate::metadata::Cache;
 use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Metadata, Validation};
+use rhapsody_host::system;
 use std::collections::BTreeSet;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -39,9 +40,9 @@ impl Installed {
         Installed {
             ocf_root: ocf_root.map_or_else(|| PathBuf::from("/usr/lib/ocf"), PathBuf::from),
             fence_folder: PathBuf::from("/usr/sbin"),
-            init_folder: PathBuf::from("/etc/init.d"),
+            init_folder: PathBuf::from(system::INIT_SCRIPTS),
             unit_folders: [
-                "/etc/systemd/system",
+                system::ADMIN_UNITS,
                 "/run/systemd/system",
                 "/usr/lib/systemd/system",
                 "/lib/systemd/system",

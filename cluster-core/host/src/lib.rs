@@ -7,6 +7,7 @@ pub mod files;
 pub mod known_hosts;
 mod paths;
 mod process;
+pub mod system;
 pub mod text_file;
 
 pub use paths::Paths;

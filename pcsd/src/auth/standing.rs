@@ -12,7 +12,7 @@ pub fn of(paths: &Paths, user: &str) -> Option<String> {
         return local::secret_of(paths, user).map(|secret| fingerprint(secret.as_bytes()));
     }
     accounts::user_ids(user)?;
-    let shadow = std::fs::read_to_string("/etc/shadow").unwrap_or_default();
+    let shadow = std::fs::read_to_string(rhapsody_host::system::SHADOW).unwrap_or_default();
     of_account(user, &accounts::groups_of(user), &shadow)
 }
 

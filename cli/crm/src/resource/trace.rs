@@ -6,9 +6,9 @@ use crate::say;
 use crate::shell::{Done, Shell};
 use crate::work::fill_ids;
 use rhapsody_cib::Cib;
+use rhapsody_host::system::AGENT_TRACES;
 use rhapsody_xml::Element;
 
-const FOLDER: &str = "/var/lib/heartbeat/trace_ra";
 const PARAMETERS: [&str; 2] = ["trace_ra", "trace_dir"];
 
 /// `probe` is the monitor that looks once.
@@ -39,7 +39,7 @@ fn ops(cib: &Cib, primitive: Element, name: Option<&str>, interval: Option<&str>
 pub fn trace(shell: &mut Shell, words: &[String]) -> Done {
     let id = &words[1];
     let (name, interval) = operation(words);
-    let folder = words[2..].iter().find(|word| word.starts_with('/')).map_or(FOLDER, String::as_str);
+    let folder = words[2..].iter().find(|word| word.starts_with('/')).map_or(AGENT_TRACES, String::as_str);
     let mut kind = String::new();
     at_once(shell, |work| {
         let cib = &mut work.cib;

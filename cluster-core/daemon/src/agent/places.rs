@@ -2,7 +2,7 @@
 
 use rhapsody_agents_run::installed::{is_fence_agent, is_own, is_program};
 use rhapsody_agents_run::surroundings::{Surroundings, program};
-use rhapsody_host::Paths;
+use rhapsody_host::{Paths, system};
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, Clone)]
@@ -26,7 +26,7 @@ impl Places {
         let temporary = paths.at("/run/resource-agents");
         Places {
             ocf_root: Some(paths.at("/usr/lib/ocf")).filter(|f| f.is_dir()).unwrap_or("/usr/lib/ocf".into()),
-            init_d: PathBuf::from("/etc/init.d"),
+            init_d: PathBuf::from(system::INIT_SCRIPTS),
             fence_folders: ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/sbin"].map(PathBuf::from).to_vec(),
             own_agents: program("rhapsody-agent"),
             own: std::env::current_exe().unwrap_or_else(|_| "/usr/sbin/rhapsody-core".into()),

@@ -281,7 +281,7 @@ fn described(status: i64, rc: i64) -> &'static str {
 
 /// Words of setpriv that make a process an ordinary one.
 fn as_account() -> Vec<String> {
-    let accounts = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+    let accounts = std::fs::read_to_string(rhapsody_host::system::PASSWD).unwrap_or_default();
     let entry = accounts.lines().find(|line| line.split(':').next() == Some(ACCOUNT));
     let ids = entry.and_then(|line| Some((line.split(':').nth(2)?, line.split(':').nth(3)?)));
     let (user, group, groups) = match ids {
