@@ -6,8 +6,9 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
+use rhapsody_cib::Score;
 use rhapsody_scheduler::explain::{NodeReasons, Reasons, explain};
-use rhapsody_scheduler::model::{INFINITY, Role};
+use rhapsody_scheduler::model::Role;
 use serde_json::{Value, json};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -42,11 +43,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn score_text(score: i32) -> String {
-    match score {
-        INFINITY.. => "INFINITY".to_owned(),
-        _ if score <= -INFINITY => "-INFINITY".to_owned(),
-        _ => score.to_string(),
-    }
+    Score(score).to_string()
 }
 
 fn part_text(score: i32) -> String {

@@ -5,7 +5,6 @@ use crate::failure::Failure;
 use rhapsody_cib::Cib;
 use rhapsody_status::Status;
 use serde_json::json;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 pub fn get(context: &mut Context) -> Result<Status, Failure> {
     Ok(Status::new(&cib(context)?, now()))
@@ -31,5 +30,5 @@ pub fn live_text(context: &mut Context) -> Result<String, Failure> {
 }
 
 pub fn now() -> i64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_secs() as i64)
+    rhapsody_host::unix_seconds() as i64
 }

@@ -3,10 +3,9 @@
 use super::super::args::{Arg, Args, Opt};
 use super::super::exit::{Exit, Outcome, Problem};
 use rhapsody_client::Paths;
-use std::fs::{File, OpenOptions};
-use std::io::{Read, Write};
+use std::fs::File;
+use std::io::Read;
 use std::ops::RangeInclusive;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 const OPTIONS: &[Opt] = &[
@@ -55,16 +54,11 @@ pub fn run(words: &[String]) -> Outcome {
 
 /// Whole or not at all, and for root's eyes only.
 fn write(path: &Path, key: &[u8]) -> std::io::Result<()> {
-    let mut fresh = path.to_owned().into_os_string();
-    fresh.push(format!(".{}", std::process::id()));
-    let fresh = PathBuf::from(fresh);
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o400).open(&fresh)?;
-    let written =
-        file.write_all(key).and_then(|()| file.sync_all()).and_then(|()| std::fs::rename(&fresh, path));
-    if written.is_err() {
-        let _ = std::fs::remove_file(&fresh);
+    // A folder that is missing is a mistyped name, and is not made.
+    if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty()) {
+        std::fs::metadata(folder)?;
     }
-    written
+    rhapsody_host::files::write_whole(path, key, 0o400)
 }
 
 #[cfg(test)]

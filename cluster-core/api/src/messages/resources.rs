@@ -112,10 +112,10 @@ pub fn guest_node_name_already_exists(node: &str) -> Message {
 // Operations.
 
 /// The attributes of an operation, its id among them.
-pub type Operation<'a> = BTreeMap<&'a str, &'a str>;
+pub type OpAttributes<'a> = BTreeMap<&'a str, &'a str>;
 
 /// A line for each: "monitor interval=10s timeout=20s (r-monitor-interval-10s)".
-fn operations(all: &[Operation<'_>]) -> String {
+fn operations(all: &[OpAttributes<'_>]) -> String {
     let lines = all.iter().map(|operation| {
         let get = |name: &str| operation.get(name).copied().unwrap_or_default();
         let others = operation.iter().filter(|(name, _)| !matches!(**name, "id" | "name"));
@@ -127,7 +127,7 @@ fn operations(all: &[Operation<'_>]) -> String {
 }
 
 /// `same` are the operations of that name that the resource has.
-pub fn operation_already_exists(resource: &str, name: &str, same: &[Operation<'_>]) -> Message {
+pub fn operation_already_exists(resource: &str, name: &str, same: &[OpAttributes<'_>]) -> Message {
     let text = format!(
         "operation {name} already specified for {resource}, use --force to override:\n{}",
         operations(same)
@@ -143,7 +143,7 @@ pub fn operation_already_exists_with_interval(
     resource: &str,
     name: &str,
     seconds: u64,
-    same: &[Operation<'_>],
+    same: &[OpAttributes<'_>],
 ) -> Message {
     let text = format!(
         "operation {name} with interval {seconds}s already specified for {resource}:\n{}",

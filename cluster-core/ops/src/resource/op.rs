@@ -6,7 +6,7 @@ use crate::ids;
 use crate::values;
 use crate::work::{Stop, Work};
 use rhapsody_agents_catalog::{AgentName, Metadata};
-use rhapsody_api::messages::{self, Operation};
+use rhapsody_api::messages::{self, OpAttributes};
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
         })
         .collect();
     if !same.is_empty() && !request.force {
-        let same: Vec<Operation<'_>> = same.iter().map(|op| work.cib.attrs(*op).collect()).collect();
+        let same: Vec<OpAttributes<'_>> = same.iter().map(|op| work.cib.attrs(*op).collect()).collect();
         return work.stop(messages::operation_already_exists(&request.resource_id, name, &same));
     }
     insert(work, primitive, &operation, None);
@@ -109,7 +109,7 @@ fn check_same_interval(
     let doc = &work.cib;
     let name = operation["name"].as_str();
     let wanted = values::interval_ms(&operation["interval"]);
-    let same: Vec<Operation<'_>> = ops(doc, primitive)
+    let same: Vec<OpAttributes<'_>> = ops(doc, primitive)
         .into_iter()
         .filter(|op| Some(*op) != except && doc.attr(*op, "name") == Some(name))
         .filter(|op| doc.attr(*op, "interval").and_then(values::interval_ms) == wanted)

@@ -171,11 +171,5 @@ impl Plan<'_> {
 }
 
 pub fn score_text(score: i32) -> String {
-    if score >= INFINITY {
-        "INFINITY".into()
-    } else if score <= -INFINITY {
-        "-INFINITY".into()
-    } else {
-        score.to_string()
-    }
+    rhapsody_cib::Score(score).to_string()
 }
