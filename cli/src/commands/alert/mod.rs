@@ -38,8 +38,7 @@ pub const NOUN: Noun = Noun {
             options: F,
             run: update,
         },
-        Verb { words: "delete", usage: "<alert id>...\nRemove alerts.", options: F, run: remove },
-        Verb { words: "remove", usage: "<alert id>...\nRemove alerts.", options: F, run: remove },
+        Verb { words: "delete|remove", usage: "<alert id>...\nRemove alerts.", options: F, run: remove },
         Verb {
             words: "recipient add",
             usage: "<alert id> value=<recipient value> [id=<recipient id>] [description=<description>] [options ...] [meta ...]\nAdd a recipient.",

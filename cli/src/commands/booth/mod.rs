@@ -41,16 +41,9 @@ pub const NOUN: Noun = Noun {
             run: file::ticket_add,
         },
         Verb {
-            words: "ticket remove",
+            words: "ticket delete|remove",
             usage: "<ticket>
                 Remove a ticket.",
-            options: FILES,
-            run: file::ticket_remove,
-        },
-        Verb {
-            words: "ticket delete",
-            usage: "<ticket>
-                The same as 'booth ticket remove'.",
             options: FILES,
             run: file::ticket_remove,
         },
@@ -76,16 +69,9 @@ pub const NOUN: Noun = Noun {
             run: resource::create,
         },
         Verb {
-            words: "remove",
+            words: "delete|remove",
             usage: "[--name <name>] [--force]
                 Remove the resources made by 'booth create'.",
-            options: &["-f", "--dry-run", "--name", "--force"],
-            run: resource::remove,
-        },
-        Verb {
-            words: "delete",
-            usage: "[--name <name>] [--force]
-                The same as 'booth remove'.",
             options: &["-f", "--dry-run", "--name", "--force"],
             run: resource::remove,
         },

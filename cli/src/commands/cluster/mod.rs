@@ -182,16 +182,9 @@ pub const NOUN: Noun = Noun {
             run: link::add,
         },
         Verb {
-            words: "link remove",
+            words: "link delete|remove",
             usage: "<link number>... [--corosync_conf <path>]
                 Remove links, with their options and addresses. One must stay.",
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
-            run: link::remove,
-        },
-        Verb {
-            words: "link delete",
-            usage: "<link number>... [--corosync_conf <path>]
-                The same as 'cluster link remove'.",
             options: &["--corosync_conf", "--dry-run", "--skip-offline"],
             run: link::remove,
         },
@@ -221,16 +214,9 @@ pub const NOUN: Noun = Noun {
             run: node::add_remote,
         },
         Verb {
-            words: "node remove-remote",
+            words: "node delete-remote|remove-remote",
             usage: "<node name or address> [--force]
                 Remove a remote node.",
-            options: &["-f", "--dry-run", "--corosync_conf", "--force", "--skip-offline"],
-            run: node::remove_remote,
-        },
-        Verb {
-            words: "node delete-remote",
-            usage: "<node name or address> [--force]
-                The same as 'cluster node remove-remote'.",
             options: &["-f", "--dry-run", "--corosync_conf", "--force", "--skip-offline"],
             run: node::remove_remote,
         },
@@ -243,16 +229,9 @@ pub const NOUN: Noun = Noun {
             run: node::add_guest,
         },
         Verb {
-            words: "node remove-guest",
+            words: "node delete-guest|remove-guest",
             usage: "<node name, address or resource id>
                 Make a guest node a resource like any other again.",
-            options: &["-f", "--dry-run", "--corosync_conf", "--force", "--wait", "--skip-offline"],
-            run: node::remove_guest,
-        },
-        Verb {
-            words: "node delete-guest",
-            usage: "<node name, address or resource id>
-                The same as 'cluster node remove-guest'.",
             options: &["-f", "--dry-run", "--corosync_conf", "--force", "--wait", "--skip-offline"],
             run: node::remove_guest,
         },
@@ -274,17 +253,10 @@ pub const NOUN: Noun = Noun {
             run: node::add,
         },
         Verb {
-            words: "node remove",
+            words: "node delete|remove",
             usage: "<node name>... [--force] [--skip-offline] [--dry-run]
                 Stop the nodes, destroy the cluster on them, and let the others forget them. Refused
                 when the others would lose quorum, unless --force is given.",
-            options: &["--dry-run", "--force", "--skip-offline"],
-            run: node::remove,
-        },
-        Verb {
-            words: "node delete",
-            usage: "<node name>... [--force] [--skip-offline] [--dry-run]
-                The same as 'cluster node remove'.",
             options: &["--dry-run", "--force", "--skip-offline"],
             run: node::remove,
         },
@@ -383,16 +355,9 @@ pub const NOUN: Noun = Noun {
             run: uidgid::add,
         },
         Verb {
-            words: "uidgid remove",
+            words: "uidgid delete|remove",
             usage: "[uid=<user>] [gid=<group>]
                 Take that away again.",
-            options: &["--dry-run"],
-            run: uidgid::remove,
-        },
-        Verb {
-            words: "uidgid delete",
-            usage: "[uid=<user>] [gid=<group>]
-                The same as 'cluster uidgid remove'.",
             options: &["--dry-run"],
             run: uidgid::remove,
         },

@@ -61,30 +61,16 @@ pub const NOUN: Noun = Noun {
             run: device::update,
         },
         Verb {
-            words: "device remove",
+            words: "device delete|remove",
             usage: "
                 Remove the quorum device.",
             options: &["--corosync_conf", "--dry-run", "--skip-offline"],
             run: device::remove,
         },
         Verb {
-            words: "device delete",
-            usage: "
-                The same as 'quorum device remove'.",
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
-            run: device::remove,
-        },
-        Verb {
-            words: "device heuristics remove",
+            words: "device heuristics delete|remove",
             usage: "
                 Remove all heuristics of the quorum device.",
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
-            run: device::heuristics_remove,
-        },
-        Verb {
-            words: "device heuristics delete",
-            usage: "
-                The same as 'quorum device heuristics remove'.",
             options: &["--corosync_conf", "--dry-run", "--skip-offline"],
             run: device::heuristics_remove,
         },
