@@ -1,5 +1,6 @@
 //! Access control lists: roles, users (targets) and groups.
 
+use crate::options::Kind;
 use crate::resource::tree;
 use crate::work::{Nothing, Stop, Work};
 use crate::{ids, nvset, sections};
@@ -114,12 +115,8 @@ fn new_role(work: &mut Work<'_>, id: &str, description: Option<&str>) -> Element
 
 fn check_permissions(work: &mut Work<'_>, list: &[PermissionInfo]) {
     for (kind, scope, value) in list {
-        if !KINDS.contains(&kind.as_str()) {
-            work.error(messages::invalid_option_value("permission", kind, KINDS));
-        }
-        if !SCOPES.contains(&scope.as_str()) {
-            work.error(messages::invalid_option_value("scope type", scope, SCOPES));
-        }
+        Kind::OneOf(KINDS).check("permission", kind, &mut work.reports);
+        Kind::OneOf(SCOPES).check("scope type", scope, &mut work.reports);
         if scope == "id" && ids::find(&work.cib, value).is_none() {
             work.error(messages::id_not_found(value, &["id"]));
         }

@@ -37,6 +37,11 @@ impl Kind {
     pub fn check(self, name: &str, value: &str, reports: &mut Reports) {
         Check::new("", &[]).value(name, self, value, reports);
     }
+
+    /// The same where `--force` makes a warning of it.
+    pub fn check_forceable(self, name: &str, value: &str, force: bool, reports: &mut Reports) {
+        Check { force: Some(force), ..Check::new("", &[]) }.value(name, self, value, reports);
+    }
 }
 
 pub type Table = [(&'static str, Kind)];
@@ -56,6 +61,9 @@ pub struct Check<'a> {
 /// corosync's booleans as pcs takes them.
 pub const FLAG: Kind = Kind::OneOf(&["0", "1"]);
 pub const ON_OFF: Kind = Kind::OneOf(&["off", "on"]);
+/// A port in the CIB: unlike in corosync.conf, a number may have a `+` in front.
+pub const CIB_PORT: Kind = Kind::Fits(values::is_port, PORT_HINT);
+const PORT_HINT: &str = "a port number (1..65535)";
 
 impl<'a> Check<'a> {
     /// Of something new; nothing can be forced.
@@ -197,7 +205,7 @@ fn wanted_instead(kind: Kind, value: &str) -> Option<Allowed<'static>> {
             let hint = format!("{low}..{high} or {low}..{}-{}..{high}", high - 1, low + 1);
             (is_span(value, low, high), hint.into())
         }
-        Kind::Port => (within(1, 65535), "a port number (1..65535)".into()),
+        Kind::Port => (within(1, 65535), PORT_HINT.into()),
         Kind::IpAddress => (value.parse::<std::net::IpAddr>().is_ok(), "an IP address".into()),
         Kind::Text(hint) | Kind::Required(hint) => (!value.is_empty(), hint.into()),
     };

@@ -21,6 +21,10 @@ pub fn is_score(text: &str) -> bool {
         && !text.contains(|c: char| c.is_ascii_lowercase() || c.is_whitespace())
 }
 
+pub fn is_port(text: &str) -> bool {
+    text.parse::<u16>().is_ok_and(|port| port > 0)
+}
+
 pub fn is_integer(text: &str) -> bool {
     let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
     !digits.is_empty() && digits.chars().all(|c| c.is_ascii_digit())

@@ -1,7 +1,7 @@
 //! `booth ticket add`, `remove`: the tickets of a booth configuration.
 
 use super::file::{BoothConf, TICKET_NAME_MAX};
-use crate::options::Options;
+use crate::options::{Kind, Options};
 use crate::reports::Reports;
 use crate::work::Stop;
 use rhapsody_api::{Message, messages};
@@ -87,9 +87,7 @@ fn check_options(options: &Options, force: bool, reports: &mut Reports) {
             reports.error(messages::option_cannot_contain(name, value, "control"));
         }
     }
-    const MODES: &[&str] = &["auto", "manual"];
-    if let Some(mode) = options.get("mode").filter(|mode| !mode.is_empty() && !MODES.contains(&mode.as_str()))
-    {
-        reports.forceable(force, messages::invalid_option_value("mode", mode, MODES));
+    if let Some(mode) = options.get("mode").filter(|mode| !mode.is_empty()) {
+        Kind::OneOf(&["auto", "manual"]).check_forceable("mode", mode, force, reports);
     }
 }

@@ -1,7 +1,7 @@
 //! `cluster node add-guest`, `remove-guest`: a resource (a virtual machine) that is a node itself.
 
 use super::node_files;
-use crate::options::Options;
+use crate::options::{CIB_PORT, Check, Kind, Options, Table};
 use crate::resource::tree;
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, nvset, values};
@@ -9,7 +9,11 @@ use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
-const OPTIONS: &[&str] = &["remote-addr", "remote-connect-timeout", "remote-port"];
+const OPTIONS: &Table = &[
+    ("remote-addr", Kind::Any),
+    ("remote-connect-timeout", Kind::Fits(|text| values::interval_ms(text).is_some(), values::INTERVAL_HINT)),
+    ("remote-port", CIB_PORT),
+];
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -32,7 +36,7 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
     node_files::tell_conflicts_unchecked(work);
     let name = request.node_name;
     let mut options = request.options;
-    check_options(work, &options);
+    Check::new("guest", OPTIONS).attributes(&options, &mut work.reports);
     let address = match options.get("remote-addr") {
         Some(given) if given.is_empty() => name.clone(),
         given => super::address_or_name(work, &name, given.cloned().as_deref()),
@@ -55,23 +59,6 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
     }
     node_files::tell_added(work, &name);
     Ok(())
-}
-
-fn check_options(work: &mut Work<'_>, options: &Options) {
-    let unknown: Vec<&String> = options.keys().filter(|name| !OPTIONS.contains(&name.as_str())).collect();
-    if !unknown.is_empty() {
-        work.error(messages::invalid_options("guest", &unknown, OPTIONS));
-    }
-    if let Some(timeout) = options.get("remote-connect-timeout")
-        && values::interval_ms(timeout).is_none()
-    {
-        work.error(messages::invalid_option_value("remote-connect-timeout", timeout, values::INTERVAL_HINT));
-    }
-    if let Some(port) = options.get("remote-port")
-        && !port.parse::<u16>().is_ok_and(|port| port > 0)
-    {
-        work.error(messages::invalid_option_value("remote-port", port, "a port number (1..65535)"));
-    }
 }
 
 fn check_names(work: &mut Work<'_>, name: &str, address: &str) {

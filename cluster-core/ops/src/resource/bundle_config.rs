@@ -3,11 +3,21 @@
 use super::create::{Attributes, pairs};
 use super::update::set_meta;
 use super::{bundle, tree};
+use crate::options::{CIB_PORT, Kind};
 use crate::work::{Stop, Work};
-use crate::{ids, nvset, sections};
+use crate::{ids, nvset, sections, values};
 use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
+
+const COUNT: Kind = Kind::Fits(|text| text.parse::<u64>().is_ok(), "a non-negative integer");
+const REPLICAS: Kind = Kind::Fits(|text| text.parse::<u64>().is_ok_and(|n| n > 0), "a positive integer");
+const NETMASK: Kind =
+    Kind::Fits(|text| matches!(text.parse::<u32>(), Ok(1..=32)), "a number of bits of the mask (1..32)");
+const PORT_RANGE: Kind = Kind::Fits(
+    |text| text.split_once('-').is_some_and(|(from, to)| values::is_port(from) && values::is_port(to)),
+    "port-port",
+);
 
 const TYPES: &[&str] = &["docker", "podman"];
 const CONTAINER: &[&str] =
@@ -257,13 +267,9 @@ fn check_container(work: &mut Work<'_>, request: &Request, now: Option<Element>)
     if (now.is_none() && image.is_none_or(String::is_empty)) || removing("image") {
         work.error(messages::required_options_are_missing("container", &["image"]));
     }
-    for name in ["promoted-max", "replicas", "replicas-per-host"] {
+    for (name, kind) in [("promoted-max", COUNT), ("replicas", REPLICAS), ("replicas-per-host", REPLICAS)] {
         if let Some(value) = options.get(name).filter(|value| now.is_none() || !value.is_empty()) {
-            let least = u64::from(name != "promoted-max");
-            if !value.parse::<u64>().is_ok_and(|number| number >= least) {
-                let hint = if least == 0 { "a non-negative integer" } else { "a positive integer" };
-                work.error(messages::invalid_option_value(name, value, hint));
-            }
+            kind.check(name, value, &mut work.reports);
         }
     }
     if let Some(now) = now
@@ -304,21 +310,11 @@ fn check_parts(work: &mut Work<'_>, request: &Request, bundle: Option<Element>) 
     let force = request.force_options;
     let new = bundle.and_then(|bundle| work.cib.child(bundle, "network")).is_none();
     check_names(work, &request.network_options, new, NETWORK, "network", force);
-    let mut bad = |name: &str, hint: &str, valid: &dyn Fn(&str) -> bool| {
-        if let Some(value) =
-            request.network_options.get(name).filter(|value| (new || !value.is_empty()) && !valid(value))
-        {
-            work.forceable(
-                force && name == "host-netmask",
-                messages::invalid_option_value(name, value, hint),
-            );
+    for (name, kind, force) in [("control-port", CIB_PORT, false), ("host-netmask", NETMASK, force)] {
+        if let Some(value) = request.network_options.get(name).filter(|value| new || !value.is_empty()) {
+            kind.check_forceable(name, value, force, &mut work.reports);
         }
-    };
-    let port = |value: &str| value.parse::<u16>().is_ok_and(|port| port > 0);
-    bad("control-port", "a port number (1..65535)", &port);
-    bad("host-netmask", "a number of bits of the mask (1..32)", &|value| {
-        value.parse::<u32>().is_ok_and(|bits| (1..=32).contains(&bits))
-    });
+    }
     check_map_ids(work, request);
     for map in &request.port_map_add {
         check_port(work, map, force);
@@ -357,17 +353,13 @@ fn check_port(work: &mut Work<'_>, map: &Attributes, force: bool) {
         work.error(messages::prerequisite_option_is_missing("port-map", "internal-port", "port"));
     }
     exactly_one(work, map, ["port", "range"], "port-map");
-    let port = |value: &str| value.parse::<u16>().is_ok_and(|port| port > 0);
     for name in ["port", "internal-port"] {
-        if let Some(value) = map.get(name).filter(|value| !port(value)).cloned() {
-            work.error(messages::invalid_option_value(name, &value, "a port number (1..65535)"));
+        if let Some(value) = map.get(name) {
+            CIB_PORT.check(name, value, &mut work.reports);
         }
     }
-    if let Some(range) = map.get("range").cloned() {
-        let valid = range.split_once('-').is_some_and(|(from, to)| port(from) && port(to));
-        if !valid {
-            work.forceable(force, messages::invalid_option_value("range", &range, "port-port"));
-        }
+    if let Some(range) = map.get("range") {
+        PORT_RANGE.check_forceable("range", range, force, &mut work.reports);
     }
 }
 

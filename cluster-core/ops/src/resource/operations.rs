@@ -1,12 +1,13 @@
 //! Operations of a resource: checks, defaults from the agent, writing them.
 
+use crate::options::{Kind, Table};
 use crate::reports::Reports;
 use crate::values::{self, INTERVAL_HINT};
 use crate::work::Work;
 use crate::{ids, nvset};
 use indexmap::IndexMap;
 use rhapsody_agents_catalog::Metadata;
-use rhapsody_api::messages::{self, Allowed};
+use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
 
 /// One operation as it was written: `name` and its options.
@@ -28,6 +29,18 @@ const OPTIONS: &[&str] = &[
 ];
 const ON_FAIL: &[&str] =
     &["block", "demote", "fence", "ignore", "restart", "restart-container", "standby", "stop"];
+const TRUTH: Kind =
+    Kind::Fits(|text| values::TRUTHS.iter().any(|word| word.eq_ignore_ascii_case(text)), values::TRUTH_HINT);
+const TIME: Kind = Kind::Fits(values::is_duration, INTERVAL_HINT);
+/// In the order in which pcs complains of them.
+const VALUES: &Table = &[
+    ("on-fail", Kind::OneOf(ON_FAIL)),
+    ("record-pending", TRUTH),
+    ("enabled", TRUTH),
+    ("interval", TIME),
+    ("timeout", TIME),
+    ("start-delay", TIME),
+];
 /// Those of an operation, in today's words.
 pub const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
 /// Actions of an agent that the cluster never schedules by itself.
@@ -87,20 +100,13 @@ fn check_options(operation: &OperationOptions, reports: &mut Reports) {
     if !invalid.is_empty() {
         reports.error(messages::invalid_options("resource operation", &invalid, OPTIONS));
     }
-    let mut bad = |name: &str, allowed: Allowed<'_>, valid: &dyn Fn(&str) -> bool| {
-        if let Some(value) = option(operation, name).filter(|value| !valid(value)) {
-            reports.error(messages::invalid_option_value(name, value, allowed));
+    if let Some(role) = option(operation, "role") {
+        Kind::OneOf(ROLES).check("role", values::role(role).unwrap_or(role), reports);
+    }
+    for (name, kind) in VALUES {
+        if let Some(value) = option(operation, name) {
+            kind.check(name, value, reports);
         }
-    };
-    bad("role", ROLES.into(), &|value| values::role(value).is_some());
-    bad("on-fail", ON_FAIL.into(), &|value| ON_FAIL.contains(&value));
-    let truths = "a boolean value: '0', '1', 'false', 'true'";
-    let is_boolean =
-        |value: &str| matches!(value.to_ascii_lowercase().as_str(), "0" | "1" | "true" | "false");
-    bad("record-pending", truths.into(), &is_boolean);
-    bad("enabled", truths.into(), &is_boolean);
-    for name in ["interval", "timeout", "start-delay"] {
-        bad(name, INTERVAL_HINT.into(), &values::is_duration);
     }
     if operation.contains_key("interval-origin") && operation.contains_key("start-delay") {
         reports.error(messages::mutually_exclusive_pair(

@@ -1,6 +1,7 @@
 //! Fencing levels: which devices are tried for a target, in which order.
 
 use crate::dto::levels::{self, Levels};
+use crate::options::Kind;
 use crate::resource::tree;
 use crate::work::{Nothing, Stop, Work};
 use crate::{ids, sections};
@@ -105,11 +106,8 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
 }
 
 fn check_level(work: &mut Work<'_>, level: &str) {
-    let digits = level.trim_start_matches('0');
-    let valid = digits.len() == 1 && digits.chars().all(|c| c.is_ascii_digit());
-    if !valid {
-        work.error(messages::invalid_option_value("level", level, "1..9"));
-    }
+    let is_level = |text: &str| matches!(text.trim_start_matches('0').as_bytes(), [b'1'..=b'9']);
+    Kind::Fits(is_level, "1..9").check("level", level, &mut work.reports);
 }
 
 fn check_node(work: &mut Work<'_>, target: &Target, force: bool) {
