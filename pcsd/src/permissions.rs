@@ -10,16 +10,7 @@ use rhapsody_host::{Paths, files};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Permission {
-    Read,
-    Write,
-    /// May change permissions and ACLs.
-    Grant,
-    /// Keys, certificates, nodes coming and going.
-    Full,
-    Superuser,
-}
+pub use rhapsody_ops::Permission;
 
 /// What a route or command demands of its caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,6 +1,7 @@
 //! The table of operations: name, request, answer, who may call it, what `--wait` is about.
 
 use crate::awaited::{Awaited, Wish, any, banned, clone_of, each, moved, nothing, started};
+use crate::call::{Call, Permission, Signature};
 use crate::work::{Nothing, Stop, Work};
 use crate::{
     acl, agents, alert, booth, cib_elements, cluster, configuration, constraint, defaults, dto, node,
@@ -11,44 +12,13 @@ use rhapsody_cib::Cib;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use std::marker::PhantomData;
-
-/// What a caller must be allowed to do.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Permission {
-    Read,
-    Write,
-    Grant,
-    Full,
-}
 
 pub(crate) struct Row {
-    pub name: &'static str,
-    pub permission: Permission,
+    pub signature: Signature,
     pub changes: bool,
     pub run: fn(&mut Work<'_>, Value) -> Result<Value, Stop>,
     pub awaits: fn(Value, &Cib) -> Vec<Awaited>,
 }
-
-/// An operation as its callers have it: a name that is there, with the types of request and answer.
-pub struct Call<R, T> {
-    pub name: &'static str,
-    types: PhantomData<fn(&R) -> T>,
-}
-
-impl<R, T> Call<R, T> {
-    const fn new(name: &'static str) -> Self {
-        Call { name, types: PhantomData }
-    }
-}
-
-impl<R, T> Clone for Call<R, T> {
-    fn clone(&self) -> Self {
-        *self
-    }
-}
-
-impl<R, T> Copy for Call<R, T> {}
 
 /// Reads the request, runs, writes the result.
 fn typed<R, T, F>(work: &mut Work<'_>, params: Value, run: F) -> Result<Value, Stop>
@@ -71,8 +41,7 @@ macro_rules! questions {
     ($($id:ident $name:literal $run:path: $request:ty => $answer:ty;)*) => {
         $(pub const $id: Call<$request, $answer> = Call::new($name);)*
         const QUESTIONS: &[Row] = &[$(Row {
-            name: $name,
-            permission: Permission::Read,
+            signature: Signature::of($id, Permission::Read),
             changes: false,
             run: |work, params| typed::<$request, $answer, _>(work, params, $run),
             awaits: |_, _| Vec::new(),
@@ -95,8 +64,7 @@ macro_rules! changes {
     ($($id:ident $name:literal $permission:ident $run:path: $request:ty $(=> $answer:ty)?, $awaits:expr;)*) => {
         $(pub const $id: Call<$request, answer!($($answer)?)> = Call::new($name);)*
         const CHANGES: &[Row] = &[$(Row {
-            name: $name,
-            permission: Permission::$permission,
+            signature: Signature::of($id, Permission::$permission),
             changes: true,
             run: |work, params| typed::<$request, answer!($($answer)?), _>(work, params, $run),
             awaits: |params, cib| {
@@ -227,7 +195,7 @@ fn all() -> impl Iterator<Item = &'static Row> {
 }
 
 pub(crate) fn find(name: &str) -> Option<&'static Row> {
-    all().find(|operation| operation.name == name)
+    all().find(|operation| operation.signature.name == name)
 }
 
 /// The resources that an operation was to have an effect on; `cib` is what it made.
@@ -237,7 +205,7 @@ pub fn awaited(name: &str, params: Value, cib: &Cib) -> Vec<Awaited> {
 
 /// Who may call an operation; None for a name that is not one.
 pub fn permission(name: &str) -> Option<Permission> {
-    find(name).map(|operation| operation.permission)
+    find(name).map(|operation| operation.signature.permission)
 }
 
 /// Questions about the agents of this machine. `describe` and `list` run them, as root, for their
@@ -259,9 +227,9 @@ pub fn runs_programs(name: &str) -> bool {
     find(name).is_some_and(|operation| operation.changes || ABOUT_AGENTS.contains(&name))
 }
 
-/// All names, for help and for tests that look for gaps.
-pub fn names() -> impl Iterator<Item = &'static str> {
-    all().map(|operation| operation.name)
+/// All operations, for the documentation and for tests that look for gaps.
+pub fn signatures() -> impl Iterator<Item = Signature> {
+    all().map(|operation| operation.signature)
 }
 
 #[cfg(test)]
@@ -271,8 +239,8 @@ mod tests {
 
     #[test]
     fn no_name_is_there_twice() {
-        let all: HashSet<&str> = names().collect();
-        assert_eq!(all.len(), names().count());
+        let all: HashSet<&str> = signatures().map(|operation| operation.name).collect();
+        assert_eq!(all.len(), signatures().count());
         assert_eq!(permission("resource.create"), Some(Permission::Write));
         assert_eq!(permission("nothing"), None);
         assert!(ABOUT_AGENTS.iter().all(|name| permission(name) == Some(Permission::Read)));

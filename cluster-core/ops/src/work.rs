@@ -146,6 +146,10 @@ impl ForceFlags {
     pub fn force(&self) -> bool {
         self.0.iter().any(|flag| flag == "FORCE")
     }
+
+    pub fn skip_offline(&self) -> bool {
+        self.0.iter().any(|flag| flag == "SKIP_OFFLINE_NODES")
+    }
 }
 
 impl From<Vec<&'static str>> for ForceFlags {

@@ -402,7 +402,7 @@ mod tests {
             assert!(matches!(entry.access, Needs(_)), "{} has no permission", entry.name);
             assert!(live::access(entry.name).is_none(), "{} is an operation as well", entry.name);
         }
-        for name in rhapsody_ops::names() {
+        for name in rhapsody_ops::signatures().map(|operation| operation.name) {
             assert!(live::access(name).is_some(), "{name} has no permission");
             assert!(conf::access(name).is_none(), "{name} changes two files");
         }

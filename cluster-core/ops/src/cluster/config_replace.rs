@@ -4,9 +4,9 @@ use crate::conf::ConfWork;
 use crate::work::Stop;
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Problem, Severity};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     pub text: String,

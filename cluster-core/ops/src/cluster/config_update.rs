@@ -8,9 +8,9 @@ use crate::reports::Reports;
 use crate::work::Stop;
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Transport};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     #[serde(default)]

@@ -8,9 +8,9 @@ use crate::options::{Check, Options};
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section, Transport, defaults, link_key};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Add {
     /// Addresses by node.
@@ -21,13 +21,13 @@ pub struct Add {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Remove {
     pub linknumber_list: Vec<String>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Update {
     pub linknumber: String,

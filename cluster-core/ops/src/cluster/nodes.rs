@@ -9,10 +9,10 @@ use crate::quorum::settle_two_node;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
 use rhapsody_conf::{Section, SetupNode, Transport};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Add {
     pub nodes: Vec<Node>,
@@ -20,12 +20,12 @@ pub struct Add {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Remove {
     pub node_list: Vec<String>,
+    /// What it overrides is looked at where the nodes are asked.
     #[serde(default)]
-    #[allow(dead_code)] // what it overrides is looked at where the nodes are asked
     pub force_flags: ForceFlags,
 }
 

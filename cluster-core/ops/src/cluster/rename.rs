@@ -6,9 +6,9 @@ use super::setup_nodes::name_problem;
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
     pub new_name: String,
@@ -16,13 +16,13 @@ pub struct Cluster {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Node {
     pub old_name: String,
     pub new_name: String,
+    /// pcs sends it; there is nothing that it would override.
     #[serde(default)]
-    #[allow(dead_code)] // pcs sends it; there is nothing that it would override
     pub force_flags: ForceFlags,
 }
 

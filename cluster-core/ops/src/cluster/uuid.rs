@@ -3,9 +3,9 @@
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     #[serde(default)]

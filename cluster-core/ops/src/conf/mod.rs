@@ -7,8 +7,8 @@
 
 pub mod tables;
 
+use crate::call::{Call, Permission, Signature};
 use crate::reports::Reports;
-use crate::table::Permission;
 use crate::work::Stop;
 use crate::{Outcome, cluster, quorum};
 use rhapsody_api::{Report, messages};
@@ -36,40 +36,40 @@ pub struct ConfWork<'a> {
 }
 
 struct Row {
-    name: &'static str,
-    permission: Permission,
+    signature: Signature,
     run: fn(&mut ConfWork<'_>, Value) -> Result<Value, Stop>,
 }
 
+/// `NAME "name of the API" Permission function: request => answer;`
 macro_rules! operations {
-    ($($name:literal $permission:ident $run:path;)*) => {
+    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $answer:ty;)*) => {
+        $(pub const $id: Call<$request, $answer> = Call::new($name);)*
         const OPERATIONS: &[Row] = &[$(Row {
-            name: $name,
-            permission: Permission::$permission,
-            run: |work, params| typed(work, params, $run),
+            signature: Signature::of($id, Permission::$permission),
+            run: |work, params| typed::<$request, $answer, _>(work, params, $run),
         }),*];
     };
 }
 
 operations! {
-    "cluster.get_corosync_conf_struct" Read cluster::config::run;
-    "cluster.generate_cluster_uuid" Full cluster::uuid::run;
-    "cluster.rename" Full cluster::rename::cluster;
-    "cluster.rename_node_corosync" Full cluster::rename::node;
-    "rhapsody.cluster.config_replace" Full cluster::config_replace::run;
-    "rhapsody.cluster.config_update" Full cluster::config_update::run;
-    "rhapsody.cluster.link_add" Full cluster::link::add;
-    "rhapsody.cluster.link_remove" Full cluster::link::remove;
-    "rhapsody.cluster.link_update" Full cluster::link::update;
-    "rhapsody.cluster.node_add" Full cluster::nodes::add;
-    "rhapsody.cluster.node_remove" Full cluster::nodes::remove;
-    "rhapsody.cluster.setup_file" Full cluster::setup::run;
-    "rhapsody.quorum.config" Read quorum::config::run;
-    "rhapsody.quorum.update" Write quorum::update::run;
-    "rhapsody.quorum.device_add" Write quorum::device::add;
-    "rhapsody.quorum.device_remove" Write quorum::device::remove;
-    "rhapsody.quorum.device_update" Write quorum::device::update;
-    "rhapsody.quorum.device_heuristics_remove" Write quorum::device::heuristics_remove;
+    CLUSTER_GET_COROSYNC_CONF_STRUCT "cluster.get_corosync_conf_struct" Read cluster::config::run: cluster::config::Request => cluster::config::CorosyncConf;
+    CLUSTER_GENERATE_CLUSTER_UUID "cluster.generate_cluster_uuid" Full cluster::uuid::run: cluster::uuid::Request => ();
+    CLUSTER_RENAME "cluster.rename" Full cluster::rename::cluster: cluster::rename::Cluster => ();
+    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Full cluster::rename::node: cluster::rename::Node => ();
+    CLUSTER_CONFIG_REPLACE "rhapsody.cluster.config_replace" Full cluster::config_replace::run: cluster::config_replace::Request => ();
+    CLUSTER_CONFIG_UPDATE "rhapsody.cluster.config_update" Full cluster::config_update::run: cluster::config_update::Request => ();
+    CLUSTER_LINK_ADD "rhapsody.cluster.link_add" Full cluster::link::add: cluster::link::Add => ();
+    CLUSTER_LINK_REMOVE "rhapsody.cluster.link_remove" Full cluster::link::remove: cluster::link::Remove => ();
+    CLUSTER_LINK_UPDATE "rhapsody.cluster.link_update" Full cluster::link::update: cluster::link::Update => ();
+    CLUSTER_NODE_ADD "rhapsody.cluster.node_add" Full cluster::nodes::add: cluster::nodes::Add => ();
+    CLUSTER_NODE_REMOVE "rhapsody.cluster.node_remove" Full cluster::nodes::remove: cluster::nodes::Remove => ();
+    CLUSTER_SETUP_FILE "rhapsody.cluster.setup_file" Full cluster::setup::run: cluster::setup::Request => ();
+    QUORUM_CONFIG "rhapsody.quorum.config" Read quorum::config::run: quorum::config::Request => quorum::config::QuorumConfig;
+    QUORUM_UPDATE "rhapsody.quorum.update" Write quorum::update::run: quorum::update::Request => ();
+    QUORUM_DEVICE_ADD "rhapsody.quorum.device_add" Write quorum::device::add: quorum::device::Add => ();
+    QUORUM_DEVICE_REMOVE "rhapsody.quorum.device_remove" Write quorum::device::remove: quorum::device::Remove => ();
+    QUORUM_DEVICE_UPDATE "rhapsody.quorum.device_update" Write quorum::device::update: quorum::device::Update => ();
+    QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Write quorum::device::heuristics_remove: quorum::device::Remove => ();
 }
 
 fn typed<R, T, F>(work: &mut ConfWork<'_>, params: Value, run: F) -> Result<Value, Stop>
@@ -90,23 +90,27 @@ where
 
 /// Who may call an operation; None for a name that is not one.
 pub fn permission(name: &str) -> Option<Permission> {
-    OPERATIONS.iter().find(|operation| operation.name == name).map(|operation| operation.permission)
+    OPERATIONS
+        .iter()
+        .find(|operation| operation.signature.name == name)
+        .map(|operation| operation.signature.permission)
 }
 
-pub fn names() -> impl Iterator<Item = &'static str> {
-    OPERATIONS.iter().map(|operation| operation.name)
+/// All operations, for the documentation and for tests that look for gaps.
+pub fn signatures() -> impl Iterator<Item = Signature> {
+    OPERATIONS.iter().map(|operation| operation.signature)
 }
 
 /// Runs the operation called `name`; `conf` is changed only when it succeeds.
 pub fn run(name: &str, params: Value, conf: &mut Conf, env: &Env<'_>) -> Outcome {
     let refused = |reports| Outcome { done: false, changed: false, reports, result: Value::Null };
-    let Some(operation) = OPERATIONS.iter().find(|operation| operation.name == name) else {
+    let Some(operation) = OPERATIONS.iter().find(|operation| operation.signature.name == name) else {
         return refused(vec![Report::error(messages::api_unknown_command(name))]);
     };
     let mut work = ConfWork { conf: conf.clone(), env, reports: Reports::default() };
     match (operation.run)(&mut work, params) {
         Ok(result) if !work.reports.failed() => {
-            let changed = operation.permission != Permission::Read && work.conf != *conf;
+            let changed = operation.signature.permission != Permission::Read && work.conf != *conf;
             std::mem::swap(conf, &mut work.conf);
             Outcome { done: true, changed, reports: work.reports.into_list(), result }
         }

@@ -8,7 +8,7 @@ use crate::work::Stop;
 use rhapsody_conf::{Conf, Section};
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Request {}
 

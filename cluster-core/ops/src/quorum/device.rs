@@ -9,9 +9,9 @@ use crate::reports::Reports;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Add {
     pub model: String,
@@ -25,7 +25,7 @@ pub struct Add {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Update {
     #[serde(default)]
@@ -38,7 +38,7 @@ pub struct Update {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Remove {}
 

@@ -7,9 +7,9 @@ use crate::options::{Check, Options};
 use crate::reports::Reports;
 use crate::work::Stop;
 use rhapsody_api::messages;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     pub quorum_options: Options,

@@ -23,6 +23,12 @@ pub enum Target {
     Attribute(String, String),
 }
 
+impl Default for Target {
+    fn default() -> Self {
+        Target::Node(String::new())
+    }
+}
+
 impl Target {
     /// Its type and its value, as messages have them.
     fn told(&self) -> (&'static str, String) {
@@ -48,7 +54,7 @@ impl Target {
     }
 }
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AddRequest {
     pub level: String,

@@ -5,7 +5,7 @@ pub mod nodes;
 pub mod push;
 pub mod whole;
 
-use super::{Ctx, Done, Stop, live};
+use super::{Ctx, Done, Stop};
 use crate::known_hosts::Host;
 use crate::permissions::{Access, Permission};
 use rhapsody_api::{Report, messages};
@@ -22,7 +22,7 @@ pub fn access(name: &str) -> Option<Access> {
     if name == "rhapsody.cluster.setup_file" {
         return None;
     }
-    rhapsody_ops::conf::permission(name).map(live::needs)
+    rhapsody_ops::conf::permission(name).map(Access::Needs)
 }
 
 /// Whether an operation does more than read the file.

@@ -1,0 +1,78 @@
+//! What the tables of commands are made of: that of the CIB, that of corosync.conf, and pcsd's own.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::marker::PhantomData;
+
+/// What a caller must be allowed to do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Permission {
+    Read,
+    Write,
+    /// May change permissions and ACLs.
+    Grant,
+    /// Keys, certificates, nodes coming and going.
+    Full,
+    /// No list of permissions gives it.
+    Superuser,
+}
+
+/// A command as its callers have it: a name that is there, with the types of request and answer.
+pub struct Call<R, T> {
+    pub name: &'static str,
+    types: PhantomData<fn(&R) -> T>,
+}
+
+impl<R, T> Call<R, T> {
+    /// For the tables; everybody else takes their constants.
+    pub const fn new(name: &'static str) -> Self {
+        Call { name, types: PhantomData }
+    }
+}
+
+impl<R, T> Clone for Call<R, T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<R, T> Copy for Call<R, T> {}
+
+impl<R: Serialize, T> Call<R, T> {
+    /// The request as it travels.
+    pub fn params(self, request: &R) -> Value {
+        written(request)
+    }
+}
+
+impl<R, T: DeserializeOwned> Call<R, T> {
+    /// What the result of a command that is done means.
+    pub fn answer(self, result: Value) -> Result<T, String> {
+        serde_json::from_value(result).map_err(|error| not_understood(self.name, &error))
+    }
+}
+
+fn not_understood(name: &str, error: &serde_json::Error) -> String {
+    format!("the answer to '{name}' is not understood: {error}")
+}
+
+fn written<R: Serialize>(request: &R) -> Value {
+    // Plain data with names as keys: there is nothing to fail on.
+    serde_json::to_value(request).unwrap_or_default()
+}
+
+/// A command without its types, for those who go through all of them.
+#[derive(Clone, Copy)]
+pub struct Signature {
+    pub name: &'static str,
+    pub permission: Permission,
+    /// A request with all of its fields, and nothing said in them.
+    pub blank: fn() -> Value,
+}
+
+impl Signature {
+    pub const fn of<R: Default + Serialize, T>(call: Call<R, T>, permission: Permission) -> Signature {
+        Signature { name: call.name, permission, blank: || written(&R::default()) }
+    }
+}
