@@ -12,7 +12,7 @@ RELEASE := target/release
 SHARED  := ../shared
 
 .DEFAULT_GOAL := help
-.PHONY: help build programs demo quick test test-all format lint test-unit test-live setup bench conformance differential soak fuzz completions man install install-files deb clean
+.PHONY: help build programs demo quick test test-all format lint test-unit test-live setup bench conformance differential soak fuzz completions rest man install install-files deb clean
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -73,6 +73,9 @@ fuzz: ## parsers and the scheduler under random input for a while (SECONDS_EACH=
 completions: ## writes completions/ anew from the commands
 	$(CARGO) build -q -p rhapsody-cli
 	for s in bash zsh fish; do target/debug/rhapsody completion $$s > completions/rhapsody.$$s || exit 1; done
+
+rest: ## writes the tables of docs/rest.md anew from the commands
+	UPDATE=1 $(CARGO) test -q -p rhapsody-rest documentation
 
 man: ## writes the manual page, target/rhapsody.8
 	$(CARGO) build -q -p rhapsody-cli

@@ -4,15 +4,9 @@ use anyhow::{Context, bail};
 use rhapsody_cib::Cib;
 use rhapsody_cib::stored::Stored;
 use rhapsody_host::{Paths, files};
+use rhapsody_rest::files::Checkpoint;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
-pub struct Checkpoint {
-    pub number: u64,
-    /// When it was written, in seconds since 1970.
-    pub written: u64,
-}
 
 fn path(paths: &Paths, number: u64) -> PathBuf {
     paths.cib().join(format!("{number}.xml"))

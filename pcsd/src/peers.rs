@@ -7,7 +7,10 @@ use crate::known_hosts::{Destination, Host};
 use base64::Engine as _;
 use rhapsody_api::task::{TaskFinish, TaskResult};
 use rhapsody_api::{Message, messages};
+use rhapsody_ops::Call;
 use rhapsody_tls::Seen;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::fmt;
@@ -94,7 +97,7 @@ impl Ask {
     }
 
     /// A command of our own, to be run there; its result comes out of [`result_of`].
-    pub fn command(name: &str, user: &User, params: &Value) -> Self {
+    fn command(name: &str, user: &User, params: &Value) -> Self {
         let body = json!({"command_name": name, "params": params, "options": {}}).to_string();
         Ask { form: Some(body), content_type: http::JSON, ..Self::get("api/v2/task/run", user) }
     }
@@ -105,10 +108,13 @@ impl Ask {
     }
 }
 
+fn not_understood() -> PeerError {
+    PeerError::Refused("an answer that is not understood".to_owned())
+}
+
 /// The result of [`Ask::command`]; its first error otherwise.
-pub fn result_of(answer: &str) -> Result<Value, PeerError> {
-    let odd = |_| PeerError::Refused("an answer that is not understood".to_owned());
-    let task: TaskResult = serde_json::from_str(answer).map_err(odd)?;
+fn result_of(answer: &str) -> Result<Value, PeerError> {
+    let task: TaskResult = serde_json::from_str(answer).map_err(|_| not_understood())?;
     if task.task_finish_type == TaskFinish::Success {
         return Ok(task.result);
     }
@@ -292,21 +298,34 @@ async fn ask_at(
     }
 }
 
-/// The same request to many hosts at once; answers in the order of `names`.
-pub async fn ask_all(
+/// By host, in the order in which they were named.
+pub type Answers<T> = Vec<(String, Result<T, PeerError>)>;
+
+/// Has many hosts run the same command at once.
+pub async fn call_all<R: Serialize, T: DeserializeOwned>(
     app: &Arc<App>,
     names: &[String],
-    what: &Ask,
-) -> Vec<(String, Result<String, PeerError>)> {
+    call: Call<R, T>,
+    request: &R,
+    user: &User,
+    time: Duration,
+) -> Answers<T> {
+    let ask = Ask::command(call.name, user, &call.params(request)).within(time);
+    let read = |text: String| call.answer(result_of(&text)?).map_err(|_| not_understood());
+    let mut answers = Vec::new();
+    for (name, answer) in ask_all(app, names, &ask).await {
+        answers.push((name, answer.and_then(read)));
+    }
+    answers
+}
+
+/// The same request to many hosts at once; answers in the order of `names`.
+pub async fn ask_all(app: &Arc<App>, names: &[String], what: &Ask) -> Answers<String> {
     each(app, names, |_| what.clone()).await
 }
 
 /// A request of its own to each of many hosts, all at once; answers in the order of `names`.
-pub async fn each(
-    app: &Arc<App>,
-    names: &[String],
-    what: impl Fn(&str) -> Ask,
-) -> Vec<(String, Result<String, PeerError>)> {
+pub async fn each(app: &Arc<App>, names: &[String], what: impl Fn(&str) -> Ask) -> Answers<String> {
     let known = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
     let running: Vec<_> = names
         .iter()

@@ -1,13 +1,13 @@
 //! Who may do what: the permission list of `pcs_settings.conf`, and the names of the levels.
 //!
-//! Which route or command needs which level stands in the two tables `routes::ROUTES` and
-//! `commands::COMMANDS` (and `rhapsody_ops::permission`), nowhere else.
+//! Which route or command needs which level stands in the tables (`routes::ROUTES`, and those of
+//! `rhapsody_rest` and `rhapsody_ops`), nowhere else.
 
 use crate::auth;
 use crate::auth::User;
 use anyhow::Context;
 use rhapsody_host::{Paths, files};
-use serde::{Deserialize, Serialize};
+use rhapsody_rest::permissions::Entry;
 use serde_json::{Value, json};
 
 pub use rhapsody_ops::Permission;
@@ -65,17 +65,8 @@ fn includes(level: &str, wanted: Permission) -> bool {
 /// The words of the list, as pcs writes them.
 pub const LEVELS: &[&str] = &["read", "write", "grant", "full"];
 
-/// What one user or group may do.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Entry {
-    #[serde(rename = "type")]
-    pub kind: String,
-    pub name: String,
-    pub allow: Vec<String>,
-}
-
 /// The whole list. Of two, the one with the greater number counts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct List {
     pub permissions: Vec<Entry>,
     pub data_version: u64,

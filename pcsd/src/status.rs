@@ -8,6 +8,7 @@ use crate::{cluster_files, sight};
 use rhapsody_api::core::{CoreError, Quorum};
 use rhapsody_cib::boolean::is_true;
 use rhapsody_cib::{Cib, secrets};
+use rhapsody_rest::state::Shown;
 use rhapsody_status::{Daemon, PcsOptions, Sections, Show, Status, Surroundings};
 use std::sync::{Arc, Mutex};
 
@@ -29,12 +30,6 @@ pub struct Rendered {
     pub text: String,
     /// Text and data as the command answers them.
     pub json: Arc<str>,
-}
-
-#[derive(serde::Serialize)]
-struct Answer<'a> {
-    text: &'a str,
-    status: &'a Status,
 }
 
 #[derive(Default)]
@@ -122,9 +117,10 @@ pub async fn get(
         }
         let text =
             status.pcs_text(&around, PcsOptions { full: options.full, hide_inactive: options.hide_inactive });
-        let json = serde_json::to_string(&Answer { text: &text, status: &status })
+        let shown = Shown { text, status };
+        let json = serde_json::to_string(&shown)
             .map_err(|error| EngineError::Failed(format!("the status cannot be written: {error}")))?;
-        let status = Arc::new(status);
+        let (text, status) = (shown.text, Arc::new(shown.status));
         Ok(Arc::new(Rendered {
             made_of: snapshot.key,
             second,

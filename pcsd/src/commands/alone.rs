@@ -10,11 +10,11 @@ use super::{Ctx, Done};
 use crate::app::App;
 use crate::auth::User;
 use crate::cluster_files;
-use crate::peers::{self, Ask};
+use crate::peers;
 use crate::permissions::{Access, Permission};
 use rhapsody_api::messages;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use rhapsody_rest as rest;
+use rhapsody_rest::cluster::Holder;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -26,16 +26,6 @@ const RENEWAL: Duration = Duration::from_secs(5);
 pub const PATIENCE: Duration = Duration::from_secs(20);
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(250);
-
-/// Who has the turn, or wants it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Holder {
-    /// Begins with the time, so that who came first is less.
-    id: String,
-    /// For those who wait; nothing: he leaves.
-    what: Option<String>,
-}
 
 /// The turn at this node.
 #[derive(Default)]
@@ -69,15 +59,15 @@ impl Place {
 }
 
 /// Another node's request for the turn at this one; the answer is who has it instead.
-pub async fn at_this_node(ctx: &Ctx, asking: Holder) -> Done {
+pub async fn at_this_node(ctx: &Ctx, asking: Holder) -> Done<Option<Holder>> {
     if !Access::Needs(Permission::Full).allows(&ctx.user, &ctx.app.paths) {
         return Err(ctx.stop(messages::not_authorized_to_change_all_nodes()));
     }
     if asking.what.is_none() {
         ctx.app.alone.leave(&asking.id);
-        return Ok(Value::Null);
+        return Ok(None);
     }
-    Ok(json!(ctx.app.alone.take(&asking)))
+    Ok(ctx.app.alone.take(&asking))
 }
 
 /// The turn in the whole cluster, until this is dropped.
@@ -132,11 +122,11 @@ async fn take_at(app: &Arc<App>, nodes: &mut Vec<String>, wanted: &Holder) -> Op
         return Some(other);
     }
     let mut others: Vec<Holder> = Vec::new();
-    let answers = peers::ask_all(app, nodes, &ask(wanted)).await;
+    let answers = ask(app, nodes, wanted).await;
     nodes.clear();
     for (node, answer) in answers {
-        if let Ok(answer) = answer.and_then(|text| peers::result_of(&text)) {
-            others.extend(serde_json::from_value::<Option<Holder>>(answer).ok().flatten());
+        if let Ok(answer) = answer {
+            others.extend(answer);
             nodes.push(node);
         }
     }
@@ -145,12 +135,12 @@ async fn take_at(app: &Arc<App>, nodes: &mut Vec<String>, wanted: &Holder) -> Op
 
 async fn leave(app: &Arc<App>, nodes: &[String], id: &str) {
     app.alone.leave(id);
-    peers::ask_all(app, nodes, &ask(&Holder { id: id.to_owned(), what: None })).await;
+    ask(app, nodes, &Holder { id: id.to_owned(), what: None }).await;
 }
 
-fn ask(holder: &Holder) -> Ask {
+async fn ask(app: &Arc<App>, nodes: &[String], holder: &Holder) -> peers::Answers<Option<Holder>> {
     // Whether the user may do what he wants the turn for is decided already.
-    Ask::command("rhapsody.cluster.turn", &User::superuser(), &json!(holder)).within(peers::STATUS_TIME)
+    peers::call_all(app, nodes, rest::CLUSTER_TURN, holder, &User::superuser(), peers::STATUS_TIME).await
 }
 
 fn hold(app: Arc<App>, nodes: Vec<String>, holder: Holder) -> Turn {

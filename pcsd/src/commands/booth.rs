@@ -6,32 +6,10 @@ use crate::booth::{self, Instance};
 use crate::cluster_files;
 use crate::peers::{self, Ask, PeerError};
 use rhapsody_api::{Report, messages};
-use rhapsody_ops::booth::DEFAULT_NAME;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use rhapsody_rest::files::{BoothOf, BoothSync};
+use serde_json::json;
 
-fn default_name() -> String {
-    DEFAULT_NAME.to_owned()
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Of {
-    node: String,
-    #[serde(default = "default_name")]
-    instance_name: String,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Sync {
-    #[serde(default = "default_name")]
-    instance_name: String,
-    #[serde(default)]
-    force_flags: Vec<String>,
-}
-
-async fn ask(ctx: &Ctx, of: &Of) -> Result<Instance, Stop> {
+async fn ask(ctx: &Ctx, of: &BoothOf) -> Result<Instance, Stop> {
     let ask = Ask::post("remote/booth_get_config", &ctx.user, &[("name", &of.instance_name)]);
     let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
     for (node, answer) in peers::ask_all(&ctx.app, std::slice::from_ref(&of.node), &ask).await {
@@ -48,21 +26,21 @@ async fn ask(ctx: &Ctx, of: &Of) -> Result<Instance, Stop> {
 }
 
 /// The text of another node's configuration.
-pub async fn config(ctx: &Ctx, params: Of) -> Done {
-    Ok(ask(ctx, &params).await?.config.data.map_or(Value::Null, Value::from))
+pub async fn config(ctx: &Ctx, params: BoothOf) -> Done<Option<String>> {
+    Ok(ask(ctx, &params).await?.config.data)
 }
 
 /// Another node's files become this one's.
-pub async fn pull(ctx: &Ctx, params: Of) -> Done {
+pub async fn pull(ctx: &Ctx, params: BoothOf) -> Done {
     let instance = ask(ctx, &params).await?;
     booth::write(&ctx.app.paths, &instance)
         .map_err(|error| ctx.stop(messages::booth_config_write_error(error)))?;
     ctx.info(messages::booth_config_accepted_by_node());
-    Ok(Value::Null)
+    Ok(())
 }
 
 /// This node's files become those of all nodes of the cluster.
-pub async fn sync(ctx: &Ctx, params: Sync) -> Done {
+pub async fn sync(ctx: &Ctx, params: BoothSync) -> Done {
     let name = &params.instance_name;
     let instance = booth::read(&ctx.app.paths, name)
         .map_err(|error| ctx.stop(messages::booth_config_read_error(error)))?
@@ -71,7 +49,7 @@ pub async fn sync(ctx: &Ctx, params: Sync) -> Done {
     if nodes.is_empty() {
         return Err(ctx.stop(messages::unable_to_read_corosync_config_to_send("booth's files")));
     }
-    let skip_offline = params.force_flags.iter().any(|flag| flag == "SKIP_OFFLINE_NODES");
+    let skip_offline = params.force_flags.skip_offline();
     let data = json!(instance).to_string();
     let ask = Ask::post("remote/booth_set_config", &ctx.user, &[("data_json", &data)]);
     let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
@@ -86,5 +64,5 @@ pub async fn sync(ctx: &Ctx, params: Sync) -> Done {
             }
         }
     }
-    if well { Ok(Value::Null) } else { Err(Stop) }
+    if well { Ok(()) } else { Err(Stop) }
 }

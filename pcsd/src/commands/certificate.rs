@@ -1,27 +1,17 @@
 //! `pcsd certkey` and `pcsd sync-certificates`: what this host and its cluster show over TLS. Other
 //! hosts pin it, so those of the cluster are told of a new one.
 
-use super::hosts::{self, Nothing, unreachable_report};
+use super::hosts::{self, unreachable_report};
 use super::{Ctx, Done, Stop};
 use crate::peers::{self, Ask};
 use crate::{cluster_files, tls};
 use rhapsody_api::{Report, messages};
-use serde::Deserialize;
-use serde_json::Value;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct CertKey {
-    /// PEM.
-    certificate: String,
-    key: String,
-    #[serde(default)]
-    force_flags: Vec<String>,
-}
+use rhapsody_rest::Nothing;
+use rhapsody_rest::hosts::CertKey;
 
 pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {
     // There is always a pair: one was made at the first start.
-    if !params.force_flags.iter().any(|flag| flag == "FORCE") {
+    if !params.force_flags.force() {
         return Err(ctx.fail(Report::error(messages::certificate_already_exists()).forceable("FORCE")));
     }
     let old = ctx.app.tls.pair().ok().and_then(|(old, _)| tls::fingerprint(old.as_bytes()));
@@ -32,7 +22,7 @@ pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {
         repin(ctx, |_, pin| pin == Some(&old), &new).await?;
     }
     ctx.warning(messages::pcsd_certificate_changed());
-    Ok(Value::Null)
+    Ok(())
 }
 
 /// All nodes of the cluster show this one's certificate from now on.
@@ -65,7 +55,7 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     }
     repin(ctx, |name, _| taken.iter().any(|node| node == name), &fingerprint).await?;
     ctx.warning(messages::pcsd_certificate_changed());
-    if well { Ok(Value::Null) } else { Err(Stop) }
+    if well { Ok(()) } else { Err(Stop) }
 }
 
 /// Hosts that are chosen by name and pin show the certificate `fingerprint` now.

@@ -6,9 +6,8 @@ use crate::sight;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::cluster::cib_push::SCOPES;
+use rhapsody_rest::state::CibOf;
 use rhapsody_xml::{Document, Element};
-use serde::Deserialize;
-use serde_json::Value;
 
 pub async fn snapshot(ctx: &Ctx) -> Result<Snapshot, Stop> {
     ctx.app.engine.snapshot().await.map_err(|error| cluster::refused(ctx, &error))
@@ -48,26 +47,19 @@ pub fn nothing_seen(ctx: &Ctx) -> Stop {
     ctx.stop(messages::not_authorized_to_see(&ctx.user.name))
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Get {
-    #[serde(default)]
-    scope: Option<String>,
-}
-
-pub async fn get(ctx: &Ctx, params: Get) -> Done {
+pub async fn get(ctx: &Ctx, params: CibOf) -> Done<String> {
     let Some(scope) = params.scope else {
         if ctx.user.is_superuser() {
-            return Ok(Value::from(&*snapshot(ctx).await?.cib));
+            return Ok(snapshot(ctx).await?.cib.to_string());
         }
-        return Ok(Value::from(copy(ctx).await?.to_xml()));
+        return Ok(copy(ctx).await?.to_xml());
     };
     if !SCOPES.contains(&scope.as_str()) {
         return Err(ctx.stop(messages::cib_load_error_scope_missing(&scope, SCOPES)));
     }
     let cib = copy(ctx).await?;
     match section(&cib, &scope) {
-        Some(element) => Ok(Value::from(cib.write(element))),
+        Some(element) => Ok(cib.write(element)),
         None => Err(ctx.stop(messages::cib_cannot_find_mandatory_section(&scope))),
     }
 }

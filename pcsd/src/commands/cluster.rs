@@ -1,6 +1,5 @@
 //! Questions and requests to the running cluster that are no change of its configuration.
 
-use super::hosts::Nothing;
 use super::{Ctx, Done, Stop};
 use crate::cluster_files;
 use crate::engine::EngineError;
@@ -8,8 +7,14 @@ use crate::peers::{self, Ask};
 use crate::status::{self, Options};
 use rhapsody_api::core::{CoreError, FenceAction, Request, Response};
 use rhapsody_api::{Report, messages};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use rhapsody_rest::Nothing;
+use rhapsody_rest::fencing::{Confirm, Fence};
+use rhapsody_rest::files::ConfOf;
+use rhapsody_rest::journal::{Events, Page};
+use rhapsody_rest::resource::{Cleaned, Cleanup, Refresh};
+use rhapsody_rest::state::{Members, Plaintext, QuorumStatus, StatusOf, Votes};
+use serde_json::Value;
+use std::sync::Arc;
 use std::time::Duration;
 
 const REQUEST_TIME: Duration = Duration::from_secs(60);
@@ -38,22 +43,7 @@ pub async fn check_acls(ctx: &Ctx) -> Result<(), Stop> {
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Cleanup {
-    #[serde(default)]
-    resource: Option<String>,
-    #[serde(default)]
-    node: Option<String>,
-    #[serde(default)]
-    operation: Option<String>,
-    #[serde(default)]
-    interval: Option<String>,
-    #[serde(default)]
-    strict: bool,
-}
-
-pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done {
+pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
     let Cleanup { resource, node, operation, interval, strict } = params;
     let interval_ms = interval.as_deref().map(|text| {
         let ms = rhapsody_cib::duration::parse_ms(text);
@@ -63,7 +53,7 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done {
     check_acls(ctx).await?;
     let done = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
     request(ctx, Request::Cleanup { resource, node, operation, interval_ms, strict }, REQUEST_TIME).await?;
-    let text = json!({"text": done.message});
+    let text = Cleaned { text: done.message.clone() };
     ctx.info(done);
     Ok(text)
 }
@@ -79,33 +69,14 @@ async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
     online.map(|member| member.name).collect()
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Refresh {
-    #[serde(default)]
-    resource: Option<String>,
-    #[serde(default)]
-    node: Option<String>,
-    #[serde(default)]
-    strict: bool,
-}
-
-pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done {
+pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
     let Refresh { resource, node, strict } = params;
     check_acls(ctx).await?;
     let done = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
     request(ctx, Request::Refresh { resource, node, strict }, REQUEST_TIME).await?;
-    let text = json!({"text": done.message});
+    let text = Cleaned { text: done.message.clone() };
     ctx.info(done);
     Ok(text)
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Fence {
-    node: String,
-    #[serde(default)]
-    action: Option<FenceAction>,
 }
 
 pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
@@ -114,17 +85,7 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     check_acls(ctx).await?;
     request(ctx, Request::Fence { node: node.clone(), action }, FENCE_TIME).await?;
     ctx.info(messages::node_fenced(&node));
-    Ok(Value::Null)
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Confirm {
-    node: String,
-    /// The asking is done where the user is.
-    #[serde(default)]
-    #[allow(dead_code)]
-    force_flags: Vec<String>,
+    Ok(())
 }
 
 pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
@@ -132,19 +93,10 @@ pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
     check_acls(ctx).await?;
     request(ctx, Request::ConfirmFenced { node: node.clone() }, REQUEST_TIME).await?;
     ctx.info(messages::node_confirmed_fenced(&node));
-    Ok(Value::Null)
+    Ok(())
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Events {
-    #[serde(default)]
-    since: u64,
-    #[serde(default)]
-    limit: Option<usize>,
-}
-
-pub async fn events(ctx: &Ctx, params: Events) -> Done {
+pub async fn events(ctx: &Ctx, params: Events) -> Done<Page> {
     // They tell what the CIB does.
     if !ctx.user.is_superuser() {
         super::cib::current(ctx).await?;
@@ -152,32 +104,23 @@ pub async fn events(ctx: &Ctx, params: Events) -> Done {
     let mut events = ctx.app.engine.events(params.since).await.map_err(|error| refused(ctx, &error))?;
     events.truncate(params.limit.unwrap_or(EVENTS_MAX).min(EVENTS_MAX));
     let next = events.last().map_or(params.since, |event| event.number);
-    Ok(json!({"events": events, "next": next}))
+    Ok(Page { events, next })
 }
 
-pub async fn statistics(ctx: &Ctx, _: Nothing) -> Done {
+pub async fn statistics(ctx: &Ctx, _: Nothing) -> Done<Value> {
     match request(ctx, Request::Statistics, REQUEST_TIME).await? {
         Response::Statistics { values } => Ok(values),
         _ => Err(ctx.stop(messages::cluster_request_failed("an odd answer of the core"))),
     }
 }
 
-pub async fn members(ctx: &Ctx, _: Nothing) -> Done {
-    let members = ctx.app.engine.members().await.map_err(|error| refused(ctx, &error))?;
-    Ok(json!({
-        "view": members.view, "dc": members.dc, "local": members.local, "members": members.members,
-    }))
+pub async fn members(ctx: &Ctx, _: Nothing) -> Done<Members> {
+    ctx.app.engine.members().await.map_err(|error| refused(ctx, &error))
 }
 
-pub async fn quorum(ctx: &Ctx, _: Nothing) -> Done {
+pub async fn quorum(ctx: &Ctx, _: Nothing) -> Done<QuorumStatus> {
     let quorum = ctx.app.engine.quorum().await.map_err(|error| refused(ctx, &error))?;
-    Ok(json!({"text": status::quorum_text(&quorum), "quorum": quorum}))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Votes {
-    votes: u32,
+    Ok(QuorumStatus { text: status::quorum_text(&quorum), quorum })
 }
 
 pub async fn expected_votes(ctx: &Ctx, params: Votes) -> Done {
@@ -185,91 +128,61 @@ pub async fn expected_votes(ctx: &Ctx, params: Votes) -> Done {
         return Err(ctx.stop(messages::invalid_option_value_expected_votes(params.votes)));
     }
     request(ctx, Request::ExpectedVotes { votes: params.votes }, REQUEST_TIME).await?;
-    Ok(Value::Null)
+    Ok(())
 }
 
 pub async fn unblock(ctx: &Ctx, _: Nothing) -> Done {
     request(ctx, Request::CancelWaitForAll, REQUEST_TIME).await?;
-    Ok(Value::Null)
+    Ok(())
 }
 
-pub async fn quorum_text(ctx: &Ctx, nothing: Nothing) -> Done {
-    Ok(quorum(ctx, nothing).await?["text"].take())
+pub async fn quorum_text(ctx: &Ctx, nothing: Nothing) -> Done<String> {
+    Ok(quorum(ctx, nothing).await?.text)
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct StatusOf {
-    #[serde(default)]
-    pub full: bool,
-    #[serde(default)]
-    pub hide_inactive: bool,
-}
-
-pub async fn status(ctx: &Ctx, params: StatusOf) -> Done {
+pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Arc<status::Rendered>> {
     let options = Options { full: params.full, hide_inactive: params.hide_inactive };
     let pcsd = match options.full {
         true => answering(ctx).await,
         false => Vec::new(),
     };
-    let rendered =
-        status::get(&ctx.app, &ctx.user, options, pcsd).await.map_err(|error| refused(ctx, &error))?;
-    ctx.reports.set_ready(rendered.json.clone());
-    Ok(Value::Null)
+    status::get(&ctx.app, &ctx.user, options, pcsd).await.map_err(|error| refused(ctx, &error))
 }
 
 async fn answering(ctx: &Ctx) -> Vec<(String, String)> {
     let nodes = cluster_files::node_names(&ctx.app);
-    let states = super::hosts::pcsd_status_of(ctx, &nodes).await;
-    states.into_iter().map(|(node, state)| (node, state.as_str().unwrap_or_default().to_owned())).collect()
+    super::hosts::pcsd_status_of(ctx, &nodes).await
 }
 
-pub async fn status_xml(ctx: &Ctx, _: Nothing) -> Done {
-    status::xml(&ctx.app, &ctx.user).await.map(Value::from).map_err(|error| refused(ctx, &error))
+pub async fn status_xml(ctx: &Ctx, _: Nothing) -> Done<String> {
+    status::xml(&ctx.app, &ctx.user).await.map_err(|error| refused(ctx, &error))
 }
 
-/// pcs's name and parameters for the text.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Plaintext {
-    #[serde(default)]
-    hide_inactive_resources: bool,
-    #[serde(default)]
-    verbose: bool,
-}
-
-pub async fn status_text(ctx: &Ctx, params: Plaintext) -> Done {
+pub async fn status_text(ctx: &Ctx, params: Plaintext) -> Done<String> {
     let text = status::text(&ctx.app, &ctx.user, params.verbose, params.hide_inactive_resources).await;
-    text.map(Value::from).map_err(|error| refused(ctx, &error))
+    text.map_err(|error| refused(ctx, &error))
 }
 
-pub async fn corosync_conf(ctx: &Ctx, _: Nothing) -> Done {
+pub async fn corosync_conf(ctx: &Ctx, _: Nothing) -> Done<String> {
     local_conf(ctx)
 }
 
-fn local_conf(ctx: &Ctx) -> Done {
+fn local_conf(ctx: &Ctx) -> Done<String> {
     let path = ctx.app.paths.corosync_conf();
     let why = match crate::corosync::text(&ctx.app.paths) {
-        Ok(Some(text)) => return Ok(Value::from(text)),
+        Ok(Some(text)) => return Ok(text),
         Ok(None) => "it does not exist; is this node in a cluster?".to_owned(),
         Err(error) => error.to_string(),
     };
     Err(ctx.stop(messages::unable_to_read_corosync_config(&path.display().to_string(), &why)))
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ConfOf {
-    #[serde(default)]
-    node: Option<String>,
-}
-
-pub async fn corosync_conf_of(ctx: &Ctx, params: ConfOf) -> Done {
+pub async fn corosync_conf_of(ctx: &Ctx, params: ConfOf) -> Done<String> {
     let Some(node) = params.node else { return local_conf(ctx) };
     let ask = Ask::get("remote/get_corosync_conf", &ctx.user).within(ctx.request_time(REQUEST_TIME));
     for (node, answer) in peers::ask_all(&ctx.app, &[node], &ask).await {
         match answer {
-            Ok(text) => return Ok(Value::from(text)),
+            Ok(text) => return Ok(text),
             Err(error) => ctx.report(super::hosts::unreachable_report(&node, &ask.path, &error)),
         }
     }

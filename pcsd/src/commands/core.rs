@@ -6,17 +6,10 @@ use crate::engine::EngineError;
 use crate::permissions::{Access, Permission};
 use rhapsody_api::core::{CoreError, Request, Response};
 use rhapsody_api::messages;
-use serde::Deserialize;
-use serde_json::json;
+use rhapsody_rest::state::Asked;
 use std::time::Duration;
 
 pub const TIME: Duration = Duration::from_secs(600);
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Asked {
-    request: Request,
-}
 
 /// What it takes to ask for this; `None`: it is root's alone.
 fn needs(request: &Request) -> Option<Permission> {
@@ -43,7 +36,7 @@ fn needs(request: &Request) -> Option<Permission> {
     })
 }
 
-pub async fn request(ctx: &Ctx, asked: Asked) -> Done {
+pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
     let Asked { mut request } = asked;
     let allowed =
         needs(&request).is_some_and(|needed| Access::Needs(needed).allows(&ctx.user, &ctx.app.paths));
@@ -53,7 +46,7 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done {
     match &mut request {
         Request::Snapshot => {
             let cib = cib::current(ctx).await?.to_xml();
-            return Ok(json!(Response::Snapshot { cib }));
+            return Ok(Response::Snapshot { cib });
         }
         Request::Apply { user, groups, .. } => {
             *user = Some(ctx.user.name.clone());
@@ -69,12 +62,12 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done {
         _ => {}
     }
     match ctx.app.engine.request(request, TIME).await {
-        Ok(response) => Ok(json!(response)),
+        Ok(response) => Ok(response),
         Err(EngineError::Core(error @ CoreError::Denied { .. })) => {
             Err(cluster::refused(ctx, &EngineError::Core(error)))
         }
         // The tool has its own words and exit codes for them.
-        Err(EngineError::Core(error)) => Ok(json!(Response::Error(error))),
+        Err(EngineError::Core(error)) => Ok(Response::Error(error)),
         Err(error) => Err(cluster::refused(ctx, &error)),
     }
 }

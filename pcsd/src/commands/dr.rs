@@ -1,7 +1,7 @@
 //! `dr`: a second cluster that takes over when this one is lost. Each node keeps who the other is, in
 //! pcs's file; the two clusters are run by hand, and seen together.
 
-use super::hosts::{Nothing, unreachable_report, warn_unreachable};
+use super::hosts::{unreachable_report, warn_unreachable};
 use super::{Ctx, Done, Stop, cluster};
 use crate::cluster_files::{self, Target};
 use crate::peers::{self, Ask, PeerError};
@@ -10,50 +10,10 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_host::files;
-use serde::{Deserialize, Serialize};
+use rhapsody_rest::Nothing;
+use rhapsody_rest::dr::{Role, SetSite, SiteStatus, Sites, Statuses};
+use rhapsody_rest::state::StatusOf;
 use serde_json::{Value, json};
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Sites {
-    local: Local,
-    remote_sites: Vec<Site>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Local {
-    role: Role,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Site {
-    role: Role,
-    nodes: Vec<Node>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Node {
-    name: String,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "UPPERCASE")]
-enum Role {
-    Primary,
-    Recovery,
-}
-
-impl Sites {
-    /// What a node of a site with this role is told about the other.
-    fn seen_by(role: Role, others: &[String]) -> Sites {
-        let other = if role == Role::Primary { Role::Recovery } else { Role::Primary };
-        let nodes = others.iter().map(|name| Node { name: name.clone() }).collect();
-        Sites { local: Local { role }, remote_sites: vec![Site { role: other, nodes }] }
-    }
-
-    fn remote_nodes(&self) -> Vec<String> {
-        self.remote_sites.iter().flat_map(|site| &site.nodes).map(|node| node.name.clone()).collect()
-    }
-}
 
 /// What this node knows; `None` where nothing is configured.
 fn load(ctx: &Ctx) -> Result<Option<Sites>, Stop> {
@@ -67,14 +27,8 @@ fn configured(ctx: &Ctx) -> Result<Sites, Stop> {
     load(ctx)?.ok_or_else(|| ctx.stop(messages::dr_config_does_not_exist()))
 }
 
-pub async fn config(ctx: &Ctx, _: Nothing) -> Done {
-    Ok(json!(configured(ctx)?))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct SetSite {
-    node: String,
+pub async fn config(ctx: &Ctx, _: Nothing) -> Done<Sites> {
+    configured(ctx)
 }
 
 pub async fn set_recovery_site(ctx: &Ctx, params: SetSite) -> Done {
@@ -95,7 +49,7 @@ pub async fn set_recovery_site(ctx: &Ctx, params: SetSite) -> Done {
     // The other site first: where it fails, this one is not changed.
     let well = put(ctx, &theirs, &Sites::seen_by(Role::Recovery, &ours)).await
         && put(ctx, &ours, &Sites::seen_by(Role::Primary, &theirs)).await;
-    if well { Ok(Value::Null) } else { Err(Stop) }
+    if well { Ok(()) } else { Err(Stop) }
 }
 
 /// Of the cluster that a host is in.
@@ -145,7 +99,7 @@ async fn tell(ctx: &Ctx, nodes: &[String], ask: &Ask, done: fn() -> Message, cod
 }
 
 /// Of both sites; a site that does not answer has no text.
-pub async fn status(ctx: &Ctx, params: cluster::StatusOf) -> Done {
+pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Statuses> {
     let sites = configured(ctx)?;
     let local = status::text(&ctx.app, &ctx.user, params.full, params.hide_inactive).await;
     let local = local.inspect_err(|error| {
@@ -170,9 +124,9 @@ pub async fn status(ctx: &Ctx, params: cluster::StatusOf) -> Done {
                 Err(error) => warn_unreachable(ctx, &node, &ask.path, &error),
             }
         }
-        remote.push(json!({"role": site.role, "text": text}));
+        remote.push(SiteStatus { role: site.role, text });
     }
-    Ok(json!({"local": {"role": sites.local.role, "text": local.ok()}, "remote": remote}))
+    Ok(Statuses { local: SiteStatus { role: sites.local.role, text: local.ok() }, remote })
 }
 
 /// Both sites forget each other.
@@ -184,22 +138,5 @@ pub async fn destroy(ctx: &Ctx, _: Nothing) -> Done {
     let ask = Ask::post("remote/remove_file", &ctx.user, &[("data_json", &file)]);
     let done = messages::file_distribution_success_dr_removed;
     let well = tell(ctx, &nodes, &ask, done, &["deleted", "not_found"]).await;
-    if well { Ok(Value::Null) } else { Err(Stop) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_site_is_told_who_the_other_is_in_the_words_of_pcs() {
-        let there = Sites::seen_by(Role::Recovery, &["n1".to_owned(), "n2".to_owned()]);
-        assert_eq!(
-            json!(there),
-            json!({"local": {"role": "RECOVERY"},
-                   "remote_sites": [{"role": "PRIMARY", "nodes": [{"name": "n1"}, {"name": "n2"}]}]})
-        );
-        assert_eq!(there.remote_nodes(), ["n1", "n2"]);
-        assert!(serde_json::from_str::<Sites>(r#"{"local":{"role":"other"},"remote_sites":[]}"#).is_err());
-    }
+    if well { Ok(()) } else { Err(Stop) }
 }

@@ -2,11 +2,13 @@
 
 use super::{Ctx, Done, Stop};
 use crate::cluster_files;
-use crate::known_hosts::{Destination, Host, HostsFile};
+use crate::known_hosts::{Host, HostsFile};
 use crate::peers::{self, Ask, PeerError};
+use indexmap::IndexMap;
 use rhapsody_api::{Report, messages};
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use rhapsody_rest::Nothing;
+use rhapsody_rest::hosts::{Auth, AuthToken, Change, Credentials, Deauth, Known, PcsdStatus};
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -15,30 +17,12 @@ const LOGIN_TIME: Duration = Duration::from_secs(30);
 /// Hosts of one request.
 const HOSTS_MAX: usize = 128;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Auth {
-    hosts: BTreeMap<String, Credentials>,
-    /// FORCE: a host may have another certificate than before.
-    #[serde(default)]
-    force_flags: Vec<String>,
-}
-
-#[derive(Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Credentials {
-    username: String,
-    password: String,
-    #[serde(default)]
-    dest_list: Vec<Destination>,
-}
-
 pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
     if params.hosts.is_empty() || params.hosts.len() > HOSTS_MAX {
         return Err(ctx.stop(messages::invalid_hosts(HOSTS_MAX)));
     }
     let time = ctx.request_time(LOGIN_TIME);
-    let known = match params.force_flags.iter().any(|flag| flag == "FORCE") {
+    let known = match params.force_flags.force() {
         true => BTreeMap::new(),
         false => ctx.app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default(),
     };
@@ -71,7 +55,7 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
         ctx.report(Report::info(messages::authorization_successful()).on_node(name));
     }
     spread(ctx, file).await;
-    Ok(Value::Null)
+    Ok(())
 }
 
 fn add(ctx: &Ctx, added: BTreeMap<String, Host>) -> Result<HostsFile, Stop> {
@@ -81,20 +65,6 @@ fn add(ctx: &Ctx, added: BTreeMap<String, Host>) -> Result<HostsFile, Stop> {
 
 pub fn load(ctx: &Ctx) -> Result<HostsFile, Stop> {
     ctx.app.known_hosts.load().map_err(|error| ctx.stop(messages::unable_to_read_known_hosts(error)))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct AuthToken {
-    hosts: BTreeMap<String, Addresses>,
-    token: String,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Addresses {
-    #[serde(default)]
-    dest_list: Vec<Destination>,
 }
 
 /// Hosts that were told to accept a token; those that do are known from now on.
@@ -113,7 +83,7 @@ pub async fn auth_token(ctx: &Ctx, params: AuthToken) -> Done {
         }
     }
     spread(ctx, add(ctx, added)?).await;
-    Ok(Value::Null)
+    Ok(())
 }
 
 async fn log_in(
@@ -220,15 +190,6 @@ fn not_spread(node: &str, why: &str) -> Report {
     Report::warning(messages::unable_to_synchronize_known_hosts(why)).on_node(node)
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Change {
-    #[serde(default)]
-    hosts_to_add: BTreeMap<String, Host>,
-    #[serde(default)]
-    hosts_to_remove: Vec<String>,
-}
-
 pub async fn change(ctx: &Ctx, params: Change) -> Done {
     let changed = ctx.app.known_hosts.change(|hosts| {
         for name in &params.hosts_to_remove {
@@ -236,13 +197,7 @@ pub async fn change(ctx: &Ctx, params: Change) -> Done {
         }
         hosts.extend(params.hosts_to_add);
     });
-    changed.map(|_| Value::Null).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Deauth {
-    hosts: Vec<String>,
+    changed.map(drop).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
 }
 
 /// Without names: all.
@@ -268,40 +223,25 @@ pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
     file.data_version += 1;
     spread(ctx, file.clone()).await;
     let accepted = ctx.app.known_hosts.accept(file, true);
-    accepted.map(|_| Value::Null).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
+    accepted.map(drop).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
 }
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Nothing {}
 
 /// Addresses and pins, no tokens.
-pub async fn list(ctx: &Ctx, _: Nothing) -> Done {
-    let hosts: Map<String, Value> = load(ctx)?
-        .known_hosts
-        .into_iter()
-        .map(|(name, host)| (name, json!({"dest_list": host.dest_list, "cert_sha256": host.cert_sha256})))
-        .collect();
-    Ok(Value::Object(hosts))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct PcsdStatus {
-    #[serde(default)]
-    nodes: Vec<String>,
+pub async fn list(ctx: &Ctx, _: Nothing) -> Done<BTreeMap<String, Known>> {
+    let known = |host: Host| Known { dest_list: host.dest_list, cert_sha256: host.cert_sha256 };
+    Ok(load(ctx)?.known_hosts.into_iter().map(|(name, host)| (name, known(host))).collect())
 }
 
 /// Who answers and accepts our token; a host that hangs delays this by two seconds at most.
-pub async fn pcsd_status(ctx: &Ctx, params: PcsdStatus) -> Done {
+pub async fn pcsd_status(ctx: &Ctx, params: PcsdStatus) -> Done<IndexMap<String, String>> {
     let nodes = match params.nodes {
         nodes if !nodes.is_empty() => nodes,
         _ => cluster_files::node_names(&ctx.app),
     };
-    Ok(Value::Object(pcsd_status_of(ctx, &nodes).await.into_iter().collect()))
+    Ok(pcsd_status_of(ctx, &nodes).await.into_iter().collect())
 }
 
-pub async fn pcsd_status_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, Value)> {
+pub async fn pcsd_status_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, String)> {
     let ask = Ask::get("remote/check_auth", &ctx.user).within(peers::STATUS_TIME);
     peers::ask_all(&ctx.app, nodes, &ask)
         .await
@@ -317,7 +257,7 @@ pub async fn pcsd_status_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, Value)>
                 ) => "Unable to authenticate",
                 Err(_) => "Offline",
             };
-            (node, Value::from(text))
+            (node, text.to_owned())
         })
         .collect()
 }

@@ -1,13 +1,14 @@
 //! `cluster start`, `stop`, `enable`, `disable`, `destroy`: on this node, on some, on all.
 
 use super::hosts::unreachable_report;
-use super::wait::{Wait, start_wait};
+use super::wait::start_wait;
 use super::{Ctx, Done, Stop};
 use crate::peers::{self, Ask, PeerError};
 use crate::{cluster_files, local_node};
 use rhapsody_api::{Report, messages};
-use serde::Deserialize;
-use serde_json::Value;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::cluster::Where;
+use rhapsody_rest::wait::Wait;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -30,44 +31,25 @@ pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: 
         ctx.info(messages::cluster_start_started(nodes));
         well &= start_nodes(ctx, nodes, wait).await.is_ok();
     }
-    if well { Ok(Value::Null) } else { Err(Stop) }
+    if well { Ok(()) } else { Err(Stop) }
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Where {
-    #[serde(default)]
-    pub nodes: Vec<String>,
-    #[serde(default)]
-    pub all: bool,
-    #[serde(default)]
-    pub wait: Wait,
-    #[serde(default)]
-    pub force_flags: Vec<String>,
-}
-
-impl Where {
-    /// Names of nodes, or none for this node alone.
-    fn names(&self, ctx: &Ctx) -> Result<Vec<String>, Stop> {
-        if self.all && !self.nodes.is_empty() {
-            return Err(ctx.stop(messages::command_invalid_payload_nodes_and_all()));
-        }
-        if self.all {
-            return ctx.nodes();
-        }
-        let known = cluster_files::node_names(&ctx.app);
-        let unknown: Vec<&str> =
-            self.nodes.iter().filter(|name| !known.contains(name)).map(String::as_str).collect();
-        // Outside of a cluster the names are those of known hosts.
-        if !unknown.is_empty() && !known.is_empty() {
-            return Err(ctx.stop(messages::node_not_found_in_cluster(&unknown, &known)));
-        }
-        Ok(self.nodes.clone())
+/// Names of nodes, or none for this node alone.
+fn names(ctx: &Ctx, params: &Where) -> Result<Vec<String>, Stop> {
+    if params.all && !params.nodes.is_empty() {
+        return Err(ctx.stop(messages::command_invalid_payload_nodes_and_all()));
     }
-
-    fn is_forced(&self) -> bool {
-        self.force_flags.iter().any(|flag| flag == "FORCE")
+    if params.all {
+        return ctx.nodes();
     }
+    let known = cluster_files::node_names(&ctx.app);
+    let unknown: Vec<&str> =
+        params.nodes.iter().filter(|name| !known.contains(name)).map(String::as_str).collect();
+    // Outside of a cluster the names are those of known hosts.
+    if !unknown.is_empty() && !known.is_empty() {
+        return Err(ctx.stop(messages::node_not_found_in_cluster(&unknown, &known)));
+    }
+    Ok(params.nodes.clone())
 }
 
 /// The same request everywhere; each answer's text is told. True when all went well.
@@ -90,11 +72,11 @@ pub async fn everywhere(ctx: &Ctx, nodes: &[String], ask: &Ask, code: &str) -> b
 }
 
 fn result(well: bool) -> Done {
-    if well { Ok(Value::Null) } else { Err(Stop) }
+    if well { Ok(()) } else { Err(Stop) }
 }
 
 pub async fn start(ctx: &Ctx, params: Where) -> Done {
-    let nodes = params.names(ctx)?;
+    let nodes = names(ctx, &params)?;
     if nodes.is_empty() {
         ctx.info(messages::cluster_start_started(&[]));
         let started = local_node::start(&ctx.app).await;
@@ -126,10 +108,10 @@ pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
 }
 
 pub async fn stop(ctx: &Ctx, params: Where) -> Done {
-    let nodes = params.names(ctx)?;
+    let nodes = names(ctx, &params)?;
     let all: BTreeSet<String> = cluster_files::node_names(&ctx.app).into_iter().collect();
     let stops_all = !nodes.is_empty() && all.iter().all(|name| nodes.contains(name));
-    if !stops_all && !params.is_forced() {
+    if !stops_all && !params.force_flags.force() {
         quorum_check(ctx, &nodes).await?;
     }
     if nodes.is_empty() {
@@ -137,7 +119,7 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
         let stopped = local_node::stop(&ctx.app).await;
         stopped.map_err(|error| ctx.stop(messages::cluster_stop_failed(error)))?;
         ctx.info(messages::cluster_stop_success("corosync"));
-        return Ok(Value::Null);
+        return Ok(());
     }
     let well = stop_nodes(ctx, &nodes).await;
     if well {
@@ -257,14 +239,14 @@ impl QuorumView {
 }
 
 /// At once and without a word to anybody, on this node; it stays down until it is started again.
-pub async fn kill(ctx: &Ctx, _: super::hosts::Nothing) -> Done {
+pub async fn kill(ctx: &Ctx, _: Nothing) -> Done {
     match ctx.app.core.kill() {
         Ok(_) => {
             // It would start the core again as after any crash.
             if let Some(unit) = ctx.app.core.unit() {
                 let _ = unit.stop(STOP_TIME).await;
             }
-            Ok(Value::Null)
+            Ok(())
         }
         Err(error) => Err(ctx.stop(messages::cluster_kill_failed(error))),
     }
@@ -279,14 +261,14 @@ pub async fn disable(ctx: &Ctx, params: Where) -> Done {
 }
 
 async fn set_enabled(ctx: &Ctx, params: &Where, enabled: bool) -> Done {
-    let nodes = params.names(ctx)?;
+    let nodes = names(ctx, params)?;
     let (path, code) = match enabled {
         true => ("remote/cluster_enable", "CLUSTER_ENABLE_SUCCESS"),
         false => ("remote/cluster_disable", "CLUSTER_DISABLE_SUCCESS"),
     };
     if nodes.is_empty() {
         let set = ctx.app.core.set_enabled(enabled);
-        return set.map(|()| Value::Null).map_err(|error| ctx.stop(messages::cluster_enable_failed(error)));
+        return set.map_err(|error| ctx.stop(messages::cluster_enable_failed(error)));
     }
     result(everywhere(ctx, &nodes, &Ask::get(path, &ctx.user), code).await)
 }
@@ -295,12 +277,12 @@ pub async fn destroy(ctx: &Ctx, params: Where) -> Done {
     if !params.nodes.is_empty() {
         return Err(ctx.stop(messages::command_invalid_payload_nodes_to_destroy()));
     }
-    let nodes = params.names(ctx)?;
+    let nodes = names(ctx, &params)?;
     if nodes.is_empty() {
         let destroyed = local_node::destroy(&ctx.app).await;
         destroyed.map_err(|error| ctx.stop(messages::cluster_destroy_failed(error)))?;
         ctx.info(messages::cluster_destroy_success());
-        return Ok(Value::Null);
+        return Ok(());
     }
     // Together, so that no node takes over what another one stops.
     let stopped = stop_nodes(ctx, &nodes).await;

@@ -3,8 +3,8 @@
 
 use super::cib::{self, current};
 use super::resource::awaited::Awaited;
-use super::resource::remove;
-use super::wait::{self, Wait};
+use super::resource::{Step, remove};
+use super::wait;
 use super::{Ctx, Done, Stop, cluster};
 use crate::corosync;
 use crate::engine::{Change, EngineError};
@@ -15,9 +15,10 @@ use rhapsody_api::core::{ConfigVersion, CoreError};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
-use rhapsody_ops::table::CONFIGURATION_GET;
+use rhapsody_ops::table::{CIB_REMOVE_ELEMENTS, CONFIGURATION_GET};
 use rhapsody_ops::work::NodeNames;
 use rhapsody_ops::{Env, Outcome};
+use rhapsody_rest::wait::Wait;
 use serde_json::Value;
 
 /// Changes of one daemon line up after the first lost race (see [`apply`]): then only those of other
@@ -30,7 +31,7 @@ pub fn access(name: &str) -> Option<Access> {
 }
 
 /// Runs an operation; `wait` and `dry_run` are taken out of its parameters.
-pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done {
+pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
     let mut taken =
         |key: &str| params.as_object_mut().and_then(|params| params.shift_remove(key)).unwrap_or_default();
     let wait =
@@ -38,8 +39,8 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done {
     let dry_run = taken("dry_run") == Value::Bool(true);
     let force =
         params["force_flags"].as_array().is_some_and(|flags| flags.iter().any(|flag| flag == "FORCE"));
-    if name == remove::COMMAND && !dry_run && !force {
-        remove::stop_first(ctx, &params).await?;
+    if name == CIB_REMOVE_ELEMENTS.name && !dry_run && !force {
+        remove::stop_first(ctx, &Step { command: name.to_owned(), params: params.clone() }).await?;
     }
     for attempt in 1..=ATTEMPTS_MAX {
         let old = if name == CONFIGURATION_GET.name { cib::copy(ctx).await? } else { current(ctx).await? };

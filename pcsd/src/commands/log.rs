@@ -2,14 +2,15 @@
 //! they can be had while the cluster does not run.
 
 use super::hosts::warn_unreachable;
-use super::report::Part;
 use super::{Ctx, Done};
-use crate::peers::{self, Ask};
+use crate::peers;
 use crate::{cluster_files, report, sight};
+use rhapsody_api::core::Event;
 use rhapsody_api::messages;
 use rhapsody_cib::secrets;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use rhapsody_rest as rest;
+use rhapsody_rest::journal::{Log, OfNode, Period};
+use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -20,7 +21,7 @@ const EVENTS_MAX: usize = 5000;
 /// Files are read for one asker at a time, for the same reason.
 static READING: Semaphore = Semaphore::const_new(1);
 
-pub async fn part(ctx: &Ctx, params: Part) -> Done {
+pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
     let mut hidden = BTreeSet::new();
     // They name what is in the CIB, all of it.
     if !ctx.user.is_superuser() {
@@ -46,33 +47,23 @@ pub async fn part(ctx: &Ctx, params: Part) -> Done {
             *reason = secrets::scrub(std::mem::take(reason), &hidden);
         }
     }
-    Ok(json!(events))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Show {
-    from: u64,
-    to: u64,
-    /// Of all nodes that answer.
-    #[serde(default)]
-    all: bool,
+    Ok(events)
 }
 
 /// By node.
-pub async fn show(ctx: &Ctx, params: Show) -> Done {
-    let (here, asked) = (&ctx.app.host, Part { from: params.from, to: params.to });
-    let mut found = vec![json!({"node": here, "events": part(ctx, asked.clone()).await?})];
+pub async fn show(ctx: &Ctx, params: Log) -> Done<Vec<OfNode>> {
+    let (here, asked) = (&ctx.app.host, Period { from: params.from, to: params.to });
+    let mut found = vec![OfNode { node: here.clone(), events: part(ctx, asked.clone()).await? }];
     let others = cluster_files::node_names(&ctx.app)
         .into_iter()
         .filter(|node| params.all && node != here)
         .collect::<Vec<_>>();
-    let ask = Ask::command("rhapsody.log_part", &ctx.user, &json!(asked));
-    for (node, answer) in peers::ask_all(&ctx.app, &others, &ask.within(ctx.request_time(TIME))).await {
-        match answer.and_then(|answer| peers::result_of(&answer)) {
-            Ok(events) => found.push(json!({"node": node, "events": events})),
-            Err(error) => warn_unreachable(ctx, &node, "rhapsody.log_part", &error),
+    let time = ctx.request_time(TIME);
+    for (node, answer) in peers::call_all(&ctx.app, &others, rest::LOG_PART, &asked, &ctx.user, time).await {
+        match answer {
+            Ok(events) => found.push(OfNode { node, events }),
+            Err(error) => warn_unreachable(ctx, &node, rest::LOG_PART.name, &error),
         }
     }
-    Ok(Value::from(found))
+    Ok(found)
 }

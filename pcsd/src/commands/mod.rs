@@ -1,4 +1,4 @@
-//! Commands of `/api/v2`: ours are in [`COMMANDS`]; every other name is an operation of
+//! Commands of `/api/v2`: ours are in the table of `rhapsody_rest`; every other name is an operation of
 //! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
 pub mod alone;
@@ -11,6 +11,7 @@ mod conf;
 mod config;
 mod core;
 mod dr;
+mod handlers;
 mod history;
 pub mod hosts;
 mod lifecycle;
@@ -29,13 +30,12 @@ mod wait;
 use crate::app::App;
 use crate::auth::User;
 use crate::cluster_files;
-use crate::permissions::Access::{self, Needs};
-use crate::permissions::Permission::{Full, Grant, Read, Superuser, Write};
+use crate::permissions::Access::Needs;
+use crate::permissions::Permission::Read;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish, TaskResult, TaskState};
 use rhapsody_api::{Message, Report, messages};
+use rhapsody_rest as rest;
 use serde_json::Value;
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use tokio::sync::OwnedMutexGuard;
 
@@ -79,134 +79,7 @@ pub struct Ctx {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stop;
 
-pub type Done = Result<Value, Stop>;
-type Running = Pin<Box<dyn Future<Output = Done> + Send>>;
-
-pub struct Entry {
-    pub name: &'static str,
-    pub access: Access,
-    /// It changes what all nodes share.
-    alone: bool,
-    pub run: fn(Ctx, Value) -> Running,
-}
-
-impl Entry {
-    /// Runs while no other such command does, on whatever node.
-    const fn alone(self) -> Entry {
-        Entry { alone: true, ..self }
-    }
-}
-
-macro_rules! command {
-    ($name:literal, $access:expr, $handler:path) => {
-        Entry {
-            name: $name,
-            access: $access,
-            alone: false,
-            run: |ctx, params| {
-                Box::pin(async move {
-                    let params = ctx.params(params)?;
-                    $handler(&ctx, params).await
-                })
-            },
-        }
-    };
-}
-
-#[rustfmt::skip]
-pub static COMMANDS: &[Entry] = &[
-    command!("auth.auth_hosts", Needs(Full), hosts::auth).alone(),
-    command!("auth.known_hosts_change", Needs(Full), hosts::change),
-    command!("rhapsody.host.auth_token", Needs(Full), hosts::auth_token).alone(),
-    command!("rhapsody.host.deauth", Needs(Full), hosts::deauth).alone(),
-    command!("rhapsody.host.list", Needs(Read), hosts::list),
-    command!("rhapsody.pcsd.status", Needs(Read), hosts::pcsd_status),
-
-    command!("rhapsody.pcsd.deauth", Needs(Superuser), tokens::deauth),
-    command!("rhapsody.pcsd.accept_token", Needs(Superuser), tokens::accept_token),
-    command!("rhapsody.pcsd.certkey", Needs(Full), certificate::certkey).alone(),
-    command!("rhapsody.pcsd.sync_certificates", Needs(Full), certificate::sync).alone(),
-
-    command!("cluster.setup", Needs(Superuser), setup::run).alone(),
-    command!("rhapsody.cluster.start", Needs(Write), lifecycle::start),
-    command!("rhapsody.cluster.stop", Needs(Write), lifecycle::stop),
-    command!("rhapsody.cluster.enable", Needs(Write), lifecycle::enable),
-    command!("rhapsody.cluster.disable", Needs(Write), lifecycle::disable),
-    command!("rhapsody.cluster.destroy", Needs(Full), lifecycle::destroy).alone(),
-
-    command!("rhapsody.cluster.kill", Needs(Superuser), lifecycle::kill),
-
-    // Between nodes.
-    command!("rhapsody.cluster.turn", Needs(Read), alone::at_this_node),
-    command!("cluster.add_nodes", Needs(Full), conf::nodes::add).alone(),
-    command!("cluster.remove_nodes", Needs(Full), conf::nodes::remove).alone(),
-    command!("cluster.node_clear", Needs(Write), conf::nodes::clear),
-    command!("cluster.rename_node_corosync", Needs(Write), conf::nodes::rename).alone(),
-    command!("cluster.reload_corosync_conf", Needs(Write), conf::whole::reload),
-    command!("cluster.set_corosync_conf", Needs(Full), conf::whole::set),
-    command!("rhapsody.cluster.sync", Needs(Full), conf::whole::sync).alone(),
-    command!("rhapsody.cluster.config_write", Needs(Full), conf::whole::write).alone(),
-    command!("rhapsody.cluster.authkey", Needs(Superuser), conf::whole::authkey).alone(),
-
-    command!("rhapsody.booth.config_of", Needs(Read), booth::config),
-    command!("rhapsody.booth.pull", Needs(Full), booth::pull),
-    command!("rhapsody.booth.sync", Needs(Full), booth::sync).alone(),
-
-    command!("rhapsody.dr.config", Needs(Read), dr::config),
-    command!("rhapsody.dr.set_recovery_site", Needs(Full), dr::set_recovery_site).alone(),
-    command!("rhapsody.dr.status", Needs(Read), dr::status),
-    command!("rhapsody.dr.destroy", Needs(Full), dr::destroy).alone(),
-
-    command!("rhapsody.sbd.config", Needs(Read), sbd::config),
-    command!("rhapsody.sbd.status", Needs(Read), sbd::status),
-    command!("rhapsody.sbd.local_config", Needs(Read), sbd::local_config),
-    command!("sbd.disable_sbd", Needs(Write), sbd::disable),
-
-    command!("rhapsody.config.checkpoints", Needs(Read), config::checkpoint::list),
-    command!("rhapsody.config.checkpoint", Needs(Read), config::checkpoint::get),
-    command!("rhapsody.config.backup", Needs(Full), config::backup::backup),
-    command!("rhapsody.config.restore", Needs(Full), config::backup::restore).alone(),
-
-    command!("cluster.get_corosync_conf", Needs(Read), cluster::corosync_conf),
-    command!("rhapsody.cluster.corosync", Needs(Read), cluster::corosync_conf_of),
-    command!("rhapsody.cluster.cib", Needs(Read), cib::get),
-    command!("rhapsody.resource.cleanup", Needs(Write), cluster::cleanup),
-    command!("rhapsody.resource.refresh", Needs(Write), cluster::refresh),
-    command!("resource.disable_safe", Needs(Write), resource::safely::disable),
-    command!("resource.disable_simulate", Needs(Read), resource::safely::simulate),
-    command!("resource.move_autoclean", Needs(Write), resource::moving::autoclean),
-    command!("resource.restart", Needs(Write), resource::restart::run),
-    command!("rhapsody.resource.stop_before_removal", Needs(Write), resource::remove::stop_these),
-    command!("rhapsody.resource.relocate_run", Needs(Write), resource::relocate::run),
-    command!("rhapsody.resource.relocate_clear", Needs(Write), resource::relocate::clear),
-    command!("rhapsody.stonith.history", Needs(Read), history::show),
-    command!("rhapsody.stonith.history_cleanup", Needs(Write), history::cleanup),
-    command!("rhapsody.stonith.fence", Needs(Write), cluster::fence),
-    command!("rhapsody.stonith.confirm", Needs(Write), cluster::confirm),
-    command!("rhapsody.status", Needs(Read), cluster::status),
-    command!("rhapsody.status.xml", Needs(Read), cluster::status_xml),
-    command!("status.full_cluster_status_plaintext", Needs(Read), cluster::status_text),
-    command!("rhapsody.quorum.status", Needs(Read), cluster::quorum),
-    command!("rhapsody.quorum.expected_votes", Needs(Full), cluster::expected_votes),
-    command!("rhapsody.quorum.unblock", Needs(Full), cluster::unblock),
-    command!("quorum.status_text", Needs(Read), cluster::quorum_text),
-    command!("cluster.wait_for_pcmk_idle", Needs(Read), wait::command),
-    command!("rhapsody.node.wait", Needs(Read), wait::command),
-    command!("rhapsody.cluster.report", Needs(Full), report::run),
-    command!("rhapsody.cluster.report_part", Needs(Full), report::part),
-    command!("rhapsody.log", Needs(Read), log::show),
-    command!("rhapsody.log_part", Needs(Read), log::part),
-    command!("rhapsody.transitions", Needs(Read), transitions::list),
-    command!("rhapsody.transitions_part", Needs(Read), transitions::part),
-    command!("rhapsody.transition_input", Needs(Read), transitions::input),
-    command!("rhapsody.events", Needs(Read), cluster::events),
-    command!("rhapsody.core.statistics", Needs(Read), cluster::statistics),
-    // What it asks the core for needs more, by its kind.
-    command!("rhapsody.core.request", Needs(Read), core::request),
-    command!("rhapsody.permissions.list", Needs(Read), permissions::list),
-    command!("rhapsody.permissions.set", Needs(Grant), permissions::set).alone(),
-    command!("rhapsody.core.members", Needs(Read), cluster::members),
-];
+pub type Done<T = ()> = Result<T, Stop>;
 
 impl Ctx {
     pub fn new(app: Arc<App>, user: User, options: CommandOptions, reports: Sink) -> Ctx {
@@ -265,7 +138,7 @@ impl Ctx {
         }
     }
 
-    pub fn params<T: serde::de::DeserializeOwned>(&self, params: Value) -> Result<T, Stop> {
+    fn request<R: serde::de::DeserializeOwned, T>(&self, _: rest::Call<R, T>, params: Value) -> Done<R> {
         // Serde names the field; the values stay out of it (passwords are among them).
         serde_json::from_value(params)
             .map_err(|error| self.stop(messages::command_invalid_payload(without_values(&error))))
@@ -291,16 +164,16 @@ fn without_values(error: &serde_json::Error) -> String {
 
 /// Whether a command only asks; then nothing is lost when the one who asked goes away.
 pub fn is_question(command: &str) -> bool {
-    let own = COMMANDS.iter().find(|entry| entry.name == command).map(|entry| entry.access);
-    own.or_else(|| live::access(command)) == Some(Needs(Read)) && command != "rhapsody.core.request"
+    let own = rest::find(command).map(|row| Needs(row.signature.permission));
+    own.or_else(|| live::access(command)) == Some(Needs(Read)) && command != rest::CORE_REQUEST.name
 }
 
 /// Runs a command to its end.
 pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> (TaskFinish, Value) {
     let Command { command_name, params, options } = command;
     let user = user.acting_as(options.effective_username.as_deref(), options.effective_groups.clone());
-    let entry = COMMANDS.iter().find(|entry| entry.name == command_name);
-    let access = entry.map(|entry| entry.access).or_else(|| live::access(&command_name));
+    let own = rest::find(&command_name);
+    let access = own.map(|row| Needs(row.signature.permission)).or_else(|| live::access(&command_name));
     let access = access.or_else(|| conf::access(&command_name));
     let Some(access) = access else {
         reports.push(Report::error(messages::command_unknown(&command_name)));
@@ -312,13 +185,13 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     }
     let _turn = app.turns.next(&user, &command_name, access).await;
     let ctx = Ctx::new(app.clone(), user.clone(), options, reports.clone());
-    let is_alone = entry.map_or_else(|| conf::changes(&command_name), |entry| entry.alone);
+    let is_alone = own.map_or_else(|| conf::changes(&command_name), |row| row.alone);
     if is_alone && ctx.others_wait(&command_name, &params).await.is_err() {
         return (TaskFinish::Fail, Value::Null);
     }
     let note = audit::note(&app, &user, &command_name, access);
-    let done = match entry {
-        Some(entry) => (entry.run)(ctx, params).await,
+    let done = match handlers::find(&command_name) {
+        Some(handler) => handler(ctx, params).await,
         None if conf::access(&command_name).is_some() => conf::run(&ctx, &command_name, params).await,
         None => live::run(&ctx, &command_name, params).await,
     };
@@ -397,10 +270,10 @@ mod tests {
     #[test]
     fn every_command_has_one_entry_and_no_operation_is_hidden() {
         let mut seen = std::collections::HashSet::new();
-        for entry in COMMANDS {
-            assert!(seen.insert(entry.name), "{} is there twice", entry.name);
-            assert!(matches!(entry.access, Needs(_)), "{} has no permission", entry.name);
-            assert!(live::access(entry.name).is_none(), "{} is an operation as well", entry.name);
+        for name in rest::COMMANDS.iter().map(|row| row.signature.name) {
+            assert!(seen.insert(name), "{name} is there twice");
+            assert!(handlers::find(name).is_some(), "{name} has no handler");
+            assert!(live::access(name).is_none(), "{name} is an operation as well");
         }
         for name in rhapsody_ops::signatures().map(|operation| operation.name) {
             assert!(live::access(name).is_some(), "{name} has no permission");
@@ -411,7 +284,7 @@ mod tests {
     #[test]
     fn passwords_are_not_shown_again() {
         let command = Command {
-            command_name: "auth.auth_hosts".to_owned(),
+            command_name: rest::AUTH_AUTH_HOSTS.name.to_owned(),
             params: serde_json::json!({"hosts": {"n1": {"username": "u", "password": "p"}}}),
             options: CommandOptions::default(),
         };

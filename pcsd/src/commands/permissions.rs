@@ -1,14 +1,16 @@
 //! `permission`: who may do what on this cluster. The list is the same on all nodes.
 
-use super::hosts::Nothing;
 use super::{Ctx, Done, Stop};
 use crate::app::App;
 use crate::auth::{self, User, accounts, local};
 use crate::cluster_files;
 use crate::peers::{self, Ask, PeerError};
-use crate::permissions::{self, Access, Entry, LEVELS, List, Permission};
+use crate::permissions::{self, Access, LEVELS, List, Permission};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_host::Paths;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::permissions::{Entry, Listed};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,8 +19,9 @@ const TIME: Duration = Duration::from_secs(30);
 const INTERVAL: Duration = Duration::from_secs(60);
 const KINDS: &[&str] = &["user", "group"];
 
-pub async fn list(ctx: &Ctx, _: Nothing) -> Done {
-    Ok(json!(load(ctx)?))
+pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Listed> {
+    let List { permissions, data_version } = load(ctx)?;
+    Ok(Listed { permissions, data_version: Some(data_version) })
 }
 
 fn load(ctx: &Ctx) -> Result<List, Stop> {
@@ -56,7 +59,7 @@ pub async fn set(ctx: &Ctx, mut entry: Entry) -> Done {
         .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
     nobody.into_iter().chain(more).for_each(|message| ctx.warning(message));
     spread(ctx, &text).await;
-    Ok(Value::Null)
+    Ok(())
 }
 
 /// Why a permission changes nothing, as far as this node knows: accounts may be different on others.
@@ -106,11 +109,12 @@ pub async fn keep_up(app: Arc<App>) {
 /// Takes over what counts in the cluster: this node may have been off when it was changed.
 pub async fn catch_up(app: &Arc<App>) {
     let Ok(own) = permissions::list(&app.paths) else { return };
-    let ask = Ask::command("rhapsody.permissions.list", &User::superuser(), &json!({}));
-    let answers = peers::ask_all(app, &other_nodes(app), &ask.within(peers::STATUS_TIME)).await;
+    let (nodes, user) = (other_nodes(app), User::superuser());
+    let answers =
+        peers::call_all(app, &nodes, rest::PERMISSIONS_LIST, &Nothing {}, &user, peers::STATUS_TIME).await;
     let theirs = answers.into_iter().filter_map(|(_, answer)| {
-        // Older versions do not say how new theirs is.
-        serde_json::from_value::<List>(peers::result_of(&answer.ok()?).ok()?).ok()
+        let Listed { permissions, data_version } = answer.ok()?;
+        Some(List { permissions, data_version: data_version? })
     });
     let agreed = List::agreed(theirs.chain([own.clone()]).collect());
     // Somebody may have sent a newer one while we asked.

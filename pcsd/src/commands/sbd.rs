@@ -1,57 +1,48 @@
 //! `stonith sbd config`, `status`, `disable`: each node is asked about its own.
 
-use super::hosts::{Nothing, unreachable_report, warn_unreachable};
+use super::hosts::{unreachable_report, warn_unreachable};
 use super::{Ctx, Done, Stop};
 use crate::peers::{self, Ask};
 use crate::sbd;
+use indexmap::IndexMap;
 use rhapsody_api::{Report, messages};
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use rhapsody_rest::Nothing;
+use rhapsody_rest::fencing::{DisableSbd, SbdState};
+use serde_json::Value;
 
-pub async fn config(ctx: &Ctx, _: Nothing) -> Done {
+pub async fn config(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Option<String>>> {
     let ask = Ask::get("remote/get_sbd_config", &ctx.user).within(ctx.request_time(peers::REQUEST_TIME));
-    let mut texts = Map::new();
+    let mut texts = IndexMap::new();
     for (node, answer) in peers::ask_all(&ctx.app, &ctx.nodes()?, &ask).await {
         let text = answer.inspect_err(|error| warn_unreachable(ctx, &node, &ask.path, error)).ok();
-        texts.insert(node, json!(text));
+        texts.insert(node, text);
     }
-    Ok(Value::Object(texts))
+    Ok(texts)
 }
 
-pub async fn status(ctx: &Ctx, _: Nothing) -> Done {
+pub async fn status(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, SbdState>> {
     let ask = Ask::post("remote/check_sbd", &ctx.user, &[("watchdog", ""), ("device_list", "[]")]);
     let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
-    let mut states = Map::new();
+    let mut states = IndexMap::new();
     for (node, answer) in peers::ask_all(&ctx.app, &ctx.nodes()?, &ask).await {
         let answer = answer.inspect_err(|error| warn_unreachable(ctx, &node, &ask.path, error));
         let answer = answer.unwrap_or_default();
         let answer: Value = serde_json::from_str(&answer).unwrap_or_default();
         let state = |name: &str| answer["sbd"][name].as_bool();
-        let state = json!({
-            "installed": state("installed"), "enabled": state("enabled"), "running": state("running"),
-        });
+        let state =
+            SbdState { installed: state("installed"), enabled: state("enabled"), running: state("running") };
         states.insert(node, state);
     }
-    Ok(Value::Object(states))
+    Ok(states)
 }
 
-pub async fn local_config(ctx: &Ctx, _: Nothing) -> Done {
+pub async fn local_config(ctx: &Ctx, _: Nothing) -> Done<Option<String>> {
     let text = sbd::config(&ctx.app.paths);
-    text.map(|text| json!(text)).map_err(|error| ctx.stop(messages::unable_to_get_sbd_config(error)))
+    text.map_err(|error| ctx.stop(messages::unable_to_get_sbd_config(error)))
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Disable {
-    #[serde(default)]
-    ignore_offline_nodes: bool,
-    #[serde(default)]
-    force_flags: Vec<String>,
-}
-
-pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
-    let skip =
-        params.ignore_offline_nodes || params.force_flags.iter().any(|flag| flag == "SKIP_OFFLINE_NODES");
+pub async fn disable(ctx: &Ctx, params: DisableSbd) -> Done {
+    let skip = params.ignore_offline_nodes || params.force_flags.skip_offline();
     let ask = Ask::get("remote/sbd_disable", &ctx.user).within(ctx.request_time(peers::REQUEST_TIME));
     let mut well = true;
     for (node, answer) in peers::ask_all(&ctx.app, &ctx.nodes()?, &ask).await {
@@ -66,5 +57,5 @@ pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
             }
         }
     }
-    if well { Ok(Value::Null) } else { Err(Stop) }
+    if well { Ok(()) } else { Err(Stop) }
 }

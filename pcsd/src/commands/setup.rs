@@ -5,7 +5,6 @@
 //! can then be repeated.
 
 use super::hosts::{self, unreachable_report};
-use super::wait::Wait;
 use super::{Ctx, Done, Stop, conf, lifecycle};
 use crate::known_hosts::Host;
 use crate::peers::{self, Ask};
@@ -14,10 +13,8 @@ use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_ops::cluster::setup;
 use rhapsody_ops::conf::Env;
-use rhapsody_ops::options::Options;
 use rhapsody_ops::reports::Reports;
-use rhapsody_ops::work::ForceFlags;
-use serde::Deserialize;
+use rhapsody_rest::cluster::Setup;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -29,41 +26,8 @@ const CHECK_TIME: Duration = Duration::from_secs(30);
 /// A running cluster that is destroyed by force stops its resources first.
 const DESTROY_TIME: Duration = Duration::from_secs(180);
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Setup {
-    cluster_name: String,
-    nodes: Vec<setup::Node>,
-    #[serde(default)]
-    transport_type: Option<String>,
-    #[serde(default)]
-    transport_options: Option<Options>,
-    #[serde(default)]
-    link_list: Option<Vec<Options>>,
-    #[serde(default)]
-    compression_options: Option<Options>,
-    #[serde(default)]
-    crypto_options: Option<Options>,
-    #[serde(default)]
-    totem_options: Option<Options>,
-    #[serde(default)]
-    quorum_options: Option<Options>,
-    #[serde(default)]
-    wait: Wait,
-    #[serde(default)]
-    start: bool,
-    #[serde(default)]
-    enable: bool,
-    #[serde(default)]
-    no_keys_sync: bool,
-    #[serde(default)]
-    no_cluster_uuid: bool,
-    #[serde(default)]
-    force_flags: Vec<String>,
-}
-
 pub async fn run(ctx: &Ctx, params: Setup) -> Done {
-    let forced = params.force_flags.iter().any(|flag| flag == "FORCE");
+    let forced = params.force_flags.force();
     let known = hosts::load(ctx)?.known_hosts;
     let plan = plan(ctx, &params, &known).await?;
     let nodes: Vec<String> = plan.nodes.iter().map(|node| node.name.clone()).collect();
@@ -101,26 +65,13 @@ async fn plan(
     if !unknown.is_empty() {
         error(messages::host_not_found(&unknown));
     }
-    let of = |options: &Option<Options>| options.clone().unwrap_or_default();
-    let mut totem_options = of(&params.totem_options);
+    let mut request = params.file();
+    let totem_options = &mut request.totem_options;
     if !totem_options.contains_key("token") {
         // Nothing of ours travels a ring: the time does not grow with the number of nodes.
         totem_options.insert("token".to_owned(), ctx.app.settings.setup.token_ms.to_string());
         totem_options.entry("token_coefficient".to_owned()).or_insert_with(|| "0".to_owned());
     }
-    let request = setup::Request {
-        cluster_name: params.cluster_name.clone(),
-        nodes: params.nodes.clone(),
-        transport_type: params.transport_type.clone(),
-        transport_options: of(&params.transport_options),
-        link_list: params.link_list.clone().unwrap_or_default(),
-        compression_options: of(&params.compression_options),
-        crypto_options: of(&params.crypto_options),
-        totem_options,
-        quorum_options: of(&params.quorum_options),
-        no_cluster_uuid: params.no_cluster_uuid,
-        force_flags: ForceFlags(params.force_flags.clone()),
-    };
     let known_hosts = conf::first_addresses(ctx)?;
     let planning = tokio::task::spawn_blocking(move || {
         let env = Env { known_hosts, resolves: &conf::resolves, uuid: conf::new_uuid() };

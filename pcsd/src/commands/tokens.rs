@@ -2,34 +2,19 @@
 
 use super::{Ctx, Done};
 use rhapsody_api::messages;
-use serde::Deserialize;
-use serde_json::Value;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Deauth {
-    /// None of them: all.
-    #[serde(default)]
-    tokens: Vec<String>,
-}
+use rhapsody_rest::hosts::{AcceptToken, DropTokens};
 
 /// The tokens stop working: who has them has to authenticate to this host again.
-pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
+pub async fn deauth(ctx: &Ctx, params: DropTokens) -> Done {
     let done = match params.tokens.as_slice() {
         [] => ctx.app.tokens.clear().map(|()| Vec::new()),
         tokens => ctx.app.tokens.remove(tokens),
     };
     match done {
-        Ok(unknown) if unknown.is_empty() => Ok(Value::Null),
+        Ok(unknown) if unknown.is_empty() => Ok(()),
         Ok(unknown) => Err(ctx.stop(messages::token_not_found(&unknown))),
         Err(error) => Err(ctx.stop(messages::unable_to_save_tokens(error))),
     }
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct AcceptToken {
-    token: String,
 }
 
 /// A token made elsewhere works here from now on, for hacluster.
@@ -40,5 +25,5 @@ pub async fn accept_token(ctx: &Ctx, params: AcceptToken) -> Done {
         return Err(ctx.stop(messages::invalid_token(*BYTES.start(), *BYTES.end())));
     }
     let accepted = ctx.app.tokens.accept(token);
-    accepted.map(|()| Value::Null).map_err(|error| ctx.stop(messages::unable_to_save_tokens(error)))
+    accepted.map_err(|error| ctx.stop(messages::unable_to_save_tokens(error)))
 }

@@ -3,6 +3,7 @@
 
 use crate::auth::User;
 use crate::permissions::{Access, Permission};
+use rhapsody_rest as rest;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -12,8 +13,12 @@ const QUESTIONS_MAX: usize = 2;
 /// Commands that mostly wait, and changes.
 const OTHERS_MAX: usize = 32;
 /// Questions that mostly wait, or are a part of another one of the same user.
-const WAITS: &[&str] =
-    &["cluster.wait_for_pcmk_idle", "rhapsody.log_part", "rhapsody.node.wait", "rhapsody.sbd.local_config"];
+const WAITS: &[&str] = &[
+    rest::CLUSTER_WAIT_FOR_PCMK_IDLE.name,
+    rest::LOG_PART.name,
+    rest::NODE_WAIT.name,
+    rest::SBD_LOCAL_CONFIG.name,
+];
 
 #[derive(Default)]
 pub struct Turns {
@@ -45,7 +50,7 @@ mod tests {
     #[tokio::test]
     async fn a_user_waits_for_himself_only() {
         let turns = Turns::default();
-        let (read, command) = (Access::Needs(Permission::Read), "rhapsody.status");
+        let (read, command) = (Access::Needs(Permission::Read), rest::STATUS.name);
         let next = async |user: &str| {
             let (user, patience) = (User::named(user), Duration::from_millis(20));
             tokio::time::timeout(patience, turns.next(&user, command, read)).await

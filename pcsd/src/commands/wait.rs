@@ -6,7 +6,7 @@ use crate::local_node;
 use crate::peers::{self, Ask};
 use rhapsody_api::core::{CoreError, Request};
 use rhapsody_api::{Report, messages};
-use serde::{Deserialize, Deserializer};
+use rhapsody_rest::wait::{Idle, Wait};
 use serde_json::Value;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -17,56 +17,12 @@ const START_TIME: Duration = Duration::from_secs(15 * 60);
 const IDLE_TIME: Duration = Duration::from_secs(60 * 60);
 /// How often a node that starts is asked.
 const POLL: Duration = Duration::from_millis(100);
-const SECONDS_MAX: u64 = 86_400;
 /// The core is asked to wait for no longer than this.
 const AT_ONCE: Duration = Duration::from_secs(10);
 
-/// false, true, a number of seconds, or the same as text.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Wait {
-    #[default]
-    No,
-    AsLongAsUsual,
-    For(Duration),
-}
-
-impl Wait {
-    fn time(self, usual: Duration) -> Option<Duration> {
-        match self {
-            Wait::No => None,
-            Wait::AsLongAsUsual => Some(usual),
-            Wait::For(time) => Some(time),
-        }
-    }
-
-    pub fn at_most(self) -> Duration {
-        self.time(IDLE_TIME).unwrap_or(IDLE_TIME)
-    }
-
-    pub fn parse(value: &Value) -> Option<Wait> {
-        let seconds = match value {
-            Value::Null | Value::Bool(false) => return Some(Wait::No),
-            Value::Bool(true) => return Some(Wait::AsLongAsUsual),
-            Value::String(text) if text.is_empty() => return Some(Wait::AsLongAsUsual),
-            Value::String(text) => rhapsody_cib::duration::parse_seconds(text)?,
-            Value::Number(number) => number.as_u64()?,
-            _ => return None,
-        };
-        match seconds {
-            0 => Some(Wait::AsLongAsUsual),
-            1..=SECONDS_MAX => Some(Wait::For(Duration::from_secs(seconds))),
-            _ => None,
-        }
-    }
-}
-
-impl<'de> Deserialize<'de> for Wait {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let value = Value::deserialize(deserializer)?;
-        Wait::parse(&value).ok_or_else(|| {
-            serde::de::Error::custom("wait is neither true, false nor a number of seconds up to a day")
-        })
-    }
+/// For a step that cannot do without waiting.
+pub fn at_most(wait: Wait) -> Duration {
+    wait.time(IDLE_TIME).unwrap_or(IDLE_TIME)
 }
 
 fn is_started(status: &Value) -> bool {
@@ -106,13 +62,13 @@ pub async fn start_wait(ctx: &Ctx, nodes: &[String], wait: Wait) -> Result<(), S
 }
 
 pub async fn local_start(ctx: &Ctx, wait: Wait) -> Done {
-    let Some(time) = wait.time(START_TIME) else { return Ok(Value::Null) };
+    let Some(time) = wait.time(START_TIME) else { return Ok(()) };
     let deadline = Instant::now() + time;
     ctx.info(messages::wait_for_node_startup_started(&[]));
     while Instant::now() < deadline {
         if local_node::status(&ctx.app).await.is_ok_and(|status| is_started(&status)) {
             ctx.info(messages::cluster_start_success_here());
-            return Ok(Value::Null);
+            return Ok(());
         }
         tokio::time::sleep(POLL).await;
     }
@@ -153,39 +109,8 @@ pub async fn quietly(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
     }
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Idle {
-    #[serde(default = "usual")]
-    wait_value: Wait,
-}
-
-fn usual() -> Wait {
-    Wait::AsLongAsUsual
-}
-
 pub async fn command(ctx: &Ctx, params: Idle) -> Done {
-    let wait = if params.wait_value == Wait::No { usual() } else { params.wait_value };
+    let wait = if params.wait_value == Wait::No { Wait::AsLongAsUsual } else { params.wait_value };
     idle(ctx, wait).await?;
-    Ok(Value::Null)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn all_spellings_of_wait() {
-        let of = |value: Value| serde_json::from_value::<Wait>(value).ok();
-        assert_eq!(of(json!(false)), Some(Wait::No));
-        assert_eq!(of(json!(null)), Some(Wait::No));
-        assert_eq!(of(json!(true)), Some(Wait::AsLongAsUsual));
-        assert_eq!(of(json!(0)), Some(Wait::AsLongAsUsual));
-        assert_eq!(of(json!(7)), Some(Wait::For(Duration::from_secs(7))));
-        assert_eq!(of(json!("2min")), Some(Wait::For(Duration::from_secs(120))));
-        for bad in [json!(-1), json!("soon"), json!([]), json!(100_000_000)] {
-            assert_eq!(of(bad), None);
-        }
-    }
+    Ok(())
 }

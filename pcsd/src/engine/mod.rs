@@ -6,9 +6,10 @@ mod link;
 
 use crate::core_process::CoreProcess;
 use anyhow::{Context, bail};
-use rhapsody_api::core::{ConfigVersion, CoreError, Event, FenceEvent, Member, Quorum, Request, Response};
+use rhapsody_api::core::{ConfigVersion, CoreError, Event, FenceEvent, Quorum, Request, Response};
 use rhapsody_api::{Message, messages};
 use rhapsody_host::Paths;
+use rhapsody_rest::state::Members;
 use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
@@ -27,14 +28,6 @@ pub struct Snapshot {
 
 /// (admin_epoch, epoch, num_updates), and what moves with changes that are no updates.
 pub type VersionKey = (u64, u64, u64, u64);
-
-#[derive(Debug, Clone)]
-pub struct Members {
-    pub view: u64,
-    pub dc: Option<String>,
-    pub local: String,
-    pub members: Vec<Member>,
-}
 
 /// A change to the configuration, made from `base`.
 #[derive(Debug, Clone)]

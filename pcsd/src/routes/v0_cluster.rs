@@ -101,7 +101,7 @@ pub async fn remove_nodes_from_cib(call: Call) -> Reply {
         Err(reply) => return reply,
     };
     let command = Command {
-        command_name: "rhapsody.cluster.node_forget".to_owned(),
+        command_name: rhapsody_ops::table::CLUSTER_NODE_FORGET.name.to_owned(),
         params: json!({ "node_list": data["node_list"] }),
         options: CommandOptions::default(),
     };

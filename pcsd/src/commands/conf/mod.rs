@@ -19,7 +19,7 @@ use std::net::ToSocketAddrs;
 /// What an operation demands; `None` when there is no such operation. Making a file without a cluster
 /// is for the command line.
 pub fn access(name: &str) -> Option<Access> {
-    if name == "rhapsody.cluster.setup_file" {
+    if name == rhapsody_ops::conf::CLUSTER_SETUP_FILE.name {
         return None;
     }
     rhapsody_ops::conf::permission(name).map(Access::Needs)
@@ -32,7 +32,7 @@ pub fn changes(name: &str) -> bool {
 
 /// Runs an operation on the file; what it changed goes to all nodes. `skip_offline` is taken out of
 /// its parameters, for operations that know no flags.
-pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done {
+pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
     let taken = params.as_object_mut().and_then(|params| params.shift_remove("skip_offline"));
     let skip_offline = taken == Some(Value::Bool(true)) || has_flag(&params, "SKIP_OFFLINE_NODES");
     let before = read(ctx)?;

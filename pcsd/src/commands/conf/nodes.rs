@@ -4,7 +4,6 @@
 use super::super::cib::current;
 use super::super::hosts::unreachable_report;
 use super::super::setup::{check_hosts, put_files, unknown_hosts};
-use super::super::wait::Wait;
 use super::super::{Ctx, Done, Stop, cluster, lifecycle, live};
 use super::push::{self, NotTaken};
 use crate::peers::{self, Ask};
@@ -13,10 +12,11 @@ use base64::Engine as _;
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_host::{files, unix_seconds};
-use rhapsody_ops::Outcome;
-use rhapsody_ops::cluster::setup::Node;
+use rhapsody_ops::cluster::{node_forget, nodes, rename};
+use rhapsody_ops::{Call, Outcome, conf, table};
+use rhapsody_rest::cluster::{AddNodes, ClearNode};
 use rhapsody_status::Status;
-use serde::Deserialize;
+use serde::Serialize;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,39 +25,22 @@ use std::time::Duration;
 const DESTROY_TIME: Duration = Duration::from_secs(180);
 const FORGET_TIME: Duration = Duration::from_secs(60);
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Add {
-    nodes: Vec<Node>,
-    #[serde(default)]
-    wait: Wait,
-    #[serde(default)]
-    start: bool,
-    #[serde(default)]
-    enable: bool,
-    /// pcs's; there is no watchdog yet that could be looked at.
-    #[serde(default)]
-    #[allow(dead_code)]
-    no_watchdog_validation: bool,
-    #[serde(default)]
-    force_flags: Vec<String>,
-}
-
-fn has(flags: &[String], wanted: &str) -> bool {
-    flags.iter().any(|flag| flag == wanted)
-}
-
 /// The file as the operation leaves it.
-async fn changed(ctx: &Ctx, name: &str, params: Value, before: &Conf) -> Result<Conf, Stop> {
-    let (after, outcome) = super::operate(ctx, name, params, before.clone()).await?;
+async fn changed<R: Serialize>(
+    ctx: &Ctx,
+    call: Call<R, ()>,
+    request: &R,
+    before: &Conf,
+) -> Result<Conf, Stop> {
+    let (after, outcome) = super::operate(ctx, call.name, call.params(request), before.clone()).await?;
     let Outcome { done, reports, .. } = outcome;
     reports.into_iter().for_each(|report| ctx.report(report));
     if done { Ok(after) } else { Err(Stop) }
 }
 
-pub async fn add(ctx: &Ctx, params: Add) -> Done {
+pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     let flags = &params.force_flags;
-    let (forced, skip_offline) = (has(flags, "FORCE"), has(flags, "SKIP_OFFLINE_NODES"));
+    let (forced, skip_offline) = (flags.force(), flags.skip_offline());
     let before = super::read(ctx)?;
     let new: Vec<String> = params.nodes.iter().map(|node| node.name.clone()).collect();
     let known = super::known_hosts(ctx)?;
@@ -66,10 +49,8 @@ pub async fn add(ctx: &Ctx, params: Add) -> Done {
     if !unknown.is_empty() {
         return Err(ctx.fail(unknown_hosts(&unknown)));
     }
-    let nodes: Vec<Value> =
-        params.nodes.iter().map(|node| json!({"name": node.name, "addrs": node.addrs})).collect();
-    let request = json!({"nodes": nodes, "force_flags": flags});
-    let after = changed(ctx, "rhapsody.cluster.node_add", request, &before).await?;
+    let request = nodes::Add { nodes: params.nodes, force_flags: flags.clone() };
+    let after = changed(ctx, conf::CLUSTER_NODE_ADD, &request, &before).await?;
     let there = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
     check_hosts(ctx, &new, &after, forced).await?;
     let after = push::next(ctx, &before, after, &there.reached).await?;
@@ -168,28 +149,19 @@ async fn taken_back(ctx: &Ctx, new: &[String]) -> Stop {
     ctx.fail(Report::error(messages::cluster_node_add_failed(&left)))
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Remove {
-    node_list: Vec<String>,
-    #[serde(default)]
-    force_flags: Vec<String>,
-}
-
-pub async fn remove(ctx: &Ctx, params: Remove) -> Done {
+pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
     let gone = &params.node_list;
-    let skip_offline = has(&params.force_flags, "SKIP_OFFLINE_NODES");
+    let skip_offline = params.force_flags.skip_offline();
     let before = super::read(ctx)?;
-    let request = json!({"node_list": gone, "force_flags": params.force_flags});
-    let after = changed(ctx, "rhapsody.cluster.node_remove", request, &before).await?;
+    let after = changed(ctx, conf::CLUSTER_NODE_REMOVE, &params, &before).await?;
     let nodes = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
     let (leaving, staying): (Vec<String>, Vec<String>) =
         nodes.reached.into_iter().partition(|name| gone.contains(name));
     let running: Vec<String> = nodes.running.into_iter().filter(|name| !gone.contains(name)).collect();
-    if !running.is_empty() && !has(&params.force_flags, "FORCE") {
+    if !running.is_empty() && !params.force_flags.force() {
         lifecycle::quorum_check(ctx, gone).await?;
     }
-    stops_all(ctx, gone, has(&params.force_flags, "FORCE")).await?;
+    stops_all(ctx, gone, params.force_flags.force()).await?;
     let silent: Vec<&String> = gone.iter().filter(|name| !leaving.contains(name)).collect();
     if !silent.is_empty() {
         ctx.report(Report::warning(messages::nodes_to_remove_unreachable(&silent)));
@@ -255,7 +227,7 @@ async fn forget(ctx: &Ctx, running: &[String], gone: &[String]) -> Done {
                 }
             };
             if answer["code"] == "success" {
-                return Ok(Value::Null);
+                return Ok(());
             }
             let reason = answer["message"].as_str().unwrap_or("unexpected answer");
             why = Some(Report::error(messages::node_remove_in_pacemaker_failed(reason)).on_node(node));
@@ -266,23 +238,13 @@ async fn forget(ctx: &Ctx, running: &[String], gone: &[String]) -> Done {
         return Err(ctx.fail(Report::error(messages::node_remove_in_pacemaker_failed_everywhere(gone))));
     }
     ctx.report(Report::warning(messages::node_remove_in_pacemaker_skipped(gone)));
-    Ok(Value::Null)
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Clear {
-    node_name: String,
-    #[serde(default)]
-    allow_clear_cluster_node: bool,
-    #[serde(default)]
-    force_flags: Vec<String>,
+    Ok(())
 }
 
 /// Removes what the CIB still has of a node that is none any more.
-pub async fn clear(ctx: &Ctx, params: Clear) -> Done {
+pub async fn clear(ctx: &Ctx, params: ClearNode) -> Done {
     let name = &params.node_name;
-    let forced = params.allow_clear_cluster_node || has(&params.force_flags, "FORCE");
+    let forced = params.allow_clear_cluster_node || params.force_flags.force();
     if cluster_files::node_names(&ctx.app).contains(name) {
         let members = ctx.app.engine.members().await.map_err(|error| cluster::refused(ctx, &error))?;
         if members.members.iter().any(|member| member.name == *name && member.online) {
@@ -293,24 +255,16 @@ pub async fn clear(ctx: &Ctx, params: Clear) -> Done {
             return Err(Stop);
         }
     }
-    live::run(ctx, "rhapsody.cluster.node_forget", json!({ "node_list": [name] })).await
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Rename {
-    old_name: String,
-    new_name: String,
-    #[serde(default)]
-    force_flags: Vec<String>,
+    let forget = table::CLUSTER_NODE_FORGET;
+    let request = node_forget::Request { node_list: vec![params.node_name] };
+    live::run(ctx, forget.name, forget.params(&request)).await.map(drop)
 }
 
 /// A new name in corosync.conf; the hosts know whom it means before they get it.
-pub async fn rename(ctx: &Ctx, params: Rename) -> Done {
-    let skip_offline = has(&params.force_flags, "SKIP_OFFLINE_NODES");
+pub async fn rename(ctx: &Ctx, params: rename::Node) -> Done {
+    let skip_offline = params.force_flags.skip_offline();
     let before = super::read(ctx)?;
-    let request = json!({"old_name": params.old_name, "new_name": params.new_name});
-    let after = changed(ctx, "cluster.rename_node_corosync", request, &before).await?;
+    let after = changed(ctx, conf::CLUSTER_RENAME_NODE_COROSYNC, &params, &before).await?;
     let nodes = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
     push::check_running(ctx, &before, &after, &nodes.running)?;
     let after = push::next(ctx, &before, after, &nodes.reached).await?;
@@ -323,5 +277,5 @@ pub async fn rename(ctx: &Ctx, params: Rename) -> Done {
     }
     let had = push::Had::unchanged(&nodes.reached, &before);
     push::send(ctx, &nodes.reached, Some(&had), &after, skip_offline).await?;
-    Ok(Value::Null)
+    Ok(())
 }

@@ -1,39 +1,26 @@
 //! corosync.conf and its key as whole files: sent to all nodes, written here, read again.
 
-use super::super::hosts::Nothing;
 use super::super::{Ctx, Done, Stop, setup};
 use super::push;
 use crate::cluster_files;
 use base64::Engine as _;
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use rhapsody_rest::Nothing;
+use rhapsody_rest::files::{Authkey, Everywhere, SetConf};
+use serde_json::json;
 
 /// Of Corosync itself, as the core demands it.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Everywhere {
-    #[serde(default)]
-    force_flags: Vec<String>,
-}
-
-impl Everywhere {
-    fn skip_offline(&self) -> bool {
-        self.force_flags.iter().any(|flag| flag == "SKIP_OFFLINE_NODES")
-    }
-}
-
 /// This node's file for all of them, whatever they have; those that run take it.
 pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let conf = super::read(ctx)?;
-    let nodes = push::ask_nodes(ctx, &push::names(&conf), params.skip_offline()).await?;
+    let nodes = push::ask_nodes(ctx, &push::names(&conf), params.force_flags.skip_offline()).await?;
     let after = push::newest(ctx, conf, &nodes.reached).await?;
-    push::send(ctx, &nodes.reached, None, &after, params.skip_offline()).await?;
+    push::send(ctx, &nodes.reached, None, &after, params.force_flags.skip_offline()).await?;
     push::reload(ctx, &nodes.running).await?;
-    Ok(Value::Null)
+    Ok(())
 }
 
 /// Nodes that found each other stand in the file from now on: in this node's, and where the cluster runs
@@ -45,15 +32,15 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     }
     if !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths) {
         ctx.report(Report::info(messages::corosync_config_lists_nodes()));
-        return Ok(Value::Null);
+        return Ok(());
     }
     conf.succeed(conf.config_version());
-    set(ctx, Set { file_content: conf.canonical() }).await?;
+    set(ctx, SetConf { file_content: conf.canonical() }).await?;
     if ctx.app.engine.is_running().await.unwrap_or(false) {
         return reload(ctx, Nothing {}).await;
     }
     ctx.report(Report::info(messages::corosync_config_written()));
-    Ok(Value::Null)
+    Ok(())
 }
 
 /// The cluster takes what is in this node's file.
@@ -64,19 +51,13 @@ pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
         ctx.fail(Report::error(messages::corosync_config_reload_error(&error.to_string())))
     })?;
     ctx.report(Report::info(messages::corosync_config_reloaded()));
-    Ok(Value::Null)
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Set {
-    file_content: String,
+    Ok(())
 }
 
 /// On this node only, without telling anybody.
-pub async fn set(ctx: &Ctx, params: Set) -> Done {
+pub async fn set(ctx: &Ctx, params: SetConf) -> Done {
     match cluster_files::replace_corosync_conf(&ctx.app, &params.file_content, false) {
-        Ok(()) => Ok(Value::Null),
+        Ok(()) => Ok(()),
         Err(error) => {
             let reason = format!("{error:#}");
             Err(ctx.fail(Report::error(messages::corosync_config_distribution_node_error_here(&reason))))
@@ -84,32 +65,21 @@ pub async fn set(ctx: &Ctx, params: Set) -> Done {
     }
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Authkey {
-    /// Base64; a new one is made where none is given.
-    #[serde(default)]
-    key: Option<String>,
-    #[serde(default)]
-    force_flags: Vec<String>,
-}
-
 /// A new link key for all nodes. Members of a running cluster would no longer understand each other
 /// while they take it one after the other.
 pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
-    let everywhere = Everywhere { force_flags: params.force_flags };
     let key = match params.key {
         Some(text) => checked_key(ctx, &text)?,
         None => setup::new_key(ctx, "corosync authkey")?,
     };
     let conf: Conf = super::read(ctx)?;
-    let nodes = push::ask_nodes(ctx, &push::names(&conf), everywhere.skip_offline()).await?;
+    let nodes = push::ask_nodes(ctx, &push::names(&conf), params.force_flags.skip_offline()).await?;
     push::must_be_stopped(ctx, &["the authkey"], &nodes.running)?;
     ctx.report(Report::info(messages::files_distribution_started(&["corosync authkey"], &nodes.reached)));
     let data = json!({
         "corosync authkey": {"type": "corosync_authkey", "data": key, "rewrite_existing": true},
     });
-    if setup::put_files(ctx, &nodes.reached, &data).await { Ok(Value::Null) } else { Err(Stop) }
+    if setup::put_files(ctx, &nodes.reached, &data).await { Ok(()) } else { Err(Stop) }
 }
 
 fn checked_key(ctx: &Ctx, text: &str) -> Result<String, Stop> {

@@ -1,7 +1,7 @@
 //! `config backup` and `config restore`: this node's files as a tarball, and back on all nodes.
 
 use crate::backup::{self, Backup};
-use crate::commands::hosts::{Nothing, unreachable_report};
+use crate::commands::hosts::unreachable_report;
 use crate::commands::{Ctx, Done, Stop};
 use crate::http;
 use crate::peers::{self, Ask, PeerError};
@@ -9,22 +9,13 @@ use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
-use serde::Deserialize;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::files::Restore;
 use serde_json::Value;
 
-pub async fn backup(ctx: &Ctx, _: Nothing) -> Done {
+pub async fn backup(ctx: &Ctx, _: Nothing) -> Done<String> {
     let bytes = backup::make(&ctx.app).map_err(|error| ctx.stop(messages::config_backup_failed(error)))?;
-    Ok(Value::from(BASE64_STANDARD.encode(bytes)))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Restore {
-    /// In base64.
-    tarball: String,
-    /// On this node alone.
-    #[serde(default)]
-    local: bool,
+    Ok(BASE64_STANDARD.encode(bytes))
 }
 
 pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
@@ -34,7 +25,7 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     let backup = Backup::parse(&bytes).map_err(failed)?;
     if params.local {
         backup.restore(&ctx.app).map_err(failed)?;
-        return Ok(Value::Null);
+        return Ok(());
     }
     let nodes = nodes_of(&backup);
     check_stopped(ctx, &nodes).await?;
@@ -56,7 +47,7 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
             }
         }
     }
-    if well { Ok(Value::Null) } else { Err(Stop) }
+    if well { Ok(()) } else { Err(Stop) }
 }
 
 fn nodes_of(backup: &Backup) -> Vec<String> {

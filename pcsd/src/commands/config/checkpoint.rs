@@ -1,39 +1,32 @@
 //! Earlier configurations that this node has kept; nothing of the cluster has to run.
 
 use crate::checkpoints;
-use crate::commands::hosts::Nothing;
 use crate::commands::{Ctx, Done, Stop, cib};
 use crate::sight;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use rhapsody_rest::Nothing;
+use rhapsody_rest::files::{CheckpointOf, Checkpoints};
 
-pub async fn list(ctx: &Ctx, _: Nothing) -> Done {
+pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Checkpoints> {
     let found = checkpoints::list(&ctx.app.paths);
     let found = found.map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?;
-    Ok(json!({ "checkpoints": found }))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Get {
-    number: u64,
+    Ok(Checkpoints { checkpoints: found })
 }
 
 /// The CIB of one.
-pub async fn get(ctx: &Ctx, params: Get) -> Done {
+pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
     let number = params.number;
     let found = checkpoints::read(&ctx.app.paths, number)
         .map_err(|error| ctx.stop(messages::checkpoint_unreadable(number, error)))?;
     let xml = found.ok_or_else(|| ctx.stop(messages::checkpoint_not_found(number)))?;
     if ctx.user.is_superuser() {
-        return Ok(Value::from(xml));
+        return Ok(xml);
     }
     let old = Cib::parse(&xml).map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?;
     let now = newest(ctx).await?;
     let seen = sight::of_earlier(&ctx.app, &ctx.user, &now, old);
-    Ok(Value::from(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml()))
+    Ok(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml())
 }
 
 /// The configuration whose ACLs count: that of the cluster, or the last one where it does not run.

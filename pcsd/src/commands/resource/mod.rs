@@ -20,10 +20,29 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::resource::tree;
+use rhapsody_ops::{Call, constraint, table};
 use rhapsody_status::Status;
 use rhapsody_status::effects::{self, Effects, Touch};
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// An operation with its request, to be tried, repeated, or written down as owed.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Step {
+    pub command: String,
+    pub params: Value,
+}
+
+impl Step {
+    fn new<R: Serialize>(call: Call<R, ()>, request: &R) -> Step {
+        Step { command: call.name.to_owned(), params: call.params(request) }
+    }
+
+    fn remove_constraints(ids: Vec<String>) -> Step {
+        Step::new(table::CONSTRAINT_REMOVE, &constraint::remove::Request { ids })
+    }
+}
 
 /// The live CIB, and what an operation makes of a copy.
 struct Trial {
@@ -33,9 +52,9 @@ struct Trial {
 }
 
 /// Runs an operation on a copy of the live CIB; what refuses it is reported, and that may be the ACLs.
-async fn attempt(ctx: &Ctx, name: &str, params: Value) -> Result<Trial, Stop> {
+async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
     let old = current(ctx).await?;
-    let (new, outcome) = operate(ctx, name, params, old.clone()).await?;
+    let (new, outcome) = operate(ctx, &step.command, step.params.clone(), old.clone()).await?;
     if !outcome.done {
         outcome.reports.into_iter().for_each(|report| ctx.report(report));
         return Err(Stop);
@@ -48,9 +67,9 @@ async fn attempt(ctx: &Ctx, name: &str, params: Value) -> Result<Trial, Stop> {
 }
 
 /// Runs an operation on the live CIB; it tells something only when it is refused.
-async fn change(ctx: &Ctx, name: &str, params: Value) -> Result<(), Stop> {
+async fn change(ctx: &Ctx, step: &Step) -> Result<(), Stop> {
     for n in 1..=ATTEMPTS_MAX {
-        let trial = attempt(ctx, name, params.clone()).await?;
+        let trial = attempt(ctx, step).await?;
         if apply(ctx, &trial.old, trial.new, false, n < ATTEMPTS_MAX).await? {
             return Ok(());
         }

@@ -1,47 +1,31 @@
 //! `resource.move_autoclean`: away from a node and stay away, without a constraint left behind.
 
 use super::owed::Owed;
-use super::{Trial, attempt, effects, inside, nodes_of, touched_by};
+use super::{Step, Trial, attempt, effects, inside, nodes_of, touched_by};
 use crate::commands::cib::current;
 use crate::commands::live::{ATTEMPTS_MAX, apply};
-use crate::commands::wait::{self, Wait};
+use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_ops::resource::moving::Request;
+use rhapsody_ops::table;
+use rhapsody_rest::resource::Move;
+use rhapsody_rest::wait::Wait;
 use rhapsody_xml::Element;
-use serde::Deserialize;
-use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Move {
-    resource_id: String,
-    #[serde(default)]
-    node: Option<String>,
-    /// Only the promoted role.
-    #[serde(default)]
-    master: bool,
-    /// Seconds; 0 is as long as it takes.
-    #[serde(default)]
-    wait_timeout: u64,
-    /// Nothing else may be touched.
-    #[serde(default)]
-    strict: bool,
-}
-
 pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
-    let wait = match params.wait_timeout {
-        0 => Wait::AsLongAsUsual,
-        seconds => Wait::For(std::time::Duration::from_secs(seconds)),
-    };
+    let wait = Wait::seconds(params.wait_timeout);
     let id = &params.resource_id;
-    let request = json!({ "resource_id": id, "node": params.node, "master": params.master });
+    let request =
+        Request { resource_id: id.clone(), node: params.node.clone(), master: params.master, lifetime: None };
+    let step = Step::new(table::RESOURCE_MOVE, &request);
     let mut owed = None;
     for n in 1..=ATTEMPTS_MAX {
-        let trial = attempt(ctx, "resource.move", request.clone()).await?;
+        let trial = attempt(ctx, &step).await?;
         let made = check(ctx, &params, &trial).await?;
-        owed.get_or_insert_with(|| Owed::note(ctx, "rhapsody.constraint.remove", json!({ "ids": [made] })));
+        owed.get_or_insert_with(|| Owed::note(ctx, Step::remove_constraints(vec![made])));
         if apply(ctx, &trial.old, trial.new, false, n < ATTEMPTS_MAX).await? {
             break;
         }
@@ -60,7 +44,7 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
         return Err(ctx.stop(messages::resource_move_did_not_succeed(id, &now)));
     }
     ctx.info(messages::resource_running_on_nodes(id, &[("Started", now)]));
-    Ok(Value::Null)
+    Ok(())
 }
 
 /// Would it go, and stay? The id of the constraint that is to be made.

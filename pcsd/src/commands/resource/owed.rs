@@ -1,14 +1,12 @@
 //! What a command has changed for the moment only, it owes to take back. That is written down first: the
 //! command may be ended, and so may this daemon (an upgrade, a power cut); then the next one does it.
 
-use super::change;
+use super::{Step, change};
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::{Ctx, Sink, Stop};
 use rhapsody_api::task::CommandOptions;
 use rhapsody_host::{files, unix_seconds};
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,29 +16,21 @@ use std::time::Duration;
 const AGAIN: Duration = Duration::from_secs(2);
 const TRIES: u32 = 300;
 
-/// The operation that takes a change back.
-#[derive(Clone, Serialize, Deserialize)]
-struct Note {
-    command: String,
-    params: Value,
-}
-
 #[must_use]
 pub struct Owed {
     app: Arc<App>,
     path: PathBuf,
-    note: Note,
+    note: Step,
     is_open: bool,
 }
 
 impl Owed {
-    /// To be said before the change.
-    pub fn note(ctx: &Ctx, command: &str, params: Value) -> Owed {
+    /// To be said before the change: the operation that takes it back.
+    pub fn note(ctx: &Ctx, note: Step) -> Owed {
         static LAST: AtomicU64 = AtomicU64::new(0);
         let folder = ctx.app.paths.pcsd("owed");
         let number = LAST.fetch_add(1, Ordering::Relaxed);
         let path = folder.join(format!("{}-{}-{number}.json", unix_seconds(), std::process::id()));
-        let note = Note { command: command.to_owned(), params };
         let text = serde_json::to_vec(&note).unwrap_or_default();
         let kept = files::private_folder(&folder).and_then(|()| files::write_whole(&path, &text, 0o600));
         if let Err(error) = kept {
@@ -51,7 +41,7 @@ impl Owed {
     }
 
     pub async fn pay(self, ctx: &Ctx) -> Result<(), Stop> {
-        change(ctx, &self.note.command, self.note.params.clone()).await?;
+        change(ctx, &self.note).await?;
         self.forget();
         Ok(())
     }
@@ -71,11 +61,11 @@ impl Drop for Owed {
     }
 }
 
-async fn pay_later(app: Arc<App>, path: PathBuf, note: Note) {
+async fn pay_later(app: Arc<App>, path: PathBuf, note: Step) {
     for _ in 0..TRIES {
         let reports = Sink::default();
         let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), reports.clone());
-        let done = change(&ctx, &note.command, note.params.clone()).await.is_ok();
+        let done = change(&ctx, &note).await.is_ok();
         // Or somebody else has taken it back.
         if done || reports.list().iter().any(|report| report.message.code.ends_with("_NOT_FOUND")) {
             tracing::info!("{} is done, which a command that was cut short had left", note.command);
@@ -99,6 +89,6 @@ pub fn settle(app: &Arc<App>) {
     }
 }
 
-fn read(path: &Path) -> Option<Note> {
+fn read(path: &Path) -> Option<Step> {
     serde_json::from_slice(&std::fs::read(path).ok()?).ok()
 }

@@ -1,28 +1,23 @@
 //! `resource relocate run`: resources to where they would be if nothing kept them where they are.
 
-use super::{change, simulate};
+use super::{Step, change, simulate};
 use crate::commands::cib::current;
-use crate::commands::wait::{self, Wait};
+use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
+use rhapsody_ops::constraint::location::{Preference, Request};
+use rhapsody_ops::table;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::resource::Relocate;
+use rhapsody_rest::wait::Wait;
 use rhapsody_status::relocation::{self, Relocation};
-use serde::Deserialize;
-use serde_json::{Value, json};
 
 /// What the ids of our constraints begin with; pcs's own word, so that either removes the other's.
 const PREFIX: &str = "pcs-relocate-";
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Run {
-    /// Empty: all.
-    #[serde(default)]
-    resource_ids: Vec<String>,
-}
-
-pub async fn run(ctx: &Ctx, params: Run) -> Done {
+pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
     let cib = current(ctx).await?;
     for id in &params.resource_ids {
         if rhapsody_ops::resource::tree::find(&cib, id).is_none() {
@@ -35,7 +30,7 @@ pub async fn run(ctx: &Ctx, params: Run) -> Done {
     let plan = plan(ctx, cib, params.resource_ids).await?;
     if plan.is_empty() {
         ctx.info(messages::resource_relocate_nothing_to_do());
-        return Ok(Value::Null);
+        return Ok(());
     }
     let mut made = Vec::new();
     let mut constrained = Ok(());
@@ -43,12 +38,13 @@ pub async fn run(ctx: &Ctx, params: Run) -> Done {
         for node in found.to.difference(&found.from) {
             let constraint = format!("{PREFIX}{}-{node}", found.resource);
             ctx.info(messages::resource_relocate_constraint_created(&found.resource, node));
-            let request = json!({
-                "resource": found.resource,
-                "preferences": [{ "node": node, "score": "INFINITY" }],
-                "id": constraint,
-            });
-            constrained = change(ctx, "rhapsody.constraint.location_add", request).await;
+            let request = Request {
+                resource: found.resource.clone(),
+                preferences: vec![Preference { node: node.clone(), score: "INFINITY".to_owned() }],
+                id: Some(constraint.clone()),
+                ..Request::default()
+            };
+            constrained = change(ctx, &Step::new(table::CONSTRAINT_LOCATION_ADD, &request)).await;
             if constrained.is_err() {
                 break;
             }
@@ -63,29 +59,25 @@ pub async fn run(ctx: &Ctx, params: Run) -> Done {
     remove(ctx, made).await?;
     arrived?;
     wait::quietly(ctx, Wait::AsLongAsUsual).await?;
-    Ok(Value::Null)
+    Ok(())
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Clear {}
-
 /// Removes what a `run` that was cut short has left behind.
-pub async fn clear(ctx: &Ctx, _: Clear) -> Done {
+pub async fn clear(ctx: &Ctx, _: Nothing) -> Done {
     let cib = current(ctx).await?;
     let section =
         cib.constraints().map(|section| cib.children(section).collect::<Vec<_>>()).unwrap_or_default();
     let ids = section.into_iter().filter_map(|found| cib.attr(found, "id"));
     let left: Vec<String> = ids.filter(|id| id.starts_with(PREFIX)).map(str::to_owned).collect();
     remove(ctx, left).await?;
-    Ok(Value::Null)
+    Ok(())
 }
 
 async fn remove(ctx: &Ctx, ids: Vec<String>) -> Result<(), Stop> {
     if ids.is_empty() {
         return Ok(());
     }
-    change(ctx, "rhapsody.constraint.remove", json!({ "ids": ids })).await
+    change(ctx, &Step::remove_constraints(ids)).await
 }
 
 async fn plan(ctx: &Ctx, cib: Cib, ids: Vec<String>) -> Result<Vec<Relocation>, Stop> {

@@ -1,37 +1,30 @@
 //! Before `cib.remove_elements` on a live cluster: what runs is stopped while the configuration still
 //! says how, a group from its end, a promoted instance demoted and with its notifications.
 
-use super::{attempt, nodes_of, stopping};
+use super::{Step, attempt, nodes_of, stopping};
 use crate::commands::cib::current;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_ops::resource::tree;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use rhapsody_ops::{cib_elements, table};
+use rhapsody_rest::resource::Removed;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-pub const COMMAND: &str = "cib.remove_elements";
 /// As long as pcs waits for an idle cluster.
 const TIME: Duration = Duration::from_secs(60 * 60);
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Removed {
-    ids: Vec<String>,
-}
 
 /// For who removes them by a change of the whole configuration, as crm does.
 pub async fn stop_these(ctx: &Ctx, removed: Removed) -> Done {
     // Whether all else that hangs on them may go is not the question.
-    stop_first(ctx, &json!({ "ids": removed.ids, "force_flags": ["FORCE"] })).await?;
-    Ok(Value::Null)
+    let request = cib_elements::Request { ids: removed.ids, force_flags: vec!["FORCE"].into() };
+    stop_first(ctx, &Step::new(table::CIB_REMOVE_ELEMENTS, &request)).await
 }
 
 /// Stops what is to be removed and runs; refuses when it does not stop. The configuration stays as it is.
-pub async fn stop_first(ctx: &Ctx, params: &Value) -> Result<(), Stop> {
-    let trial = attempt(ctx, COMMAND, params.clone()).await?;
+pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Result<(), Stop> {
+    let trial = attempt(ctx, removal).await?;
     let running: Vec<String> = tree::gone(&trial.old, &trial.new)
         .into_iter()
         .flat_map(|element| tree::primitives_in(&trial.old, element))

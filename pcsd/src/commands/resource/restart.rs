@@ -1,27 +1,19 @@
 //! `resource.restart`: stop and start, everywhere or on one node, and leave the configuration as it was.
 
 use super::owed::Owed;
-use super::{change, nodes_of, stopping};
+use super::{Step, change, nodes_of, stopping};
 use crate::commands::cib::current;
-use crate::commands::wait::{self, Wait};
+use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_ops::resource::moving::Request;
 use rhapsody_ops::resource::tree;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use rhapsody_ops::table;
+use rhapsody_rest::resource::Restart;
+use rhapsody_rest::wait::Wait;
+use serde_json::Value;
 use std::collections::BTreeSet;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Restart {
-    resource_id: String,
-    #[serde(default)]
-    node: Option<String>,
-    /// Seconds, or text with a unit.
-    #[serde(default)]
-    timeout: Option<Value>,
-}
 
 pub async fn run(ctx: &Ctx, params: Restart) -> Done {
     let timeout = params.timeout.clone().unwrap_or(Value::Bool(true));
@@ -47,7 +39,7 @@ pub async fn run(ctx: &Ctx, params: Restart) -> Done {
         return Err(ctx.stop(messages::resource_restart_error_not_started(&id)));
     }
     ctx.info(messages::resource_restarted(&id));
-    Ok(Value::Null)
+    Ok(())
 }
 
 /// The resource that can be restarted as a whole: a member of a clone or bundle stands for that.
@@ -82,16 +74,16 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<B
     let running: Vec<String> =
         inner.iter().filter(|id| !nodes_of(cib, id, false).is_empty()).cloned().collect();
     let all: Vec<String> = inner.into_iter().chain([id.to_owned()]).collect();
-    let left = stopping::stop(ctx, &all, &running, wait.at_most()).await;
+    let left = stopping::stop(ctx, &all, &running, wait::at_most(wait)).await;
     stopping::release(ctx, &all).await?;
     if left?.is_empty() { Ok(BTreeSet::new()) } else { Ok(nodes_of(&current(ctx).await?, id, false)) }
 }
 
 /// By a ban that is taken back, whatever comes of it.
 async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
-    let ban = json!({ "ids": [format!("cli-ban-{id}-on-{node}")] });
-    let owed = Owed::note(ctx, "rhapsody.constraint.remove", ban);
-    if let Err(refused) = change(ctx, "resource.ban", json!({ "resource_id": id, "node": node })).await {
+    let owed = Owed::note(ctx, Step::remove_constraints(vec![format!("cli-ban-{id}-on-{node}")]));
+    let ban = Request { resource_id: id.to_owned(), node: Some(node.to_owned()), ..Request::default() };
+    if let Err(refused) = change(ctx, &Step::new(table::RESOURCE_BAN, &ban)).await {
         owed.forget();
         return Err(refused);
     }

@@ -1,22 +1,13 @@
 //! `resource.disable_safe`, `resource.disable_simulate`: disable only what nothing else needs.
 
-use super::{Trial, attempt, inside, touched_by};
+use super::{Step, Trial, attempt, inside, touched_by};
 use crate::commands::live::{ATTEMPTS_MAX, apply};
-use crate::commands::wait::{self, Wait};
+use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
-use serde::Deserialize;
-use serde_json::{Value, json};
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Disable {
-    resource_or_tag_ids: Vec<String>,
-    /// Other resources may not even move.
-    strict: bool,
-    #[serde(default)]
-    wait: Wait,
-}
+use rhapsody_ops::resource::switch::Request;
+use rhapsody_ops::table;
+use rhapsody_rest::resource::{Disable, Simulated};
 
 /// What disabling would do.
 struct Look {
@@ -26,8 +17,8 @@ struct Look {
 }
 
 async fn look(ctx: &Ctx, params: &Disable) -> Result<Look, Stop> {
-    let request = json!({ "resource_or_tag_ids": params.resource_or_tag_ids });
-    let trial = attempt(ctx, "resource.disable", request).await?;
+    let request = Request { resource_or_tag_ids: params.resource_or_tag_ids.clone(), ..Request::default() };
+    let trial = attempt(ctx, &Step::new(table::RESOURCE_DISABLE, &request)).await?;
     let (touched, planned) = touched_by(ctx, &trial.old, &trial.new).await?;
     let meant = inside(&trial.old, &params.resource_or_tag_ids);
     let others = touched
@@ -53,11 +44,11 @@ pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
         }
     }
     wait::idle(ctx, params.wait).await?;
-    Ok(Value::Null)
+    Ok(())
 }
 
-pub async fn simulate(ctx: &Ctx, params: Disable) -> Done {
+pub async fn simulate(ctx: &Ctx, params: Disable) -> Done<Simulated> {
     let Look { trial, text, others } = look(ctx, &params).await?;
     trial.reports.into_iter().for_each(|report| ctx.report(report));
-    Ok(json!({ "plaintext_simulated_status": text, "other_affected_resource_list": others }))
+    Ok(Simulated { plaintext_simulated_status: text, other_affected_resource_list: others })
 }

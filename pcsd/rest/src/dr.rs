@@ -1,0 +1,82 @@
+//! Disaster recovery: a second cluster that takes over when this one is lost.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sites {
+    pub local: Local,
+    pub remote_sites: Vec<Site>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Local {
+    pub role: Role,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Site {
+    pub role: Role,
+    pub nodes: Vec<Node>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Node {
+    pub name: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum Role {
+    Primary,
+    Recovery,
+}
+
+impl Sites {
+    /// What a node of a site with this role is told about the other.
+    pub fn seen_by(role: Role, others: &[String]) -> Sites {
+        let other = if role == Role::Primary { Role::Recovery } else { Role::Primary };
+        let nodes = others.iter().map(|name| Node { name: name.clone() }).collect();
+        Sites { local: Local { role }, remote_sites: vec![Site { role: other, nodes }] }
+    }
+
+    pub fn remote_nodes(&self) -> Vec<String> {
+        self.remote_sites.iter().flat_map(|site| &site.nodes).map(|node| node.name.clone()).collect()
+    }
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SetSite {
+    pub node: String,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Statuses {
+    pub local: SiteStatus,
+    pub remote: Vec<SiteStatus>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct SiteStatus {
+    pub role: Role,
+    /// None where no node of it answers.
+    pub text: Option<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn each_site_is_told_who_the_other_is_in_the_words_of_pcs() {
+        let there = Sites::seen_by(Role::Recovery, &["n1".to_owned(), "n2".to_owned()]);
+        assert_eq!(
+            json!(there),
+            json!({"local": {"role": "RECOVERY"},
+                   "remote_sites": [{"role": "PRIMARY", "nodes": [{"name": "n1"}, {"name": "n2"}]}]})
+        );
+        assert_eq!(there.remote_nodes(), ["n1", "n2"]);
+        assert!(serde_json::from_str::<Sites>(r#"{"local":{"role":"other"},"remote_sites":[]}"#).is_err());
+    }
+}

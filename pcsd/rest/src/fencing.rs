@@ -1,0 +1,46 @@
+//! Fencing by hand, its history, and sbd.
+
+use rhapsody_api::core::FenceAction;
+use rhapsody_ops::work::ForceFlags;
+use serde::{Deserialize, Serialize};
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Fence {
+    pub node: String,
+    #[serde(default)]
+    pub action: Option<FenceAction>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Confirm {
+    pub node: String,
+    /// The asking is done where the user is.
+    #[serde(default)]
+    pub force_flags: ForceFlags,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CleanHistory {
+    #[serde(default)]
+    pub node: Option<String>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DisableSbd {
+    #[serde(default)]
+    pub ignore_offline_nodes: bool,
+    #[serde(default)]
+    pub force_flags: ForceFlags,
+}
+
+/// None where the node does not tell.
+#[derive(Serialize, Deserialize)]
+pub struct SbdState {
+    pub installed: Option<bool>,
+    pub enabled: Option<bool>,
+    pub running: Option<bool>,
+}

@@ -1,0 +1,85 @@
+//! Files that the nodes have: corosync.conf and its key, booth's, checkpoints and backups.
+
+use rhapsody_ops::booth::DEFAULT_NAME;
+use rhapsody_ops::work::ForceFlags;
+use serde::{Deserialize, Serialize};
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Everywhere {
+    #[serde(default)]
+    pub force_flags: ForceFlags,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SetConf {
+    pub file_content: String,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Authkey {
+    /// Base64; a new one is made where none is given.
+    #[serde(default)]
+    pub key: Option<String>,
+    #[serde(default)]
+    pub force_flags: ForceFlags,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ConfOf {
+    #[serde(default)]
+    pub node: Option<String>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BoothOf {
+    pub node: String,
+    #[serde(default = "default_name")]
+    pub instance_name: String,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BoothSync {
+    #[serde(default = "default_name")]
+    pub instance_name: String,
+    #[serde(default)]
+    pub force_flags: ForceFlags,
+}
+
+fn default_name() -> String {
+    DEFAULT_NAME.to_owned()
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Checkpoint {
+    pub number: u64,
+    /// When it was written, in seconds since 1970.
+    pub written: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Checkpoints {
+    /// Oldest first.
+    pub checkpoints: Vec<Checkpoint>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CheckpointOf {
+    pub number: u64,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Restore {
+    /// In base64.
+    pub tarball: String,
+    /// On this node alone.
+    #[serde(default)]
+    pub local: bool,
+}

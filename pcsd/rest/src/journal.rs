@@ -1,0 +1,70 @@
+//! What has happened: events, the inputs of transitions, reports.
+
+use indexmap::IndexMap;
+use rhapsody_api::core::Event;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Events {
+    #[serde(default)]
+    pub since: u64,
+    #[serde(default)]
+    pub limit: Option<usize>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Page {
+    pub events: Vec<Event>,
+    /// The `since` of the next request.
+    pub next: u64,
+}
+
+/// In seconds since 1970.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Period {
+    pub from: u64,
+    pub to: u64,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ReportOf {
+    pub from: u64,
+    pub to: u64,
+    /// What the tarball unpacks to.
+    pub folder: String,
+}
+
+/// What one node has for a report: in base64, by name.
+pub type Files = BTreeMap<String, String>;
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Log {
+    pub from: u64,
+    pub to: u64,
+    /// Of all nodes that answer.
+    #[serde(default)]
+    pub all: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct OfNode {
+    pub node: String,
+    pub events: Vec<Event>,
+}
+
+/// The inputs that one node keeps: their names, with the milliseconds since 1970 of when they were kept.
+pub type Kept = IndexMap<String, u64>;
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct InputOf {
+    /// This one, where none is named.
+    #[serde(default)]
+    pub node: Option<String>,
+    pub name: String,
+}

@@ -1,0 +1,19 @@
+//! Who may do what.
+
+use serde::{Deserialize, Serialize};
+
+/// What one user or group may do.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Entry {
+    #[serde(rename = "type")]
+    pub kind: String,
+    pub name: String,
+    pub allow: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Listed {
+    pub permissions: Vec<Entry>,
+    /// Older versions do not say how new theirs is.
+    pub data_version: Option<u64>,
+}

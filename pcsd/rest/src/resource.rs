@@ -1,0 +1,96 @@
+//! What is done to resources beyond one change of the CIB.
+
+use crate::wait::Wait;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Cleanup {
+    #[serde(default)]
+    pub resource: Option<String>,
+    #[serde(default)]
+    pub node: Option<String>,
+    #[serde(default)]
+    pub operation: Option<String>,
+    #[serde(default)]
+    pub interval: Option<String>,
+    #[serde(default)]
+    pub strict: bool,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Refresh {
+    #[serde(default)]
+    pub resource: Option<String>,
+    #[serde(default)]
+    pub node: Option<String>,
+    #[serde(default)]
+    pub strict: bool,
+}
+
+/// What a cleanup or a refresh has reached, as its report says it.
+#[derive(Serialize, Deserialize)]
+pub struct Cleaned {
+    pub text: String,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Move {
+    pub resource_id: String,
+    #[serde(default)]
+    pub node: Option<String>,
+    /// Only the promoted role.
+    #[serde(default)]
+    pub master: bool,
+    /// Seconds; 0 is as long as it takes.
+    #[serde(default)]
+    pub wait_timeout: u64,
+    /// Nothing else may be touched.
+    #[serde(default)]
+    pub strict: bool,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Relocate {
+    /// Empty: all.
+    #[serde(default)]
+    pub resource_ids: Vec<String>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Removed {
+    pub ids: Vec<String>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Restart {
+    pub resource_id: String,
+    #[serde(default)]
+    pub node: Option<String>,
+    /// Seconds, or text with a unit.
+    #[serde(default)]
+    pub timeout: Option<Value>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Disable {
+    pub resource_or_tag_ids: Vec<String>,
+    /// Other resources may not even move.
+    pub strict: bool,
+    #[serde(default)]
+    pub wait: Wait,
+}
+
+/// What disabling would do.
+#[derive(Serialize, Deserialize)]
+pub struct Simulated {
+    pub plaintext_simulated_status: String,
+    pub other_affected_resource_list: Vec<String>,
+}

@@ -1,0 +1,72 @@
+//! How the running cluster stands.
+
+use rhapsody_api::core::{Member, Quorum, Request};
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StatusOf {
+    #[serde(default)]
+    pub full: bool,
+    #[serde(default)]
+    pub hide_inactive: bool,
+}
+
+/// pcs's name and parameters for the text.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Plaintext {
+    #[serde(default)]
+    pub hide_inactive_resources: bool,
+    #[serde(default)]
+    pub verbose: bool,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Votes {
+    pub votes: u32,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct QuorumStatus {
+    /// As corosync-quorumtool writes it.
+    pub text: String,
+    pub quorum: Quorum,
+}
+
+/// pcsd writes a `rhapsody_status::Status` as `S`; who wants the text alone does not pay for reading it.
+#[derive(Serialize, Deserialize)]
+pub struct Shown<S = IgnoredAny> {
+    pub text: String,
+    pub status: S,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Members {
+    pub view: u64,
+    pub dc: Option<String>,
+    pub local: String,
+    pub members: Vec<Member>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CibOf {
+    #[serde(default)]
+    pub scope: Option<String>,
+}
+
+/// A request of the core socket, of somebody who is not root.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Asked {
+    pub request: Request,
+}
+
+impl Default for Asked {
+    fn default() -> Self {
+        Asked { request: Request::Version }
+    }
+}

@@ -1,0 +1,98 @@
+//! How long a command waits for what it has begun.
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
+use std::time::Duration;
+
+const SECONDS_MAX: u64 = 86_400;
+
+/// false, true, a number of seconds, or the same as text.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Wait {
+    #[default]
+    No,
+    AsLongAsUsual,
+    For(Duration),
+}
+
+impl Wait {
+    pub fn time(self, usual: Duration) -> Option<Duration> {
+        match self {
+            Wait::No => None,
+            Wait::AsLongAsUsual => Some(usual),
+            Wait::For(time) => Some(time),
+        }
+    }
+
+    /// 0 is as long as usual.
+    pub fn seconds(seconds: u64) -> Wait {
+        if seconds == 0 { Wait::AsLongAsUsual } else { Wait::For(Duration::from_secs(seconds)) }
+    }
+
+    pub fn parse(value: &Value) -> Option<Wait> {
+        let seconds = match value {
+            Value::Null | Value::Bool(false) => return Some(Wait::No),
+            Value::Bool(true) => return Some(Wait::AsLongAsUsual),
+            Value::String(text) if text.is_empty() => return Some(Wait::AsLongAsUsual),
+            Value::String(text) => rhapsody_cib::duration::parse_seconds(text)?,
+            Value::Number(number) => number.as_u64()?,
+            _ => return None,
+        };
+        (seconds <= SECONDS_MAX).then(|| Wait::seconds(seconds))
+    }
+}
+
+impl<'de> Deserialize<'de> for Wait {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let value = Value::deserialize(deserializer)?;
+        Wait::parse(&value).ok_or_else(|| {
+            serde::de::Error::custom("wait is neither true, false nor a number of seconds up to a day")
+        })
+    }
+}
+
+impl Serialize for Wait {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Wait::No => serializer.serialize_bool(false),
+            Wait::AsLongAsUsual => serializer.serialize_bool(true),
+            Wait::For(time) => serializer.serialize_u64(time.as_secs()),
+        }
+    }
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Idle {
+    #[serde(default = "usual")]
+    pub wait_value: Wait,
+}
+
+fn usual() -> Wait {
+    Wait::AsLongAsUsual
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn all_spellings_of_wait() {
+        let of = |value: Value| serde_json::from_value::<Wait>(value).ok();
+        assert_eq!(of(json!(false)), Some(Wait::No));
+        assert_eq!(of(json!(null)), Some(Wait::No));
+        assert_eq!(of(json!(true)), Some(Wait::AsLongAsUsual));
+        assert_eq!(of(json!(0)), Some(Wait::AsLongAsUsual));
+        assert_eq!(of(json!(7)), Some(Wait::For(Duration::from_secs(7))));
+        assert_eq!(of(json!("2min")), Some(Wait::For(Duration::from_secs(120))));
+        for bad in [json!(-1), json!("soon"), json!([]), json!(100_000_000)] {
+            assert_eq!(of(bad), None);
+        }
+    }
+
+    #[test]
+    fn it_is_written_as_every_version_reads_it() {
+        assert_eq!(json!([Wait::No, Wait::seconds(0), Wait::seconds(7)]), json!([false, true, 7]));
+    }
+}

@@ -1,0 +1,148 @@
+//! Which function does the work of each row of `rhapsody_rest`. One that takes or gives something else than
+//! its row says does not compile.
+
+use super::{
+    Ctx, Done, alone, booth, certificate, cib, cluster, conf, config, core, dr, history, hosts, lifecycle,
+    log, permissions, report, resource, sbd, setup, tokens, transitions, wait,
+};
+use crate::status::Rendered;
+use rhapsody_api::messages;
+use rhapsody_rest::Call;
+use rhapsody_rest::state::Shown;
+use serde::Serialize;
+use serde_json::Value;
+use std::pin::Pin;
+use std::sync::Arc;
+
+type Handler = fn(Ctx, Value) -> Pin<Box<dyn Future<Output = Done<Value>> + Send>>;
+
+/// What a handler may give where its row says `T`.
+trait Answer<T> {
+    fn written(self, ctx: &Ctx) -> Done<Value>;
+}
+
+impl<T: Serialize> Answer<T> for T {
+    fn written(self, ctx: &Ctx) -> Done<Value> {
+        serde_json::to_value(self).map_err(|error| ctx.stop(messages::api_invalid_result(&error.to_string())))
+    }
+}
+
+/// A status is written once for all who ask for it.
+impl Answer<Shown> for Arc<Rendered> {
+    fn written(self, ctx: &Ctx) -> Done<Value> {
+        ctx.reports.set_ready(self.json.clone());
+        Ok(Value::Null)
+    }
+}
+
+fn result<R, T>(ctx: &Ctx, _: Call<R, T>, answer: impl Answer<T>) -> Done<Value> {
+    answer.written(ctx)
+}
+
+macro_rules! handlers {
+    ($($id:ident => $handler:path;)*) => {
+        // With its length, so that a row that is forgotten here does not compile either.
+        static HANDLERS: [(&str, Handler); rhapsody_rest::COMMANDS.len()] = [$(
+            (rhapsody_rest::$id.name, |ctx, params| Box::pin(async move {
+                let request = ctx.request(rhapsody_rest::$id, params)?;
+                result(&ctx, rhapsody_rest::$id, $handler(&ctx, request).await?)
+            }))
+        ),*];
+    };
+}
+
+handlers! {
+    AUTH_AUTH_HOSTS => hosts::auth;
+    AUTH_KNOWN_HOSTS_CHANGE => hosts::change;
+    HOST_AUTH_TOKEN => hosts::auth_token;
+    HOST_DEAUTH => hosts::deauth;
+    HOST_LIST => hosts::list;
+    PCSD_STATUS => hosts::pcsd_status;
+
+    PCSD_DEAUTH => tokens::deauth;
+    PCSD_ACCEPT_TOKEN => tokens::accept_token;
+    PCSD_CERTKEY => certificate::certkey;
+    PCSD_SYNC_CERTIFICATES => certificate::sync;
+
+    CLUSTER_SETUP => setup::run;
+    CLUSTER_START => lifecycle::start;
+    CLUSTER_STOP => lifecycle::stop;
+    CLUSTER_ENABLE => lifecycle::enable;
+    CLUSTER_DISABLE => lifecycle::disable;
+    CLUSTER_DESTROY => lifecycle::destroy;
+
+    CLUSTER_KILL => lifecycle::kill;
+
+    CLUSTER_TURN => alone::at_this_node;
+    CLUSTER_ADD_NODES => conf::nodes::add;
+    CLUSTER_REMOVE_NODES => conf::nodes::remove;
+    CLUSTER_NODE_CLEAR => conf::nodes::clear;
+    CLUSTER_RENAME_NODE_COROSYNC => conf::nodes::rename;
+    CLUSTER_RELOAD_COROSYNC_CONF => conf::whole::reload;
+    CLUSTER_SET_COROSYNC_CONF => conf::whole::set;
+    CLUSTER_SYNC => conf::whole::sync;
+    CLUSTER_CONFIG_WRITE => conf::whole::write;
+    CLUSTER_AUTHKEY => conf::whole::authkey;
+
+    BOOTH_CONFIG_OF => booth::config;
+    BOOTH_PULL => booth::pull;
+    BOOTH_SYNC => booth::sync;
+
+    DR_CONFIG => dr::config;
+    DR_SET_RECOVERY_SITE => dr::set_recovery_site;
+    DR_STATUS => dr::status;
+    DR_DESTROY => dr::destroy;
+
+    SBD_CONFIG => sbd::config;
+    SBD_STATUS => sbd::status;
+    SBD_LOCAL_CONFIG => sbd::local_config;
+    SBD_DISABLE_SBD => sbd::disable;
+
+    CONFIG_CHECKPOINTS => config::checkpoint::list;
+    CONFIG_CHECKPOINT => config::checkpoint::get;
+    CONFIG_BACKUP => config::backup::backup;
+    CONFIG_RESTORE => config::backup::restore;
+
+    CLUSTER_GET_COROSYNC_CONF => cluster::corosync_conf;
+    CLUSTER_COROSYNC => cluster::corosync_conf_of;
+    CLUSTER_CIB => cib::get;
+    RESOURCE_CLEANUP => cluster::cleanup;
+    RESOURCE_REFRESH => cluster::refresh;
+    RESOURCE_DISABLE_SAFE => resource::safely::disable;
+    RESOURCE_DISABLE_SIMULATE => resource::safely::simulate;
+    RESOURCE_MOVE_AUTOCLEAN => resource::moving::autoclean;
+    RESOURCE_RESTART => resource::restart::run;
+    RESOURCE_STOP_BEFORE_REMOVAL => resource::remove::stop_these;
+    RESOURCE_RELOCATE_RUN => resource::relocate::run;
+    RESOURCE_RELOCATE_CLEAR => resource::relocate::clear;
+    STONITH_HISTORY => history::show;
+    STONITH_HISTORY_CLEANUP => history::cleanup;
+    STONITH_FENCE => cluster::fence;
+    STONITH_CONFIRM => cluster::confirm;
+    STATUS => cluster::status;
+    STATUS_XML => cluster::status_xml;
+    STATUS_FULL_CLUSTER_STATUS_PLAINTEXT => cluster::status_text;
+    QUORUM_STATUS => cluster::quorum;
+    QUORUM_EXPECTED_VOTES => cluster::expected_votes;
+    QUORUM_UNBLOCK => cluster::unblock;
+    QUORUM_STATUS_TEXT => cluster::quorum_text;
+    CLUSTER_WAIT_FOR_PCMK_IDLE => wait::command;
+    NODE_WAIT => wait::command;
+    CLUSTER_REPORT => report::run;
+    CLUSTER_REPORT_PART => report::part;
+    LOG => log::show;
+    LOG_PART => log::part;
+    TRANSITIONS => transitions::list;
+    TRANSITIONS_PART => transitions::part;
+    TRANSITION_INPUT => transitions::input;
+    EVENTS => cluster::events;
+    CORE_STATISTICS => cluster::statistics;
+    CORE_REQUEST => core::request;
+    PERMISSIONS_LIST => permissions::list;
+    PERMISSIONS_SET => permissions::set;
+    CORE_MEMBERS => cluster::members;
+}
+
+pub fn find(command: &str) -> Option<Handler> {
+    HANDLERS.iter().find(|(name, _)| *name == command).map(|(_, handler)| *handler)
+}
