@@ -14,6 +14,8 @@ use crate::options::{LETTERS, OPTIONS, Takes};
 use rhapsody_api::core::{Request, Response};
 use rhapsody_cib::Cib;
 use rhapsody_client::Client;
+use rhapsody_rest as rest;
+use rhapsody_rest::state::CibOf;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::time::Duration;
@@ -72,8 +74,8 @@ fn live() -> Option<String> {
             return Some(cib);
         }
     }
-    let answer = Live::local().ok()?.run_for("rhapsody.cluster.cib", serde_json::json!({}), PATIENCE).ok()?;
-    answer.result.as_str().map(str::to_owned)
+    let answer = Live::local().ok()?.run_for(rest::CLUSTER_CIB, &CibOf::default(), PATIENCE).ok()?;
+    rest::CLUSTER_CIB.answer(answer.result).ok()
 }
 
 fn names(cib: &Cib, kind: &str) -> BTreeSet<String> {

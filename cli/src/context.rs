@@ -7,6 +7,8 @@ use crate::target::{Answer, Target};
 use crate::target_live::LiveTarget;
 use rhapsody_api::report::Level;
 use rhapsody_ops::Call;
+use rhapsody_ops::work::ForceFlags;
+use rhapsody_rest::wait::Wait;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -15,31 +17,12 @@ use std::io::Write;
 /// What pcsd says of a configuration that is not all there is.
 const LACKS: &[&str] = &["CIB_SEEN_IN_PART", "SECRETS_ARE_HIDDEN"];
 
-/// A command with a request of type `R`: an operation of the table, or, by its name, one of pcsd's own.
-pub trait Command<R> {
-    type Answer: DeserializeOwned;
-    fn name(&self) -> &'static str;
-}
-
-impl<R, T: DeserializeOwned> Command<R> for Call<R, T> {
-    type Answer = T;
-
-    fn name(&self) -> &'static str {
-        self.name
+/// `wait` goes along with every change, and is no field of its request.
+pub fn waiting(mut params: Value, wait: Wait) -> Value {
+    if let Some(params) = params.as_object_mut().filter(|_| wait != Wait::No) {
+        params.insert("wait".to_owned(), serde_json::json!(wait));
     }
-}
-
-impl<R> Command<R> for &'static str {
-    type Answer = Value;
-
-    fn name(&self) -> &'static str {
-        self
-    }
-}
-
-fn typed<T: DeserializeOwned>(name: &str, result: Value) -> Result<T, Failure> {
-    serde_json::from_value(result)
-        .map_err(|error| Failure::Message(format!("the answer to '{name}' is not understood: {error}")))
+    params
 }
 
 pub struct Context {
@@ -72,77 +55,69 @@ impl Context {
     }
 
     /// Runs one operation, tells its reports and returns its result.
-    pub fn run<R: Serialize, C: Command<R>>(
+    pub fn run<R: Serialize, T: DeserializeOwned>(
         &mut self,
-        command: C,
+        call: Call<R, T>,
         request: &R,
-    ) -> Result<C::Answer, Failure> {
-        let answer = self.ask(command.name(), request)?;
-        reports::tell(&answer.reports, self.options.has("--debug"));
-        if answer.done { typed(command.name(), answer.result) } else { Err(Failure::Told) }
+    ) -> Result<T, Failure> {
+        let answer = self.ask(call, request)?;
+        call.answer(self.told(answer)?).map_err(Failure::Message)
     }
 
     /// As [`Context::run`] for a copy that may be kept and given back: what it lacks is said.
-    pub fn run_for_copy<R: Serialize, C: Command<R>>(
+    pub fn run_for_copy<R: Serialize, T: DeserializeOwned>(
         &mut self,
-        command: C,
+        call: Call<R, T>,
         request: &R,
-    ) -> Result<C::Answer, Failure> {
-        let mut answer = self.ask(command.name(), request)?;
+    ) -> Result<T, Failure> {
+        let mut answer = self.ask(call, request)?;
         for report in &mut answer.reports {
             if LACKS.contains(&report.message.code.as_str()) {
                 report.severity.level = Level::Warning;
             }
         }
-        reports::tell(&answer.reports, self.options.has("--debug"));
-        if answer.done { typed(command.name(), answer.result) } else { Err(Failure::Told) }
+        call.answer(self.told(answer)?).map_err(Failure::Message)
     }
 
     /// As [`Context::run`] for what belongs to a node, also where a command acts on a file.
-    pub fn run_on_node(&mut self, name: &str, params: Value) -> Result<Value, Failure> {
-        let answer = LiveTarget::new(&self.options)?.run_command(name, params)?;
+    pub fn run_on_node<R: Serialize, T: DeserializeOwned>(
+        &mut self,
+        call: Call<R, T>,
+        request: &R,
+    ) -> Result<T, Failure> {
+        let answer = LiveTarget::new(&self.options)?.ask(call, request)?;
+        call.answer(self.told(answer)?).map_err(Failure::Message)
+    }
+
+    /// Runs an operation that changes something; what `--wait` asks for goes along.
+    pub fn change<R: Serialize, T: DeserializeOwned>(
+        &mut self,
+        call: Call<R, T>,
+        request: &R,
+    ) -> Result<T, Failure> {
+        let answer = self.ask_waiting(call, request)?;
+        call.answer(self.told(answer)?).map_err(Failure::Message)
+    }
+
+    /// The same, with the reports left to the caller.
+    pub fn ask_waiting<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
+        let wait = if self.target()?.is_file() { Wait::No } else { self.wait()? };
+        self.send(call.name, waiting(call.params(request), wait))
+    }
+
+    /// Runs one operation and leaves the reports to the caller.
+    pub fn ask<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
+        self.send(call.name, call.params(request))
+    }
+
+    /// Tells the reports; the result, if it is done.
+    pub(crate) fn told(&self, answer: Answer) -> Result<Value, Failure> {
         reports::tell(&answer.reports, self.options.has("--debug"));
         if answer.done { Ok(answer.result) } else { Err(Failure::Told) }
     }
 
-    /// Runs an operation that changes something; what `--wait` asks for goes along.
-    pub fn change<R: Serialize, C: Command<R>>(
-        &mut self,
-        command: C,
-        request: &R,
-    ) -> Result<C::Answer, Failure> {
-        let answer = self.ask_waiting(command.name(), request)?;
-        reports::tell(&answer.reports, self.options.has("--debug"));
-        if answer.done { typed(command.name(), answer.result) } else { Err(Failure::Told) }
-    }
-
-    /// The same, with the reports left to the caller.
-    pub fn ask_waiting(&mut self, name: &str, request: &impl Serialize) -> Result<Answer, Failure> {
-        let mut params = serde_json::to_value(request)
-            .map_err(|error| Failure::Message(format!("the request '{name}' cannot be written: {error}")))?;
-        if !self.target()?.is_file() {
-            let wait = self.wait_seconds()?;
-            if let (Some(seconds), Some(params)) = (wait, params.as_object_mut()) {
-                let wait = if seconds == 0 { Value::Bool(true) } else { Value::from(seconds) };
-                params.insert("wait".to_owned(), wait);
-            }
-        }
-        self.ask(name, &params)
-    }
-
-    /// As [`Context::run`] for one of pcsd's own commands, with the result in its own type.
-    pub fn get<T: DeserializeOwned>(
-        &mut self,
-        name: &'static str,
-        request: &impl Serialize,
-    ) -> Result<T, Failure> {
-        typed(name, self.run(name, request)?)
-    }
-
-    /// Runs one operation and leaves the reports to the caller.
-    pub fn ask(&mut self, name: &str, request: &impl Serialize) -> Result<Answer, Failure> {
-        let params = serde_json::to_value(request)
-            .map_err(|error| Failure::Message(format!("the request '{name}' cannot be written: {error}")))?;
+    /// Knows no types, so that it is built once and not for each command.
+    pub(crate) fn send(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
         if let Some(answer) = self.ask_beyond_copy(name, &params) {
             return answer;
         }
@@ -163,7 +138,7 @@ impl Context {
     }
 
     /// `["FORCE"]` with `--force`, as pcs's commands take it.
-    pub fn force_flags(&self) -> Vec<&'static str> {
+    pub fn force_flags(&self) -> ForceFlags {
         let mut flags = Vec::new();
         if self.options.force() {
             flags.push("FORCE");
@@ -171,7 +146,7 @@ impl Context {
         if self.options.has("--skip-offline") {
             flags.push("SKIP_OFFLINE_NODES");
         }
-        flags
+        flags.into()
     }
 
     /// Adds a line to stdout.
@@ -220,6 +195,11 @@ impl Context {
     /// What `--wait` asks for, in seconds; 0 is "as long as it takes".
     pub fn wait_seconds(&self) -> Result<Option<u64>, Failure> {
         self.options.wait_seconds().map_err(Failure::Message)
+    }
+
+    /// The same as pcsd takes it.
+    pub fn wait(&self) -> Result<Wait, Failure> {
+        Ok(self.wait_seconds()?.map_or(Wait::No, Wait::seconds))
     }
 
     /// `text` unless `--output-format` says otherwise.

@@ -8,14 +8,23 @@ use crate::live::{Live, PORT};
 use crate::{compat, suggest, target_conf, target_file};
 use rhapsody_agents_catalog::Agents;
 use rhapsody_api::report::Level;
-use rhapsody_api::task::TaskFinish;
+use rhapsody_api::task::{TaskFinish, TaskResult};
 use rhapsody_cib::Cib;
 use rhapsody_crm::{Input, Node};
 use rhapsody_host::Paths;
+use rhapsody_ops::Call;
 use rhapsody_ops::property::set::risk_of_quorum_policy;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::files::ConfOf;
+use rhapsody_rest::hosts::{AcceptToken, Change};
+use rhapsody_rest::journal::InputOf;
+use rhapsody_rest::resource::Removed;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -40,7 +49,6 @@ fn cib_file() -> Option<PathBuf> {
     std::env::var_os("CIB_file").filter(|file| !file.is_empty()).map(PathBuf::from)
 }
 
-const STOP: &str = "rhapsody.resource.stop_before_removal";
 /// pcsd gives up earlier.
 const PATIENCE: Duration = Duration::from_secs(2 * 60 * 60);
 const QUESTION: Duration = Duration::from_secs(60);
@@ -61,11 +69,16 @@ impl Here {
     }
 
     /// Has pcsd run a command, and tells its reports.
-    fn ask(&self, command: &str, params: Value, patience: Duration) -> Result<Value, String> {
+    fn ask<R: Serialize, T: DeserializeOwned>(
+        &self,
+        call: Call<R, T>,
+        request: &R,
+        patience: Duration,
+    ) -> Result<T, String> {
         if let Some(file) = &self.live {
             return Err(format!("{} stands for the cluster, and knows only how things are", file.display()));
         }
-        told(&Live::local().map_err(|error| error.to_string())?, command, params, patience)
+        told(&Live::local().map_err(|error| error.to_string())?, call, request, patience)
     }
 
     /// This program once more, for what looks at `CIB_file` by itself.
@@ -83,8 +96,17 @@ impl Here {
 }
 
 /// What a command answers; its reports are told.
-fn told(live: &Live, command: &str, params: Value, patience: Duration) -> Result<Value, String> {
-    let task = live.run_for(command, params, patience).map_err(|error| error.to_string())?;
+fn told<R: Serialize, T: DeserializeOwned>(
+    live: &Live,
+    call: Call<R, T>,
+    request: &R,
+    patience: Duration,
+) -> Result<T, String> {
+    let task = live.run_for(call, request, patience).map_err(|error| error.to_string())?;
+    call.answer(result_of(call.name, task)?)
+}
+
+fn result_of(command: &str, task: TaskResult) -> Result<Value, String> {
     for report in &task.reports {
         let text = &report.message.message;
         match report.severity.level {
@@ -122,25 +144,24 @@ impl rhapsody_crm::Host for Here {
     }
 
     fn stop(&mut self, resources: &[&str]) -> Result<(), String> {
-        self.ask(STOP, json!({ "ids": resources }), PATIENCE).map(drop)
+        let ids = resources.iter().map(|id| (*id).to_owned()).collect();
+        self.ask(rest::RESOURCE_STOP_BEFORE_REMOVAL, &Removed { ids }, PATIENCE)
     }
 
     fn inputs(&mut self) -> Result<Vec<Input>, String> {
-        let found = self.ask("rhapsody.transitions", json!({}), QUESTION)?;
+        let found = self.ask(rest::TRANSITIONS, &Nothing {}, QUESTION)?;
         let mut inputs = Vec::new();
-        for (node, names) in found.as_object().into_iter().flatten() {
-            for (name, at_ms) in names.as_object().into_iter().flatten() {
-                let at_ms = at_ms.as_u64().unwrap_or_default();
-                inputs.push(Input { node: node.clone(), name: name.clone(), at_ms });
+        for (node, names) in found {
+            for (name, at_ms) in names {
+                inputs.push(Input { node: node.clone(), name, at_ms });
             }
         }
         Ok(inputs)
     }
 
     fn input(&mut self, input: &Input) -> Result<String, String> {
-        let asked = json!({ "node": input.node, "name": input.name });
-        let text = self.ask("rhapsody.transition_input", asked, QUESTION)?;
-        text.as_str().map(str::to_owned).ok_or_else(|| "the answer is no text".to_owned())
+        let asked = InputOf { node: Some(input.node.clone()), name: input.name.clone() };
+        self.ask(rest::TRANSITION_INPUT, &asked, QUESTION)
     }
 
     fn unpack(&self, file: &Path) -> Result<String, String> {
@@ -176,17 +197,17 @@ impl rhapsody_crm::Host for Here {
         getrandom::fill(&mut random).map_err(|error| format!("there are no random numbers: {error}"))?;
         let token = rhapsody_tls::hex(&random);
         let here = Live::local().map_err(|error| text(&error))?;
-        told(&here, "rhapsody.pcsd.accept_token", json!({ "token": token }), QUESTION)?;
+        told(&here, rest::PCSD_ACCEPT_TOKEN, &AcceptToken { token: token.clone() }, QUESTION)?;
         let there = at.map_or_else(Live::local, Live::host).map_err(|error| text(&error))?;
         let dest_list = addresses.iter().map(|addr| Destination { addr: addr.clone(), port: PORT }).collect();
         let cert_sha256 = Some(rhapsody_tls::fingerprint(&certificate));
         let host = Host { dest_list, token, cert_sha256 };
-        told(&there, "auth.known_hosts_change", json!({ "hosts_to_add": { name: host } }), QUESTION).map(drop)
+        let change = Change { hosts_to_add: [(name.to_owned(), host)].into(), ..Change::default() };
+        told(&there, rest::AUTH_KNOWN_HOSTS_CHANGE, &change, QUESTION)
     }
 
     fn corosync_conf(&mut self, node: &str) -> Result<String, String> {
-        let text = self.ask("rhapsody.cluster.corosync", json!({ "node": node }), QUESTION)?;
-        text.as_str().map(str::to_owned).ok_or_else(|| "the answer is no text".to_owned())
+        self.ask(rest::CLUSTER_COROSYNC, &ConfOf { node: Some(node.to_owned()) }, QUESTION)
     }
 
     fn agents(&self) -> &dyn Agents {

@@ -3,16 +3,19 @@
 //! [`Context::hold`] turns the target into a copy (of the file, or of the live CIB); commands run on
 //! it as ever. [`Context::commit`] writes the whole difference at once, or nothing is written.
 
-use crate::context::Context;
+use crate::context::{Context, waiting};
 use crate::failure::Failure;
 use crate::target::{Answer, Target};
 use crate::target_file::FileTarget;
 use rhapsody_cib::Cib;
+use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::table;
-use serde_json::{Value, json};
+use rhapsody_rest as rest;
+use rhapsody_rest::state::CibOf;
+use serde_json::Value;
 
 /// What may be asked of the live cluster while its changes are held: nothing of it changes anything.
-const QUESTIONS: &[&str] = &["rhapsody.core.members", "rhapsody.quorum.status", "rhapsody.status"];
+const QUESTIONS: &[&str] = &[rest::CORE_MEMBERS.name, rest::QUORUM_STATUS.name, rest::STATUS.name];
 
 impl Context {
     /// From here on nothing is written until [`Context::commit`].
@@ -21,9 +24,8 @@ impl Context {
             file.keep();
             return Ok(());
         }
-        let answer = self.run("rhapsody.cluster.cib", &json!({}))?;
-        let text = answer.as_str().ok_or_else(|| Failure::message("the answer is no CIB"))?;
-        let copy = Target::File(Box::new(FileTarget::copy_of_live(text)?));
+        let text = self.run(rest::CLUSTER_CIB, &CibOf::default())?;
+        let copy = Target::File(Box::new(FileTarget::copy_of_live(&text)?));
         if let Some(Target::Live(live)) = self.target.replace(copy) {
             self.origin = Some(live);
         }
@@ -36,7 +38,7 @@ impl Context {
         if rhapsody_ops::permission(name).is_some() || !copy.is_copy_of_live() {
             return None;
         }
-        if name == "rhapsody.cluster.cib" && params.get("scope").is_none() {
+        if name == rest::CLUSTER_CIB.name && params["scope"].is_null() {
             let result = Value::from(copy.cib().to_xml());
             return Some(Ok(Answer { done: true, reports: Vec::new(), result }));
         }
@@ -74,19 +76,16 @@ impl Context {
         if self.options.has("--dry-run") {
             return Ok(true);
         }
-        let wait = match self.wait_seconds()? {
-            None => Value::Bool(false),
-            Some(0) => Value::Bool(true),
-            Some(seconds) => seconds.into(),
-        };
+        let wait = self.wait()?;
         let force_flags = self.force_flags();
         let Some((before, after)) = self.held() else { return Ok(false) };
         let (before, after) = (before.to_xml(), after.to_xml());
         if let Some(mut live) = self.origin.take() {
             // Only the difference is pushed: what others changed meanwhile stays.
-            let params =
-                json!({"cib": after, "diff_against": before, "force_flags": force_flags, "wait": wait});
-            let answer = live.run_command(table::CLUSTER_CIB_PUSH.name, params);
+            let push = table::CLUSTER_CIB_PUSH;
+            let request =
+                cib_push::Request { cib: after, scope: None, diff_against: Some(before), force_flags };
+            let answer = live.run_command(push.name, waiting(push.params(&request), wait));
             self.origin = Some(live);
             let answer = answer?;
             crate::output::reports::tell(&answer.reports, self.options.has("--debug"));

@@ -8,38 +8,49 @@ use rhapsody_conf::Conf;
 use rhapsody_host::known_hosts::{Host, HostsFile};
 use rhapsody_host::{Paths, text_file};
 use rhapsody_ops::conf::Env;
-use rhapsody_ops::{Outcome, Permission};
+use rhapsody_ops::{Call, Outcome, Permission};
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::ToSocketAddrs;
 use std::path::Path;
 
 /// Runs an operation of `rhapsody_ops::conf`, tells its reports and returns its result.
-pub fn run(context: &mut Context, name: &'static str, request: &impl Serialize) -> Result<Value, Failure> {
+pub fn run<R: Serialize, T: DeserializeOwned>(
+    context: &mut Context,
+    call: Call<R, T>,
+    request: &R,
+) -> Result<T, Failure> {
+    call.answer(run_named(context, call.name, call.params(request))?).map_err(Failure::Message)
+}
+
+fn run_named(context: &mut Context, name: &str, params: Value) -> Result<Value, Failure> {
     let Some(path) = context.options.value("--corosync_conf").map(str::to_owned) else {
-        return on_cluster(context, name, request);
+        return on_cluster(context, name, params);
     };
     let conf = read(&path)?;
-    on_file(context, name, request, &path, conf)
+    on_file(context, name, params, &path, conf)
 }
 
 /// Questions are answered from the cluster's file as it is, and so is what a change would do; the
 /// change itself is pcsd's, because it takes all nodes.
-fn on_cluster(context: &mut Context, name: &'static str, request: &impl Serialize) -> Result<Value, Failure> {
+fn on_cluster(context: &mut Context, name: &str, mut params: Value) -> Result<Value, Failure> {
     let reads = rhapsody_ops::conf::permission(name) == Some(Permission::Read);
     if !reads && !context.options.has("--dry-run") {
-        let mut params = params(name, request)?;
         if let (true, Some(params)) = (context.options.has("--skip-offline"), params.as_object_mut()) {
             params.insert("skip_offline".to_owned(), Value::Bool(true));
         }
-        return context.run(name, &params);
+        let answer = context.send(name, params)?;
+        return context.told(answer);
     }
     let text = of_cluster(context)?;
     let mut conf = Conf::parse(&text).map_err(|error| {
         Failure::Message(format!("Unable to parse the Corosync configuration of the cluster: {error}"))
     })?;
-    let outcome = operate(context, name, request, &mut conf)?;
+    let outcome = operate(context, name, params, &mut conf)?;
     if !reads {
         show_change(context, &text, &outcome, &conf);
     }
@@ -55,8 +66,7 @@ pub fn text_of(context: &mut Context) -> Result<String, Failure> {
 }
 
 fn of_cluster(context: &mut Context) -> Result<String, Failure> {
-    let answer = context.run("cluster.get_corosync_conf", &serde_json::json!({}))?;
-    answer.as_str().map(str::to_owned).ok_or_else(|| Failure::message("the answer is no text"))
+    context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})
 }
 
 /// What a dry run would have written.
@@ -72,28 +82,28 @@ fn show_change(context: &mut Context, before: &str, outcome: &Outcome, conf: &Co
 }
 
 /// As [`run`] for a file that need not be there yet.
-pub fn run_new(
+pub fn run_new<R: Serialize>(
     context: &mut Context,
-    name: &'static str,
-    request: &impl Serialize,
+    call: Call<R, ()>,
+    request: &R,
     path: &str,
-) -> Result<Value, Failure> {
-    on_file(context, name, request, path, Conf::new())
+) -> Result<(), Failure> {
+    on_file(context, call.name, call.params(request), path, Conf::new()).map(drop)
 }
 
 /// Only tells what there is to tell about a new file.
-pub fn check_new(context: &mut Context, name: &'static str, request: &impl Serialize) -> Result<(), Failure> {
-    operate(context, name, request, &mut Conf::new()).map(|_| ())
+pub fn check_new<R: Serialize>(context: &mut Context, call: Call<R, ()>, request: &R) -> Result<(), Failure> {
+    operate(context, call.name, call.params(request), &mut Conf::new()).map(drop)
 }
 
 fn on_file(
     context: &mut Context,
-    name: &'static str,
-    request: &impl Serialize,
+    name: &str,
+    params: Value,
     path: &str,
     mut conf: Conf,
 ) -> Result<Value, Failure> {
-    let outcome = operate(context, name, request, &mut conf)?;
+    let outcome = operate(context, name, params, &mut conf)?;
     if context.options.has("--dry-run") {
         show_change(context, &std::fs::read_to_string(path).unwrap_or_default(), &outcome, &conf);
     } else if outcome.changed {
@@ -104,22 +114,11 @@ fn on_file(
     Ok(outcome.result)
 }
 
-fn operate(
-    context: &mut Context,
-    name: &'static str,
-    request: &impl Serialize,
-    conf: &mut Conf,
-) -> Result<Outcome, Failure> {
-    let params = params(name, request)?;
+fn operate(context: &mut Context, name: &str, params: Value, conf: &mut Conf) -> Result<Outcome, Failure> {
     let env = Env { known_hosts: known_hosts(), resolves: &resolves, uuid: uuid()? };
     let outcome = rhapsody_ops::conf::run(name, params, conf, &env);
     reports::tell(&outcome.reports, context.options.has("--debug"));
     if outcome.done { Ok(outcome) } else { Err(Failure::Told) }
-}
-
-fn params(name: &'static str, request: &impl Serialize) -> Result<Value, Failure> {
-    serde_json::to_value(request)
-        .map_err(|error| Failure::Message(format!("the request '{name}' cannot be written: {error}")))
 }
 
 /// Names that corosync.conf gives to the cluster and its nodes.

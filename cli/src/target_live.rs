@@ -5,6 +5,8 @@ use crate::live::Live;
 use crate::options::Options;
 use crate::target::Answer;
 use rhapsody_api::task::{CommandOptions, TaskFinish};
+use rhapsody_ops::Call;
+use serde::Serialize;
 use serde_json::Value;
 use std::time::Duration;
 
@@ -41,6 +43,10 @@ impl LiveTarget {
             self.live = Some(live.map_err(|e| Failure::Message(e.to_string()))?);
         }
         self.live.as_ref().ok_or_else(|| Failure::message("no target"))
+    }
+
+    pub fn ask<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
+        self.run_command(call.name, call.params(request))
     }
 
     /// `POST /api/v2/task/run`.

@@ -8,9 +8,10 @@ use crate::target_file::now;
 use rhapsody_api::core::Event;
 use rhapsody_cib::{duration, time::parse_local};
 use rhapsody_client::Client;
+use rhapsody_rest as rest;
+use rhapsody_rest::journal::{Log, OfNode};
 use rhapsody_story::{Line, Story};
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -35,12 +36,6 @@ pub const NOUN: Noun = Noun {
 const DAY_S: i64 = 86_400;
 /// What several nodes say of the same thing comes so close together, clocks included.
 const SAME_MS: u64 = 5_000;
-
-#[derive(Deserialize)]
-struct OfNode {
-    node: String,
-    events: Vec<Event>,
-}
 
 /// A line as it is shown.
 #[derive(Serialize)]
@@ -81,8 +76,8 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     if to.is_some_and(|to| from > to) {
         return Err(Failure::message("--since is later than --until"));
     }
-    let request = json!({ "from": from, "to": to.unwrap_or_else(now), "all": all });
-    let found: Vec<OfNode> = context.get("rhapsody.log", &request)?;
+    let request = Log { from: since_1970(from), to: since_1970(to.unwrap_or_else(now)), all };
+    let found = context.run(rest::LOG, &request)?;
     let here = found.first().map(|first| first.node.clone()).unwrap_or_default();
     let last = found.first().and_then(|first| first.events.last()).map_or(0, |event| event.number);
     let mut story = Story::default();
@@ -108,6 +103,11 @@ fn run(context: &mut Context, words: &[String]) -> Done {
         }
         context.flush()?;
     }
+}
+
+/// No journal goes further back.
+pub fn since_1970(seconds: i64) -> u64 {
+    u64::try_from(seconds).unwrap_or(0)
 }
 
 /// A date, or how long ago.
@@ -188,6 +188,7 @@ fn merge(found: &[OfNode], first: &mut Story, mut tell: impl FnMut(&str, &Event,
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     fn event(wall_ms: u64, code: &str, fields: serde_json::Value) -> Event {
         Event { number: 1, wall_ms, mono_ms: 0, code: code.into(), text: String::new(), fields }

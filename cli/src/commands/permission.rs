@@ -3,8 +3,9 @@
 use super::{Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
-use serde::Deserialize;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::permissions::Entry;
 
 pub const NOUN: Noun = Noun {
     name: "permission",
@@ -32,24 +33,11 @@ pub const NOUN: Noun = Noun {
     ],
 };
 
-#[derive(Deserialize)]
-struct Listed {
-    permissions: Vec<Entry>,
-}
-
-#[derive(Deserialize)]
-struct Entry {
-    #[serde(rename = "type")]
-    kind: String,
-    name: String,
-    allow: Vec<String>,
-}
-
 fn config(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let listed: Listed = context.get("rhapsody.permissions.list", &json!({}))?;
+    let listed = context.run(rest::PERMISSIONS_LIST, &Nothing {})?;
     for Entry { kind, name, allow } in listed.permissions {
         context.line(format!("{kind} {name}: {}", allow.join(", ")));
     }
@@ -61,12 +49,12 @@ fn set(context: &mut Context, words: &[String]) -> Done {
     if allow.is_empty() {
         return Err(usage());
     }
-    let request = json!({"type": kind, "name": name, "allow": allow});
-    context.run("rhapsody.permissions.set", &request).map(|_| ())
+    let request = Entry { kind: kind.clone(), name: name.clone(), allow: allow.to_vec() };
+    context.run(rest::PERMISSIONS_SET, &request)
 }
 
 fn remove(context: &mut Context, words: &[String]) -> Done {
     let [kind, name] = words else { return Err(usage()) };
-    let request = json!({"type": kind, "name": name, "allow": []});
-    context.run("rhapsody.permissions.set", &request).map(|_| ())
+    let request = Entry { kind: kind.clone(), name: name.clone(), allow: Vec::new() };
+    context.run(rest::PERMISSIONS_SET, &request)
 }

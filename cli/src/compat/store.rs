@@ -10,6 +10,8 @@ use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, patch, secrets};
 use rhapsody_client::{Client, ClientError};
 use rhapsody_host::{Paths, text_file};
+use rhapsody_rest as rest;
+use rhapsody_rest::state::Asked;
 use std::io::Read;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -225,16 +227,15 @@ impl Store {
         match self {
             Store::Core(core) => core.request(request),
             Store::Pcsd(pcsd) => {
-                let params = serde_json::json!({ "request": request });
                 let task = pcsd
-                    .run_for("rhapsody.core.request", params, PATIENCE)
+                    .run_for(rest::CORE_REQUEST, &Asked { request }, PATIENCE)
                     .map_err(|error| ClientError::Io(std::io::Error::other(error.to_string())))?;
                 if let Some(report) = task.reports.iter().find(|report| report.is_error()) {
                     return Err(ClientError::Core(CoreError::Denied {
                         text: report.message.message.clone(),
                     }));
                 }
-                match serde_json::from_value(task.result).map_err(|error| odd(error.to_string()))? {
+                match rest::CORE_REQUEST.answer(task.result).map_err(odd)? {
                     Response::Error(error) => Err(ClientError::Core(error)),
                     response => Ok(response),
                 }

@@ -16,6 +16,8 @@ pub use https::login;
 
 use rhapsody_api::task::{Command, CommandOptions, TaskResult};
 use rhapsody_host::Paths;
+use rhapsody_ops::Call;
+use serde::Serialize;
 use serde_json::Value;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -60,8 +62,13 @@ impl Live {
     }
 
     /// Runs one command and returns its reports and result; bounded by how long it may take.
-    pub fn run_for(&self, command: &str, params: Value, timeout: Duration) -> Result<TaskResult, LiveError> {
-        self.run_with(command, params, CommandOptions::default(), timeout)
+    pub fn run_for<R: Serialize, T>(
+        &self,
+        call: Call<R, T>,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<TaskResult, LiveError> {
+        self.run_with(call.name, call.params(request), CommandOptions::default(), timeout)
     }
 
     pub fn run_with(

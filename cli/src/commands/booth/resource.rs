@@ -7,11 +7,11 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_ops::booth::{cib, config_path};
-use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::dto::resources::{Primitive, Resources};
 use rhapsody_ops::table;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::resource::Restart;
 
 pub fn create(context: &mut Context, words: &[String]) -> Done {
     let ["ip", ip] = words.iter().map(String::as_str).collect::<Vec<_>>()[..] else { return Err(usage()) };
@@ -30,8 +30,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let request =
-        cib::Remove { instance_name: instance(context)?, force_flags: context.force_flags().into() };
+    let request = cib::Remove { instance_name: instance(context)?, force_flags: context.force_flags() };
     context.change(table::BOOTH_REMOVE, &request)
 }
 
@@ -48,7 +47,7 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
     for daemon in found {
         // With its address, which is before it in the group.
         let id = group_of(&resources, &daemon.id).map_or(&daemon.id, |(id, _)| id);
-        context.run("resource.restart", &json!({ "resource_id": id }))?;
+        context.run(rest::RESOURCE_RESTART, &Restart { resource_id: id.clone(), ..Restart::default() })?;
     }
     Ok(())
 }
@@ -63,8 +62,8 @@ pub fn site_address(context: &mut Context) -> Result<String, Failure> {
 
 /// Where no cluster runs here, nothing of it uses the instance.
 pub fn is_used(context: &mut Context, name: &str) -> bool {
-    let answer = context.ask(table::CONFIGURATION_GET.name, &json!({}));
-    let all = answer.ok().and_then(|answer| serde_json::from_value::<Configuration>(answer.result).ok());
+    let answer = context.ask(table::CONFIGURATION_GET, &Default::default());
+    let all = answer.ok().and_then(|answer| table::CONFIGURATION_GET.answer(answer.result).ok());
     let resources = all.and_then(|all| all.resources).unwrap_or_default();
     daemons(&resources, name).next().is_some()
 }

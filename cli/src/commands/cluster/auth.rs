@@ -6,29 +6,30 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_conf::Conf;
-use serde_json::{Map, Value, json};
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::hosts::{Auth, Credentials};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let answer = context.run("cluster.get_corosync_conf", &json!({}))?;
-    let text = answer.as_str().ok_or_else(|| Failure::message("the answer is no corosync.conf"))?;
-    let conf = Conf::parse(text)
+    let text = context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?;
+    let conf = Conf::parse(&text)
         .map_err(|error| Failure::Message(format!("Unable to parse the Corosync configuration: {error}")))?;
     let nodes: Vec<String> = conf.settings().nodes.into_iter().map(|node| node.name).collect();
-    let known = context.run("rhapsody.host.list", &json!({}))?;
+    let known = context.run(rest::HOST_LIST, &Nothing {})?;
     let username = context.options.value("-u").map(str::to_owned).map_or_else(auth::ask_name, Ok)?;
     let password = context.options.value("-p").map(str::to_owned).map_or_else(auth::ask_password, Ok)?;
-    let hosts: Map<String, Value> = nodes
+    let hosts = nodes
         .into_iter()
         .map(|name| {
             // Where a node was reached until now; a new one is reached by its name.
-            let dest_list = known[&name]["dest_list"].as_array().cloned().unwrap_or_default();
-            let host = json!({"username": username, "password": password, "dest_list": dest_list});
+            let dest_list = known.get(&name).map(|host| host.dest_list.clone()).unwrap_or_default();
+            let host = Credentials { username: username.clone(), password: password.clone(), dest_list };
             (name, host)
         })
         .collect();
-    let request = json!({ "hosts": hosts, "force_flags": context.force_flags() });
-    context.run("auth.auth_hosts", &request).map(|_| ())
+    let request = Auth { hosts, force_flags: context.force_flags() };
+    context.run(rest::AUTH_AUTH_HOSTS, &request)
 }

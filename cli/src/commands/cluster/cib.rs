@@ -8,7 +8,8 @@ use crate::grammar;
 use rhapsody_ops::cluster::cib_push::Request;
 use rhapsody_ops::cluster::cib_push::SCOPES;
 use rhapsody_ops::table;
-use serde_json::{Value, json};
+use rhapsody_rest as rest;
+use rhapsody_rest::state::CibOf;
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     let (file, scope, _) = parse(context, words, &["scope"])?;
@@ -31,7 +32,7 @@ pub fn text(context: &mut Context, scope: Option<&str>) -> Result<String, Failur
     text_by(context, scope, Context::run)
 }
 
-type Run = fn(&mut Context, &'static str, &Value) -> Result<Value, Failure>;
+type Run = fn(&mut Context, rest::Call<CibOf, String>, &CibOf) -> Result<String, Failure>;
 
 fn text_by(context: &mut Context, scope: Option<&str>, run: Run) -> Result<String, Failure> {
     if let Some((_, held)) = context.held() {
@@ -48,9 +49,7 @@ fn text_by(context: &mut Context, scope: Option<&str>, run: Run) -> Result<Strin
             None => whole(&text, path),
         };
     }
-    let request = scope.map_or_else(|| json!({}), |scope| json!({ "scope": scope }));
-    let answer = run(context, "rhapsody.cluster.cib", &request)?;
-    Ok(answer.as_str().ok_or_else(|| Failure::message("the answer is no CIB"))?.to_owned())
+    run(context, rest::CLUSTER_CIB, &CibOf { scope: scope.map(str::to_owned) })
 }
 
 pub fn push(context: &mut Context, words: &[String]) -> Done {
@@ -67,7 +66,7 @@ pub fn push(context: &mut Context, words: &[String]) -> Done {
         )));
     }
     let diff_against = against.map(|path| read(&path)).transpose()?;
-    let request = Request { cib, scope, diff_against, force_flags: context.force_flags().into() };
+    let request = Request { cib, scope, diff_against, force_flags: context.force_flags() };
     wait::refuse_on_file(context)?;
     let pushed = context.change(table::CLUSTER_CIB_PUSH, &request)?;
     if pushed && !context.options.has("--dry-run") {

@@ -2,14 +2,15 @@
 
 use crate::Done;
 use crate::context::Context;
-use crate::failure::Failure;
 use crate::grammar::{self, Groups};
 use crate::output::{cmd, json};
 use crate::target_conf;
 use rhapsody_ops::cluster::config::CorosyncConf;
+use rhapsody_ops::cluster::{config_update, uuid};
+use rhapsody_ops::conf;
 use rhapsody_ops::options::Options;
-use serde_json::json;
-
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
 const GROUPS: &[&str] = &["transport", "compression", "crypto", "totem"];
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
@@ -17,13 +18,11 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
         return Err(super::super::usage());
     }
     let format = context.format(&["cmd", "json", "text"])?;
-    let answer = target_conf::run(context, "cluster.get_corosync_conf_struct", &json!({}))?;
+    let conf = target_conf::run(context, conf::CLUSTER_GET_COROSYNC_CONF_STRUCT, &Default::default())?;
     if format == "json" {
-        context.line(json::line(&answer));
+        context.line(json::line(&conf));
         return Ok(());
     }
-    let conf: CorosyncConf = serde_json::from_value(answer)
-        .map_err(|error| Failure::Message(format!("the answer is not understood: {error}")))?;
     if format == "cmd" {
         if conf.quorum_device.is_some() {
             eprintln!("Warning: Quorum device configuration detected but not yet supported by this command.");
@@ -40,27 +39,29 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     if !groups.head.is_empty() {
         return Err(super::super::usage());
     }
-    let mut request = serde_json::Map::new();
-    for group in GROUPS {
-        let pairs = grammar::pairs(&groups.flat(group))?;
-        request.insert(format!("{group}_options"), json!(pairs));
-    }
-    target_conf::run(context, "rhapsody.cluster.config_update", &request).map(|_| ())
+    let of = |group| grammar::pairs(&groups.flat(group));
+    let request = config_update::Request {
+        transport_options: of("transport")?,
+        compression_options: of("compression")?,
+        crypto_options: of("crypto")?,
+        totem_options: of("totem")?,
+    };
+    target_conf::run(context, conf::CLUSTER_CONFIG_UPDATE, &request)
 }
 
 pub fn write(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(super::super::usage());
     }
-    context.run("rhapsody.cluster.config_write", &json!({})).map(|_| ())
+    context.run(rest::CLUSTER_CONFIG_WRITE, &Nothing {})
 }
 
 pub fn uuid_generate(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(super::super::usage());
     }
-    let request = json!({ "force_flags": context.force_flags() });
-    target_conf::run(context, "cluster.generate_cluster_uuid", &request).map(|_| ())
+    let request = uuid::Request { force_flags: context.force_flags() };
+    target_conf::run(context, conf::CLUSTER_GENERATE_CLUSTER_UUID, &request)
 }
 
 fn text(context: &mut Context, conf: &CorosyncConf) {

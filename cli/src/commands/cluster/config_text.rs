@@ -7,7 +7,8 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
 use rhapsody_conf::Conf;
-use serde_json::json;
+use rhapsody_ops::cluster::config_replace;
+use rhapsody_ops::conf;
 
 pub fn get(context: &mut Context, words: &[String]) -> Done {
     let [path] = words else { return Err(usage()) };
@@ -49,8 +50,8 @@ pub fn edit(context: &mut Context, words: &[String]) -> Done {
 
 /// On all nodes, as every change of this file; a running cluster takes it.
 fn replace(context: &mut Context, was: String, text: String) -> Done {
-    let request = json!({ "text": text, "was": was });
-    target_conf::run(context, "rhapsody.cluster.config_replace", &request).map(|_| ())
+    let request = config_replace::Request { text, was };
+    target_conf::run(context, conf::CLUSTER_CONFIG_REPLACE, &request)
 }
 
 fn parse(text: &str) -> Result<Conf, Failure> {

@@ -2,16 +2,16 @@
 
 use crate::Done;
 use crate::context::Context;
-use crate::failure::Failure;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::files::ConfOf;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
-    let answer = match words {
-        [] => context.run("cluster.get_corosync_conf", &json!({}))?,
-        [node] => context.run("rhapsody.cluster.corosync", &json!({ "node": node }))?,
+    let text = match words {
+        [] => context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?,
+        [node] => context.run(rest::CLUSTER_COROSYNC, &ConfOf { node: Some(node.clone()) })?,
         _ => return Err(super::super::usage()),
     };
-    let text = answer.as_str().ok_or_else(|| Failure::message("the answer is no text"))?;
     context.line(text.trim_end());
     Ok(())
 }

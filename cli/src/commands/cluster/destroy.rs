@@ -4,7 +4,8 @@ use crate::Done;
 use crate::commands::confirm;
 use crate::context::Context;
 use crate::failure::Failure;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::cluster::Where;
 use std::io::IsTerminal;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -20,5 +21,5 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !sure && std::io::stdin().is_terminal() && !confirm::answered(&warning)? {
         return Err(Failure::message("destroy was not confirmed, nothing was changed"));
     }
-    context.run("rhapsody.cluster.destroy", &json!({ "all": all })).map(|_| ())
+    context.run(rest::CLUSTER_DESTROY, &Where { all, ..Where::default() })
 }

@@ -36,7 +36,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 /// Of the whole only the difference: what others changed meanwhile stays.
 fn push(context: &mut Context, scope: Option<String>, before: String, edited: String) -> Done {
     let diff_against = if scope.is_none() { Some(before) } else { None };
-    let request = Request { cib: edited, scope, diff_against, force_flags: context.force_flags().into() };
+    let request = Request { cib: edited, scope, diff_against, force_flags: context.force_flags() };
     if context.change(table::CLUSTER_CIB_PUSH, &request)? {
         eprintln!("CIB updated");
     }

@@ -7,47 +7,52 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
 use base64::Engine as _;
-use serde_json::{Value, json};
+use rhapsody_ops::cluster::rename;
+use rhapsody_ops::conf;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::files::{Authkey, Everywhere};
 
 pub fn sync(context: &mut Context, words: &[String]) -> Done {
     no_words(words)?;
-    context.run("rhapsody.cluster.sync", &json!({ "force_flags": context.force_flags() })).map(|_| ())
+    context.run(rest::CLUSTER_SYNC, &Everywhere { force_flags: context.force_flags() })
 }
 
 pub fn reload(context: &mut Context, words: &[String]) -> Done {
     no_words(words)?;
-    context.run("cluster.reload_corosync_conf", &json!({})).map(|_| ())
+    context.run(rest::CLUSTER_RELOAD_COROSYNC_CONF, &Nothing {})
 }
 
 pub fn kill(context: &mut Context, words: &[String]) -> Done {
     no_words(words)?;
-    context.run("rhapsody.cluster.kill", &json!({})).map(|_| ())
+    context.run(rest::CLUSTER_KILL, &Nothing {})
 }
 
 pub fn authkey(context: &mut Context, words: &[String]) -> Done {
     let key = match words {
-        [] => Value::Null,
+        [] => None,
         [path] => {
             let bytes = std::fs::read(path)
                 .map_err(|error| Failure::Message(format!("Unable to read the authkey '{path}': {error}")))?;
-            Value::String(base64::engine::general_purpose::STANDARD.encode(bytes))
+            Some(base64::engine::general_purpose::STANDARD.encode(bytes))
         }
         _ => return Err(usage()),
     };
-    let request = json!({ "key": key, "force_flags": context.force_flags() });
-    context.run("rhapsody.cluster.authkey", &request).map(|_| ())
+    let request = Authkey { key, force_flags: context.force_flags() };
+    context.run(rest::CLUSTER_AUTHKEY, &request)
 }
 
 pub fn rename(context: &mut Context, words: &[String]) -> Done {
     let [name] = words else { return Err(usage()) };
-    let request = json!({ "new_name": name, "force_flags": context.force_flags() });
-    target_conf::run(context, "cluster.rename", &request).map(|_| ())
+    let request = rename::Cluster { new_name: name.clone(), force_flags: context.force_flags() };
+    target_conf::run(context, conf::CLUSTER_RENAME, &request)
 }
 
 pub fn rename_node(context: &mut Context, words: &[String]) -> Done {
     let [old, new] = words else { return Err(usage()) };
-    let request = json!({ "old_name": old, "new_name": new, "force_flags": context.force_flags() });
-    target_conf::run(context, "cluster.rename_node_corosync", &request).map(|_| ())
+    let request =
+        rename::Node { old_name: old.clone(), new_name: new.clone(), force_flags: context.force_flags() };
+    target_conf::run(context, conf::CLUSTER_RENAME_NODE_COROSYNC, &request)
 }
 
 fn no_words(words: &[String]) -> Done {

@@ -5,27 +5,25 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
 use crate::target_conf;
-use serde_json::json;
+use rhapsody_ops::cluster::link;
+use rhapsody_ops::conf;
 
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let (addresses, options) = described(words)?;
     if addresses.is_empty() {
         return Err(super::super::usage());
     }
-    let request = json!({
-        "node_addr_map": addresses,
-        "link_options": options,
-        "force_flags": context.force_flags(),
-    });
-    target_conf::run(context, "rhapsody.cluster.link_add", &request).map(|_| ())
+    let request =
+        link::Add { node_addr_map: addresses, link_options: options, force_flags: context.force_flags() };
+    target_conf::run(context, conf::CLUSTER_LINK_ADD, &request)
 }
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(super::super::usage());
     }
-    let request = json!({ "linknumber_list": words });
-    target_conf::run(context, "rhapsody.cluster.link_remove", &request).map(|_| ())
+    let request = link::Remove { linknumber_list: words.to_vec() };
+    target_conf::run(context, conf::CLUSTER_LINK_REMOVE, &request)
 }
 
 pub fn update(context: &mut Context, words: &[String]) -> Done {
@@ -34,13 +32,13 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     if addresses.is_empty() && options.is_empty() {
         return Err(super::super::usage());
     }
-    let request = json!({
-        "linknumber": number,
-        "node_addr_map": addresses,
-        "link_options": options,
-        "force_flags": context.force_flags(),
-    });
-    target_conf::run(context, "rhapsody.cluster.link_update", &request).map(|_| ())
+    let request = link::Update {
+        linknumber: number.clone(),
+        node_addr_map: addresses,
+        link_options: options,
+        force_flags: context.force_flags(),
+    };
+    target_conf::run(context, conf::CLUSTER_LINK_UPDATE, &request)
 }
 
 /// `<node>=<address>... [options <name>=<value>...]`

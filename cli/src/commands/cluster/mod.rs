@@ -22,10 +22,6 @@ use super::{Noun, Verb, pcsd, status};
 pub use cib::whole_text as cib_text;
 pub use verify::{dropped, problems};
 
-use crate::context::Context;
-use crate::failure::Failure;
-use serde_json::Value;
-
 pub const NOUN: Noun = Noun {
     name: "cluster",
     about: "Configure cluster options and nodes",
@@ -384,12 +380,3 @@ pub const NOUN: Noun = Noun {
         },
     ],
 };
-
-/// `--wait` as pcsd takes it: false, true or seconds.
-fn wait(context: &Context) -> Result<Value, Failure> {
-    Ok(match context.wait_seconds()? {
-        None => Value::Bool(false),
-        Some(0) => Value::Bool(true),
-        Some(seconds) => seconds.into(),
-    })
-}

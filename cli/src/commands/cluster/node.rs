@@ -6,9 +6,10 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups};
 use crate::target_conf;
-use rhapsody_ops::cluster::{node_guest, node_remote, rename_cib};
-use rhapsody_ops::table;
-use serde_json::json;
+use rhapsody_ops::cluster::{node_guest, node_remote, nodes, rename_cib, setup};
+use rhapsody_ops::{conf, table};
+use rhapsody_rest as rest;
+use rhapsody_rest::cluster::{AddNodes, ClearNode};
 
 pub fn add_remote(context: &mut Context, words: &[String]) -> Done {
     let [name, rest @ ..] = words else { return Err(usage()) };
@@ -25,7 +26,7 @@ pub fn add_remote(context: &mut Context, words: &[String]) -> Done {
         meta_attributes: grammar::pairs(&groups.flat("meta"))?,
         instance_attributes: grammar::pairs(&groups.head)?,
         use_default_operations: Some(!context.options.has("--no-default-ops")),
-        force_flags: context.force_flags().into(),
+        force_flags: context.force_flags(),
     };
     wait::refuse_on_file(context)?;
     context.change(table::CLUSTER_NODE_ADD_REMOTE, &request)
@@ -33,8 +34,7 @@ pub fn add_remote(context: &mut Context, words: &[String]) -> Done {
 
 pub fn remove_remote(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(usage()) };
-    let request =
-        node_remote::Remove { node_identifier: node.clone(), force_flags: context.force_flags().into() };
+    let request = node_remote::Remove { node_identifier: node.clone(), force_flags: context.force_flags() };
     context.change(table::CLUSTER_NODE_REMOVE_REMOTE, &request)
 }
 
@@ -44,7 +44,7 @@ pub fn add_guest(context: &mut Context, words: &[String]) -> Done {
         node_name: name.clone(),
         resource_id: resource.clone(),
         options: grammar::pairs(options)?,
-        force_flags: context.force_flags().into(),
+        force_flags: context.force_flags(),
     };
     wait::refuse_on_file(context)?;
     context.change(table::CLUSTER_NODE_ADD_GUEST, &request)
@@ -52,8 +52,7 @@ pub fn add_guest(context: &mut Context, words: &[String]) -> Done {
 
 pub fn remove_guest(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(usage()) };
-    let request =
-        node_guest::Remove { node_identifier: node.clone(), force_flags: context.force_flags().into() };
+    let request = node_guest::Remove { node_identifier: node.clone(), force_flags: context.force_flags() };
     wait::refuse_on_file(context)?;
     context.change(table::CLUSTER_NODE_REMOVE_GUEST, &request)
 }
@@ -64,7 +63,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     let mut addresses = Vec::new();
     for option in options {
         match option.strip_prefix("addr=") {
-            Some(address) => addresses.push(address),
+            Some(address) => addresses.push(address.to_owned()),
             None => {
                 let text = format!("invalid node option '{option}', allowed options are: 'addr'");
                 return Err(Failure::Message(text));
@@ -74,35 +73,41 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     if context.options.has("--wait") && !context.options.has("--start") {
         return Err(Failure::message("Cannot specify '--wait' without specifying '--start'"));
     }
-    let node = match addresses.is_empty() {
-        true => json!({ "name": name }),
-        false => json!({ "name": name, "addrs": addresses }),
-    };
-    let mut request = json!({ "nodes": [node], "force_flags": context.force_flags() });
+    let nodes = vec![setup::Node { name: name.clone(), addrs: (!addresses.is_empty()).then_some(addresses) }];
+    let force_flags = context.force_flags();
     if context.options.has("--dry-run") {
-        return target_conf::run(context, "rhapsody.cluster.node_add", &request).map(|_| ());
+        return target_conf::run(context, conf::CLUSTER_NODE_ADD, &nodes::Add { nodes, force_flags });
     }
-    request["wait"] = super::wait(context)?;
-    request["start"] = context.options.has("--start").into();
-    request["enable"] = context.options.has("--enable").into();
-    context.run("cluster.add_nodes", &request).map(|_| ())
+    let request = AddNodes {
+        nodes,
+        wait: context.wait()?,
+        start: context.options.has("--start"),
+        enable: context.options.has("--enable"),
+        no_watchdog_validation: false,
+        force_flags,
+    };
+    context.run(rest::CLUSTER_ADD_NODES, &request)
 }
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    let request = json!({ "node_list": words, "force_flags": context.force_flags() });
+    let request = nodes::Remove { node_list: words.to_vec(), force_flags: context.force_flags() };
     if context.options.has("--dry-run") {
-        return target_conf::run(context, "rhapsody.cluster.node_remove", &request).map(|_| ());
+        return target_conf::run(context, conf::CLUSTER_NODE_REMOVE, &request);
     }
-    context.run("cluster.remove_nodes", &request).map(|_| ())
+    context.run(rest::CLUSTER_REMOVE_NODES, &request)
 }
 
 pub fn clear(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(usage()) };
-    let request = json!({ "node_name": node, "allow_clear_cluster_node": context.options.force() });
-    context.run("cluster.node_clear", &request).map(|_| ())
+    let request = ClearNode {
+        node_name: node.clone(),
+        allow_clear_cluster_node: context.options.force(),
+        ..ClearNode::default()
+    };
+    context.run(rest::CLUSTER_NODE_CLEAR, &request)
 }
 
 pub fn rename_cib(context: &mut Context, words: &[String]) -> Done {
@@ -110,7 +115,7 @@ pub fn rename_cib(context: &mut Context, words: &[String]) -> Done {
     let request = rename_cib::Request {
         old_name: old.clone(),
         new_name: new.clone(),
-        force_flags: context.force_flags().into(),
+        force_flags: context.force_flags(),
     };
     context.change(table::CLUSTER_RENAME_NODE_CIB, &request)
 }

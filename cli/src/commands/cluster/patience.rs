@@ -6,8 +6,9 @@ use crate::options::Options;
 use crate::target_live::LiveTarget;
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
+use rhapsody_rest as rest;
+use rhapsody_rest::state::CibOf;
 use rhapsody_status::Status;
-use serde_json::json;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
 use std::time::Duration;
@@ -39,8 +40,8 @@ fn tell(options: &Options, ended: &Receiver<()>) {
 }
 
 fn status(options: &Options) -> Option<Status> {
-    let answer = LiveTarget::new(options).ok()?.run_command("rhapsody.cluster.cib", json!({})).ok()?;
-    let cib = Cib::parse(answer.result.as_str()?).ok()?;
+    let answer = LiveTarget::new(options).ok()?.ask(rest::CLUSTER_CIB, &CibOf::default()).ok()?;
+    let cib = Cib::parse(&rest::CLUSTER_CIB.answer(answer.result).ok()?).ok()?;
     Some(Status::new(&cib, unix_seconds() as i64))
 }
 

@@ -2,12 +2,14 @@
 
 use crate::Done;
 use crate::commands::config::tarball;
+use crate::commands::log::since_1970;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_file::now;
 use rhapsody_cib::time::parse_local;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::journal::ReportOf;
 use std::path::Path;
 
 const DAY_S: i64 = 86_400;
@@ -28,9 +30,13 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let force = context.options.force();
     tarball::check_free(&path, force)?;
     let folder = Path::new(path.trim_end_matches(".tar.bz2")).file_name().unwrap_or_default();
-    let request = json!({ "from": from, "to": to, "folder": folder.to_string_lossy() });
-    let answer = context.run("rhapsody.cluster.report", &request)?;
-    tarball::write(&path, &tarball::decode(answer.as_str())?, force)?;
+    let request = ReportOf {
+        from: since_1970(from),
+        to: since_1970(to),
+        folder: folder.to_string_lossy().into_owned(),
+    };
+    let answer = context.run(rest::CLUSTER_REPORT, &request)?;
+    tarball::write(&path, &tarball::decode(&answer)?, force)?;
     eprintln!("The report is in '{path}'; its configuration is shown without passwords and keys");
     Ok(())
 }

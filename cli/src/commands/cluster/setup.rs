@@ -5,7 +5,10 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups};
 use crate::target_conf;
-use serde_json::{Map, Value, json};
+use rhapsody_ops::cluster::setup::{Node, Request};
+use rhapsody_ops::conf;
+use rhapsody_rest as rest;
+use rhapsody_rest::cluster::Setup;
 
 pub const USAGE: &str = "<cluster name> (<node name> [addr=<node address>]...)...
     [transport knet|udp|udpu [<transport options>] [link <link options>]...
@@ -45,11 +48,10 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         words.insert(0, name);
     }
     let mut request = request(&words)?;
-    request.insert("force_flags".to_owned(), json!(context.force_flags()));
-    let no_uuid = context.options.has("--no-cluster-uuid");
-    request.insert("no_cluster_uuid".to_owned(), Value::Bool(no_uuid));
+    request.force_flags = context.force_flags();
+    request.no_cluster_uuid = context.options.has("--no-cluster-uuid");
     if let Some(path) = context.options.value("--corosync_conf").map(str::to_owned) {
-        return to_file(context, &request, &path);
+        return to_file(context, &request.file(), &path);
     }
     if context.options.has("--overwrite") {
         let text = "Cannot specify '--overwrite' when '--corosync_conf' is not specified";
@@ -61,15 +63,14 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if context.options.has("--wait") && !context.options.has("--start") {
         return Err(Failure::message("Cannot specify '--wait' without specifying '--start'"));
     }
-    request.insert("wait".to_owned(), super::wait(context)?);
-    for (name, option) in [("start", "--start"), ("enable", "--enable")] {
-        request.insert(name.to_owned(), Value::Bool(context.options.has(option)));
-    }
-    context.run("cluster.setup", &request).map(|_| ())
+    request.wait = context.wait()?;
+    request.start = context.options.has("--start");
+    request.enable = context.options.has("--enable");
+    context.run(rest::CLUSTER_SETUP, &request)
 }
 
 /// Only makes corosync.conf: no host is asked for anything.
-fn to_file(context: &mut Context, request: &Map<String, Value>, path: &str) -> Done {
+fn to_file(context: &mut Context, request: &Request, path: &str) -> Done {
     const LIVE: &[&str] = &["--enable", "--no-keys-sync", "--start", "--wait"];
     if LIVE.iter().any(|option| context.options.has(option)) {
         let names: Vec<String> = LIVE.iter().map(|option| format!("'{option}'")).collect();
@@ -80,38 +81,36 @@ fn to_file(context: &mut Context, request: &Map<String, Value>, path: &str) -> D
     }
     if !context.options.has("--overwrite") && std::path::Path::new(path).exists() {
         // What is wrong with the request is worth telling first.
-        target_conf::check_new(context, "rhapsody.cluster.setup_file", request)?;
+        target_conf::check_new(context, conf::CLUSTER_SETUP_FILE, request)?;
         return Err(Failure::Message(format!(
             "Corosync configuration file '{path}' already exists, use --overwrite to overwrite existing file(s)"
         )));
     }
-    target_conf::run_new(context, "rhapsody.cluster.setup_file", request, path).map(|_| ())
+    target_conf::run_new(context, conf::CLUSTER_SETUP_FILE, request, path)
 }
 
 /// The request of `cluster.setup` but for what the options say.
-fn request(words: &[String]) -> Result<Map<String, Value>, Failure> {
+fn request(words: &[String]) -> Result<Setup, Failure> {
     let groups = Groups::split(words, &["transport", "totem", "quorum"]);
     groups.once(&["transport", "totem", "quorum"])?;
     let [name, nodes @ ..] = groups.head.as_slice() else { return Err(super::super::usage()) };
     if nodes.is_empty() {
         return Err(super::super::usage());
     }
-    let mut request = Map::new();
-    request.insert("cluster_name".to_owned(), Value::String(name.clone()));
-    request.insert("nodes".to_owned(), Value::Array(parse_nodes(nodes)?));
+    let mut request = Setup { cluster_name: name.clone(), nodes: parse_nodes(nodes)?, ..Setup::default() };
     if groups.has("transport") {
         transport(&groups.flat("transport"), &mut request)?;
     }
-    for keyword in ["totem", "quorum"] {
-        if groups.has(keyword) {
-            let pairs = grammar::pairs(&groups.flat(keyword))?;
-            request.insert(format!("{keyword}_options"), json!(pairs));
-        }
-    }
+    request.totem_options = options_after(&groups, "totem")?;
+    request.quorum_options = options_after(&groups, "quorum")?;
     Ok(request)
 }
 
-fn transport(words: &[String], request: &mut Map<String, Value>) -> Result<(), Failure> {
+fn options_after(groups: &Groups, keyword: &str) -> Result<Option<grammar::Pairs>, Failure> {
+    groups.has(keyword).then(|| grammar::pairs(&groups.flat(keyword))).transpose()
+}
+
+fn transport(words: &[String], request: &mut Setup) -> Result<(), Failure> {
     let groups = Groups::split(words, &["link", "compression", "crypto"]);
     let [kind, options @ ..] = groups.head.as_slice() else {
         return Err(Failure::message("Transport type not defined; write transport knet, udp or udpu"));
@@ -121,27 +120,15 @@ fn transport(words: &[String], request: &mut Map<String, Value>) -> Result<(), F
             "transport needs a type before '{kind}': write transport knet {kind}"
         )));
     }
-    request.insert("transport_type".to_owned(), Value::String(kind.clone()));
-    if !options.is_empty() {
-        request.insert("transport_options".to_owned(), json!(grammar::pairs(options)?));
-    }
-    let mut links = Vec::new();
-    for link in groups.each("link") {
-        links.push(json!(grammar::pairs(link)?));
-    }
-    if !links.is_empty() {
-        request.insert("link_list".to_owned(), Value::Array(links));
-    }
-    for keyword in ["compression", "crypto"] {
-        if groups.has(keyword) {
-            let pairs = grammar::pairs(&groups.flat(keyword))?;
-            request.insert(format!("{keyword}_options"), json!(pairs));
-        }
-    }
+    request.transport_type = Some(kind.clone());
+    request.transport_options = Some(grammar::pairs(options)?);
+    request.link_list = Some(groups.each("link").map(grammar::pairs).collect::<Result<_, _>>()?);
+    request.compression_options = options_after(&groups, "compression")?;
+    request.crypto_options = options_after(&groups, "crypto")?;
     Ok(())
 }
 
-fn parse_nodes(words: &[String]) -> Result<Vec<Value>, Failure> {
+fn parse_nodes(words: &[String]) -> Result<Vec<Node>, Failure> {
     let mut nodes: Vec<(String, Vec<String>)> = Vec::new();
     for word in words {
         match (word.split_once('='), nodes.last_mut()) {
@@ -158,19 +145,18 @@ fn parse_nodes(words: &[String]) -> Result<Vec<Value>, Failure> {
     }
     Ok(nodes
         .into_iter()
-        .map(|(name, addrs)| match addrs.is_empty() {
-            true => json!({ "name": name }),
-            false => json!({ "name": name, "addrs": addrs }),
-        })
+        .map(|(name, addrs)| Node { name, addrs: (!addrs.is_empty()).then_some(addrs) })
         .collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::{Value, json};
 
     fn parse(line: &str) -> Result<Value, Failure> {
-        request(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>()).map(Value::Object)
+        request(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
+            .map(|setup| json!(setup.file()))
     }
 
     #[test]
@@ -184,13 +170,16 @@ mod tests {
             request,
             json!({
                 "cluster_name": "linuxha",
-                "nodes": [{"name": "n1", "addrs": ["10.0.0.1", "10.1.0.1"]}, {"name": "n2"}],
+                "nodes": [{"name": "n1", "addrs": ["10.0.0.1", "10.1.0.1"]}, {"name": "n2", "addrs": null}],
                 "transport_type": "knet",
                 "transport_options": {"ip_version": "ipv4"},
                 "link_list": [{"mcastport": "5405"}, {"linknumber": "1"}],
                 "crypto_options": {"cipher": "aes256", "hash": "sha256"},
                 "totem_options": {"token": "1000"},
                 "quorum_options": {"wait_for_all": "1"},
+                "compression_options": {},
+                "no_cluster_uuid": false,
+                "force_flags": [],
             })
         );
     }

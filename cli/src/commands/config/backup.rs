@@ -5,7 +5,8 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
 use std::io::{self, IsTerminal, Write};
 
 const ENDING: &str = ".tar.bz2";
@@ -25,8 +26,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         }
         None => {}
     }
-    let answer = context.run("rhapsody.config.backup", &json!({}))?;
-    let bytes = decode(answer.as_str())?;
+    let answer = context.run(rest::CONFIG_BACKUP, &Nothing {})?;
+    let bytes = decode(&answer)?;
     match path {
         Some(path) => write(&path, &bytes, force),
         None => io::stdout()

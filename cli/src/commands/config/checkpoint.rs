@@ -11,31 +11,22 @@ use crate::target_file::FileTarget;
 use rhapsody_cib::{Cib, Version};
 use rhapsody_ops::cluster::cib_push::Request;
 use rhapsody_ops::table;
-use serde::Deserialize;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::files::{Checkpoint, CheckpointOf};
 use similar::{Algorithm, ChangeTag, capture_diff_slices};
-
-#[derive(Deserialize)]
-struct Found {
-    checkpoints: Vec<Checkpoint>,
-}
-
-#[derive(Deserialize)]
-struct Checkpoint {
-    number: u64,
-    written: i64,
-}
 
 pub fn list(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let found: Found = context.get("rhapsody.config.checkpoints", &json!({}))?;
+    let found = context.run(rest::CONFIG_CHECKPOINTS, &Nothing {})?;
     if found.checkpoints.is_empty() {
         eprintln!("No checkpoints available");
     }
     for Checkpoint { number, written } in found.checkpoints {
-        context.line(format!("checkpoint {number}: date {}", rhapsody_cib::time::format_local(written)));
+        context
+            .line(format!("checkpoint {number}: date {}", rhapsody_cib::time::format_local(written as i64)));
     }
     Ok(())
 }
@@ -91,8 +82,7 @@ fn checkpoint(context: &mut Context, word: &str) -> Result<String, Failure> {
             "'{word}' is not the number of a checkpoint, 'rhapsody config checkpoint' lists them"
         ))
     })?;
-    let found = context.run_on_node("rhapsody.config.checkpoint", json!({ "number": number }))?;
-    found.as_str().map(str::to_owned).ok_or_else(|| Failure::message("the answer is no CIB"))
+    context.run_on_node(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })
 }
 
 fn parse(text: &str) -> Result<Cib, Failure> {

@@ -5,7 +5,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::files::Restore;
 use std::io::Read;
 
 /// No backup is longer; the daemon has a bound of its own for what it takes.
@@ -24,8 +25,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("unable to read the tarball: empty file"));
     }
     let local = context.options.has("--local");
-    let request = json!({ "tarball": BASE64_STANDARD.encode(tarball), "local": local });
-    context.run("rhapsody.config.restore", &request).map(|_| ())
+    let request = Restore { tarball: BASE64_STANDARD.encode(tarball), local };
+    context.run(rest::CONFIG_RESTORE, &request)
 }
 
 fn read(from: impl Read) -> std::io::Result<Vec<u8>> {

@@ -11,7 +11,8 @@ use crate::target_conf;
 use rhapsody_conf::{Conf, Section};
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::dto::resources::Resources;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
 
 /// Options of the quorum that people set.
 const QUORUM: &[&str] =
@@ -71,8 +72,8 @@ fn titled(title: &str, lines: Vec<String>) -> Vec<String> {
 fn corosync(context: &mut Context) -> Result<Option<Conf>, Failure> {
     let named = context.options.value("--corosync_conf").map(str::to_owned);
     if !context.options.has("-f") && named.is_none() {
-        let answer = context.run("cluster.get_corosync_conf", &json!({}))?;
-        return Ok(answer.as_str().and_then(|text| Conf::parse(text).ok()));
+        let answer = context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?;
+        return Ok(Conf::parse(&answer).ok());
     }
     match named {
         Some(path) => target_conf::read(&path).map(Some),

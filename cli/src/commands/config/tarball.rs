@@ -9,10 +9,8 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 /// A tarball of an answer.
-pub fn decode(answer: Option<&str>) -> Result<Vec<u8>, Failure> {
-    answer
-        .and_then(|text| BASE64_STANDARD.decode(text).ok())
-        .ok_or_else(|| Failure::message("the answer is no tarball"))
+pub fn decode(answer: &str) -> Result<Vec<u8>, Failure> {
+    BASE64_STANDARD.decode(answer).map_err(|_| Failure::message("the answer is no tarball"))
 }
 
 /// Nothing that is there is lost.

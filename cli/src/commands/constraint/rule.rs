@@ -7,7 +7,6 @@ use crate::context::Context;
 use rhapsody_ops::constraint::rule::Request;
 use rhapsody_ops::constraint::set::Options;
 use rhapsody_ops::table;
-use rhapsody_ops::work::ForceFlags;
 
 const OPTIONS: &[&str] = &["id", "role", "score", "score-attribute", "resource-discovery", "constraint-id"];
 
@@ -38,7 +37,7 @@ pub fn run(context: &mut Context, resource: &str, words: &[String]) -> Done {
         rule: rule.join(" "),
         rule_options,
         constraint_options,
-        force_flags: ForceFlags::from(context.force_flags()),
+        force_flags: context.force_flags(),
     };
     context.change(table::CONSTRAINT_LOCATION_CREATE_WITH_RULE, &request)
 }

@@ -4,8 +4,10 @@ use super::{Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
-use serde::Deserialize;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::dr::{Role, SetSite, SiteStatus, Sites};
+use rhapsody_rest::state::StatusOf;
 
 pub const NOUN: Noun = Noun {
     name: "dr",
@@ -42,46 +44,25 @@ pub const NOUN: Noun = Noun {
     ],
 };
 
-#[derive(Deserialize)]
-struct Sites {
-    local: Local,
-    remote_sites: Vec<Site>,
-}
-
-#[derive(Deserialize)]
-struct Local {
-    role: String,
-}
-
-#[derive(Deserialize)]
-struct Site {
-    role: String,
-    nodes: Vec<Node>,
-}
-
-#[derive(Deserialize)]
-struct Node {
-    name: String,
-}
-
-/// `PRIMARY` as people write it.
-fn capital(role: &str) -> String {
-    let (first, rest) = role.split_at(role.len().min(1));
-    format!("{}{}", first.to_uppercase(), rest.to_lowercase())
+fn word(role: Role) -> &'static str {
+    match role {
+        Role::Primary => "Primary",
+        Role::Recovery => "Recovery",
+    }
 }
 
 fn config(context: &mut Context, words: &[String]) -> Done {
     none(words)?;
-    let sites: Sites = context.get("rhapsody.dr.config", &json!({}))?;
+    let sites = context.run(rest::DR_CONFIG, &Nothing {})?;
     lines(&sites).iter().for_each(|line| context.line(line));
     Ok(())
 }
 
 fn lines(sites: &Sites) -> Vec<String> {
-    let mut lines = vec!["Local site:".to_owned(), format!("  Role: {}", capital(&sites.local.role))];
+    let mut lines = vec!["Local site:".to_owned(), format!("  Role: {}", word(sites.local.role))];
     for site in &sites.remote_sites {
         lines.push("Remote site:".to_owned());
-        lines.push(format!("  Role: {}", capital(&site.role)));
+        lines.push(format!("  Role: {}", word(site.role)));
         lines.push("  Nodes:".to_owned());
         let mut names: Vec<&str> = site.nodes.iter().map(|node| node.name.as_str()).collect();
         names.sort_unstable();
@@ -90,34 +71,22 @@ fn lines(sites: &Sites) -> Vec<String> {
     lines
 }
 
-#[derive(Deserialize)]
-struct Both {
-    local: Text,
-    remote: Vec<Text>,
-}
-
-#[derive(Deserialize)]
-struct Text {
-    role: String,
-    text: Option<String>,
-}
-
 /// The exit code is 2 when a site did not tell its status.
 fn status(context: &mut Context, words: &[String]) -> Done {
     none(words)?;
-    let request = json!({
-        "full": context.options.has("--full"),
-        "hide_inactive": context.options.has("--hide-inactive"),
-    });
-    let both: Both = context.get("rhapsody.dr.status", &request)?;
+    let request = StatusOf {
+        full: context.options.has("--full"),
+        hide_inactive: context.options.has("--hide-inactive"),
+    };
+    let both = context.run(rest::DR_STATUS, &request)?;
     let mut all = true;
     let sites =
         std::iter::once(("Local", &both.local)).chain(both.remote.iter().map(|site| ("Remote", site)));
-    for (at, (place, Text { role, text })) in sites.enumerate() {
+    for (at, (place, SiteStatus { role, text })) in sites.enumerate() {
         if at > 0 {
             context.line("\n");
         }
-        context.line(format!("--- {place} cluster - {} site ---", capital(role)));
+        context.line(format!("--- {place} cluster - {} site ---", word(*role)));
         all &= text.is_some();
         context.line(
             text.as_deref().unwrap_or("Error: Unable to get status of the cluster from any node").trim_end(),
@@ -128,12 +97,12 @@ fn status(context: &mut Context, words: &[String]) -> Done {
 
 fn set_recovery_site(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(usage()) };
-    context.run("rhapsody.dr.set_recovery_site", &json!({ "node": node })).map(|_| ())
+    context.run(rest::DR_SET_RECOVERY_SITE, &SetSite { node: node.clone() })
 }
 
 fn destroy(context: &mut Context, words: &[String]) -> Done {
     none(words)?;
-    context.run("rhapsody.dr.destroy", &json!({})).map(|_| ())
+    context.run(rest::DR_DESTROY, &Nothing {})
 }
 
 fn none(words: &[String]) -> Done {
@@ -143,6 +112,7 @@ fn none(words: &[String]) -> Done {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn sites_are_shown_as_pcs_shows_them() {
@@ -151,6 +121,5 @@ mod tests {
         let sites: Sites = serde_json::from_value(sites).unwrap();
         let shown = "Local site:\n  Role: Primary\nRemote site:\n  Role: Recovery\n  Nodes:\n    n3\n    n4";
         assert_eq!(lines(&sites).join("\n"), shown);
-        assert_eq!(capital(""), "");
     }
 }

@@ -7,7 +7,8 @@ use crate::failure::Failure;
 use crate::live::known_hosts::{self, Host};
 use crate::live::{self, LiveError};
 use indexmap::IndexMap;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::hosts::{Addresses, Auth, AuthToken, Credentials};
 use std::io::{BufRead, IsTerminal, Write};
 
 pub type Hosts = IndexMap<String, Vec<Destination>>;
@@ -28,15 +29,15 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     };
     // Root authenticates the machine: pcsd keeps the tokens and shares them within the cluster.
     if live::is_root() && context.options.value("--host").is_none() {
-        let hosts: serde_json::Map<_, _> = hosts
-            .iter()
+        let hosts = hosts
+            .into_iter()
             .map(|(name, dest_list)| {
-                let host = json!({"username": username, "password": password, "dest_list": dest_list});
-                (name.clone(), host)
+                let host = Credentials { username: username.clone(), password: password.clone(), dest_list };
+                (name, host)
             })
             .collect();
-        let request = json!({ "hosts": hosts, "force_flags": context.force_flags() });
-        return context.run("auth.auth_hosts", &request).map(|_| ());
+        let request = Auth { hosts, force_flags: context.force_flags() };
+        return context.run(rest::AUTH_AUTH_HOSTS, &request);
     }
     as_user(&hosts, &username, &password, context.options.force())
 }
@@ -46,10 +47,12 @@ fn with_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
     if !live::is_root() || context.options.value("--host").is_some() {
         return Err(Failure::message("--token is for root, who authenticates this machine"));
     }
-    let hosts: serde_json::Map<_, _> =
-        hosts.iter().map(|(name, dest_list)| (name.clone(), json!({ "dest_list": dest_list }))).collect();
-    let request = json!({ "hosts": hosts, "token": token });
-    context.run("rhapsody.host.auth_token", &request).map(|_| ())
+    let hosts = hosts
+        .iter()
+        .map(|(name, dest_list)| (name.clone(), Addresses { dest_list: dest_list.clone() }))
+        .collect();
+    let request = AuthToken { hosts, token: token.to_owned() };
+    context.run(rest::HOST_AUTH_TOKEN, &request)
 }
 
 /// Another user gets tokens of his own, in his own file.

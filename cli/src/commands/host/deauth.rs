@@ -4,14 +4,15 @@ use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::live::{self, LiveError, known_hosts};
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::hosts::Deauth;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.iter().any(|word| word.contains('=')) {
         return Err(super::super::usage());
     }
     if live::is_root() && context.options.value("--host").is_none() {
-        return context.run("rhapsody.host.deauth", &json!({ "hosts": words })).map(|_| ());
+        return context.run(rest::HOST_DEAUTH, &Deauth { hosts: words.to_vec() });
     }
     let told = |e: LiveError| Failure::Message(e.to_string());
     let mut file = known_hosts::load().map_err(told)?;

@@ -71,7 +71,7 @@ fn change(context: &mut Context, request: &Request, utilization: bool) -> Done {
         context.change(table::NODE_UTILIZATION, request)?;
         return Ok(());
     }
-    let answer = context.ask(table::NODE_ATTRIBUTE.name, request)?;
+    let answer = context.ask(table::NODE_ATTRIBUTE, request)?;
     let absent = answer.reports.iter().any(|report| report.message.code == "ATTRIBUTE_DOES_NOT_EXIST");
     crate::output::reports::tell(&answer.reports, false);
     match (answer.done, absent) {

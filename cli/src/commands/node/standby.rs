@@ -6,7 +6,8 @@ use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_ops::node::standby::{MaintenanceAll, MaintenanceList, StandbyAll, StandbyList};
 use rhapsody_ops::table;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
 
 pub fn run(context: &mut Context, words: &[String], attribute: &str, on: bool) -> Done {
     let all = context.options.has("--all");
@@ -39,10 +40,5 @@ pub fn run(context: &mut Context, words: &[String], attribute: &str, on: bool) -
 
 /// Without a name the node that is asked is meant.
 fn own_name(context: &mut Context) -> Result<String, Failure> {
-    let members = context.run("rhapsody.core.members", &json!({}))?;
-    let local =
-        members.get("local").or_else(|| members.pointer("/members/local")).and_then(|name| name.as_str());
-    local
-        .map(str::to_owned)
-        .ok_or_else(|| Failure::message("the name of this node is not known, please name the node"))
+    Ok(context.run(rest::CORE_MEMBERS, &Nothing {})?.local)
 }

@@ -4,7 +4,9 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::hosts::CertKey;
 
 pub fn certkey(context: &mut Context, words: &[String]) -> Done {
     let [certificate, key] = words else { return Err(usage()) };
@@ -12,12 +14,9 @@ pub fn certkey(context: &mut Context, words: &[String]) -> Done {
         std::fs::read_to_string(path)
             .map_err(|error| Failure::Message(format!("Unable to read file '{path}': {error}")))
     };
-    let request = json!({
-        "certificate": read(certificate)?,
-        "key": read(key)?,
-        "force_flags": context.force_flags(),
-    });
-    context.run("rhapsody.pcsd.certkey", &request)?;
+    let request =
+        CertKey { certificate: read(certificate)?, key: read(key)?, force_flags: context.force_flags() };
+    context.run(rest::PCSD_CERTKEY, &request)?;
     eprintln!("Certificate and key updated");
     Ok(())
 }
@@ -26,5 +25,5 @@ pub fn sync(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    context.run("rhapsody.pcsd.sync_certificates", &json!({})).map(|_| ())
+    context.run(rest::PCSD_SYNC_CERTIFICATES, &Nothing {})
 }

@@ -4,11 +4,12 @@ mod certificate;
 mod tokens;
 
 use super::{Noun, Verb};
+use rhapsody_rest as rest;
+use rhapsody_rest::hosts::PcsdStatus;
 
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
-use serde_json::{Value, json};
 pub use tokens::read_token;
 
 pub const NOUN: Noun = Noun {
@@ -57,14 +58,9 @@ pub const NOUN: Noun = Noun {
 
 /// Also `status pcsd`. The exit code is 2 when any node is not fine, as automation expects.
 pub fn status(context: &mut Context, words: &[String]) -> Done {
-    let request = if words.is_empty() { json!({}) } else { json!({ "nodes": words }) };
-    let answer = context.run("rhapsody.pcsd.status", &request)?;
-    let Value::Object(nodes) = answer else {
-        return Err(Failure::message("the state of the daemons was not understood"));
-    };
+    let nodes = context.run(rest::PCSD_STATUS, &PcsdStatus { nodes: words.to_vec() })?;
     let mut fine = true;
     for (node, state) in &nodes {
-        let state = state.as_str().unwrap_or("Offline");
         fine &= state == "Online";
         context.line(format!("{node}: {state}"));
     }

@@ -3,10 +3,11 @@
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::hosts::{AcceptToken, DropTokens};
 
 pub fn deauth(context: &mut Context, words: &[String]) -> Done {
-    context.run("rhapsody.pcsd.deauth", &json!({ "tokens": words })).map(|_| ())
+    context.run(rest::PCSD_DEAUTH, &DropTokens { tokens: words.to_vec() })
 }
 
 pub fn accept_token(context: &mut Context, words: &[String]) -> Done {
@@ -15,7 +16,7 @@ pub fn accept_token(context: &mut Context, words: &[String]) -> Done {
         _ => return Err(Failure::message("1 argument required")),
     };
     let token = read_token(path)?;
-    context.run("rhapsody.pcsd.accept_token", &json!({ "token": token })).map(|_| ())
+    context.run(rest::PCSD_ACCEPT_TOKEN, &AcceptToken { token })
 }
 
 /// What a file holds, without the end of its line.

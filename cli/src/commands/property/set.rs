@@ -6,7 +6,6 @@ use crate::context::Context;
 use crate::grammar;
 use rhapsody_ops::property::set::Request;
 use rhapsody_ops::table;
-use rhapsody_ops::work::ForceFlags;
 
 pub fn set(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
@@ -29,6 +28,6 @@ pub fn unset(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn run(context: &mut Context, cluster_properties: grammar::Pairs) -> Done {
-    let force_flags = ForceFlags::from(context.force_flags());
+    let force_flags = context.force_flags();
     context.change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &Request { cluster_properties, force_flags })
 }

@@ -2,19 +2,16 @@
 
 use crate::Done;
 use crate::context::Context;
-use crate::failure::Failure;
 use crate::target_conf;
+use rhapsody_ops::conf;
 use rhapsody_ops::options::Options;
-use rhapsody_ops::quorum::config::{Device, QuorumConfig};
-use serde_json::json;
+use rhapsody_ops::quorum::config::Device;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(super::super::usage());
     }
-    let answer = target_conf::run(context, "rhapsody.quorum.config", &json!({}))?;
-    let config: QuorumConfig = serde_json::from_value(answer)
-        .map_err(|error| Failure::Message(format!("the answer is not understood: {error}")))?;
+    let config = target_conf::run(context, conf::QUORUM_CONFIG, &Default::default())?;
     if !config.options.is_empty() {
         context.line("Options:");
         options(context, 2, &config.options);

@@ -5,7 +5,8 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
 use crate::target_conf;
-use serde_json::json;
+use rhapsody_ops::quorum::device::{Add, Remove, Update};
+use rhapsody_ops::{Call, conf};
 
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let device = Device::parse(words)?;
@@ -14,14 +15,14 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
         None if device.groups.has("model") => return Err(Failure::message("No model options specified")),
         _ => return Err(super::super::usage()),
     };
-    let request = json!({
-        "model": model,
-        "model_options": grammar::pairs(&device.groups.flat("model")[1..])?,
-        "generic_options": device.generic,
-        "heuristics_options": device.heuristics()?,
-        "force_flags": context.force_flags(),
-    });
-    target_conf::run(context, "rhapsody.quorum.device_add", &request).map(|_| ())
+    let request = Add {
+        model,
+        model_options: grammar::pairs(&device.groups.flat("model")[1..])?,
+        heuristics_options: device.heuristics()?,
+        generic_options: device.generic,
+        force_flags: context.force_flags(),
+    };
+    target_conf::run(context, conf::QUORUM_DEVICE_ADD, &request)
 }
 
 pub fn update(context: &mut Context, words: &[String]) -> Done {
@@ -32,21 +33,21 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     if device.groups.has("model") && device.groups.flat("model").is_empty() {
         return Err(Failure::message("No model options specified"));
     }
-    let request = json!({
-        "model_options": grammar::pairs(&device.groups.flat("model"))?,
-        "generic_options": device.generic,
-        "heuristics_options": device.heuristics()?,
-        "force_flags": context.force_flags(),
-    });
-    target_conf::run(context, "rhapsody.quorum.device_update", &request).map(|_| ())
+    let request = Update {
+        model_options: grammar::pairs(&device.groups.flat("model"))?,
+        heuristics_options: device.heuristics()?,
+        generic_options: device.generic,
+        force_flags: context.force_flags(),
+    };
+    target_conf::run(context, conf::QUORUM_DEVICE_UPDATE, &request)
 }
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
-    without_words(context, words, "rhapsody.quorum.device_remove")
+    without_words(context, words, conf::QUORUM_DEVICE_REMOVE)
 }
 
 pub fn heuristics_remove(context: &mut Context, words: &[String]) -> Done {
-    without_words(context, words, "rhapsody.quorum.device_heuristics_remove")
+    without_words(context, words, conf::QUORUM_DEVICE_HEURISTICS_REMOVE)
 }
 
 /// Of a device that is configured there is nothing to tell: nobody speaks to it yet.
@@ -54,8 +55,8 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(super::super::usage());
     }
-    let config = target_conf::run(context, "rhapsody.quorum.config", &json!({}))?;
-    Err(Failure::message(match config["device"].is_null() {
+    let config = target_conf::run(context, conf::QUORUM_CONFIG, &Default::default())?;
+    Err(Failure::message(match config.device.is_none() {
         true => "no quorum device is defined in this cluster",
         false => {
             "a quorum device is configured, but this version does not speak to it: its votes are not counted, see \
@@ -64,11 +65,11 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
     }))
 }
 
-fn without_words(context: &mut Context, words: &[String], name: &'static str) -> Done {
+fn without_words(context: &mut Context, words: &[String], call: Call<Remove, ()>) -> Done {
     if !words.is_empty() {
         return Err(super::super::usage());
     }
-    target_conf::run(context, name, &json!({})).map(|_| ())
+    target_conf::run(context, call, &Remove {})
 }
 
 struct Device {

@@ -3,12 +3,13 @@
 use crate::Done;
 use crate::context::Context;
 use crate::{grammar, target_conf};
-use serde_json::json;
+use rhapsody_ops::conf;
+use rhapsody_ops::quorum::update::Request;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(super::super::usage());
     }
-    let request = json!({ "quorum_options": grammar::pairs(words)? });
-    target_conf::run(context, "rhapsody.quorum.update", &request).map(|_| ())
+    let request = Request { quorum_options: grammar::pairs(words)? };
+    target_conf::run(context, conf::QUORUM_UPDATE, &request)
 }

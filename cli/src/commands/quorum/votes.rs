@@ -4,7 +4,9 @@ use crate::Done;
 use crate::commands::{confirm, usage};
 use crate::context::Context;
 use crate::failure::Failure;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::state::Votes;
 
 pub fn expected(context: &mut Context, words: &[String]) -> Done {
     let [votes] = words else { return Err(usage()) };
@@ -12,7 +14,7 @@ pub fn expected(context: &mut Context, words: &[String]) -> Done {
     let number = number.ok_or_else(|| {
         Failure::Message(format!("'{votes}' is not a number of votes, use a positive integer"))
     })?;
-    context.run("rhapsody.quorum.expected_votes", &json!({ "votes": number })).map(|_| ())
+    context.run(rest::QUORUM_EXPECTED_VOTES, &Votes { votes: number })
 }
 
 pub fn unblock(context: &mut Context, words: &[String]) -> Done {
@@ -25,7 +27,7 @@ pub fn unblock(context: &mut Context, words: &[String]) -> Done {
     if !sure && !confirm::confirmed(warning, "if you have seen that they are down, repeat with --force")? {
         return Err(Failure::message("Canceled, nothing was changed"));
     }
-    context.run("rhapsody.quorum.unblock", &json!({}))?;
+    context.run(rest::QUORUM_UNBLOCK, &Nothing {})?;
     eprintln!("Quorum unblocked");
     eprintln!("Waiting for nodes canceled");
     Ok(())

@@ -5,7 +5,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::resource::{Cleanup, Refresh};
 
 pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
     let (resource, mut named) = parse(words)?;
@@ -19,10 +20,8 @@ pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("operation must be specified when interval is specified"));
     }
     let strict = context.options.has("--strict");
-    let request = json!({
-        "resource": resource, "node": node, "operation": operation, "interval": interval, "strict": strict,
-    });
-    context.run("rhapsody.resource.cleanup", &request).map(|_| ())
+    let request = Cleanup { resource, node, operation, interval, strict };
+    context.run(rest::RESOURCE_CLEANUP, &request).map(|_| ())
 }
 
 pub fn refresh(context: &mut Context, words: &[String]) -> Done {
@@ -32,8 +31,8 @@ pub fn refresh(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let strict = context.options.has("--strict");
-    let request = json!({ "resource": resource, "node": node, "strict": strict });
-    context.run("rhapsody.resource.refresh", &request).map(|_| ())
+    let request = Refresh { resource, node, strict };
+    context.run(rest::RESOURCE_REFRESH, &request).map(|_| ())
 }
 
 fn parse(words: &[String]) -> Result<(Option<String>, grammar::Pairs), Failure> {

@@ -12,7 +12,6 @@ use crate::output::nvset_text::{self, indent};
 use crate::settings;
 use rhapsody_ops::defaults::{ConfigRequest, CreateRequest, Defaults, RemoveRequest, UpdateRequest};
 use rhapsody_ops::dto::nvset::Nvset;
-use rhapsody_ops::work::ForceFlags;
 use rhapsody_ops::{Call, table};
 
 /// Of resources or of operations.
@@ -133,7 +132,7 @@ pub fn create(context: &mut Context, words: &[String], of: Of) -> Done {
         nvpairs: grammar::pairs(&parts.flat("meta"))?,
         nvset_options: grammar::pairs(&parts.head)?,
         nvset_rule: Some(rule.join(" ")).filter(|rule| !rule.is_empty()),
-        force_flags: ForceFlags::from(context.force_flags()),
+        force_flags: context.force_flags(),
     };
     let operation = of.pick(table::DEFAULTS_RESOURCE_CREATE, table::DEFAULTS_OPERATION_CREATE);
     context.change(operation, &request)

@@ -7,7 +7,8 @@ use crate::failure::Failure;
 use crate::grammar;
 use rhapsody_ops::resource::moving::{ClearRequest, Request};
 use rhapsody_ops::table;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::resource::{Move, Restart};
 
 fn promoted(context: &Context) -> bool {
     if context.options.has("--master") {
@@ -50,14 +51,14 @@ pub fn move_away(context: &mut Context, words: &[String]) -> Done {
         [resource, node] if !node.contains('=') => (resource, Some(node)),
         _ => return Err(usage()),
     };
-    let request = json!({
-        "resource_id": resource,
-        "node": node,
-        "master": promoted(context),
-        "wait_timeout": context.wait_seconds()?.unwrap_or(0),
-        "strict": context.options.has("--strict"),
-    });
-    context.run("resource.move_autoclean", &request)?;
+    let request = Move {
+        resource_id: resource.clone(),
+        node: node.cloned(),
+        master: promoted(context),
+        wait_timeout: context.wait_seconds()?.unwrap_or(0),
+        strict: context.options.has("--strict"),
+    };
+    context.run(rest::RESOURCE_MOVE_AUTOCLEAN, &request)?;
     Ok(())
 }
 
@@ -70,8 +71,9 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
     };
     super::refuse_stonith(context, std::slice::from_ref(resource), None)?;
     let timeout = context.wait_seconds()?.filter(|seconds| *seconds > 0);
-    let request = json!({ "resource_id": resource, "node": node, "timeout": timeout });
-    context.run("resource.restart", &request)?;
+    let request =
+        Restart { resource_id: resource.clone(), node: node.cloned(), timeout: timeout.map(Into::into) };
+    context.run(rest::RESOURCE_RESTART, &request)?;
     Ok(())
 }
 

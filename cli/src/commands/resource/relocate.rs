@@ -5,8 +5,10 @@ use crate::commands::status;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::resource::Relocate;
 use rhapsody_status::{effects, relocation};
-use serde_json::json;
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
@@ -33,7 +35,7 @@ pub fn dry_run(context: &mut Context, words: &[String]) -> Done {
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     check(context, words)?;
-    context.run("rhapsody.resource.relocate_run", &json!({ "resource_ids": words }))?;
+    context.run(rest::RESOURCE_RELOCATE_RUN, &Relocate { resource_ids: words.to_vec() })?;
     Ok(())
 }
 
@@ -41,7 +43,7 @@ pub fn clear(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    context.run("rhapsody.resource.relocate_clear", &json!({}))?;
+    context.run(rest::RESOURCE_RELOCATE_CLEAR, &Nothing {})?;
     Ok(())
 }
 

@@ -6,7 +6,6 @@ use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_ops::cib_elements::Request;
 use rhapsody_ops::table;
-use rhapsody_ops::work::ForceFlags;
 use std::collections::BTreeSet;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -49,6 +48,6 @@ pub fn remove(context: &mut Context, words: &[String], stonith: bool) -> Done {
             list.join(", ")
         )));
     }
-    let request = Request { ids: words.to_vec(), force_flags: ForceFlags::from(context.force_flags()) };
+    let request = Request { ids: words.to_vec(), force_flags: context.force_flags() };
     context.change(table::CIB_REMOVE_ELEMENTS, &request)
 }

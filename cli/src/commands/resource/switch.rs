@@ -6,10 +6,9 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::reports;
 use rhapsody_ops::resource::switch::{ManageRequest, Request};
-use rhapsody_ops::work::ForceFlags;
 use rhapsody_ops::{Call, table};
-use serde::Deserialize;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::resource::Disable;
 
 pub fn enable(context: &mut Context, words: &[String]) -> Done {
     named(words, "enable")?;
@@ -63,10 +62,10 @@ pub fn safe_disable(context: &mut Context, words: &[String]) -> Done {
 fn disable_safely(context: &mut Context, words: &[String]) -> Done {
     wait::refuse_on_file(context)?;
     let strict = !context.options.has("--no-strict");
-    let request = json!({ "resource_or_tag_ids": words, "strict": strict });
+    let request = Disable { resource_or_tag_ids: words.to_vec(), strict, ..Disable::default() };
     if context.options.has("--brief") {
         // Only what is wrong is told.
-        return match context.ask_waiting("resource.disable_safe", &request)? {
+        return match context.ask_waiting(rest::RESOURCE_DISABLE_SAFE, &request)? {
             answer if answer.done => Ok(()),
             answer => {
                 for report in answer.reports.iter().filter(|report| report.is_error()) {
@@ -77,14 +76,14 @@ fn disable_safely(context: &mut Context, words: &[String]) -> Done {
             }
         };
     }
-    context.change("resource.disable_safe", &request)?;
+    context.change(rest::RESOURCE_DISABLE_SAFE, &request)?;
     Ok(())
 }
 
 fn simulate_disable(context: &mut Context, words: &[String]) -> Done {
     let strict = !context.options.has("--no-strict");
-    let request = json!({ "resource_or_tag_ids": words, "strict": strict });
-    let found: Simulated = context.get("resource.disable_simulate", &request)?;
+    let request = Disable { resource_or_tag_ids: words.to_vec(), strict, ..Disable::default() };
+    let found = context.run(rest::RESOURCE_DISABLE_SIMULATE, &request)?;
     if context.options.has("--brief") {
         for id in found.other_affected_resource_list {
             context.line(id);
@@ -95,12 +94,6 @@ fn simulate_disable(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-#[derive(Deserialize)]
-struct Simulated {
-    plaintext_simulated_status: String,
-    other_affected_resource_list: Vec<String>,
-}
-
 fn named(words: &[String], verb: &str) -> Done {
     match words.is_empty() {
         true => Err(Failure::Message(format!("You must specify resource(s) to {verb}"))),
@@ -109,7 +102,7 @@ fn named(words: &[String], verb: &str) -> Done {
 }
 
 fn request(context: &Context, words: &[String]) -> Request {
-    Request { resource_or_tag_ids: words.to_vec(), force_flags: ForceFlags::from(context.force_flags()) }
+    Request { resource_or_tag_ids: words.to_vec(), force_flags: context.force_flags() }
 }
 
 pub fn manage(context: &mut Context, words: &[String]) -> Done {

@@ -8,7 +8,6 @@ use crate::grammar::{self, Groups, Pairs};
 use rhapsody_ops::resource::op::{AddRequest, RemoveRequest};
 use rhapsody_ops::resource::update::{MetaRequest, Request};
 use rhapsody_ops::table;
-use rhapsody_ops::work::ForceFlags;
 
 pub fn update(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
@@ -86,7 +85,7 @@ pub fn change_meta(context: &mut Context, id: &str, words: &[String]) -> Done {
     let request = MetaRequest {
         resource_id: id.to_owned(),
         meta_attrs: grammar::pairs(words)?,
-        force_flags: ForceFlags::from(context.force_flags()),
+        force_flags: context.force_flags(),
     };
     context.change(table::RESOURCE_UPDATE_META, &request)
 }

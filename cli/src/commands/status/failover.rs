@@ -2,10 +2,11 @@
 
 use crate::Done;
 use crate::context::Context;
-use crate::failure::Failure;
 use rhapsody_api::core::Event;
+use rhapsody_rest as rest;
+use rhapsody_rest::journal::Period;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::fmt::Write;
 
 /// Suspicions that come this close together are one loss (several nodes, several links).
@@ -34,9 +35,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let format = context.format(&["text", "json"])?;
     // From the journal on disk: a loss is looked at after some hours, too.
-    let events = context.run("rhapsody.log_part", &json!({ "from": 0, "to": u64::MAX }))?;
-    let events: Vec<Event> = serde_json::from_value(events)
-        .map_err(|e| Failure::Message(format!("the events are not understood: {e}")))?;
+    let events = context.run(rest::LOG_PART, &Period { from: 0, to: u64::MAX })?;
     let steps = timeline(&events);
     if format == "json" {
         let text = serde_json::to_string_pretty(&steps).unwrap_or_default();
@@ -136,6 +135,7 @@ fn text(steps: &[Step]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     fn event(number: u64, mono_ms: u64, code: &str, fields: Value) -> Event {
         Event { number, wall_ms: 0, mono_ms, code: code.into(), text: code.into(), fields }

@@ -9,8 +9,10 @@ use crate::target_conf;
 use rhapsody_cib::Cib;
 use rhapsody_ops::nvset;
 use rhapsody_ops::resource::tree;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::state::StatusOf;
 use rhapsody_status::{PcsOptions, Sections, Show, Status, Surroundings, Warning};
-use serde_json::json;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
@@ -28,9 +30,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         (true, true) => return of_files(context, PcsOptions { full, hide_inactive }),
         (false, false) => {}
     }
-    let answer = context.run("rhapsody.status", &json!({ "full": full, "hide_inactive": hide_inactive }))?;
-    let text = answer.get("text").and_then(|text| text.as_str());
-    context.line(text.ok_or_else(|| Failure::message("the answer has no text"))?.trim_end());
+    let answer = context.run(rest::STATUS, &StatusOf { full, hide_inactive })?;
+    context.line(answer.text.trim_end());
     Ok(())
 }
 
@@ -44,8 +45,8 @@ pub fn xml(context: &mut Context, words: &[String]) -> Done {
         context.line(text.trim_end());
         return Ok(());
     }
-    let answer = context.run("rhapsody.status.xml", &json!({}))?;
-    context.line(answer.as_str().ok_or_else(|| Failure::message("the answer is no XML"))?.trim_end());
+    let answer = context.run(rest::STATUS_XML, &Nothing {})?;
+    context.line(answer.trim_end());
     Ok(())
 }
 

@@ -2,13 +2,15 @@
 
 use crate::Done;
 use crate::context::Context;
-use serde_json::{Value, json};
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use serde_json::Value;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(super::super::usage());
     }
-    let answer = context.run("rhapsody.core.statistics", &json!({}))?;
+    let answer = context.run(rest::CORE_STATISTICS, &Nothing {})?;
     let values = answer.get("values").unwrap_or(&answer);
     context.line("Links:");
     let links = values.get("links").unwrap_or(&Value::Null);

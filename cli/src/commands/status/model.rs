@@ -3,8 +3,9 @@
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_cib::Cib;
+use rhapsody_rest as rest;
+use rhapsody_rest::state::CibOf;
 use rhapsody_status::Status;
-use serde_json::json;
 
 pub fn get(context: &mut Context) -> Result<Status, Failure> {
     Ok(Status::new(&cib(context)?, now()))
@@ -25,8 +26,7 @@ pub fn cib(context: &mut Context) -> Result<Cib, Failure> {
 
 /// The text of the cluster's CIB.
 pub fn live_text(context: &mut Context) -> Result<String, Failure> {
-    let answer = context.run("rhapsody.cluster.cib", &json!({}))?;
-    Ok(answer.as_str().ok_or_else(|| Failure::message("the answer is no CIB"))?.to_owned())
+    context.run(rest::CLUSTER_CIB, &CibOf::default())
 }
 
 pub fn now() -> i64 {

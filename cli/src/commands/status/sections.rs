@@ -6,8 +6,10 @@ use crate::commands::cluster::dropped;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::hosts::PcsdStatus;
 use rhapsody_status::{Status, Surroundings};
-use serde_json::{Value, json};
 
 pub fn nodes(context: &mut Context, words: &[String]) -> Done {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -72,10 +74,8 @@ fn member_names(status: &Status) -> impl Iterator<Item = &str> {
 
 /// Names of the configured members, and whether they are there.
 fn members(context: &mut Context) -> Result<Vec<(String, bool)>, Failure> {
-    let answer = context.run("rhapsody.core.members", &json!({}))?;
-    let list = answer.get("members").unwrap_or(&answer).as_array().cloned().unwrap_or_default();
-    let member = |m: Value| Some((m.get("name")?.as_str()?.to_owned(), m.get("online")?.as_bool()?));
-    Ok(list.into_iter().filter_map(member).collect())
+    let answer = context.run(rest::CORE_MEMBERS, &Nothing {})?;
+    Ok(answer.members.into_iter().map(|member| (member.name, member.online)).collect())
 }
 
 fn corosync_nodes(context: &mut Context) -> Result<String, Failure> {
@@ -99,11 +99,7 @@ pub fn cluster(context: &mut Context, words: &[String]) -> Done {
     let status = Status::new(&cib, model::now());
     let mut around = Surroundings::default();
     if live {
-        let Value::Object(nodes) = context.run("rhapsody.pcsd.status", &json!({}))? else {
-            return Err(Failure::message("the state of the daemons was not understood"));
-        };
-        around.pcsd =
-            nodes.into_iter().map(|(n, s)| (n, s.as_str().unwrap_or("Offline").to_owned())).collect();
+        around.pcsd = context.run(rest::PCSD_STATUS, &PcsdStatus::default())?.into_iter().collect();
     }
     let text = status.pcs_cluster_text(&around);
     let (title, rest) = text.split_once('\n').unwrap_or((&text, ""));

@@ -4,15 +4,16 @@ use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_cib::duration;
-use serde_json::json;
+use rhapsody_rest as rest;
+use rhapsody_rest::wait::{Idle, Wait};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
-    let request = match words {
-        [] => json!({ "wait_value": 0 }),
-        [timeout] => json!({ "wait_value": seconds(timeout)? }),
+    let wait_value = match words {
+        [] => Wait::AsLongAsUsual,
+        [timeout] => Wait::seconds(seconds(timeout)?),
         _ => return Err(super::super::usage()),
     };
-    context.run("cluster.wait_for_pcmk_idle", &request).map(|_| ())
+    context.run(rest::CLUSTER_WAIT_FOR_PCMK_IDLE, &Idle { wait_value })
 }
 
 fn seconds(text: &str) -> Result<u64, Failure> {

@@ -4,12 +4,14 @@ use crate::Done;
 use crate::commands::confirm;
 use crate::context::Context;
 use crate::failure::Failure;
-use serde_json::json;
+use rhapsody_api::core::FenceAction;
+use rhapsody_rest as rest;
+use rhapsody_rest::fencing::{Confirm, Fence};
 
 pub fn fence(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(one_node("fence")) };
-    let action = if context.options.has("--off") { "off" } else { "reboot" };
-    context.run("rhapsody.stonith.fence", &json!({ "node": node, "action": action })).map(|_| ())
+    let action = if context.options.has("--off") { FenceAction::Off } else { FenceAction::Reboot };
+    context.run(rest::STONITH_FENCE, &Fence { node: node.clone(), action: Some(action) })
 }
 
 pub fn confirm(context: &mut Context, words: &[String]) -> Done {
@@ -18,7 +20,7 @@ pub fn confirm(context: &mut Context, words: &[String]) -> Done {
     if !sure && !confirmed(node)? {
         return Err(Failure::message("Canceled, nothing was changed"));
     }
-    context.run("rhapsody.stonith.confirm", &json!({ "node": node })).map(|_| ())
+    context.run(rest::STONITH_CONFIRM, &Confirm { node: node.clone(), ..Confirm::default() })
 }
 
 fn one_node(what: &str) -> Failure {

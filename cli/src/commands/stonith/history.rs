@@ -5,8 +5,10 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_api::core::FenceEvent;
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::fencing::CleanHistory;
 use rhapsody_status::{FenceWords, fencings_found};
-use serde_json::json;
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     let node = one_node(words)?;
@@ -22,7 +24,7 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
 
 pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
     let node = one_node(words)?;
-    context.run("rhapsody.stonith.history_cleanup", &json!({ "node": node })).map(|_| ())
+    context.run(rest::STONITH_HISTORY_CLEANUP, &CleanHistory { node: node.map(str::to_owned) })
 }
 
 /// All members know the same: what this tells is what 'history' shows.
@@ -36,7 +38,7 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn events(context: &mut Context) -> Result<Vec<FenceEvent>, Failure> {
-    context.get("rhapsody.stonith.history", &json!({}))
+    context.run(rest::STONITH_HISTORY, &Nothing {})
 }
 
 fn one_node(words: &[String]) -> Result<Option<&str>, Failure> {

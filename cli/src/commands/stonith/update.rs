@@ -6,7 +6,6 @@ use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::table;
-use rhapsody_ops::work::ForceFlags;
 
 /// Resources have their own commands.
 fn refuse_resources(context: &mut Context, words: &[String], verb: &str) -> Done {
@@ -55,8 +54,7 @@ pub fn switch(context: &mut Context, words: &[String], verb: &str) -> Done {
     }
     refuse_resources(context, words, verb)?;
     wait::refuse_on_file(context)?;
-    let request =
-        Request { resource_or_tag_ids: words.to_vec(), force_flags: ForceFlags::from(context.force_flags()) };
+    let request = Request { resource_or_tag_ids: words.to_vec(), force_flags: context.force_flags() };
     match verb {
         "enable" => context.change(table::RESOURCE_ENABLE, &request),
         _ => context.change(table::RESOURCE_DISABLE, &request),

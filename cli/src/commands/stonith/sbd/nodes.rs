@@ -5,15 +5,14 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::run;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::fencing::{DisableSbd, SbdState};
+use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Options that each node has for itself, or that are of no interest to people.
 const NOT_COMMON: &[&str] = &["SBD_WATCHDOG_DEV", "SBD_OPTS", "SBD_PACEMAKER", "SBD_DEVICE"];
-
-/// Text of its configuration file by node; none where it has none.
-type Texts = BTreeMap<String, Option<String>>;
 
 /// The settings of a shell-like file; the last one counts.
 pub fn settings(text: &str) -> BTreeMap<String, String> {
@@ -32,7 +31,7 @@ pub fn config(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let texts: Texts = context.get("rhapsody.sbd.config", &json!({}))?;
+    let texts = context.run(rest::SBD_CONFIG, &Nothing {})?;
     let nodes: BTreeMap<&String, BTreeMap<String, String>> =
         texts.iter().filter_map(|(node, text)| Some((node, settings(text.as_deref()?)))).collect();
     if nodes.is_empty() {
@@ -68,29 +67,23 @@ fn lines(nodes: &BTreeMap<&String, BTreeMap<String, String>>) -> Vec<String> {
     lines
 }
 
-#[derive(Deserialize)]
-struct State {
-    installed: Option<bool>,
-    enabled: Option<bool>,
-    running: Option<bool>,
-}
-
 pub fn status(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let states: BTreeMap<String, State> = context.get("rhapsody.sbd.status", &json!({}))?;
+    let mut states = context.run(rest::SBD_STATUS, &Nothing {})?;
+    states.sort_keys();
     let shown = |state: Option<bool>| match state {
         Some(true) => "YES",
         Some(false) => " NO",
         None => "N/A",
     };
     context.line("SBD STATUS\n<node name>: <installed> | <enabled> | <running>");
-    for (node, State { installed, enabled, running }) in &states {
+    for (node, SbdState { installed, enabled, running }) in &states {
         context.line(format!("{node}: {} | {} | {}", shown(*installed), shown(*enabled), shown(*running)));
     }
-    let local = context.run("rhapsody.sbd.local_config", &json!({}))?;
-    let Value::String(text) = local else { return Ok(()) };
+    let local = context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})?;
+    let Some(text) = local else { return Ok(()) };
     for device in devices(&settings(&text)) {
         let full = context.options.has("--full").then_some(("SBD header", "dump"));
         for (title, action) in std::iter::once(("Messages list", "list")).chain(full) {
@@ -108,7 +101,10 @@ pub fn disable(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     eprintln!("Disabling SBD service...");
-    context.run("sbd.disable_sbd", &json!({ "force_flags": context.force_flags() }))?;
+    context.run(
+        rest::SBD_DISABLE_SBD,
+        &DisableSbd { force_flags: context.force_flags(), ..DisableSbd::default() },
+    )?;
     eprintln!("Warning: Cluster restart is required in order to apply these changes.");
     Ok(())
 }
@@ -118,12 +114,12 @@ pub fn local_config(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    match context.run("rhapsody.sbd.local_config", &json!({}))? {
-        Value::String(text) => {
+    match context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})? {
+        Some(text) => {
             context.line(json!(settings(&text)).to_string());
             Ok(())
         }
-        _ => Err(Failure::message("there is no configuration of sbd on this node")),
+        None => Err(Failure::message("there is no configuration of sbd on this node")),
     }
 }
 
