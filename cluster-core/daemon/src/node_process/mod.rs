@@ -171,7 +171,7 @@ impl Shell {
         }
         let mut setup = Setup::read(paths, options.node_name.as_deref())?;
         // Before the executor takes us for somebody who works and only needs another try.
-        links::check_free(setup.id, &setup.addresses(false)).context("cannot start the links")?;
+        links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
         let pid_file = paths.run().join("node.pid");
         files::write_volatile(&pid_file, format!("{}\n", Process::current()).as_bytes(), 0o600)
             .with_context(|| format!("cannot write {}", pid_file.display()))?;

@@ -11,7 +11,7 @@ use rhapsody_node::config::{CorosyncConf, TieBreaker};
 use rhapsody_node::{NodeId, Peer, QuorumConfig};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
 
 /// Faster than this the beat would be a load and a scheduling hiccup a death.
 const TOKEN_MIN_MS: u64 = 50;
@@ -131,6 +131,21 @@ impl Setup {
     /// Addresses that are written as such; names are missing here.
     pub fn addresses(&self, look_up: bool) -> Addresses {
         resolve(&self.written, &self.ports, look_up)
+    }
+
+    /// This node's addresses, to see whether they are free. Names are looked up only if one of its ports is
+    /// taken at some address of this machine: no ordinary start waits for a name server.
+    pub fn own_addresses_to_check(&self) -> Addresses {
+        let own = self.written.get(&self.id).cloned().unwrap_or_default();
+        let is_taken = |port: u16| {
+            [IpAddr::from(Ipv4Addr::UNSPECIFIED), Ipv6Addr::UNSPECIFIED.into()].into_iter().any(|all| {
+                UdpSocket::bind((all, port)).is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
+            })
+        };
+        let is_name = |text: &String| text.parse::<IpAddr>().is_err();
+        let look_up =
+            own.iter().zip(self.ports).any(|(text, port)| text.iter().any(is_name) && is_taken(port));
+        resolve(&BTreeMap::from([(self.id, own)]), &self.ports, look_up)
     }
 
     /// Whether host names are among the addresses.
