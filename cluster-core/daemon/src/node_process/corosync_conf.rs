@@ -10,7 +10,9 @@ use anyhow::{Context, bail};
 use rhapsody_conf::Conf;
 use rhapsody_host::files;
 use rhapsody_node::Input;
+use rhapsody_node::NodeId;
 use rhapsody_node::config::CorosyncConf;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::SyncSender;
@@ -125,7 +127,7 @@ impl Names {
         if !setup.has_names() {
             return;
         }
-        let (written, ports) = (setup.written.clone(), setup.ports);
+        let (id, written, ports) = (setup.id, setup.written.clone(), setup.ports);
         let (to_loop, generation) = (self.to_loop.clone(), self.generation.clone());
         let work = move || {
             let mut last = None;
@@ -134,6 +136,12 @@ impl Names {
                 let complete = addresses.values().flatten().all(Option::is_some);
                 if last.as_ref() != Some(&addresses) {
                     last = Some(addresses.clone());
+                    if let Some(own) = out_of_reach(id, &addresses) {
+                        log::error(format!(
+                            "this node's address in corosync.conf stands for {own} here, where no other node \
+                             reaches it; give the name its real address in /etc/hosts and start the cluster again"
+                        ));
+                    }
                     if to_loop.send(Happened::Addresses { generation: mine, addresses }).is_err() {
                         return;
                     }
@@ -146,4 +154,12 @@ impl Names {
             log::error(format!("cannot look up names: {error}"));
         }
     }
+}
+
+/// A loopback address of this node in a cluster of several machines: Debian's installer gives one to the
+/// machine's own name.
+fn out_of_reach(id: NodeId, addresses: &Addresses) -> Option<IpAddr> {
+    let own = addresses.get(&id)?.iter().flatten().map(|address| address.ip()).find(IpAddr::is_loopback)?;
+    let mut others = addresses.iter().filter(|(node, _)| **node != id).flat_map(|(_, links)| links).flatten();
+    others.any(|address| !address.ip().is_loopback()).then_some(own)
 }
