@@ -54,7 +54,7 @@ test-unit: ## unit tests, cli sessions, a thousand simulated worlds and the bugs
 test-live: programs ## real processes in namespaces
 	$(CARGO) test -q -p rhapsody-tests
 
-bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|scheduler|ours|peer)
+bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|scheduler|ours|peer|machines|reboots)
 	@tests/bench $(RELEASE) $(SHARED)
 
 conformance: programs ## scores by every yardstick that is beside this tree (ONLY='scheduler pcs tools crm live promises')

@@ -1,7 +1,7 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|scheduler|ours|peer] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|scheduler|ours|peer|machines|reboots] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
 //! are measured where they lie in FOLDER.
 
@@ -11,6 +11,8 @@ mod clusters;
 mod commands;
 #[path = "bench/live.rs"]
 mod live;
+#[path = "bench/machines.rs"]
+mod machines;
 #[path = "bench/peer.rs"]
 mod peer;
 #[path = "bench/scheduler.rs"]
@@ -40,5 +42,10 @@ fn main() {
         return;
     }
     live::measure(&mut table, runs, wanted("ours"), wanted("peer"));
+    if wanted("machines") {
+        machines::measure(&mut table, runs);
+    } else if wanted("reboots") {
+        machines::measure_reboots(&mut table, runs);
+    }
     println!("{table}");
 }

@@ -1,0 +1,129 @@
+//! Three machines with a systemd: what a reboot, an upgrade and a power cut cost the clients of nginx.
+//! First the real stack by its own units, then our packages in its place on the same machines.
+
+use crate::table::Table;
+use rhapsody_tests::{Cluster, LENT_PROGRAMS, Outage, Site, has};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+const TOKEN_MS: u32 = 1000;
+
+/// What dpkg runs for an upgrade of both packages, in its order: Pacemaker is stopped before its files are
+/// unpacked, Corosync is restarted after. The files stay, for a lab has no other version; the service is
+/// elsewhere while they would be written.
+const PEER_UPGRADE: &str = r#"set -e
+run() {
+  script=/var/lib/dpkg/info/$1.$2 version=$(dpkg-query -W -f '${Version}' $1)
+  [ ! -e $script ] || DPKG_MAINTSCRIPT_PACKAGE=$1 DPKG_MAINTSCRIPT_NAME=$2 $script $3 $version
+}
+for package in corosync pacemaker; do
+  for step in prerm preinst postrm; do run $package $step upgrade; done
+done
+for package in corosync pacemaker; do run $package postinst configure; done"#;
+
+/// The figures of one stack.
+#[derive(Default)]
+struct Figures {
+    reboots: Vec<Outage>,
+    upgrades: Vec<Outage>,
+    power_cuts: Vec<Outage>,
+}
+
+/// Every step, ours beside the real stack.
+pub fn measure(table: &mut Table, runs: usize) {
+    let Some(lab) = boot() else { return };
+    // The real stack waits 20 s for a coordinator that might be there: time to build packages.
+    let site = start_peer(&lab);
+    lab.give_packages(1);
+    lab.give_packages(2);
+    let peer = site.map_or_else(Figures::default, |site| {
+        site.configure();
+        let figures = figures("the peer", &site, runs, |node, _| drop(lab.ok(node, PEER_UPGRADE)));
+        lab.on_each(|node| drop(lab.ok(node, "systemctl disable --now pacemaker corosync")));
+        figures
+    });
+    // Up and down by turns, which is the same work.
+    let ours = figures("ours", &start_ours(&lab), runs, |node, run| lab.upgrade(node, 2 - run % 2));
+    rows(table, "planned reboot of the holder", "nobody fenced", &ours.reboots, &peer.reboots);
+    rows(table, "upgrade of all three in turn", "0 ms", &ours.upgrades, &peer.upgrades);
+    let cut = format!("power cut of the holder, token {TOKEN_MS}, with its fencing");
+    rows(table, &cut, "-", &ours.power_cuts, &peer.power_cuts);
+}
+
+/// Our planned reboots alone, for many of them.
+pub fn measure_reboots(table: &mut Table, runs: usize) {
+    let Some(lab) = boot() else { return };
+    lab.give_packages(1);
+    let ours = reboots("ours", &start_ours(&lab), runs);
+    rows(table, "planned reboot of the holder", "nobody fenced", &ours, &[]);
+}
+
+fn boot() -> Option<Cluster> {
+    ["systemctl", "dpkg-shlibdeps", "nginx"]
+        .into_iter()
+        .all(has)
+        .then(|| Cluster::boot_with("bench-machines", 3, &["--systemd", "--bare"]))
+}
+
+fn start_peer(lab: &Cluster) -> Option<Site<'_>> {
+    // Our own packages have these names as links.
+    let is_real = |path: &str| Path::new(path).symlink_metadata().is_ok_and(|file| file.is_file());
+    if !["/usr/sbin/corosync", "/usr/sbin/pacemakerd"].into_iter().all(is_real) {
+        println!("the real stack is not installed: its column stays empty");
+        return None;
+    }
+    let board = format!("ln -sf {LENT_PROGRAMS}/rhapsody-agent /usr/sbin/fence_rhapsody_lab");
+    lab.on_each(|node| drop(lab.ok(node, &board)));
+    Some(Site::start(lab, TOKEN_MS))
+}
+
+fn start_ours(lab: &Cluster) -> Site<'_> {
+    lab.on_each(|node| lab.install(node, 1));
+    let site = Site::start(lab, TOKEN_MS);
+    site.configure();
+    site
+}
+
+/// Power cuts come last: until then any fencing in the history is one too many.
+fn figures(who: &str, site: &Site, runs: usize, upgrade: impl Fn(&str, usize)) -> Figures {
+    let reboots = reboots(who, site, runs);
+    let upgrades = repeat(&format!("{who}, upgrade"), runs, |run| {
+        let outage = site.in_turn(None, |node| upgrade(node, run));
+        assert!(!site.has_fenced(), "{who}: a node was fenced for an upgrade");
+        outage
+    });
+    let power_cuts = repeat(&format!("{who}, power cut"), runs, |_| site.cut_power(&site.settled()));
+    Figures { reboots, upgrades, power_cuts }
+}
+
+fn reboots(who: &str, site: &Site, runs: usize) -> Vec<Outage> {
+    repeat(&format!("{who}, reboot"), runs, |_| {
+        let outage = site.reboot(&site.settled());
+        assert!(!site.has_fenced(), "{who}: a node was fenced for a planned reboot");
+        outage
+    })
+}
+
+/// Tells each figure as it comes, for the table is minutes away.
+fn repeat(what: &str, runs: usize, step: impl Fn(usize) -> Outage) -> Vec<Outage> {
+    let one = |run| {
+        let begin = Instant::now();
+        let outage = step(run);
+        let (page, address) = (outage.page.as_millis(), outage.address.as_millis());
+        eprintln!(
+            "{what}: no page for {page} ms, no address for {address} ms (took {:.0?})",
+            begin.elapsed()
+        );
+        outage
+    };
+    (0..runs).map(one).collect()
+}
+
+fn rows(table: &mut Table, what: &str, wanted: &'static str, ours: &[Outage], peer: &[Outage]) {
+    let mut row = |name: &str, part: fn(&Outage) -> Duration| {
+        let ms = |outages: &[Outage]| outages.iter().map(|o| part(o).as_secs_f64() * 1000.0).collect();
+        table.add(&format!("{what}: outage of {name}"), "ms", wanted, ms(ours), ms(peer));
+    };
+    row("nginx", |outage| outage.page);
+    row("the address", |outage| outage.address);
+}

@@ -1,0 +1,150 @@
+//! An address and nginx on three machines with a systemd, with fencing. All is done by the units and tools
+//! that the real stack and our packages both have, so that either gets the same files and the same commands.
+
+use crate::{Cluster, Outage, View, Visitor, until};
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 100);
+const LIMIT: Duration = Duration::from_secs(120);
+/// Between two looks at the cluster, which take processor time from it.
+const PAUSE: Duration = Duration::from_millis(150);
+/// How exact the end of an outage is.
+const PATIENCE: Duration = Duration::from_millis(5);
+
+pub struct Site<'a>(&'a Cluster);
+
+impl<'a> Site<'a> {
+    /// Starts the stack that is installed, and enables it; does not wait for a cluster.
+    pub fn start(lab: &'a Cluster, token_ms: u32) -> Site<'a> {
+        let key = lab.ok("n1", "head -c 192 /dev/urandom | base64 -w0");
+        lab.on_each(|node| {
+            lab.ok(node, "install -D -m 400 /dev/null /etc/corosync/authkey");
+            lab.write(node, "/etc/corosync/authkey", &key);
+            lab.write(node, "/etc/corosync/corosync.conf", corosync_conf(lab, token_ms));
+            lab.ok(node, "systemctl enable --now corosync pacemaker");
+        });
+        Site(lab)
+    }
+
+    /// Creates the resources, and waits until they run.
+    pub fn configure(&self) {
+        self.see("all are online", |view| view.all_online(3));
+        self.0.ok("n1", &format!("cibadmin --replace --scope resources --xml-text '{}'", resources()));
+        self.settled();
+    }
+
+    /// Waits until all nodes are there and nothing is left to do; the node that has the service.
+    pub fn settled(&self) -> String {
+        let view = self.see("all are online, and nginx runs", |view| {
+            let is_idle = |dc| self.0.on(dc, &format!("crmadmin --status {dc}")).all().contains("S_IDLE");
+            view.all_online(3) && view.running("nginx").len() == 1 && view.dc.as_deref().is_some_and(is_idle)
+        });
+        // Our crmadmin calls every coordinator idle; Pacemaker's `crm_resource --wait` would cost seconds.
+        self.0.ok("n1", "test ! -L /usr/sbin/crmadmin || rhapsody status wait 120");
+        assert_eq!(view.failed_actions, 0, "{}", self.0.on("n1", "crm_mon -1").all());
+        view.running("nginx").remove(0)
+    }
+
+    /// `systemctl reboot`, until the node is a member again.
+    pub fn reboot(&self, node: &str) -> Outage {
+        // The command may be ended by what it has begun.
+        self.through_a_boot(node, || drop(self.0.on(node, "systemctl reboot")))
+    }
+
+    /// A power cut, until the node is a member again: its fencing switches it on.
+    pub fn cut_power(&self, node: &str) -> Outage {
+        let outage = self.through_a_boot(node, || drop(self.0.must(&["crash", node])));
+        assert!(self.has_fenced(), "{node} was not fenced");
+        outage
+    }
+
+    /// Does something to one node after the other, each time in a cluster that has settled.
+    pub fn in_turn(&self, patience: Option<Duration>, step: impl Fn(&str)) -> Outage {
+        let visitor = self.visitor(patience.unwrap_or(PATIENCE));
+        for node in self.0.nodes() {
+            step(node);
+            self.settled();
+        }
+        visitor.finish()
+    }
+
+    /// Whether any node knows of a fencing, be it one that failed.
+    pub fn has_fenced(&self) -> bool {
+        let history = |node| self.0.ok(node, "crm_mon -1 --fence-history=3 --output-as=xml");
+        self.0.nodes().iter().any(|node| history(node).contains("<fence_event"))
+    }
+
+    fn through_a_boot(&self, node: &str, end_it: impl Fn()) -> Outage {
+        let has_service = self.0.on(node, "systemctl is-active nginx").code == 0;
+        self.0.ok(node, "touch /run/same-boot");
+        let mut visitor = self.visitor(PATIENCE);
+        end_it();
+        if has_service {
+            visitor.await_return();
+        }
+        until(&format!("{node} has booted"), LIMIT, || {
+            std::thread::sleep(PAUSE);
+            let seen = self.0.on(node, "test ! -e /run/same-boot && systemctl is-active pacemaker");
+            if seen.code == 0 { Ok(()) } else { Err(seen.all()) }
+        });
+        self.settled();
+        visitor.finish()
+    }
+
+    fn visitor(&self, patience: Duration) -> Visitor {
+        Visitor::start(self.0, (ADDRESS, 80).into(), patience)
+    }
+
+    /// Waits until every node sees it: one alone may not have heard yet that another was away.
+    fn see(&self, what: &str, check: impl Fn(&View) -> bool) -> View {
+        let look = |node: &str| {
+            let seen = self.0.on(node, "timeout 10 crm_mon -1 --output-as=xml");
+            // So we show a node that is away for an upgrade.
+            let is_whole = seen.code == 0 && !seen.stdout.contains(" maintenance=\"true\"");
+            View::read(&seen.stdout).ok().filter(|view| is_whole && check(view)).ok_or_else(|| seen.all())
+        };
+        until(what, LIMIT, || {
+            std::thread::sleep(PAUSE);
+            self.0.nodes().iter().try_fold(View::default(), |_, node| look(node))
+        })
+    }
+}
+
+/// Without `token_coefficient: 0` Corosync would add 650 ms to the token for the third node.
+fn corosync_conf(lab: &Cluster, token_ms: u32) -> String {
+    let node = |(name, id): (&String, u32)| {
+        format!("node {{\nring0_addr: {}\nname: {name}\nnodeid: {id}\n}}\n", lab.address(name))
+    };
+    let nodes: String = lab.nodes().iter().zip(1..).map(node).collect();
+    format!(
+        "totem {{\nversion: 2\ncluster_name: web\ntransport: knet\ncrypto_cipher: aes256\ncrypto_hash: sha256\n\
+         token: {token_ms}\ntoken_coefficient: 0\n}}\nnodelist {{\n{nodes}}}\n\
+         quorum {{\nprovider: corosync_votequorum\n}}\nlogging {{\nto_syslog: yes\n}}\n"
+    )
+}
+
+/// The group is sticky, so that a node that comes back causes no second outage.
+fn resources() -> String {
+    format!(
+        r#"<resources>
+          <group id="www">
+            <meta_attributes id="www-m"><nvpair id="stay" name="resource-stickiness" value="100"/></meta_attributes>
+            <primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2">
+              <instance_attributes id="vip-a">
+                <nvpair id="ip" name="ip" value="{ADDRESS}"/><nvpair id="mask" name="cidr_netmask" value="24"/>
+              </instance_attributes>
+              <operations><op id="vip-monitor" name="monitor" interval="10s"/></operations>
+            </primitive>
+            <primitive id="nginx" class="systemd" type="nginx">
+              <operations><op id="nginx-monitor" name="monitor" interval="60s"/></operations>
+            </primitive>
+          </group>
+          <primitive id="fence" class="stonith" type="fence_rhapsody_lab">
+            <instance_attributes id="fence-a">
+              <nvpair id="hosts" name="pcmk_host_list" value="n1 n2 n3"/>
+            </instance_attributes>
+          </primitive>
+        </resources>"#
+    )
+}
