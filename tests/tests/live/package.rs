@@ -1,16 +1,11 @@
 //! The Debian packages on machines with a systemd, from `apt install` to `apt purge`, by the lines of
-//! the README as they are printed.
+//! the README as they are printed; and `make install`.
 
-use rhapsody_tests::{Cluster, bin_dir, can_run_live, has, until};
-use std::path::{Path, PathBuf};
+use rhapsody_tests::{Cluster, LENT_PROGRAMS, Outage, Site, can_run_live, has, tree, until};
 use std::process::Command;
 use std::time::Duration;
 
 const PASSWORD: &str = "Ein2Drei";
-
-fn tree() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests are in the tree")
-}
 
 /// The README's shell lines between `<!-- NAME: begin -->` and `<!-- NAME: end -->`.
 fn lines(name: &str) -> Vec<String> {
@@ -20,51 +15,23 @@ fn lines(name: &str) -> Vec<String> {
     block.lines().filter_map(|line| line.strip_prefix("    ")).map(str::to_owned).collect()
 }
 
-/// Builds the packages and gives them to all nodes, in /root.
-fn give_packages(c: &Cluster, revision: &str) {
-    let folder: PathBuf = c.temp(&format!("deb-{revision}"));
-    let built = Command::new(tree().join("packaging/deb"))
-        .args([bin_dir().as_path(), &folder])
-        .envs([("DEB_REVISION", revision), ("DEB_COMPRESSION", "none")])
-        .output()
-        .expect("packaging/deb starts");
-    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-    for node in c.nodes() {
-        // Disks of a test need not survive a power cut, and nobody looks for a manual there.
-        let quick = "echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/test; rm -f /var/lib/man-db/auto-update";
-        c.ok(node, &format!("rm -f /root/*.deb; {quick}"));
-        for package in std::fs::read_dir(&folder).expect("the folder of packages") {
-            let package = package.expect("a package");
-            let bytes = std::fs::read(package.path()).expect("a package is read");
-            c.write(node, &format!("/root/{}", package.file_name().to_string_lossy()), bytes);
-        }
-    }
-    std::fs::remove_dir_all(folder).expect("the packages go");
-}
-
 #[test]
 fn from_bare_machines_to_an_address_that_moves_and_back() {
     if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") {
         return;
     }
     let c = Cluster::boot_with("package", 2, &["--systemd", "--bare"]);
-    give_packages(&c, "1");
+    c.give_packages(1);
     let typed = format!("{PASSWORD}\n{PASSWORD}\n");
-    std::thread::scope(|scope| {
-        for node in c.nodes() {
-            let (c, typed) = (&c, &typed);
-            scope.spawn(move || {
-                for line in lines("every node") {
-                    let line = line.replace("apt install", "apt-get install -qq --no-install-recommends");
-                    c.types(
-                        node,
-                        &format!("cd /root && export DEBIAN_FRONTEND=noninteractive; {line}"),
-                        typed,
-                    );
-                }
-            });
+    let of_glue = || c.on("n1", "md5sum /usr/sbin/meatclient*").stdout;
+    let glue = of_glue();
+    c.on_each(|node| {
+        for line in lines("every node") {
+            let line = line.replace("apt install", "apt-get install -qq --no-install-recommends");
+            c.types(node, &format!("cd /root/1 && export DEBIAN_FRONTEND=noninteractive; {line}"), &typed);
         }
     });
+    c.ok("n1", "dpkg --search /usr/share/doc/rhapsody/docs/systemd.md /usr/share/man/man8/pcs.8");
     for line in lines("one node") {
         c.types("n1", &line, &typed);
     }
@@ -95,17 +62,18 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     );
     let ended = "test $(systemctl show -P ActiveState rhapsody-core) = inactive && ! rhapsody cluster start";
     c.ok("n2", &format!("systemctl mask --now pacemaker && {ended}"));
-    c.ok("n2", "systemctl unmask pacemaker && systemctl start corosync");
+    c.ok("n2", "systemctl unmask pacemaker");
+    a_start_by_the_known_names_waits_and_tells_a_failure(&c, "n2");
     both("n1");
 
     // A newer version, node by node: nothing is started anew. Where it was removed before, what is enabled starts.
-    give_packages(&c, "2");
+    c.give_packages(2);
     let process = || c.ok("n1", "systemctl show -P MainPID nginx");
     let before = process();
     let ours = "$(dpkg-query -W -f '${Package} ' 'rhapsody*')";
     c.ok("n2", &format!("dpkg --remove {ours} && ! systemctl is-active corosync"));
     for node in ["n2", "n1"] {
-        c.ok(node, "dpkg --install /root/*.deb && rhapsody status wait 30");
+        c.ok(node, "dpkg --install /root/2/*.deb && rhapsody status wait 30");
         both("n1");
     }
     // One that could not start with the file that is there now: the old one goes on.
@@ -115,6 +83,12 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
                   /var/lib/dpkg/info/rhapsody.postinst configure 0; mv /root/corosync.conf .";
     let told = c.ok("n1", broken);
     assert!(told.contains("is not closed") && core() == old, "{told}");
+    // The same beside a mask; what it advises then works as it is printed.
+    let told = c.ok("n1", "systemctl mask corosync && /var/lib/dpkg/info/rhapsody.postinst configure 0");
+    assert_eq!(core(), old, "{told}");
+    c.ok("n1", told.lines().last().unwrap_or_default());
+    assert_ne!(core(), old, "{told}");
+    both("n1");
     assert_eq!(process(), before, "nginx was started anew");
 
     // The node that has it goes for good.
@@ -126,4 +100,119 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
                 /usr/lib/rhapsody /run/systemd/system/*.d/*rhapsody* \
                 /etc/systemd/system/*/*rhapsody* /var/cache/rhapsody 2> /dev/null; pgrep -l rhapsody";
     assert_eq!(c.on("n1", left).stdout, "");
+    assert_eq!(of_glue(), glue, "cluster-glue has its program back");
+}
+
+/// On a node whose cluster is stopped; it runs afterwards.
+fn a_start_by_the_known_names_waits_and_tells_a_failure(c: &Cluster, node: &str) {
+    let udp = format!("--datagram -l {}:5405", c.address(node));
+    for (unit, listen, port) in [("pcsd", "-l 0.0.0.0:2224", "2224"), ("pacemaker", &udp, "5405")] {
+        let squat = format!("systemd-run -u port{port} systemd-socket-activate {listen} sleep infinity");
+        c.ok(node, &format!("systemctl stop {unit} && {squat}"));
+        eventually(c, node, &format!("ss -lntu | grep :{port}"));
+        c.ok(node, &format!("! systemctl start {unit}"));
+        eventually(c, node, &format!("journalctl -o cat -u {unit} | grep {port}"));
+        c.ok(node, &format!("systemctl stop {unit} port{port} && systemctl reset-failed"));
+    }
+    c.ok(node, "systemctl start pcsd && service corosync start && systemctl is-active rhapsody-core");
+    c.ok(node, "systemctl restart pacemaker && corosync-cfgtool -s && systemctl restart pcsd && pcs status");
+
+    // Whenever a stop meets a start, it has the last word.
+    c.ok(node, "systemctl stop pacemaker");
+    for pause in ["0.01", "0.02", "0.04", "0.08"] {
+        c.ok(node, &format!("systemctl start --no-block pacemaker; sleep {pause}; systemctl stop pacemaker"));
+        eventually(c, node, "! systemctl is-active rhapsody-core corosync | grep -vxE 'inactive|failed'");
+    }
+
+    // A machine that knows itself as Debian's installer leaves it is told why it stays alone.
+    c.ok(node, &format!("sed -i '1i 127.0.1.1 {node}' /etc/hosts && systemctl start pacemaker"));
+    eventually(c, node, "journalctl -t rhapsody-core -p err | grep '127.0.1.1 .*/etc/hosts'");
+    c.ok(node, "sed -i 1d /etc/hosts");
+
+    // What an administrator has ordered before the core still comes first.
+    let disk = "[Unit]\nBefore=rhapsody-core.service\n[Service]\nType=oneshot\nExecStart=sleep infinity\n";
+    c.write(node, "/run/systemd/system/disk.service", disk);
+    c.ok(node, "systemctl stop pacemaker && systemctl start --no-block disk && systemctl start pacemaker");
+    c.ok(node, "! systemctl is-active rhapsody-core && systemctl stop disk && systemctl start rhapsody-core");
+
+    // The names do not keep a core that was killed from coming back.
+    let core = "systemctl show -P MainPID rhapsody-core";
+    let old = c.ok(node, &format!("{core} && systemctl kill --signal=KILL rhapsody-core"));
+    let all = "for unit in rhapsody-core corosync pacemaker; do systemctl is-active $unit || exit; done";
+    eventually(c, node, &format!("test $({core}) != {} && {all}", old.trim()));
+}
+
+fn eventually(c: &Cluster, node: &str, command: &str) {
+    until(command, Duration::from_secs(60), || {
+        let seen = c.on(node, command);
+        if seen.code == 0 { Ok(()) } else { Err(seen.all()) }
+    });
+}
+
+#[test]
+fn three_machines_are_upgraded_and_back_rebooted_in_turn_and_lose_power() {
+    if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") {
+        return;
+    }
+    let c = Cluster::boot_with("rolling", 3, &["--systemd", "--bare"]);
+    c.give_packages(1);
+    c.give_packages(2);
+    c.on_each(|node| c.install(node, 1));
+    // Long enough that a busy machine gets nobody fenced.
+    let site = Site::start(&c, 3000);
+    site.configure();
+
+    let holder = site.settled();
+    let process = || c.ok(&holder, "systemctl show -P MainPID nginx");
+    let before = process();
+    // As patient as can be: after a second TCP would ask again, and hide a request that was lost.
+    let patience = Some(Duration::from_millis(900));
+    for revision in [2, 1] {
+        assert_eq!(site.in_turn(patience, |node| c.upgrade(node, revision)), Outage::default());
+    }
+    assert_eq!(process(), before, "nginx was started anew");
+
+    for node in c.nodes() {
+        site.reboot(node);
+        assert!(!site.has_fenced(), "after the reboot of {node}");
+    }
+    site.cut_power(&site.settled());
+}
+
+#[test]
+fn make_install_needs_no_cargo_and_takes_any_prefix() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::boot_with("prefix", 1, &["--systemd", "--bare"]);
+    let source =
+        Command::new("tar").current_dir(tree()).args(["c", "Makefile", "packaging", "completions"]).output();
+    c.write("n1", "/root/source.tar", source.expect("tar starts").stdout);
+    c.on("n1", "userdel hacluster; groupdel haclient");
+    let install = format!("make -C /root install CARGO=false PREFIX=/opt/ha RELEASE={LENT_PROGRAMS}");
+    c.ok(
+        "n1",
+        &format!("tar xf /root/source.tar -C /root && {install} && echo hacluster:{PASSWORD} | chpasswd"),
+    );
+    for words in [
+        &format!("host auth n1 -u hacluster -p {PASSWORD}"),
+        "cluster setup one n1 --enable --start --wait",
+        "stonith create fence fence_rhapsody_lab pcmk_host_list=n1",
+        "resource create vip ocf:rhapsody:IPaddr2 ip=10.77.0.100 --wait=60",
+    ] {
+        c.ok("n1", &format!("/opt/ha/bin/rhapsody {words}"));
+    }
+    // Once more, as for a newer version: pcsd is the new one, and what the administrator wrote stays.
+    c.ok(
+        "n1",
+        &format!("echo '# mine' >> /etc/pam.d/rhapsody && {install} && grep mine /etc/pam.d/rhapsody"),
+    );
+    c.ok("n1", "test /proc/$(systemctl show -P MainPID rhapsody-pcsd)/exe -ef /opt/ha/sbin/rhapsody-pcsd");
+    c.must(&["crash", "n1"]);
+    c.must(&["boot", "n1"]);
+    eventually(
+        &c,
+        "n1",
+        "systemctl is-active rhapsody-core && /opt/ha/bin/rhapsody resource | grep 'Started n1'",
+    );
 }
