@@ -1,4 +1,4 @@
-//! A thousand worlds, and the proof that they would notice deliberate bugs.
+//! Thousands of worlds, and the proof that they would notice deliberate bugs.
 //!
 //! The bugs are only in a debug build.
 //! `RHAPSODY_SEEDS=n` runs more of them, `RHAPSODY_SEED=n` replays one with its log.
@@ -41,7 +41,7 @@ fn each(
 }
 
 #[test]
-fn a_thousand_worlds_keep_the_promises() {
+fn thousands_of_worlds_keep_the_promises() {
     if let Some(seed) = from_env("RHAPSODY_SEED") {
         let report = run(seed, Plan::new(seed), true);
         for line in &report.log {
@@ -50,7 +50,7 @@ fn a_thousand_worlds_keep_the_promises() {
         assert!(report.failure.is_none(), "seed {seed}: {:#?}", report.failure);
         return;
     }
-    let count = from_env("RHAPSODY_SEEDS").unwrap_or(1000);
+    let count = from_env("RHAPSODY_SEEDS").unwrap_or(3000);
     let all = Mutex::new((Tally::default(), Vec::new(), 0, 0));
     each(count, Plan::new, |seed, report| {
         let mut all = all.lock().unwrap();
@@ -98,6 +98,47 @@ fn worlds_that_once_failed_keep_the_promises() {
     }
 }
 
+/// Likewise, with all topics.
+#[test]
+fn worlds_with_topics_that_once_failed_keep_the_promises() {
+    for (seed, what) in [
+        (106, "halves of two migrations were paired, and each plan restarted the resource"),
+        (2522, "the source of a migration was fenced, and what had arrived was forgotten"),
+        (2943, "a second migration overwrote what was known of the first"),
+        (212, "who was left out for refusing was dropped from his own view"),
+        (14170, "a member was dropped for a beat that was older than the view"),
+        (2513, "the history of a deleted resource stayed"),
+        (2654, "a file edited on one node won against one that had been counted by"),
+        (6400, "the loser of a duel came back with a change that nobody was told of, and it won"),
+        (6802, "a node went away before it was probed"),
+        (8452, "a monitor waited behind a stop that the node had begun by itself"),
+        (11568, "one of a pair acknowledged without a word of the partner with a slow disk"),
+        (15714, "one of a pair acknowledged alone because it had more votes"),
+        (12246, "a change was acknowledged by the votes of a corosync.conf that no view counted by"),
+        (15642, "a result crossed a refresh"),
+    ] {
+        let report = run(seed, Plan::new(seed), false);
+        assert!(report.failure.is_none(), "seed {seed} ({what}): {:#?}", report.failure);
+    }
+}
+
+#[test]
+fn the_loss_of_one_link_of_two_changes_no_view() {
+    for seed in 1..=20 {
+        let mut plan = Plan { faults: Vec::new(), ..Plan::first(seed) };
+        plan.act(8000, "the first link fails", move |world| {
+            world.network.second_ms = Some(seed);
+            rhapsody_sim::topics::links::unplug(world, 0, 5000);
+            world.change(1, |_| {});
+        });
+        let report = run(seed, plan, true);
+        assert!(report.failure.is_none(), "seed {seed}: {:#?}", report.failure);
+        let after = report.log.iter().skip_while(|line| !line.contains("the first link fails"));
+        let after = after.map(String::as_str).collect::<Vec<_>>().join("\n");
+        assert!(after.contains("ACKNOWLEDGED") && !after.contains("view_installed"), "seed {seed}:\n{after}");
+    }
+}
+
 /// A node comes back while it hears one member but not yet the other: the members stay together.
 #[test]
 fn a_returning_node_displaces_no_member() {
@@ -124,9 +165,10 @@ fn a_returning_node_displaces_no_member() {
 /// One node does not hear one other: one of the two has to go, and nobody else loses anything.
 #[test]
 fn who_hears_both_sides_of_a_deaf_link_goes_on() {
-    for seed in 1..=24 {
+    for seed in 1..=30 {
         let mut plan = Plan::first(2 * seed);
-        let nodes = 3 + seed as usize % 3;
+        // Many nodes say less with their beats.
+        let nodes = if seed > 24 { 10 } else { 3 + seed as usize % 3 };
         let (deaf, to) = (seed as usize % nodes, (seed as usize / 3 + 1 + seed as usize) % nodes);
         if deaf == to {
             continue;
@@ -257,6 +299,11 @@ mod bugs {
     #[test]
     fn two_files_of_one_version_are_noticed() {
         must_notice(Bugs { trust_versions: true, ..Bugs::default() }, "to a file of another node", 124);
+    }
+
+    #[test]
+    fn forgetting_the_target_of_a_migration_is_noticed() {
+        must_notice(Bugs { forget_arrivals: true, ..Bugs::default() }, "guest is active on", 106);
     }
 
     #[test]

@@ -55,7 +55,7 @@ operations! {
     CLUSTER_GET_COROSYNC_CONF_STRUCT "cluster.get_corosync_conf_struct" Read cluster::config::run: cluster::config::Request => cluster::config::CorosyncConf;
     CLUSTER_GENERATE_CLUSTER_UUID "cluster.generate_cluster_uuid" Full cluster::uuid::run: cluster::uuid::Request => ();
     CLUSTER_RENAME "cluster.rename" Full cluster::rename::cluster: cluster::rename::Cluster => ();
-    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Full cluster::rename::node: cluster::rename::Node => ();
+    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Write cluster::rename::node: cluster::rename::Node => ();
     CLUSTER_CONFIG_REPLACE "rhapsody.cluster.config_replace" Full cluster::config_replace::run: cluster::config_replace::Request => ();
     CLUSTER_CONFIG_UPDATE "rhapsody.cluster.config_update" Full cluster::config_update::run: cluster::config_update::Request => ();
     CLUSTER_LINK_ADD "rhapsody.cluster.link_add" Full cluster::link::add: cluster::link::Add => ();

@@ -69,7 +69,9 @@ impl Checks {
         let wrong = [FenceFailed, FenceHung, FenceLied, FenceSlow].iter().any(|f| world.tally.of(*f) > 0);
         let devices = &world.plan.rack.devices;
         let sound = devices.iter().all(|d| d.only_from.is_none() && d.late_ms == 0 && !d.disabled);
-        world.plan.fencing && world.plan.nodes == 2 && sound && !wrong && !world.checks.has_lied
+        // Who is away for an upgrade is not fenced, and may come back where it does not hear the other.
+        let was_away = world.machines.iter().any(|machine| machine.speaks != rhapsody_node::format::SPEAKS);
+        world.plan.fencing && world.plan.nodes == 2 && !was_away && sound && !wrong && !world.checks.has_lied
     }
 
     /// After everything has settled: what was acknowledged is there.

@@ -31,6 +31,10 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if rng.percent(40) {
         let at = rng.between(FIRST_MS, LAST_MS - 6000);
         plan.act(at, "switch on by hand", move |world| {
+            // Nobody can keep a person on the other side of a split from undoing what a switch has just done.
+            if world.network.has_cuts() && world.plan.rack.devices.len() > 1 {
+                return;
+            }
             let node = format!("n{}", of + 1);
             world.request(asked, Request::Fence { node, action: FenceAction::On });
         });
