@@ -179,7 +179,22 @@ pub fn start_daemons(dir: &Dir, node: &str) -> Result<()> {
         }
         std::thread::sleep(Duration::from_millis(5));
     }
-    Ok(())
+    link_names(&state, node)
+}
+
+/// `pcs`, `crm`, `crm_mon` and the others, as the packages bring them: whoever follows a guide in a node would
+/// else find none, or the machine's own.
+fn link_names(state: &State, node: &str) -> Result<()> {
+    if programs::beside(&state.program, "rhapsody").is_none() {
+        return Ok(());
+    }
+    // Only a node with a systemd has a /usr of its own, and only it reboots without us.
+    let folder = if state.systemd { "/usr/lib/rhapsody/tools" } else { "/run/rhapsody/tools" };
+    let mut command = enter::command(state, node)?;
+    // The names of daemons stay the machine's: ours only describe themselves, and start nothing.
+    let script = "rhapsody tools --install $0 && ln -sf crm $0/pcs && rm $0/corosync $0/pacemaker*";
+    command.args(["sh", "-c", script, folder]);
+    bounded::tool(&mut command).with_context(|| format!("cannot link the names of the tools on {node}"))
 }
 
 /// Starts a program whose parent is the node's init; its output goes to the node's

@@ -27,8 +27,10 @@ fn the_scheduler_answers_for_the_live_cluster_and_for_what_it_decided_before() {
     let input = input.trim();
     let replay = c.ok(dc, &format!("rhapsody simulate -S -x {}", input));
     assert!(replay.contains("Revised Cluster Status:"), "{replay}");
-    let peer =
-        c.on(dc, &format!("command -v crm_simulate >/dev/null || exit 77; crm_simulate -S -x {}", input));
+    let peer = c.on(
+        dc,
+        &format!("test -x /usr/sbin/crm_simulate || exit 77; /usr/sbin/crm_simulate -S -x {}", input),
+    );
     match peer.code {
         77 => rhapsody_tests::missing("crm_simulate is not installed"),
         code => {
