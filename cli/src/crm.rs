@@ -5,7 +5,7 @@ use crate::compat::store::Store;
 use crate::failure::Failure;
 use crate::live::known_hosts::{Destination, Host};
 use crate::live::{Live, PORT};
-use crate::{compat, suggest, target_conf, target_file};
+use crate::{compat, target_conf, target_file};
 use rhapsody_agents_catalog::Agents;
 use rhapsody_api::report::Level;
 use rhapsody_api::task::TaskFinish;
@@ -219,10 +219,6 @@ impl rhapsody_crm::Host for Here {
 
     fn act_on(&mut self, file: Option<&Path>) {
         self.file = file.map(Path::to_owned).or_else(|| self.live.clone());
-    }
-
-    fn nearest(&self, word: &str, known: &[&str]) -> Option<String> {
-        suggest::nearest(word, known.iter().copied()).map(str::to_owned)
     }
 
     fn local_node(&mut self) -> Result<String, String> {

@@ -35,7 +35,6 @@ mod program;
 mod proofs;
 mod settings;
 mod shell;
-mod suggest;
 mod target;
 mod target_conf;
 mod target_file;
@@ -44,6 +43,7 @@ mod target_live;
 use context::Context;
 use failure::Failure;
 use options::Options;
+use rhapsody_crm::suggest;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {

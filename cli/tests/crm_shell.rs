@@ -7,12 +7,16 @@ const CIB: &str = r#"<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0
 <crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>"#;
 
 /// Types everything at once and leaves; what was on the screen, and the CIB afterwards.
-fn typed(keys: &str) -> (String, String) {
-    let folder = std::env::temp_dir().join(format!("rhapsody-crm-shell-{}", std::process::id()));
+fn typed(command: &str, keys: &str) -> (String, String) {
+    let folder = std::env::temp_dir().join(format!(
+        "rhapsody-crm-shell-{}-{:?}",
+        std::process::id(),
+        std::thread::current().id()
+    ));
     std::fs::create_dir_all(&folder).unwrap();
     let cib = folder.join("cib.xml");
     std::fs::write(&cib, CIB).unwrap();
-    let line = format!("{} -f {} crm", env!("CARGO_BIN_EXE_rhapsody"), cib.display());
+    let line = format!("{} -f '{}' crm {command}", env!("CARGO_BIN_EXE_rhapsody"), cib.display());
     let mut child = Command::new("script")
         .args(["-qec", &line, "/dev/null"])
         .env("HOME", &folder)
@@ -31,6 +35,7 @@ fn typed(keys: &str) -> (String, String) {
 #[test]
 fn lines_are_typed_ahead_and_changes_are_asked_about() {
     let (screen, cib) = typed(
+        "",
         "configure\nproperty stonith-enabled=false\ncommit\nproperty no-quorum-policy=freeze\nshow\nquit\n",
     );
     assert!(screen.contains("crm(cib.xml)configure#"), "{screen}");
@@ -38,4 +43,19 @@ fn lines_are_typed_ahead_and_changes_are_asked_about() {
     assert!(screen.contains("Do you want to commit them?"), "{screen}");
     // Nobody said yes.
     assert!(cib.contains("stonith-enabled") && !cib.contains("no-quorum-policy"), "{cib}");
+}
+
+#[test]
+fn one_command_at_a_terminal_is_committed_without_a_question() {
+    let (screen, cib) = typed("configure property stonith-enabled=false", "");
+    assert!(!screen.contains("pending") && cib.contains("stonith-enabled"), "{screen}");
+}
+
+#[test]
+fn a_completed_word_is_followed_by_a_blank_and_a_mistake_enters_no_level() {
+    let (screen, cib) = typed(
+        "",
+        "resource nonsense\nconf\t\nprop\tmaintenance-m\ttrue stonith-enabled=false\ncommit\nquit\n",
+    );
+    assert!(cib.contains("maintenance-mode") && !screen.contains("resource#"), "{screen}");
 }

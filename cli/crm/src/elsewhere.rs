@@ -2,7 +2,8 @@
 
 use crate::levels::{Command, Level, MANY, command};
 use crate::shell::{Done, Shell, code};
-use crate::{bootstrap, remote};
+use crate::{bootstrap, remote, say};
+use rhapsody_status::Status;
 
 pub static CLUSTER: Level = Level {
     name: "cluster",
@@ -34,12 +35,12 @@ type Row = (&'static str, &'static [&'static str]);
 
 static OF_CLUSTER: [Command; 16] = [
     command("start", (0, MANY), "[--all|<node> ...]", "start cluster services", ours),
-    command("stop", (0, MANY), "[--all|<node> ...]", "stop cluster services", ours),
+    command("stop", (0, MANY), "[--all|<node> ...]", "stop cluster services", stop),
     command("restart", (0, MANY), "[--all|<node> ...]", "stop and start cluster services", restart),
     command("enable", (0, MANY), "[--all|<node> ...]", "start at boot", ours),
     command("disable", (0, MANY), "[--all|<node> ...]", "do not start at boot", ours),
     command("status", (0, 0), "", "are the services at work?", ours),
-    command("health", (0, 0), "", "is everything in order?", ours),
+    command("health", (0, 0), "", "is everything in order?", health),
     command("wait_for_startup", (0, 1), "[<seconds>]", "until the cluster has settled", ours),
     command(
         "init",
@@ -115,10 +116,8 @@ static OF_ASSIST: [Command; 2] = [
 
 const ROWS: &[Row] = &[
     ("start", &["cluster", "start"]),
-    ("stop", &["cluster", "stop"]),
     ("enable", &["cluster", "enable"]),
     ("disable", &["cluster", "disable"]),
-    ("health", &["cluster", "verify", "--full"]),
     ("wait_for_startup", &["status", "wait"]),
     ("remove", &["cluster", "node", "remove"]),
     ("rename", &["cluster", "rename"]),
@@ -185,8 +184,32 @@ pub fn log(shell: &mut Shell, words: &[String]) -> Done {
     words[1..].iter().try_for_each(|name| run(shell, &["log", "--all", option, name], &[]))
 }
 
+/// The configuration, and how nodes and resources are.
+fn health(shell: &mut Shell, _: &[String]) -> Done {
+    let verified = run(shell, &["cluster", "verify", "--full"], &[]);
+    let now = std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_secs() as i64);
+    let status = Status::new(&shell.host.read()?, now);
+    status.warnings.iter().for_each(|warning| say::warning(&warning.text));
+    let offline = status.nodes.iter().filter(|node| !node.online);
+    let mut wrong: Vec<String> = offline.map(|node| format!("node {} is not online", node.name)).collect();
+    if !status.failures.is_empty() {
+        wrong.push(format!("failed actions: {}; 'crm status' shows them", status.failures.len()));
+    }
+    if !wrong.is_empty() {
+        return Err(wrong.join("\n").into());
+    }
+    verified.map(|()| say::line("The configuration is valid, all nodes are online, no action has failed."))
+}
+
+/// With `-F` also where the others lose quorum by it.
+fn stop(shell: &mut Shell, words: &[String]) -> Done {
+    let mut rest = words[1..].to_vec();
+    rest.extend(shell.settings.force.then(|| "--force".to_owned()));
+    run(shell, &["cluster", "stop"], &rest)
+}
+
 fn restart(shell: &mut Shell, words: &[String]) -> Done {
-    run(shell, &["cluster", "stop"], &words[1..])?;
+    stop(shell, words)?;
     run(shell, &["cluster", "start"], &words[1..])
 }
 

@@ -51,7 +51,7 @@ fn of_level(level: &Level) -> String {
     text
 }
 
-fn of_command(command: &Command) -> String {
+pub fn of_command(command: &Command) -> String {
     let mut text =
         format!("{}: {}\n\nUsage:\n\n  {} {}\n", command.name, command.about, command.name, command.usage);
     if !command.old.is_empty() {

@@ -57,8 +57,6 @@ pub trait Host {
     fn file(&self) -> Option<PathBuf>;
     /// From now on all commands act on this file, or on the cluster again.
     fn act_on(&mut self, file: Option<&Path>);
-    /// The known word that `word` may have been meant to be.
-    fn nearest(&self, word: &str, known: &[&str]) -> Option<String>;
     /// The name of this machine in the cluster.
     fn local_node(&mut self) -> Result<String, String>;
 }

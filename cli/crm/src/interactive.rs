@@ -11,9 +11,10 @@ use rustyline::highlight::Highlighter;
 use rustyline::hint::Hinter;
 use rustyline::history::{DefaultHistory, History, SearchDirection};
 use rustyline::validate::Validator;
-use rustyline::{Config, Context, Editor, Helper};
+use rustyline::{CompletionType, Config, Context, Editor, Helper};
 use std::cell::RefCell;
 use std::io::{BufRead, Write};
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
 /// Lines that are kept for the next time.
@@ -47,10 +48,15 @@ impl Completer for Words<'_, '_> {
         let typed = &line[..at];
         let begun = typed.rfind(char::is_whitespace).map_or(0, |blank| blank + 1);
         let before: Vec<&str> = typed[..begun].split_whitespace().collect();
-        let found = match self.0.try_borrow_mut() {
+        let mut found = match self.0.try_borrow_mut() {
             Ok(mut shell) => candidates(&mut shell, &before, &typed[begun..]),
             Err(_) => Vec::new(),
         };
+        if let [only] = &mut found[..]
+            && !only.ends_with(['=', ':'])
+        {
+            only.push(' ');
+        }
         Ok((begun, found))
     }
 }
@@ -74,14 +80,17 @@ fn keep(history: &DefaultHistory) -> std::io::Result<()> {
     let from = history.len().saturating_sub(LINES_MAX);
     let lines =
         (from..history.len()).filter_map(|at| history.get(at, SearchDirection::Forward).ok().flatten());
-    std::fs::write(file, lines.map(|line| format!("{}\n", line.entry)).collect::<String>())
+    let mut file = std::fs::File::create(file)?;
+    // Passwords of fence devices are among them.
+    file.set_permissions(std::fs::Permissions::from_mode(0o600))?;
+    file.write_all(lines.map(|line| format!("{}\n", line.entry)).collect::<String>().as_bytes())
 }
 
 /// Reads and runs lines until somebody leaves; the exit code.
 pub fn run(shell: Shell) -> u8 {
     let shell = RefCell::new(shell);
     shell.borrow_mut().interactive = true;
-    let config = Config::builder().auto_add_history(true).build();
+    let config = Config::builder().auto_add_history(true).completion_type(CompletionType::List).build();
     let mut editor: Editor<Words, DefaultHistory> = match Editor::with_config(config) {
         Ok(editor) => editor,
         Err(error) => {

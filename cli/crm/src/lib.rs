@@ -37,6 +37,7 @@ mod settings;
 mod shadow;
 mod shell;
 mod status;
+pub mod suggest;
 mod work;
 
 #[cfg(test)]
@@ -150,7 +151,9 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
     }
     if !rest.is_empty() {
         shell.interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+        shell.one_shot = true;
         let failed = tell(shell.run(rest));
+        shell.one_shot = false;
         // Words that end at a level enter it.
         if failed || shell.path.is_empty() {
             return u8::from(failed);

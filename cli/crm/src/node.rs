@@ -5,6 +5,7 @@ use crate::levels::{Command, Level, MANY, command};
 use crate::resource::node_maintenance;
 use crate::say;
 use crate::shell::{Done, Failure, Shell, code};
+use crate::suggest::hint;
 use crate::work::{Object, name_of, objects};
 use rhapsody_cib::Cib;
 use rhapsody_status::Status;
@@ -61,7 +62,8 @@ fn named(shell: &mut Shell, words: &[String]) -> Result<String, Failure> {
     };
     let cib = shell.host.read()?;
     if !nodes(&cib).into_iter().any(|node| name_of(&cib, node) == name) {
-        return Err(format!("node {name} not found!").into());
+        let near = hint(&name, nodes(&cib).into_iter().map(|node| name_of(&cib, node)));
+        return Err(format!("node {name} not found{}", if near.is_empty() { "!" } else { &near }).into());
     }
     Ok(name)
 }
@@ -199,6 +201,12 @@ pub fn must_be_down(shell: &mut Shell, nodes: &[String]) -> Done {
     if active.is_empty() { Ok(()) } else { Err(active.join("\n").into()) }
 }
 
-fn server(shell: &mut Shell, _: &[String]) -> Done {
-    code(shell.host.command(&["cluster", "corosync"]))
+fn server(shell: &mut Shell, words: &[String]) -> Done {
+    let (all, asked) = (shell.host.nodes()?, &words[1..]);
+    if let Some(name) = asked.iter().find(|name| !all.iter().any(|node| node.name == **name)) {
+        return Err(format!("node {name} not found!").into());
+    }
+    let wanted = all.iter().filter(|node| asked.is_empty() || asked.contains(&node.name));
+    wanted.filter_map(|node| node.addresses.first()).for_each(say::line);
+    Ok(())
 }

@@ -5,10 +5,34 @@
 pub struct Command {
     pub line: usize,
     pub words: Vec<String>,
+    /// Its lines without their backslashes, and the byte at which each word begins.
+    text: String,
+    starts: Vec<usize>,
 }
 
-/// Splits a text into commands. A line that begins with `#` is a comment. An error names its line.
-pub fn commands(text: &str) -> Result<Vec<Command>, (usize, String)> {
+/// Line and column, counted from 1.
+pub type Place = (usize, usize);
+
+impl Command {
+    fn read(line: usize, text: String) -> Result<Option<Command>, (Place, String)> {
+        let found = words(&text).map_err(|(at, problem)| (place_behind(line, &text[..at]), problem))?;
+        let (starts, words): (Vec<_>, Vec<_>) = found.into_iter().unzip();
+        Ok((!words.is_empty()).then_some(Command { line, words, text, starts }))
+    }
+
+    /// Where a word begins; for one that is missing, where the command ends.
+    pub fn place(&self, word: usize) -> Place {
+        let before = self.starts.get(word).map_or(self.text.trim_end(), |at| &self.text[..*at]);
+        place_behind(self.line, before)
+    }
+}
+
+fn place_behind(first_line: usize, text: &str) -> Place {
+    (first_line + text.matches('\n').count(), 1 + text.chars().rev().take_while(|c| *c != '\n').count())
+}
+
+/// Splits a text into commands. A line that begins with `#` is a comment. An error names its place.
+pub fn commands(text: &str) -> Result<Vec<Command>, (Place, String)> {
     let mut found = Vec::new();
     let mut gathered = String::new();
     let mut begun = 0;
@@ -26,48 +50,41 @@ pub fn commands(text: &str) -> Result<Vec<Command>, (usize, String)> {
             }
             None => {
                 gathered.push_str(line);
-                let words = words(&gathered).map_err(|problem| (begun, problem))?;
-                if !words.is_empty() {
-                    found.push(Command { line: begun, words });
-                }
-                gathered.clear();
+                found.extend(Command::read(begun, std::mem::take(&mut gathered))?);
             }
         }
     }
-    let words = words(&gathered).map_err(|problem| (begun, problem))?;
-    if !words.is_empty() {
-        found.push(Command { line: begun, words });
-    }
+    found.extend(Command::read(begun, gathered)?);
     Ok(found)
 }
 
-/// The words of one command. XML behind `xml` is one word, whatever is in it.
-pub fn words(line: &str) -> Result<Vec<String>, String> {
-    let line = line.trim();
-    if let Some(xml) = line.strip_prefix("xml ").map(str::trim).filter(|rest| rest.starts_with('<')) {
-        return Ok(vec!["xml".to_owned(), xml.to_owned()]);
+/// The words of one command, each with the byte that it begins at.
+/// XML behind `xml` is one word, whatever is in it.
+fn words(line: &str) -> Result<Vec<(usize, String)>, (usize, String)> {
+    if let Some(xml) = line.trim().strip_prefix("xml ").map(str::trim).filter(|rest| rest.starts_with('<')) {
+        return Ok(vec![(0, "xml".to_owned()), (0, xml.to_owned())]);
     }
     let mut words = Vec::new();
-    let mut word: Option<String> = None;
-    let mut letters = line.chars().peekable();
-    while let Some(letter) = letters.next() {
+    let mut word: Option<(usize, String)> = None;
+    let mut letters = line.char_indices().peekable();
+    while let Some((at, letter)) = letters.next() {
         match letter {
             letter if letter.is_whitespace() => words.extend(word.take()),
             '\'' | '"' => {
-                let word = word.get_or_insert_default();
+                let (_, word) = word.get_or_insert((at, String::new()));
                 loop {
-                    match letters.next() {
-                        None => return Err(format!("No closing quotation: {letter} is never closed")),
+                    match letters.next().map(|(_, next)| next) {
+                        None => return Err((at, format!("No closing quotation: {letter} is never closed"))),
                         Some(next) if next == letter => break,
-                        Some('\\') if letter == '"' && matches!(letters.peek(), Some('"' | '\\')) => {
-                            word.extend(letters.next());
+                        Some('\\') if letter == '"' && matches!(letters.peek(), Some((_, '"' | '\\'))) => {
+                            word.extend(letters.next().map(|(_, next)| next));
                         }
                         Some(next) => word.push(next),
                     }
                 }
             }
-            '\\' => word.get_or_insert_default().extend(letters.next()),
-            letter => word.get_or_insert_default().push(letter),
+            '\\' => word.get_or_insert((at, String::new())).1.extend(letters.next().map(|(_, next)| next)),
+            letter => word.get_or_insert((at, String::new())).1.push(letter),
         }
     }
     words.extend(word);
@@ -84,7 +101,7 @@ mod tests {
                 let line = |command: &Command| format!("{}:{}", command.line, command.words.join("|"));
                 found.iter().map(line).collect::<Vec<_>>().join(" ")
             }
-            Err((line, problem)) => format!("line {line}: {problem}"),
+            Err(((line, column), problem)) => format!("{line}.{column}: {problem}"),
         }
     }
 
@@ -94,6 +111,6 @@ mod tests {
         assert_eq!(read("a \\\n\tb \\\n\tc\nd"), "1:a|b|c 4:d");
         assert_eq!(read("a 'it is' \"say \\\"x\\\"\""), "1:a|it is|say \"x\"");
         assert_eq!(read("xml <a b=\"c d\"/>"), "1:xml|<a b=\"c d\"/>");
-        assert_eq!(read("a\nb 'c\n"), "line 2: No closing quotation: ' is never closed");
+        assert_eq!(read("a\nb 'c\n"), "2.3: No closing quotation: ' is never closed");
     }
 }

@@ -2,9 +2,11 @@
 
 use crate::configure;
 use crate::host::Host;
+use crate::language::Syntax;
 use crate::levels::{Command, Level, ROOT};
 use crate::say;
 use crate::settings::Settings;
+use crate::suggest::hint;
 use crate::work::Work;
 use std::io::IsTerminal;
 use std::path::PathBuf;
@@ -13,11 +15,21 @@ use std::path::PathBuf;
 #[derive(Debug)]
 pub enum Failure {
     Text(String),
+    Syntax(Syntax),
     /// All has been said.
     Told,
 }
 
 pub type Done = Result<(), Failure>;
+
+impl Failure {
+    /// With the place in a text, where the words of a command make no sense; `skipped`: levels before them.
+    pub fn placed(self, command: &crate::script::Command, skipped: usize) -> Failure {
+        let Failure::Syntax(syntax) = self else { return self };
+        let (line, column) = command.place(skipped + syntax.at);
+        Failure::Text(format!("{syntax} (line {line}, column {column})"))
+    }
+}
 
 impl From<String> for Failure {
     fn from(text: String) -> Failure {
@@ -47,6 +59,8 @@ pub struct Shell<'h> {
     pub report: Option<PathBuf>,
     /// Somebody types, and can be asked.
     pub interactive: bool,
+    /// The command stands behind `crm` itself: who types that wants it committed.
+    pub one_shot: bool,
     pub quit: bool,
 }
 
@@ -58,7 +72,16 @@ pub enum Meaning {
 
 impl<'h> Shell<'h> {
     pub fn new(host: &'h mut dyn Host, settings: Settings) -> Shell<'h> {
-        Shell { host, settings, path: Vec::new(), work: None, report: None, interactive: false, quit: false }
+        Shell {
+            host,
+            settings,
+            path: Vec::new(),
+            work: None,
+            report: None,
+            interactive: false,
+            one_shot: false,
+            quit: false,
+        }
     }
 
     pub fn level(&self) -> &'static Level {
@@ -75,7 +98,10 @@ impl<'h> Shell<'h> {
         let depth = self.path.len();
         let mut at = 0;
         while let Some(word) = words.get(at) {
-            match self.find(word)? {
+            match self
+                .find(if word == "--help" || word == "-h" { "help" } else { word })
+                .inspect_err(|_| self.path.truncate(depth))?
+            {
                 Meaning::Level(level) => {
                     self.path.push(level);
                     at += 1;
@@ -96,6 +122,10 @@ impl<'h> Shell<'h> {
     }
 
     fn call(&mut self, command: &'static Command, words: &[String]) -> Done {
+        if matches!(words, [_, only] if only == "--help" || only == "-h") {
+            say::line(crate::help::of_command(command).trim_end());
+            return Ok(());
+        }
         let place = self.place();
         let given = words.len() - 1;
         let (least, most) = command.arguments;
@@ -130,9 +160,7 @@ impl<'h> Shell<'h> {
             say::info(format!("\"{word}\" is accepted as \"{}\"", one.unwrap_or_default()));
             return Ok(meaning);
         }
-        let near = self.host.nearest(word, &names().collect::<Vec<_>>());
-        let near = near.map(|name| format!("; did you mean '{name}'?"));
-        let text = format!("{}{word}: No such command{}", self.place(), near.unwrap_or_default());
+        let text = format!("{}{word}: No such command{}", self.place(), hint(word, names()));
         Err(Failure::Text(text))
     }
 
@@ -181,15 +209,17 @@ impl<'h> Shell<'h> {
         match crate::script::commands(text) {
             Ok(commands) => {
                 for command in commands {
-                    let result = self.run(&command.words);
+                    let skipped = usize::from(command.words[0] == "configure");
+                    let result =
+                        self.run(&command.words).map_err(|failure| failure.placed(&command, skipped));
                     failed |= tell(result);
                     if self.quit {
                         break;
                     }
                 }
             }
-            Err((line, problem)) => {
-                say::error(format!("line {line}: {problem}"));
+            Err(((line, column), problem)) => {
+                say::error(format!("line {line}, column {column}: {problem}"));
                 return 1;
             }
         }
@@ -212,6 +242,7 @@ pub fn tell(done: Done) -> bool {
     match done {
         Ok(()) => false,
         Err(Failure::Told) => true,
+        Err(Failure::Syntax(syntax)) => tell(Err(syntax.to_string().into())),
         Err(Failure::Text(text)) => {
             text.lines().for_each(say::error);
             true

@@ -134,10 +134,6 @@ impl Host for Cluster {
 
     fn act_on(&mut self, _: Option<&Path>) {}
 
-    fn nearest(&self, _: &str, _: &[&str]) -> Option<String> {
-        None
-    }
-
     fn local_node(&mut self) -> Result<String, String> {
         Ok("n1".to_owned())
     }

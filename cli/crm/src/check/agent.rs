@@ -2,6 +2,7 @@
 
 use super::{Findings, options};
 use crate::language::{AgentParts, Kind};
+use crate::suggest::hint;
 use crate::work::{Object, find};
 use rhapsody_agents_catalog::{AgentName, Agents, Described, Metadata};
 use rhapsody_cib::{Cib, duration};
@@ -95,8 +96,11 @@ pub fn check(cib: &Cib, agents: &dyn Agents, object: Object, name: &str, finding
     let metadata = match found {
         Ok(metadata) => metadata,
         Err(reason) => {
+            let installed = agents.installed();
+            let of_class = installed.iter().filter(|other| other.standard == agent.standard);
+            let near = hint(&agent.kind, of_class.map(|other| other.kind.as_str()));
             return findings
-                .error(format!("{agent}: no such resource agent, or it has no meta-data: {reason}"));
+                .error(format!("{agent}: no such resource agent, or it has no meta-data: {reason}{near}"));
         }
     };
     if object.kind == Kind::Primitive {
@@ -134,7 +138,8 @@ fn parameters(
                 && (OF_DEVICES.contains(given)
                     || agents.described(Described::FencingDevice).parameter(given).is_some()));
         if !known {
-            findings.error(format!("{name}: parameter \"{given}\" is not known"));
+            let near = hint(given, metadata.parameters.iter().map(|parameter| parameter.name.as_str()));
+            findings.error(format!("{name}: parameter \"{given}\" is not known{near}"));
         }
     }
 }
@@ -179,7 +184,9 @@ fn operations(cib: &Cib, e: Element, name: &str, metadata: &Metadata, findings: 
         let operation = cib.attr(op, "name").unwrap_or_default();
         let role = cib.attr(op, "role");
         if !OPERATIONS.contains(&operation) && !metadata.has_action(operation) {
-            findings.error(format!("{name}: Action '{operation}' not found in Resource Agent meta-data"));
+            let near = hint(operation, OPERATIONS);
+            findings
+                .error(format!("{name}: Action '{operation}' not found in Resource Agent meta-data{near}"));
         }
         short(operation, role, cib.attr(op, "timeout"), findings);
         let interval = cib.attr(op, "interval").and_then(duration::parse_ms).unwrap_or(0);

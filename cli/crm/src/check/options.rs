@@ -2,6 +2,7 @@
 
 use super::Findings;
 use crate::language::Kind;
+use crate::suggest::hint;
 use crate::work::Object;
 use rhapsody_agents_catalog::{Agents, Described};
 use rhapsody_cib::Cib;
@@ -53,13 +54,18 @@ fn names(cib: &Cib, list: Element) -> impl Iterator<Item = &str> {
 
 fn unknown(cib: &Cib, agents: &dyn Agents, list: Element, what: Described, more: &[&str]) -> Vec<String> {
     let known = agents.described(what);
+    let all = || known.parameters.iter().map(|known| known.name.as_str()).chain(more.iter().copied());
     let unknown = names(cib, list).filter(|name| known.parameter(name).is_none() && !more.contains(name));
-    unknown.map(str::to_owned).collect()
+    unknown.map(|name| with_hint(name, all())).collect()
+}
+
+fn with_hint<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
+    format!("'{name}'{}", hint(name, known))
 }
 
 fn tell(name: &str, unknown: Vec<String>, findings: &mut Findings) {
     for attribute in unknown {
-        findings.warn(format!("{name}: unknown attribute '{attribute}'"));
+        findings.warn(format!("{name}: unknown attribute {attribute}"));
     }
 }
 
@@ -88,7 +94,10 @@ pub fn set(cib: &Cib, agents: &dyn Agents, object: Object, name: &str, findings:
         }
         Kind::Property => return,
         Kind::RscDefaults => unknown(cib, agents, set, Described::PrimitiveMeta, &OF_CLONES),
-        _ => names(cib, set).filter(|name| !OF_OPERATIONS.contains(name)).map(str::to_owned).collect(),
+        _ => names(cib, set)
+            .filter(|name| !OF_OPERATIONS.contains(name))
+            .map(|name| with_hint(name, OF_OPERATIONS))
+            .collect(),
     };
     tell(name, unknown, findings);
     if object.kind == Kind::Property {

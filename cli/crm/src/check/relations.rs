@@ -14,7 +14,7 @@ pub fn constraint(cib: &Cib, object: Object, name: &str, findings: &mut Findings
     }
     for id in named_by(cib, object.element) {
         let Some(resource) = find(cib, id).filter(|found| found.kind != Kind::Node) else {
-            findings.warn(format!("{name}: resource {id} does not exist"));
+            findings.warn(format!("{name}: resource {id} does not exist{}", crate::work::meant(cib, id)));
             continue;
         };
         let parent = cib.parent(resource.element).map(|parent| cib.name(parent)).unwrap_or_default();

@@ -19,7 +19,7 @@ pub fn delete(shell: &mut Shell, words: &[String]) -> Done {
     running(shell, &names, force, CANNOT_DELETE)?;
     let missing = shell.work()?.delete(&names);
     for name in &missing {
-        say::error(format!("object {name} does not exist"));
+        say::error(format!("object {name} does not exist{}", crate::work::meant(&shell.work()?.cib, name)));
     }
     if missing.is_empty() { Ok(()) } else { Err(Failure::Told) }
 }

@@ -23,7 +23,7 @@ pub fn leave(shell: &mut Shell) -> Done {
     if !shell.work()?.is_changed() {
         return Ok(());
     }
-    if !shell.confirm("There are changes pending. Do you want to commit them?") {
+    if !shell.one_shot && !shell.confirm("There are changes pending. Do you want to commit them?") {
         say::info("the changes are gone");
         return Ok(());
     }

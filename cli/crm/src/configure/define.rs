@@ -15,7 +15,7 @@ pub fn read(shell: &mut Shell, words: &[String]) -> Result<Fragment, Failure> {
     let new_roles = work.cib.schema_number().is_none_or(|schema| schema >= (3, 7));
     let agents = shell.host.agents();
     let scene = Scene { nodes: &nodes, agent: &|text| find_agent(agents, text) };
-    let mut fragment = language::read(words, &scene).map_err(|problem| problem.to_string())?;
+    let mut fragment = language::read(words, &scene).map_err(Failure::Syntax)?;
     typed::tidy(&mut fragment, new_roles)?;
     Ok(fragment)
 }

@@ -55,8 +55,10 @@ fn apply_xml(shell: &mut Shell, old: &str, new: &str) -> Done {
 }
 
 fn apply_commands(shell: &mut Shell, old: &str, new: &str) -> Done {
-    let read =
-        |text: &str| script::commands(text).map_err(|(line, problem)| format!("line {line}: {problem}"));
+    let read = |text: &str| {
+        script::commands(text)
+            .map_err(|((line, column), problem)| format!("line {line}, column {column}: {problem}"))
+    };
     let (before, after) = (read(old)?, read(new)?);
     let is_old = |words: &Vec<String>| before.iter().any(|command| command.words == *words);
     // Lines keep their numbers for messages: what is the same becomes empty.

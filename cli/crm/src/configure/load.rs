@@ -47,7 +47,8 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
 
 /// Reads commands that define objects; all of them, or none.
 pub fn from_text(shell: &mut Shell, text: &str) -> Result<Vec<Fragment>, Failure> {
-    let commands = script::commands(text).map_err(|(line, problem)| format!("line {line}: {problem}"))?;
+    let commands = script::commands(text)
+        .map_err(|((line, column), problem)| format!("line {line}, column {column}: {problem}"))?;
     let mut fragments = Vec::new();
     for command in commands {
         let line = command.line;
@@ -61,7 +62,7 @@ pub fn from_text(shell: &mut Shell, text: &str) -> Result<Vec<Fragment>, Failure
         match define::read(shell, &command.words) {
             Ok(fragment) => fragments.push(fragment),
             Err(Failure::Text(problem)) => return Err(format!("{problem} (line {line})").into()),
-            Err(told) => return Err(told),
+            Err(other) => return Err(other.placed(&command, 0)),
         }
     }
     Ok(fragments)

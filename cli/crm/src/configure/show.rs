@@ -16,7 +16,7 @@ fn text(shell: &mut Shell, words: &[String], for_people: bool) -> Result<(String
     let work = shell.work()?;
     let Picked { mut objects, missing, secrets } = pick(work, words);
     for name in &missing {
-        say::error(format!("object {name} does not exist"));
+        say::error(format!("object {name} does not exist{}", crate::work::meant(&work.cib, name)));
     }
     if !missing.is_empty() {
         objects.clear();

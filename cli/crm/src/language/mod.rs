@@ -202,7 +202,7 @@ pub fn read(words: &[String], scene: &Scene) -> Result<Fragment, Syntax> {
     let command = words.first().map(|word| word.to_ascii_lowercase()).unwrap_or_default();
     let Some(kind) = Kind::of_command(&command) else {
         let near = words.first().cloned();
-        return Err(Syntax { what: String::new(), text: "Unknown command".to_owned(), near });
+        return Err(Syntax { what: String::new(), text: "Unknown command".to_owned(), near, at: 0 });
     };
     let mut doc = Document::new(kind.tag());
     let mut words = Words::new(&command, words);

@@ -14,6 +14,11 @@ pub fn tidy(fragment: &mut Fragment, new_roles: bool) -> Result<(), String> {
             let interval = doc.attr(e, "interval").unwrap_or("0").to_owned();
             doc.set_attr(e, "interval", &seconds(&interval)?);
         }
+        if doc.attr(e, "class") == Some("stonith") && doc.attr(e, "type") == Some("external/ipmi") {
+            say::info(
+                "external/ipmi works by fence_ipmilan, which has to be installed on the nodes (fence-agents)",
+            );
+        }
         for name in ["role", "rsc-role", "with-rsc-role"] {
             let new = ROLES.iter().find(|(old, _)| new_roles && doc.attr(e, name) == Some(*old));
             if let Some((old, new)) = new {

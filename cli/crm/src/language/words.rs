@@ -1,6 +1,12 @@
 //! The words of one command, read from left to right, and what is said when they make no sense.
 
+use super::Kind;
+use crate::suggest::hint;
 use std::fmt;
+
+/// Those that begin a part of a command.
+const KEYWORDS: [&str; 9] =
+    ["params", "meta", "utilization", "operations", "op", "op_params", "op_meta", "rule", "attributes"];
 
 /// Why a command cannot be understood.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -10,6 +16,8 @@ pub struct Syntax {
     pub text: String,
     /// The word at which it went wrong; None at the end of the line.
     pub near: Option<String>,
+    /// Which of the words that is; the command is 0.
+    pub at: usize,
 }
 
 impl fmt::Display for Syntax {
@@ -19,7 +27,10 @@ impl fmt::Display for Syntax {
             what => write!(out, "syntax in {what}: {}", self.text)?,
         }
         match &self.near {
-            Some(near) => write!(out, " near <{near}>"),
+            Some(near) if self.at == 0 => {
+                write!(out, " near <{near}>{}", hint(near, Kind::all().map(Kind::command)))
+            }
+            Some(near) => write!(out, " near <{near}>{}", hint(near, KEYWORDS)),
             None => Ok(()),
         }
     }
@@ -60,7 +71,7 @@ impl<'a> Words<'a> {
         }
         let s = if count == 1 { "" } else { "s" };
         let text = format!("Expected at least {count} argument{s}");
-        Err(Syntax { what: self.what.to_owned(), text, near: self.words.first().cloned() })
+        Err(Syntax { what: self.what.to_owned(), text, near: self.words.first().cloned(), at: 0 })
     }
 
     /// Keywords are known whatever their case.
@@ -96,13 +107,19 @@ impl<'a> Words<'a> {
     }
 
     pub fn fail(&self, text: impl Into<String>) -> Syntax {
-        Syntax { what: self.what.to_owned(), text: text.into(), near: self.peek().map(str::to_owned) }
+        Syntax {
+            what: self.what.to_owned(),
+            text: text.into(),
+            near: self.peek().map(str::to_owned),
+            at: self.at,
+        }
     }
 
     /// The same, at the word that was just read.
     pub fn fail_before(&self, text: impl Into<String>) -> Syntax {
-        let near = self.words.get(self.at.saturating_sub(1)).cloned();
-        Syntax { what: self.what.to_owned(), text: text.into(), near }
+        let at = self.at.saturating_sub(1);
+        let near = self.words.get(at).cloned();
+        Syntax { what: self.what.to_owned(), text: text.into(), near, at }
     }
 
     /// Everything must have been read.

@@ -2,7 +2,7 @@
 
 use crate::language::{Kind, is_child};
 use crate::shell::{Done, Shell, code};
-use crate::work::{Object, Work, fill_ids, find, name_of, objects};
+use crate::work::{Object, Work, fill_ids, find, meant, name_of, objects};
 use crate::{resource::trace, say};
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
@@ -19,7 +19,7 @@ pub fn at_once(shell: &mut Shell, change: impl FnOnce(&mut Work) -> Result<(), S
 
 pub fn resource(cib: &Cib, id: &str) -> Result<Object, String> {
     let found = find(cib, id).filter(|found| found.kind.is_resource());
-    found.ok_or_else(|| format!("Resource not found: {id}"))
+    found.ok_or_else(|| format!("Resource not found: {id}{}", meant(cib, id)))
 }
 
 /// What is cloned is steered by its clone.

@@ -44,6 +44,11 @@ pub fn name_of(cib: &Cib, object: Object) -> &str {
     }
 }
 
+/// The end of a sentence about a name that nothing has.
+pub fn meant(cib: &Cib, name: &str) -> String {
+    crate::suggest::hint(name, objects(cib).into_iter().map(|object| name_of(cib, object)))
+}
+
 /// All objects, in the order of the document.
 pub fn objects(cib: &Cib) -> Vec<Object> {
     let mut found = Vec::new();

@@ -81,7 +81,9 @@ impl Work {
         let (doc, root) = (&fragment.doc, fragment.doc.root());
         let ids = doc.children_named(root, CHILD).filter_map(|child| doc.attr(child, "id"));
         let missing = ids.filter(|id| find(&self.cib, id).is_none());
-        missing.map(|id| format!("{name} refers to missing object {id}")).collect()
+        missing
+            .map(|id| format!("{name} refers to missing object {id}{}", super::meant(&self.cib, id)))
+            .collect()
     }
 
     /// A node may be given by its id as well.
@@ -128,7 +130,7 @@ impl Work {
         for place in places {
             let id = self.cib.attr(place, "id").unwrap_or_default().to_owned();
             let Some(child) = find(&self.cib, &id).filter(|child| child.kind != Kind::Node) else {
-                return Err(format!("{name} refers to missing object {id}"));
+                return Err(format!("{name} refers to missing object {id}{}", super::meant(&self.cib, &id)));
             };
             let fits = match kind {
                 Kind::Group | Kind::Bundle => child.kind == Kind::Primitive,

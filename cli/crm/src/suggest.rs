@@ -10,6 +10,13 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
         .map(|(_, candidate)| candidate)
 }
 
+/// The end of a sentence about an unknown word: `; did you mean 'show'?`, or nothing.
+pub fn hint<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> String {
+    // All words of two letters are near each other.
+    let near = nearest(word, known.into_iter()).filter(|near| *near != word && word.len() > 2);
+    near.map(|near| format!("; did you mean '{near}'?")).unwrap_or_default()
+}
+
 /// Edits (insert, delete, replace, swap neighbours) between two words.
 fn distance(left: &str, right: &str) -> usize {
     // Words longer than this are nobody's typo; the table stays small.
