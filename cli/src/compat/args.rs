@@ -3,6 +3,7 @@
 //! (`-v -INFINITY`).
 
 use super::exit::Problem;
+use crate::suggest::hint;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgAction, Command};
 use std::collections::BTreeMap;
@@ -29,7 +30,7 @@ pub struct Args {
 
 impl Args {
     pub fn parse(table: &[Opt], words: &[String]) -> Result<Args, Problem> {
-        let matches = command(table).try_get_matches_from(words).map_err(|error| problem(&error))?;
+        let matches = command(table).try_get_matches_from(words).map_err(|error| problem(&error, table))?;
         let mut placed = BTreeMap::new();
         for (_, name, takes) in table {
             let indices = matches.indices_of(name).into_iter().flatten();
@@ -89,13 +90,16 @@ fn command(table: &[Opt]) -> Command {
 }
 
 /// In the words of the tools.
-fn problem(error: &clap::Error) -> Problem {
+fn problem(error: &clap::Error, table: &[Opt]) -> Problem {
     let option = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(option)) => option.split([' ', '=']).next().unwrap_or_default(),
         _ => "",
     };
     Problem::unread(match error.kind() {
-        ErrorKind::UnknownArgument => format!("Unknown option {option}"),
+        ErrorKind::UnknownArgument => {
+            let known: Vec<String> = table.iter().map(|(_, name, _)| format!("--{name}")).collect();
+            format!("Unknown option {option}{}", hint(option, known.iter().map(String::as_str)))
+        }
         ErrorKind::InvalidValue | ErrorKind::NoEquals => format!("Missing argument for {option}"),
         _ => error.to_string(),
     })
@@ -143,5 +147,6 @@ mod tests {
         for line in ["-x", "--nosuch", "-v", "--quiet=1", "--qu=1"] {
             assert!(parse(line).is_err(), "{line}");
         }
+        assert_eq!(parse("--qeury").unwrap_err().text, "Unknown option --qeury; did you mean '--query'?");
     }
 }

@@ -88,8 +88,7 @@ pub fn run(words: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     }
     if args.has("version") {
-        say!("Pacemaker 3.0.2 (rhapsody {})", env!("CARGO_PKG_VERSION"));
-        return Ok(Exit::Ok);
+        return super::version();
     }
     if let Some(kind) = args.value("list-options") {
         if kind != "cluster" {

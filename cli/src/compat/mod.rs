@@ -85,7 +85,7 @@ fn now() -> i64 {
 pub fn run(program: &str, words: &[String]) -> Option<u8> {
     let name = Path::new(program).file_name().and_then(|name| name.to_str()).unwrap_or_default();
     if let Some((name, tool)) = TOOLS.iter().find(|(known, _)| *known == name) {
-        return Some(finish(name, words, tool(words)));
+        return Some(call(name, *tool, words));
     }
     match words {
         [first, rest @ ..] if first == "tools" => Some(by_word(rest)),
@@ -102,10 +102,9 @@ fn by_word(words: &[String]) -> u8 {
         [option, dir, which, program] if option == "--install" && which == "--program" => {
             finish("tools", &[], install::run(Path::new(dir), Some(Path::new(program)), TOOLS))
         }
-        [name, rest @ ..] if TOOLS.iter().any(|(known, _)| known == name) => TOOLS
-            .iter()
-            .find(|(known, _)| known == name)
-            .map_or(1, |(name, tool)| finish(name, rest, tool(rest))),
+        [name, rest @ ..] if TOOLS.iter().any(|(known, _)| known == name) => {
+            TOOLS.iter().find(|(known, _)| known == name).map_or(1, |(name, tool)| call(name, *tool, rest))
+        }
         _ => {
             let names: Vec<&str> = TOOLS.iter().map(|(name, _)| *name).collect();
             eprintln!(
@@ -115,6 +114,24 @@ fn by_word(words: &[String]) -> u8 {
             Exit::Usage as u8
         }
     }
+}
+
+/// All of Pacemaker's tools answer these alike; pcs and agents find out by them what a tool can do.
+fn call(name: &str, tool: Tool, words: &[String]) -> u8 {
+    let is_of_family = name.contains('_') || matches!(name, "cibadmin" | "crmadmin" | "iso8601");
+    let outcome = match words {
+        [word] if is_of_family && (word == "--version" || word == "-$") => version(),
+        [word] if is_of_family && (word == "-h" || word.starts_with("--help-")) => {
+            tool(&["--help".to_owned()])
+        }
+        _ => tool(words),
+    };
+    finish(name, words, outcome)
+}
+
+fn version() -> Outcome {
+    say!("Pacemaker 3.0.2 (rhapsody {})", env!("CARGO_PKG_VERSION"));
+    Ok(Exit::Ok)
 }
 
 /// Tells an error as the tools do and gives the exit code.

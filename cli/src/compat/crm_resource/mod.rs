@@ -1,6 +1,7 @@
 //! `crm_resource`: what agents and scripts ask about resources, and the changes they make.
 
 mod agents;
+mod digests;
 mod placing;
 mod query;
 mod settings;
@@ -28,6 +29,7 @@ const OPTIONS: &[Opt] = &[
     ('a', "constraints", Arg::No),
     ('A', "stack", Arg::No),
     ('Y', "why", Arg::No),
+    ('\0', "digests", Arg::No),
     ('C', "cleanup", Arg::No),
     ('R', "refresh", Arg::No),
     ('p', "set-parameter", Arg::Yes),
@@ -96,6 +98,7 @@ const COMMANDS: &[&str] = &[
     "constraints",
     "stack",
     "why",
+    "digests",
     "cleanup",
     "refresh",
     "set-parameter",
@@ -120,6 +123,7 @@ What there is:
     -L, --list    -l, --list-raw    -O, --list-operations    -o, --list-all-operations
     -r RESOURCE   -W, --locate   -q, --query-xml   -Y, --why [-N NODE]
                   -a, --constraints   -A, --stack (with those of the resources it runs with)
+                  --digests -N NODE [NAME=VALUE]... (by which a change of its parameters is noticed)
 Settings of a resource (-m: meta attributes, -z: utilization, --element: of its own element):
     -r RESOURCE   -g, --get-parameter=NAME   -d, --delete-parameter=NAME
                   -p, --set-parameter=NAME -v VALUE [-s SET] [-i ID] [--recursive] [--force]
@@ -169,7 +173,7 @@ pub fn run(words: &[String]) -> Outcome {
         say!("{HELP}");
         return Ok(Exit::Ok);
     }
-    if !args.rest.is_empty() {
+    if !args.rest.iter().all(|word| args.has("digests") && word.contains('=')) {
         return Err(Problem::usage(format!("'{}' is no option of crm_resource", args.rest.join("', '"))));
     }
     if let Some(answer) = agents::answer_about(&args, words) {
@@ -209,6 +213,7 @@ pub fn run(words: &[String]) -> Outcome {
         "query-xml" | "query-xml-raw" => query::xml(&call, &cib),
         "constraints" => query::relations(&call, &cib, false),
         "stack" => query::relations(&call, &cib, true),
+        "digests" => digests::show(&call, &cib),
         "why" => query::why(&call, &cib),
         "get-parameter" | "get-property" => settings::get(&call, &cib),
         "set-parameter" | "set-property" => settings::set(&mut call),

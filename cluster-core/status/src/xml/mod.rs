@@ -8,7 +8,7 @@ mod summary;
 use crate::show::{Section, Sections, Show};
 use crate::types::{Health, Node, NodeKind, Status};
 use crate::words;
-use rhapsody_api::core::FenceState;
+use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_xml::{Document, Element};
 
 pub(crate) use history::{failure_xml, history_xml};
@@ -184,21 +184,7 @@ impl Status {
         }
         let all = add(doc, root, "fence_history", &[("status", "0")]);
         for event in &self.fencing {
-            let at = add(doc, all, "fence_event", &[("action", &event.action), ("target", &event.target)]);
-            let completed = event.completed.map(words::iso_date);
-            let pending = (event.state == FenceState::Pending).then(|| "1".to_owned());
-            for (name, value) in [
-                ("client", Some(event.client.as_str())),
-                ("origin", Some(&event.origin)),
-                ("status", Some(event.state.as_str())),
-                ("extended-status", pending.as_deref()),
-                ("delegate", event.delegate.as_deref()),
-                ("completed", completed.as_deref()),
-            ] {
-                if let Some(value) = value {
-                    doc.set_attr(at, name, value);
-                }
-            }
+            fence_event_xml(doc, all, event);
         }
     }
 
@@ -294,4 +280,23 @@ pub(crate) fn node_xml(doc: &mut Document, parent: Element, node: &Node) -> Elem
         doc.set_attr(at, "id_as_resource", container);
     }
     at
+}
+
+/// One fencing, as a child of `all`.
+pub fn fence_event_xml(doc: &mut Document, all: Element, event: &FenceEvent) {
+    let at = add(doc, all, "fence_event", &[("action", &event.action), ("target", &event.target)]);
+    let completed = event.completed.map(words::iso_date);
+    let pending = (event.state == FenceState::Pending).then(|| "1".to_owned());
+    for (name, value) in [
+        ("client", Some(event.client.as_str())),
+        ("origin", Some(&event.origin)),
+        ("status", Some(event.state.as_str())),
+        ("extended-status", pending.as_deref()),
+        ("delegate", event.delegate.as_deref()),
+        ("completed", completed.as_deref()),
+    ] {
+        if let Some(value) = value {
+            doc.set_attr(at, name, value);
+        }
+    }
 }
