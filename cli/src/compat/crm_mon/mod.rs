@@ -6,6 +6,7 @@ mod watch;
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use options::{Asked, Form, HELP, Wish};
+use rhapsody_api::core::FenceEvent;
 use rhapsody_cib::Cib;
 use rhapsody_status::{Section, Sections, Status};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -16,10 +17,7 @@ pub fn run(words: &[String]) -> Outcome {
             say!("{HELP}");
             return Ok(Exit::Ok);
         }
-        Wish::Version => {
-            say!("Pacemaker 3.0.2 (rhapsody {})", env!("CARGO_PKG_VERSION"));
-            return Ok(Exit::Ok);
-        }
+        Wish::Version => return super::version(),
         Wish::Status(asked) => asked,
     };
     if !asked.once && !asked.simple {
@@ -28,19 +26,20 @@ pub fn run(words: &[String]) -> Outcome {
             None => watch::run(*asked, words),
         };
     }
-    let text = match &asked.file {
+    let (text, fencing) = match &asked.file {
         Some(path) => std::fs::read_to_string(path)
+            .map(|text| (text, Vec::new()))
             .map_err(|e| Problem::new(Exit::NoSuch, format!("Could not read {path}: {e}")))?,
-        None => match Store::open("crm_mon").and_then(|mut store| store.text()) {
+        None => match read(&asked) {
             Err(problem) if asked.simple => {
                 let why = problem.text.lines().next().unwrap_or_default();
                 say!("CLUSTER CRIT: Connection to cluster failed: {why}");
                 return Ok(Exit::Unquorate);
             }
-            text => text?,
+            read => read?,
         },
     };
-    let status = status(&text, &asked)?;
+    let status = status(&text, fencing, &asked)?;
     if asked.simple {
         return Ok(simple(&status));
     }
@@ -70,19 +69,22 @@ fn write(asked: &Asked, text: &str) -> Result<(), Problem> {
     written.map_err(|e| Problem::new(Exit::CannotCreate, format!("cannot write {path}: {e}")))
 }
 
-fn status(text: &str, asked: &Asked) -> Result<Status, Problem> {
+/// All that the cluster is asked: the CIB, and the fencings if somebody wants them.
+fn read(asked: &Asked) -> Result<(String, Vec<FenceEvent>), Problem> {
+    let mut store = Store::open("crm_mon")?;
+    let text = store.text()?;
+    let wanted = asked.watch_fencing || asked.show.sections.any(Sections::FENCING_ALL);
+    Ok((text, if wanted { store.fence_history()? } else { Vec::new() }))
+}
+
+fn status(text: &str, fencing: Vec<FenceEvent>, asked: &Asked) -> Result<Status, Problem> {
     let cib = Cib::parse(text).map_err(|e| Problem::new(Exit::Config, e.to_string()))?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_secs() as i64);
     let mut status = match asked.show.sections.has(Section::Tickets) {
         true => Status::with_tickets(&cib, now),
         false => Status::new(&cib, now),
     };
-    if asked.show.sections.any(Sections::FENCING_ALL)
-        && asked.file.is_none()
-        && let Ok(mut store) = Store::open("crm_mon")
-    {
-        status.fencing = store.fence_history()?;
-    }
+    status.fencing = fencing;
     status.bans.retain(|ban| ban.id.starts_with(&asked.bans));
     Ok(status.part(asked.node.as_deref(), asked.resource.as_deref()))
 }

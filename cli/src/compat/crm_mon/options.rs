@@ -38,6 +38,7 @@ const OPTIONS: &[Opt] = &[
     ('p', "pid-file", Arg::Yes),
     ('E', "external-agent", Arg::Yes),
     ('e', "external-recipient", Arg::Yes),
+    ('W', "watch-fencing", Arg::No),
     ('h', "as-html", Arg::Yes),
     ('w', "web-cgi", Arg::No),
     ('X', "as-xml", Arg::No),
@@ -68,6 +69,7 @@ How:
         --html-title=TITLE       --html-stylesheet=URL
     -d, --daemonize          -p, --pid-file=FILE        go on in the background, into a file
     -E, --external-agent=PROGRAM  -e, --external-recipient=TEXT   run for every result of an operation
+    -W, --watch-fencing      and for every fencing that has ended
     -x, --xml-file=FILE      a CIB in a file instead of the running cluster";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -103,6 +105,8 @@ pub struct Asked {
     pub pid_file: Option<String>,
     pub agent: Option<String>,
     pub recipient: Option<String>,
+    /// The agent hears of fencings, too.
+    pub watch_fencing: bool,
 }
 
 pub enum Wish {
@@ -180,6 +184,7 @@ pub fn parse(words: &[String]) -> Result<Wish, Problem> {
         pid_file: own("pid-file"),
         agent,
         recipient: own("external-recipient"),
+        watch_fencing: args.has("watch-fencing"),
     })))
 }
 

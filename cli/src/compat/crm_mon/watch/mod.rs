@@ -10,10 +10,10 @@ mod screen;
 pub use behind::go_behind;
 
 use super::options::{Asked, Form};
-use super::{render, status, write};
+use super::{read, render, status, write};
 use crate::compat::exit::{Exit, Outcome, Problem};
-use crate::compat::store::Store;
 use news::News;
+use rhapsody_api::core::FenceEvent;
 use rhapsody_cib::Cib;
 use screen::Screen;
 use std::io::IsTerminal;
@@ -25,10 +25,6 @@ const BURST: Duration = Duration::from_millis(100);
 
 const NOT_YET: &str = "Waiting until cluster is available on this node ...";
 const LOST: &str = "Connection to the cluster-daemons terminated\nReconnecting...";
-
-/// Other nodes do not tell when an operation has ended there, and its result stands in the CIB only until the
-/// next operation on the resource has one: an agent that is to hear of each needs a look this often.
-const LOOK_FOR_AGENT: Duration = Duration::from_millis(500);
 
 /// Where the state goes.
 enum To {
@@ -47,6 +43,7 @@ struct Watch<'a> {
     /// The CIB as it was last seen.
     last: Option<Cib>,
     last_text: String,
+    last_fencing: Vec<FenceEvent>,
     /// What is shown, or was when the cluster went away.
     shown: String,
     is_away: bool,
@@ -70,6 +67,7 @@ pub fn run(asked: Asked, words: &[String]) -> Outcome {
         to,
         last: None,
         last_text: String::new(),
+        last_fencing: Vec::new(),
         shown: String::new(),
         is_away: false,
         choosing: false,
@@ -82,12 +80,8 @@ impl Watch<'_> {
     /// Until somebody ends it.
     fn until_told(&mut self, news: &Receiver<News>) -> Outcome {
         self.look()?;
-        let interval = match self.asked.agent {
-            Some(_) => self.asked.interval.min(LOOK_FOR_AGENT),
-            None => self.asked.interval,
-        };
         loop {
-            match news.recv_timeout(interval) {
+            match news.recv_timeout(self.asked.interval) {
                 Ok(News::Quit) | Err(RecvTimeoutError::Disconnected) => return Ok(Exit::Ok),
                 Ok(News::Key(key)) => self.pressed(key)?,
                 Ok(News::Resized) => self.draw()?,
@@ -118,15 +112,20 @@ impl Watch<'_> {
 
     /// Reads the state, and shows it if there is something new.
     fn look(&mut self) -> Result<(), Problem> {
-        match Store::open("crm_mon").and_then(|mut store| store.text()) {
-            Ok(text) => {
+        match read(&self.asked) {
+            Ok((text, fencing)) => {
                 let was_away = std::mem::replace(&mut self.is_away, false);
                 // A screen also shows that time goes on.
-                if text == self.last_text && !was_away && !matches!(self.to, To::Screen(_)) {
+                if text == self.last_text
+                    && fencing == self.last_fencing
+                    && !was_away
+                    && !matches!(self.to, To::Screen(_))
+                {
                     return Ok(());
                 }
-                self.tell_agent(&text);
-                let status = status(&text, &self.asked)?;
+                self.tell_agent(&text, &fencing);
+                self.last_fencing.clone_from(&fencing);
+                let status = status(&text, fencing, &self.asked)?;
                 self.shown = render(&status, &self.asked, self.words);
                 self.last_text = text;
                 self.draw()
@@ -139,12 +138,16 @@ impl Watch<'_> {
         }
     }
 
-    fn tell_agent(&mut self, text: &str) {
+    fn tell_agent(&mut self, text: &str, fencing: &[FenceEvent]) {
         let Some(agent) = &self.asked.agent else { return };
         let Ok(cib) = Cib::parse(text) else { return };
         if let Some(last) = &self.last {
             let recipient = self.asked.recipient.as_deref().unwrap_or_default();
-            operations::ended(last, &cib).iter().for_each(|operation| operation.tell(agent, recipient));
+            let mut ended = operations::ended(last, &cib);
+            if self.asked.watch_fencing {
+                ended.extend(operations::fenced(&self.last_fencing, fencing));
+            }
+            ended.iter().for_each(|operation| operation.tell(agent, recipient));
         }
         self.last = Some(cib);
     }

@@ -1,6 +1,7 @@
 //! What wakes a watching crm_mon: the cluster, keys, signals.
 
 use crate::compat::exit::{Exit, Problem};
+use rhapsody_api::core::Request;
 use rhapsody_client::{Client, ClientError};
 use signal_hook::consts::{SIGCONT, SIGHUP, SIGINT, SIGTERM, SIGWINCH};
 use signal_hook::iterator::Signals;
@@ -11,6 +12,8 @@ use std::time::Duration;
 
 /// Between attempts to reach a cluster that is away.
 const PAUSE: Duration = Duration::from_secs(1);
+/// What other nodes do is no event here, but moves the version of the CIB, which costs next to nothing to ask for.
+const ASK_VERSION: Duration = Duration::from_millis(250);
 
 pub enum News {
     /// Something happened in the cluster, or it went away or came back.
@@ -39,8 +42,9 @@ pub fn listen(cluster: bool, keys: bool) -> Result<Receiver<News>, Problem> {
         let from_keys = tell.clone();
         thread::spawn(move || {
             let pressed = std::io::stdin().lock().bytes().map_while(Result::ok);
+            let pressed = pressed.take_while(|key| *key != b'q');
             pressed.map(|key| from_keys.send(News::Key(key))).take_while(Result::is_ok).for_each(drop);
-            // The terminal is gone.
+            // It was asked for, or the terminal is gone.
             let _ = from_keys.send(News::Quit);
         });
     }
@@ -62,8 +66,12 @@ pub fn listen(cluster: bool, keys: bool) -> Result<Receiver<News>, Problem> {
 /// As long as the connection lasts.
 fn follow(tell: &Sender<News>) -> Result<(), ClientError> {
     let mut events = Client::connect("crm_mon")?.events(0)?;
+    let mut core = Client::connect("crm_mon")?;
+    let mut version = None;
     loop {
-        if events.next(Duration::from_secs(60))?.is_some() && tell.send(News::Changed).is_err() {
+        let is_news = events.next(ASK_VERSION)?.is_some()
+            || version.replace(core.request(Request::Version)?) != version;
+        if is_news && tell.send(News::Changed).is_err() {
             return Ok(());
         }
     }

@@ -1,6 +1,7 @@
 //! Operations that have ended, for a program that wants to hear of them (`--external-agent`, as
 //! ocf:pacemaker:ClusterMon uses it).
 
+use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_cib::{Cib, Element};
 use rhapsody_status::words;
 use std::collections::BTreeMap;
@@ -42,6 +43,20 @@ pub fn ended(old: &Cib, new: &Cib) -> Vec<Ended> {
         new.attr(*operation, "call-id").and_then(|call| call.parse::<i64>().ok())
     });
     all.into_iter().filter_map(|(node, operation)| read(new, node, operation)).collect()
+}
+
+/// Fencings that have ended since, under the name that such programs know them by.
+pub fn fenced(old: &[FenceEvent], new: &[FenceEvent]) -> Vec<Ended> {
+    let ended = new.iter().rev().filter(|event| event.state != FenceState::Pending && !old.contains(event));
+    let told = |event: &FenceEvent| Ended {
+        node: event.target.clone(),
+        resource: String::new(),
+        task: "st_notify_fence".to_owned(),
+        rc: i32::from(event.state == FenceState::Failed),
+        target_rc: 0,
+        status: 0,
+    };
+    ended.map(told).collect()
 }
 
 /// `None` for what has only begun, and for a probe that found nothing, as it should.
@@ -129,5 +144,13 @@ mod tests {
             (one.resource.as_str(), one.task.as_str(), one.description()),
             ("a_b", "monitor", "Not running")
         );
+    }
+
+    #[test]
+    fn a_fencing_is_told_once_at_its_end() {
+        let history = |state| [FenceEvent { target: "n2".into(), state, ..FenceEvent::default() }];
+        let (pending, failed) = (history(FenceState::Pending), history(FenceState::Failed));
+        assert!(fenced(&[], &pending).is_empty() && fenced(&failed, &failed).is_empty());
+        assert!(matches!(&fenced(&pending, &failed)[..], [Ended { node, rc: 1, .. }] if node == "n2"));
     }
 }
