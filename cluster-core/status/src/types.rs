@@ -331,6 +331,9 @@ pub struct Attribute {
     pub value: String,
     /// What full connectivity would give, for an attribute of a ping resource.
     pub expected: Option<i64>,
+    /// It stands for a link that carries nothing, which is shown unasked.
+    #[serde(skip)]
+    pub is_dead_link: bool,
 }
 
 #[derive(Debug, Clone, Serialize)]

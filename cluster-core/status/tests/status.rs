@@ -294,3 +294,17 @@ fn full_status_lists_tickets_as_crm_ticket_does() {
     let crm_mon = status.text(&Show::only(Sections::of(Section::Tickets)));
     assert!(crm_mon.contains("  * T2\trevoked\n"), "{crm_mon}");
 }
+
+#[test]
+fn links_are_attributes_and_a_dead_one_is_shown_unasked() {
+    let links = r##"<transient_attributes id="1"><instance_attributes id="t">
+        <nvpair id="l" name="#links" value="n2/eth1/up n2/eth2/dead"/></instance_attributes></transient_attributes><lrm "##;
+    let text = |n2, sections| {
+        let text =
+            read(&cib(OFF, "", "", n2).replace("<lrm ", links)).text(&Show { sections, ..Show::default() });
+        text.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    assert!(text(ONLINE, Sections::ALL).contains("Node: n1: * n2-eth1 : up * n2-eth2 : dead"));
+    assert!(text(ONLINE, Sections::DEFAULT).contains("Node: n1: * n2-eth2 : dead"));
+    assert!(!text(LOST, Sections::ALL).contains("n2-eth"));
+}

@@ -22,6 +22,15 @@ pub struct Local {
     pub prefix: u8,
     /// Added to an interface that had one in this network already, as virtual addresses are.
     pub secondary: bool,
+    /// The kernel's number of its interface.
+    pub interface: u32,
+}
+
+/// The name of the interface that has an address.
+pub fn interface_of(address: IpAddr) -> Option<String> {
+    let local = locals().ok()?.into_iter().find(|local| local.address == address)?;
+    let any_socket = std::os::unix::net::UnixDatagram::unbound().ok()?;
+    rustix::net::netdevice::index_to_name(any_socket, local.interface).ok()
 }
 
 /// All addresses of all interfaces.
@@ -77,7 +86,7 @@ fn local(message: &AddressMessage) -> Option<Local> {
         })
     })?;
     let secondary = message.header.flags.contains(AddressHeaderFlags::Secondary);
-    Some(Local { address, prefix: message.header.prefix_len, secondary })
+    Some(Local { address, prefix: message.header.prefix_len, secondary, interface: message.header.index })
 }
 
 /// A socket that becomes readable when links or addresses change.

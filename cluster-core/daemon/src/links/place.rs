@@ -78,8 +78,12 @@ mod tests {
 
     #[test]
     fn our_address_in_the_network() {
-        let local =
-            |address: &str, prefix, secondary| Local { address: address.parse().unwrap(), prefix, secondary };
+        let local = |address: &str, prefix, secondary| Local {
+            address: address.parse().unwrap(),
+            prefix,
+            secondary,
+            interface: 1,
+        };
         let locals = [
             local("127.0.0.1", 8, false),
             local("10.0.0.100", 24, true),

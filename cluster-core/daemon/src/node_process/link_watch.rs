@@ -2,13 +2,17 @@
 //! and without a word nobody would know that it stands on one leg.
 
 use super::Shell;
+use crate::links::interfaces::interface_of;
 use crate::links::packet::Dropped;
 use rhapsody_node::NodeId;
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 /// The status knows by this name which links of a node carry nothing.
 const LINKS_DOWN: &str = "#links-down";
+/// And by this one how each link to each other node is: `n2/eth1/up n2/eth2/dead`.
+const LINKS: &str = "#links";
 const LOOK_MS: u64 = 1000;
 const TELL_AGAIN_MS: u64 = 600_000;
 /// A link that is silent for a shorter time is not worth a line.
@@ -22,6 +26,8 @@ pub struct LinkWatch {
     /// Until then that need not be told again.
     told_until: u64,
     silent: BTreeMap<(NodeId, usize), Silent>,
+    /// Of our addresses; the kernel is asked once, for the loop must not wait for it.
+    interfaces: BTreeMap<IpAddr, Option<String>>,
 }
 
 struct Silent {
@@ -76,6 +82,21 @@ impl LinkWatch {
         tells
     }
 
+    /// The value of [`LINKS`]; `links`: ours, with their interfaces. A single link is up as long as the other
+    /// node is online. The loss of a node changes nothing here, or the plan for it would be made twice.
+    fn each(&self, peers: &[(NodeId, &str)], links: &[(usize, Option<String>)]) -> Option<String> {
+        let mut words = Vec::new();
+        for (link, interface) in links {
+            let is_alone = links.iter().filter(|(_, other)| other == interface).count() == 1;
+            let name = interface.clone().filter(|_| is_alone).unwrap_or_else(|| format!("link{link}"));
+            for (peer, node) in peers {
+                let is_dead = self.silent.get(&(*peer, *link)).is_some_and(|silent| silent.told);
+                words.push(format!("{node}/{name}/{}", if is_dead { "dead" } else { "up" }));
+            }
+        }
+        (links.len() > 1 && !words.is_empty()).then(|| words.join(" "))
+    }
+
     /// Links that are known to carry nothing, each once.
     pub fn down(&self) -> Vec<usize> {
         let mut links: Vec<usize> =
@@ -117,11 +138,30 @@ impl Shell {
         }
         let down: Vec<String> = self.link_watch.down().iter().map(usize::to_string).collect();
         let down = (!down.is_empty()).then(|| down.join(" "));
-        // Asked again until it is there: a request may get lost between two views.
-        if self.machine.own_attribute(LINKS_DOWN) != down.as_deref() {
-            let input = self.own_attribute(LINKS_DOWN, down);
-            self.at_once.push_back(input);
+        let links = self.own_links(&state.bound);
+        let others = self.setup.nodes.iter().filter(|node| node.id != self.setup.id);
+        let others: Vec<_> = others.map(|node| (node.id, node.name.as_str())).collect();
+        for (name, value) in [(LINKS_DOWN, down), (LINKS, self.link_watch.each(&others, &links))] {
+            // Asked again until it is there: a request may get lost between two views.
+            if self.machine.own_attribute(name) != value.as_deref() {
+                let input = self.own_attribute(name, value);
+                self.at_once.push_back(input);
+            }
         }
+    }
+
+    /// Their numbers, and the interfaces where their addresses were seen.
+    fn own_links(&mut self, bound: &[bool]) -> Vec<(usize, Option<String>)> {
+        let interfaces = &mut self.link_watch.interfaces;
+        let mut links = Vec::new();
+        for (link, address) in self.addresses.get(&self.setup.id).into_iter().flatten().enumerate() {
+            let Some(address) = address.map(|address| address.ip()) else { continue };
+            if bound.get(link) == Some(&true) {
+                interfaces.entry(address).or_insert_with(|| interface_of(address));
+            }
+            links.push((link, interfaces.get(&address).cloned().flatten()));
+        }
+        links
     }
 }
 
@@ -145,5 +185,18 @@ mod tests {
         for peers in [peers([Some(false); 2]), peers([Some(true), None])] {
             assert_eq!((watch.look(20_000, &peers), watch.look(30_000, &peers)), (vec![], vec![]));
         }
+    }
+
+    #[test]
+    fn several_links_are_named_by_their_interfaces() {
+        let mut watch = LinkWatch::default();
+        watch.silent.insert((2, 1), Silent { since: 0, told: true });
+        let each = |names: &[&str]| {
+            let links: Vec<_> = names.iter().map(|name| Some((*name).to_owned())).enumerate().collect();
+            watch.each(&[(2, "n2")], &links)
+        };
+        assert_eq!(each(&["eth1", "eth2"]).unwrap(), "n2/eth1/up n2/eth2/dead");
+        assert_eq!(each(&["eth1", "eth1"]).unwrap(), "n2/link0/up n2/link1/dead");
+        assert_eq!(each(&["eth1"]), None);
     }
 }

@@ -64,20 +64,36 @@ pub fn node_attributes(cib: &Cib, cluster: &Cluster) -> Vec<NodeAttributes> {
             .map(|(name, value)| (name.as_str(), value.as_str()))
             .filter(|(name, _)| is_shown(name))
             .collect();
-        if sorted.is_empty() {
-            continue;
-        }
-        let attributes = sorted
+        let attributes: Vec<Attribute> = sorted
             .into_iter()
             .map(|(name, value)| Attribute {
                 name: name.to_owned(),
                 value: value.to_owned(),
                 expected: expected(cluster, node, &pings, name),
+                is_dead_link: false,
             })
+            .chain(links(cluster, node))
             .collect();
-        all.push(NodeAttributes { node: node.name.to_string(), attributes });
+        if !attributes.is_empty() {
+            all.push(NodeAttributes { node: node.name.to_string(), attributes });
+        }
     }
     all
+}
+
+/// What the core notes of its links (`n2/eth1/up`), as Linux-HA's ifcheckd named it: `n2-eth1 : up`.
+fn links<'a>(cluster: &'a Cluster, node: &'a Node) -> impl Iterator<Item = Attribute> + 'a {
+    node.attr("#links").unwrap_or_default().split_whitespace().filter_map(|word| {
+        let mut parts = word.rsplitn(3, '/');
+        let (state, interface, peer) = (parts.next()?, parts.next()?, parts.next()?);
+        let is_online = cluster.node_order.iter().any(|&at| cluster[at].online && cluster[at].name == peer);
+        is_online.then(|| Attribute {
+            name: format!("{peer}-{interface}"),
+            value: state.to_owned(),
+            expected: None,
+            is_dead_link: state == "dead",
+        })
+    })
 }
 
 fn is_shown(name: &str) -> bool {

@@ -29,9 +29,10 @@ impl Attribute {
 }
 
 pub(crate) fn node_attributes(status: &Status, show: &Show) -> Option<Titled> {
-    if !show.sections.has(Section::Attributes) || status.node_attributes.is_empty() {
-        return None;
-    }
+    let is_shown = |attribute: &&Attribute| {
+        show.sections.has(Section::Attributes)
+            || (attribute.is_dead_link && show.sections.has(Section::Failures))
+    };
     let line = |attribute: &Attribute| {
         let text = format!("{:<32}\t: {:<10}", attribute.name, attribute.value);
         Line::new(match attribute.connectivity() {
@@ -42,11 +43,13 @@ pub(crate) fn node_attributes(status: &Status, show: &Show) -> Option<Titled> {
             Some(Connectivity::Full) | None => text,
         })
     };
-    let lines = status.node_attributes.iter().map(|node| {
-        let heading = format!("Node: {}", named(status, &node.node, show));
-        Line::heading(heading, node.attributes.iter().map(line).collect())
+    let lines = status.node_attributes.iter().filter_map(|node| {
+        let lines: Vec<Line> = node.attributes.iter().filter(is_shown).map(line).collect();
+        (!lines.is_empty())
+            .then(|| Line::heading(format!("Node: {}", named(status, &node.node, show)), lines))
     });
-    Some(Titled { title: "Node Attributes", lines: lines.collect() })
+    let lines: Vec<Line> = lines.collect();
+    (!lines.is_empty()).then_some(Titled { title: "Node Attributes", lines })
 }
 
 /// What comes after the attributes.
