@@ -2,11 +2,13 @@
 
 use super::{Noun, Verb, usage};
 use crate::Done;
+use crate::compat::store::Store;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_file::now;
 use rhapsody_api::core::Event;
-use rhapsody_cib::{duration, time::parse_local};
+use rhapsody_cib::time::{civil, local_offset_s, parse_local};
+use rhapsody_cib::{Cib, duration};
 use rhapsody_client::Client;
 use rhapsody_story::{Line, Story};
 use serde::{Deserialize, Serialize};
@@ -21,8 +23,9 @@ pub const NOUN: Noun = Noun {
         words: "",
         usage: "[--since <time>] [--until <time>] [--node <node>] [--resource <resource>] [--all] [--follow] [--output-format text|json]
             Show what happened, one line an event: nodes, resources, fencing, changes
-            and who made them. A time is \"YYYY-M-D H:M:S\" or how long ago it was (2h);
-            without --since it begins a day ago. --all asks all nodes, --follow goes on
+            and who made them. A time is \"YYYY-M-D H:M:S\", H:M of today, yesterday,
+            or how long ago it was (2h). A group or clone stands for all that is in it.
+            Without --since it begins a day ago. --all asks all nodes, --follow goes on
             with what happens on this one. The newest 5000 events of a node are told.
             json is an object a line.",
         options: &[
@@ -56,7 +59,8 @@ struct Told<'a> {
 /// What is shown, and how.
 struct Wanted {
     node: Option<String>,
-    resource: Option<String>,
+    /// The one that was named, and those in it.
+    resources: Option<Vec<String>>,
     json: bool,
 }
 
@@ -67,7 +71,12 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     let value = |name: &str| context.options.value(name).map(str::to_owned);
     let wanted = Wanted {
         node: value("--node"),
-        resource: value("--resource"),
+        resources: value("--resource").map(|id| {
+            // The log is also read while the cluster is down, and about what is configured no more.
+            let store = (!context.options.has("--host")).then(|| Store::real("rhapsody log"));
+            let cib = store.and_then(|store| store.ok()?.cib().ok());
+            cib.and_then(|cib| parts(&cib, &id)).unwrap_or_else(|| vec![id])
+        }),
         json: context.format(&["text", "json"])? == "json",
     };
     let to = time(context, "--until")?;
@@ -113,8 +122,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
 /// A date, or how long ago.
 fn time(context: &Context, option: &str) -> Result<Option<i64>, Failure> {
     let Some(text) = context.options.value(option) else { return Ok(None) };
-    let ago = || Some(now() - i64::try_from(duration::parse_seconds(text)?).ok()?);
-    let seconds = parse_local(text).or_else(ago).ok_or_else(|| {
+    let seconds = moment(text, now()).ok_or_else(|| {
         Failure::Message(format!(
             "'{text}' is not a time for {option}, write it as \"YYYY-M-D H:M:S\" or as 2h"
         ))
@@ -122,16 +130,44 @@ fn time(context: &Context, option: &str) -> Result<Option<i64>, Failure> {
     Ok(Some(seconds))
 }
 
+fn moment(text: &str, now: i64) -> Option<i64> {
+    let on =
+        |day: i64, time: &str| parse_local(&format!("{} {time}", civil(day, local_offset_s(day))?.date()));
+    let ago = || {
+        let seconds = duration::parse_seconds(&text.trim_end_matches("ago").replace(' ', ""))?;
+        now.checked_sub(i64::try_from(seconds).ok()?)
+    };
+    match text.split_once(' ').unwrap_or((text, "0:0")) {
+        ("today", time) => on(now, time),
+        ("yesterday", time) => on(now - DAY_S, time),
+        _ => parse_local(text).or_else(|| on(now, text)).or_else(ago),
+    }
+}
+
+/// The primitives that a resource is made of.
+fn parts(cib: &Cib, id: &str) -> Option<Vec<String>> {
+    let resource = cib.descendants(cib.resources()?).find(|e| cib.attr(*e, "id") == Some(id))?;
+    let primitives = cib.descendants(resource).filter(|e| cib.name(*e) == "primitive");
+    Some(primitives.filter_map(|e| cib.attr(e, "id")).map(str::to_owned).collect())
+}
+
 impl Wanted {
     /// As it is printed; none if it was not asked for.
     fn shown(&self, node: &str, event: &Event, line: &Line) -> Option<String> {
-        let is = |name: &str, wanted: &Option<String>| {
-            wanted
-                .as_deref()
-                .is_none_or(|wanted| event.fields.get(name).and_then(|value| value.as_str()) == Some(wanted))
-        };
-        if !is("resource", &self.resource) || !(is("node", &self.node) || self.node.as_deref() == Some(node))
-        {
+        let is_about =
+            |field: &str, wanted: &str| match event.fields.get(field).and_then(|value| value.as_str()) {
+                // `web:1` is an instance of `web`.
+                Some(name) => name == wanted || name.split(':').next() == Some(wanted),
+                // These are about many at once; each line names its own.
+                None if matches!(event.code.as_str(), "view_installed" | "transition" | "change") => {
+                    line.text.split(' ').any(|word| word.trim_end_matches(['.', ',']) == wanted)
+                }
+                None => false,
+            };
+        let of_resource =
+            self.resources.as_ref().is_none_or(|ids| ids.iter().any(|id| is_about("resource", id)));
+        let of_node = self.node.as_deref().is_none_or(|wanted| wanted == node || is_about("node", wanted));
+        if !(of_resource && of_node) {
             return None;
         }
         Some(match self.json {
@@ -229,5 +265,29 @@ mod tests {
                 "n1 Fail-over is complete after 0.500 s: web on n3.",
             ]
         );
+    }
+
+    #[test]
+    fn times_are_read_as_people_say_them() {
+        let now = parse_local("2026-1-10 9:00").unwrap();
+        for (said, meant) in [
+            ("3:15", "2026-1-10 3:15"),
+            ("today", "2026-1-10"),
+            ("yesterday 22:00", "2026-1-9 22:00"),
+            ("5 min ago", "2026-1-10 8:55"),
+            ("2h", "2026-1-10 7:00"),
+        ] {
+            assert_eq!(moment(said, now), parse_local(meant), "{said}");
+        }
+        assert_eq!(moment("soon", now), None);
+    }
+
+    #[test]
+    fn the_loss_of_a_node_is_among_its_lines() {
+        let lost = event(0, "view_installed", json!({"members": ["n1"], "before": ["n1", "n2", "n3"]}));
+        let wanted = Wanted { node: Some("n2".into()), resources: None, json: false };
+        let lines = Story::default().tell(&lost);
+        let shown: String = lines.iter().filter_map(|line| wanted.shown("n1", &lost, line)).collect();
+        assert!(shown.contains("Node n2 is lost.") && !shown.contains("n3"), "{shown}");
     }
 }

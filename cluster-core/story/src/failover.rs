@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 /// A cluster begins to answer a loss in less than this; what begins later answers something else.
 const ANSWER_MS: u64 = 15_000;
+/// The same for an attribute, where no view has to be agreed on first.
+const ANSWER_ATTRIBUTE_MS: u64 = 5_000;
 
 #[derive(Debug, Default)]
 pub struct Failover {
@@ -16,6 +18,8 @@ pub struct Failover {
     answered: bool,
     /// What was started, and where.
     started: BTreeMap<String, String>,
+    /// When an attribute went beyond a threshold, and which. Where nothing runs, nothing comes of that.
+    crossed: Option<(u64, String)>,
 }
 
 impl Failover {
@@ -39,7 +43,14 @@ impl Failover {
         self.begins(event.wall_ms, &why)
     }
 
-    pub fn done(&mut self, event: &Event) {
+    pub fn attribute(&mut self, event: &Event) {
+        let threshold = text(event, "threshold");
+        if !threshold.is_empty() {
+            self.crossed = Some((event.wall_ms, format!("{threshold} on {}", text(event, "node"))));
+        }
+    }
+
+    fn done(&mut self, event: &Event) {
         let starts = matches!(text(event, "operation"), "start" | "promote" | "migrate_from");
         if self.since.is_some() && starts && text(event, "phase") == "done" && !failed(event) {
             self.started.insert(text(event, "resource").to_owned(), text(event, "node").to_owned());
@@ -50,13 +61,18 @@ impl Failover {
     pub fn transition(&mut self, event: &Event) -> Option<Line> {
         match text(event, "phase") {
             "start" => {
+                let crossed = self
+                    .crossed
+                    .take()
+                    .filter(|(at, _)| event.wall_ms.saturating_sub(*at) <= ANSWER_ATTRIBUTE_MS);
+                let begun = crossed.and_then(|(at, why)| self.begins(at, &why));
                 let is_late = |since: u64| event.wall_ms.saturating_sub(since) > ANSWER_MS;
                 if !self.answered && self.since.is_some_and(is_late) {
                     // There was nothing to do, or another node did it.
                     *self = Failover::default();
                 }
                 self.answered = true;
-                None
+                begun
             }
             "failed" => Some(line(Priority::Error, crate::sentence(&event.text))),
             "end" => {

@@ -88,10 +88,10 @@ pub fn concerns(event: &Event) -> bool {
 }
 
 impl Story {
-    /// What another node did: it is told there, but a fail-over may end with it.
+    /// What another node did: it is told there, but a fail-over may begin or end with it.
     pub fn overhear(&mut self, event: &Event) {
         match event.code.as_str() {
-            "operation" => self.failover.done(event),
+            "operation" => drop(self.failover.operation(event)),
             "fence" if matches!(text(event, "result"), "ok" | "confirmed") => {
                 self.fenced.insert(text(event, "node").to_owned());
             }
@@ -149,7 +149,10 @@ impl Story {
             "command" => {
                 Some(line(Info, format!("User {} ran {}.", text(event, "user"), text(event, "command"))))
             }
-            "attribute" => attribute(event),
+            "attribute" => {
+                self.failover.attribute(event);
+                attribute(event)
+            }
             // The change itself was told.
             "config" if event.fields.get("epoch").is_some() => None,
             "config_damaged" | "config" if flag("forced") != Some(true) => Some(line(Error, said())),
@@ -229,6 +232,12 @@ fn attribute(event: &Event) -> Option<Line> {
     let own = ["fail-count-", "last-failure-", "#"].iter().any(|own| name.starts_with(own));
     if own || matches!(name, "shutdown" | "probe_complete") {
         return None;
+    }
+    if let Some(threshold) = event.fields.get("threshold").and_then(Value::as_str) {
+        let value = text(event, "value");
+        let text =
+            format!("Attribute {name} of node {node} is {value}, which drives resources away. ({threshold})");
+        return Some(line(Priority::Warning, text));
     }
     let text = match event.fields.get("value").and_then(Value::as_str) {
         Some(value) => format!("Attribute {name} of node {node} is {value}."),

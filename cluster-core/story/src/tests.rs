@@ -172,3 +172,39 @@ fn who_begins_to_read_at_a_loss_is_told_of_it() {
         ["warning Node n2 is lost.", "notice Start fail-over: node n2 is lost."]
     );
 }
+
+#[test]
+fn a_lost_network_begins_a_failover_if_the_cluster_answers_it() {
+    let lost =
+        || ("attribute", "", json!({"node": "n1", "name": "ping", "value": "0", "threshold": "ping lt 100"}));
+    let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
+    assert_eq!(
+        told(&[lost(), transition("start"), transition("end")]),
+        [
+            "warning Attribute ping of node n1 is 0, which drives resources away. (ping lt 100)",
+            "notice Start fail-over: ping lt 100 on n1.",
+            "notice Fail-over is complete after 2.000 s.",
+        ]
+    );
+    let mut events = vec![lost()];
+    events.extend((0..9).map(|_| ("view", "", Value::Null)));
+    events.extend([transition("start"), transition("end")]);
+    assert_eq!(told(&events).len(), 1);
+}
+
+#[test]
+fn the_coordinator_ends_a_failover_that_began_on_another_node() {
+    let event = |(code, text, fields): (&str, &str, Value)| Event {
+        number: 1,
+        wall_ms: 0,
+        mono_ms: 0,
+        code: code.into(),
+        text: text.into(),
+        fields,
+    };
+    let mut story = Story::default();
+    story.overhear(&event(operation("done", "monitor", 10_000, 7, true)));
+    story.tell(&event(("transition", "", json!({"phase": "start"}))));
+    let end = story.tell(&event(("transition", "", json!({"phase": "end"}))));
+    assert_eq!(end, [line(Priority::Notice, "Fail-over is complete after 0.000 s.")]);
+}

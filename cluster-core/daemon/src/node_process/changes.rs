@@ -1,6 +1,7 @@
 //! A change of the configuration in a few words, for the journal.
 
 use rhapsody_cib::{Document, Element};
+use std::collections::BTreeSet;
 
 /// So many changes are named.
 const NAMED_MAX: usize = 5;
@@ -12,8 +13,11 @@ pub fn told(patch: &str) -> String {
         return "many changes".to_owned();
     }
     let Ok(doc) = Document::parse(patch) else { return "nothing that is understood".to_owned() };
-    let all: Vec<String> =
-        doc.children_named(doc.root(), "change").filter_map(|change| one(&doc, change)).collect();
+    let changes = || doc.children_named(doc.root(), "change");
+    let made = changes().filter(|change| doc.attr(*change, "operation") == Some("create"));
+    let made: BTreeSet<String> =
+        made.flat_map(|change| doc.descendants(change)).map(|e| called(&doc, e)).collect();
+    let all: Vec<String> = changes().filter_map(|change| one(&doc, change, &made)).collect();
     match all.len() {
         0 => "a new version".to_owned(),
         count if count > NAMED_MAX => {
@@ -23,15 +27,23 @@ pub fn told(patch: &str) -> String {
     }
 }
 
-fn one(doc: &Document, change: Element) -> Option<String> {
+fn called(doc: &Document, e: Element) -> String {
+    format!("{} {}", doc.name(e), doc.attr(e, "id").unwrap_or_default()).trim_end().to_owned()
+}
+
+/// `made`: all that the patch makes. What goes into a group is deleted, and made again in there.
+fn one(doc: &Document, change: Element, made: &BTreeSet<String>) -> Option<String> {
     let path = doc.attr(change, "path")?;
     let last = path.rsplit('/').next().filter(|_| path != "/cib")?;
     let named = last.replace("[@id='", " ").replace("']", "");
     Some(match doc.attr(change, "operation")? {
-        "create" => {
-            let made = doc.children(change).next()?;
-            format!("{} {} made", doc.name(made), doc.attr(made, "id").unwrap_or_default()).replace("  ", " ")
-        }
+        "create" => match doc.children(change).next()? {
+            part if !doc.has_attr(part, "id") && named != last => {
+                format!("{} of {named} made", doc.name(part))
+            }
+            new => format!("{} made", called(doc, new)),
+        },
+        "delete" if made.contains(&named) => format!("{named} moved"),
         "delete" => format!("{named} removed"),
         "move" => format!("{named} moved"),
         _ => format!("{named} changed"),
@@ -53,5 +65,13 @@ mod tests {
         let many =
             patch.replace("</diff>", &("<change operation='delete' path='/cib/x'/>".repeat(9) + "</diff>"));
         assert!(told(&many).ends_with(", and 7 more"), "{}", told(&many));
+    }
+
+    #[test]
+    fn what_is_grouped_is_not_removed_and_a_part_names_its_owner() {
+        let patch = r#"<diff><change operation="delete" path="/cib/resources/primitive[@id='a']"/>
+            <change operation="create" path="/cib/resources"><group id="g"><primitive id="a"/></group></change>
+            <change operation="create" path="/cib/resources/primitive[@id='b']"><operations/></change></diff>"#;
+        assert_eq!(told(patch), "primitive a moved, group g made, operations of primitive b made");
     }
 }

@@ -14,6 +14,7 @@ mod requests;
 mod setup;
 mod snapshots;
 mod socket;
+mod thresholds;
 mod unanswered;
 mod workers;
 
@@ -494,7 +495,8 @@ impl Shell {
         self.clients.flush();
     }
 
-    fn publish(&mut self, event: Event) {
+    fn publish(&mut self, mut event: Event) {
+        thresholds::note(&mut event, self.machine.configuration());
         let event = self.recent.add(event);
         let nodes = &self.machine.corosync().nodes;
         let id_of = |name: &str| nodes.iter().find(|node| node.name == name).map(|node| node.id);

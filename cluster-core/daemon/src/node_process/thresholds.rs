@@ -1,0 +1,53 @@
+//! When the value of a node's attribute is bad news. Nobody has to configure that for the log: the rules that
+//! drive resources off a node say it (`rule -inf: default_ping_set lt 100`).
+
+use rhapsody_api::core::Event;
+use rhapsody_cib::{Cib, Document, Element, RuleContext, Values, rules};
+
+/// Gives the event of an attribute the field `threshold`, if its value is beyond one.
+pub fn note(event: &mut Event, cib: &Cib) {
+    let field = |name: &str| event.fields.get(name)?.as_str();
+    if event.code == "attribute"
+        && let Some((name, value)) = field("name").zip(field("value"))
+        && let Some(threshold) = crossed(cib, name, value)
+    {
+        event.fields["threshold"] = threshold.into();
+    }
+}
+
+fn crossed(cib: &Cib, name: &str, value: &str) -> Option<String> {
+    let locations = cib.children_named(cib.constraints()?, "rsc_location");
+    let expression = locations
+        .flat_map(|location| cib.children_named(location, "rule"))
+        .filter_map(|rule| rules::referenced(cib, rule))
+        .filter(|rule| cib.attr(*rule, "score").is_some_and(|score| score.starts_with('-')))
+        .flat_map(|rule| cib.descendants(rule))
+        .filter(|e| cib.attr(*e, "attribute") == Some(name) && cib.has_attr(*e, "value"))
+        .find(|expression| holds(cib, *expression, name, value))?;
+    Some(format!("{name} {} {}", cib.attr(expression, "operation")?, cib.attr(expression, "value")?))
+}
+
+/// By itself: the rest of its rule is about other things.
+fn holds(cib: &Cib, expression: Element, name: &str, value: &str) -> bool {
+    let mut rule = Document::new("rule");
+    let alone = rule.append(rule.root(), "expression");
+    for (name, value) in cib.attrs(expression) {
+        rule.set_attr(alone, name, value);
+    }
+    let node = Values::from_iter([(name.into(), value.into())]);
+    rules::evaluate(&rule, rule.root(), &RuleContext { node: Some(&node), ..RuleContext::default() })
+}
+
+#[test]
+fn only_what_drives_resources_away_is_a_threshold() {
+    let cib = Cib::parse(
+        r#"<cib><configuration><constraints><rsc_location id="l" rsc="web">
+        <rule id="a" score="50"><expression id="b" attribute="ping" operation="gte" value="100"/></rule>
+        <rule id="c" score="-INFINITY" boolean-op="or"><expression id="d" attribute="disk" operation="not_defined"/>
+        <expression id="e" attribute="ping" operation="lt" value="100"/></rule>
+        </rsc_location></constraints></configuration><status/></cib>"#,
+    )
+    .unwrap();
+    assert_eq!(crossed(&cib, "ping", "20").as_deref(), Some("ping lt 100"));
+    assert_eq!((crossed(&cib, "ping", "100"), crossed(&cib, "disk", "0")), (None, None));
+}
