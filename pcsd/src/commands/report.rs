@@ -53,6 +53,8 @@ pub async fn run(ctx: &Ctx, params: Whole) -> Done {
     for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask.within(ctx.request_time(TIME))).await {
         match answer.and_then(|answer| peers::result_of(&answer)) {
             Ok(files) => parts.push((node, files)),
+            // Where corosync.conf was written by hand, a host is not even authenticated to itself.
+            Err(_) if node == ctx.app.host => parts.push((node, part(ctx, Part { from, to }).await?)),
             Err(error) => {
                 ctx.report(Report::warning(messages::report_without_node(error)).on_node(node));
             }
