@@ -9,6 +9,8 @@
 mod clusters;
 #[path = "bench/commands.rs"]
 mod commands;
+#[path = "bench/crm.rs"]
+mod crm;
 #[path = "bench/live.rs"]
 mod live;
 #[path = "bench/peer.rs"]
@@ -30,6 +32,7 @@ fn main() {
     let mut table = Table::default();
     if wanted("files") {
         words::measure(&mut table, runs * 10);
+        crm::measure(&mut table, runs * 10);
         commands::measure(&mut table, runs * 10);
     }
     if wanted("scheduler") {
