@@ -135,6 +135,18 @@ impl Cluster {
         out
     }
 
+    /// Waits until a command prints all of `parts` in this order; any white space counts as one blank.
+    pub fn shows(&self, node: &str, command: &str, parts: &[&str]) {
+        until(&format!("{node}# {command}"), Duration::from_secs(60), || {
+            let out = self.on(node, command).all();
+            let text = out.split_whitespace().collect::<Vec<_>>().join(" ");
+            let found = parts.iter().try_fold(text.as_str(), |rest, part| {
+                rest.split_once(part).map(|(_, rest)| rest).ok_or_else(|| format!("no {part:?} in:\n{out}"))
+            });
+            found.map(drop)
+        });
+    }
+
     /// The cluster as a node sees it, or why it does not.
     pub fn view(&self, node: &str) -> Result<View, String> {
         let out = self.on(node, "rhapsody status xml");

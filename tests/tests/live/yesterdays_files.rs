@@ -4,13 +4,13 @@
 use rhapsody_tests::{Cluster, can_run_live};
 
 /// On one line, as it comes out of a web page.
-const TWO_NODES: &str = "totem { version: 2 crypto_cipher: none crypto_hash: none interface { ringnumber: 0 \
+pub const TWO_NODES: &str = "totem { version: 2 crypto_cipher: none crypto_hash: none interface { ringnumber: 0 \
     bindnetaddr: 10.77.0.0 mcastaddr: 239.255.1.1 mcastport: 5405 ttl: 1 } } logging { to_syslog: yes \
     logger_subsys { subsys: QUORUM debug: off } } quorum { provider: corosync_votequorum expected_votes: 2 \
     two_node: 1 }";
 
 /// One vote is enough, and other programs are to be started.
-const PLUGIN: &str = "totem {
+pub const PLUGIN: &str = "totem {
     version: 2
     token: 1000
     secauth: on  # with the authkey
@@ -63,7 +63,7 @@ fn nodes_that_no_file_lists_find_each_other() {
         "rhapsody cluster config",
         "rhapsody quorum status",
         "crm_node -l",
-        "bash -c 'exec -a corosync-cmapctl rhapsody'",
+        "corosync-cmapctl",
     ] {
         let text = c.ok("n2", command);
         assert!(text.contains("n1") && text.contains("n2"), "{command}: {text}");
