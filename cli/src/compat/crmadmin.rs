@@ -4,6 +4,8 @@ use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::xml::{add, answer};
+use rhapsody_api::core::{CoreError, Request, Response};
+use rhapsody_client::Client;
 use rhapsody_status::{Node, NodeKind, Status};
 
 const OPTIONS: &[Opt] = &[
@@ -108,7 +110,7 @@ pub fn run(given: &[String]) -> Outcome {
     if !known.online {
         return Err(Problem::new(Exit::Timeout, format!("'{node}' does not answer")));
     }
-    let state = if node == dc { "S_IDLE" } else { "S_NOT_DC" };
+    let state = if node == dc { state_of_coordinator() } else { "S_NOT_DC" };
     if is_xml {
         return answer("crmadmin", given, |doc, root| {
             let values = [("sys", "crmd"), ("state", state), ("node_name", node), ("result", "ok")];
@@ -120,4 +122,12 @@ pub fn run(given: &[String]) -> Outcome {
         false => say!("Controller on {node} in state {state}: ok"),
     }
     Ok(Exit::Ok)
+}
+
+/// Scripts wait for `S_IDLE`. A cluster that is only a file has nothing to do.
+fn state_of_coordinator() -> &'static str {
+    match Client::connect("crmadmin").and_then(|mut core| core.request(Request::Wait { timeout_ms: 0 })) {
+        Ok(Response::Error(CoreError::Timeout)) => "S_TRANSITION_ENGINE",
+        _ => "S_IDLE",
+    }
 }

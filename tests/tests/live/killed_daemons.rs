@@ -38,6 +38,8 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
     let other = c.other_than(&[&holder]);
     c.ok(&holder, "rhapsody resource meta slow resource-stickiness=100");
     c.ok(&holder, "rhapsody status wait 30");
+    let state = || c.ok(&other, "rhapsody tools crmadmin -q -S");
+    assert_eq!(state().trim(), "S_IDLE");
     let bans = || c.ok(&other, "rhapsody constraint --full").matches("cli-ban").count();
     let limit = std::time::Duration::from_secs(20);
     std::thread::scope(|scope| {
@@ -49,6 +51,7 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
         };
         rhapsody_tests::until("the move begins", limit, begins);
         kill(c, &holder, "pcsd");
+        assert_eq!(state().trim(), "S_TRANSITION_ENGINE");
         let moved = moving.join().expect("an answer");
         assert_eq!(moved.code, 1, "{}", moved.all());
     });
