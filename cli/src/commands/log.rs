@@ -197,6 +197,11 @@ fn merge(found: &[OfNode], first: &mut Story, mut tell: impl FnMut(&str, &Event,
         .enumerate()
         .flat_map(|(at, of)| of.events.iter().map(move |event| (at, event)))
         .collect();
+    // Each tells of its own; what the others have heard counts where it does not answer.
+    events.retain(|(_, event)| {
+        let is_missing = event.code == "operation" && found.iter().all(|of| event.fields["node"] != *of.node);
+        event.fields["elsewhere"] != true || found.len() == 1 || is_missing
+    });
     events.sort_by_key(|(_, event)| event.wall_ms);
     // Who said it first, and when.
     let mut said: BTreeMap<String, (usize, u64)> = BTreeMap::new();

@@ -281,6 +281,9 @@ impl Node {
             Message::Submit { view, submission } => self.take_submission(from, view, submission),
             Message::Stored { view, stamp, ok } => self.take_stored(from, view, &stamp, ok),
             Message::Answer { request, response } => self.take_answer(request, &response),
+            Message::Transition { number, actions, ended } => {
+                self.transition_event(from, number, actions, ended)
+            }
             Message::Leave => self.take_leave(from),
             Message::WillWait { view, incarnation } => self.take_will_wait(from, view, incarnation),
             Message::YouWereFenced { incarnation } => self.take_you_were_fenced(from, incarnation),

@@ -45,6 +45,8 @@ pub enum Message {
     FenceCall(Box<Call>),
     /// What came of a call.
     FenceEnd { id: u64, end: End },
+    /// For the journal only: it begins with so many actions, or has ended and left so many.
+    Transition { number: u32, actions: usize, ended: bool },
 }
 
 impl Message {

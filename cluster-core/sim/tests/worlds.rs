@@ -115,6 +115,12 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
         (11568, "one of a pair acknowledged without a word of the partner with a slow disk"),
         (15714, "one of a pair acknowledged alone because it had more votes"),
         (12246, "a change was acknowledged by the votes of a corosync.conf that no view counted by"),
+        (20256, "a frozen part started what it had just sent to the other side"),
+        (20329, "a coordinator dropped what a member said before the view was installed with it"),
+        (33128, "a new process gave the number of a failure again, and each plan restarted the resource"),
+        (33921, "a node that was taken out and put in again in one life was not understood"),
+        (35608, "a disk answered between two views, and was blamed for its silence"),
+        (37290, "a disk that had the change was blamed for refusing the notes beside it"),
         (15642, "a result crossed a refresh"),
     ] {
         let report = run(seed, Plan::new(seed), false);

@@ -14,7 +14,7 @@ const ANSWER_ATTRIBUTE_MS: u64 = 5_000;
 pub struct Failover {
     /// Milliseconds since 1970.
     since: Option<u64>,
-    /// This node answers it. Where another one does, nobody tells how it ended.
+    /// A transition answers it.
     answered: bool,
     /// What was started, and where.
     started: BTreeMap<String, String>,
@@ -57,7 +57,7 @@ impl Failover {
         }
     }
 
-    /// Only the coordinator knows how it ends.
+    /// It ends with the transition.
     pub fn transition(&mut self, event: &Event) -> Option<Line> {
         match text(event, "phase") {
             "start" => {

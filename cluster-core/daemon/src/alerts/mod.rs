@@ -97,6 +97,7 @@ impl Alerts {
         let node_id = |node: &str| ids(node).map(|id| id.to_string()).unwrap_or_default();
         let one = |kind, facts| vec![News { kind, name: None, facts }];
         match event.code.as_str() {
+            _ if fields["elsewhere"] == true => Vec::new(),
             "view_installed" => {
                 let names = |field: &str| -> BTreeSet<String> {
                     let names = fields[field].as_array().into_iter().flatten().filter_map(Value::as_str);

@@ -116,6 +116,9 @@ fn nodes_fencings_and_attributes_are_told_of() {
         "{fenced:?}"
     );
     assert_eq!(news("attribute", json!({"node": "n2", "name": "ping", "value": "100"})).len(), 1);
+    assert!(
+        news("attribute", json!({"node": "n2", "name": "ping", "value": "1", "elsewhere": true})).is_empty()
+    );
     assert!(news("dc", json!({"node": "n1"})).is_empty());
 }
 

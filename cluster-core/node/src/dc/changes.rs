@@ -235,7 +235,8 @@ impl Node {
             self.order(Entry::Persisting { node: from, ok });
         }
         if let Some(p) = self.dc.as_mut().and_then(|dc| dc.changes.preparing.as_mut()) {
-            if p.stamp == *stamp {
+            // What a disk has it keeps, whatever it refuses to write beside it.
+            if p.stamp == *stamp && !p.stored.contains(&from) {
                 if ok {
                     p.stored.insert(from)
                 } else {

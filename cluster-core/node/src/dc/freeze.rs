@@ -5,6 +5,7 @@
 //! quorum that is no ground to start anything: the others may run it.
 
 use crate::Node;
+use crate::replica::status::History;
 use std::collections::BTreeSet;
 
 impl Node {
@@ -16,8 +17,13 @@ impl Node {
         };
         let parts = self.replica.status.parts.iter().filter(|(id, _)| view.members.contains_key(id));
         let histories: Vec<_> = parts.flat_map(|(_, part)| &part.resources).collect();
+        // What was sent to a node on the other side is the others' now.
+        let has_left = |history: &History| {
+            let target = history.departure().and_then(|to| self.id_of(&to.migration.as_ref()?.1));
+            target.is_some_and(|target| !view.members.contains_key(&target))
+        };
         let had: BTreeSet<&String> =
-            histories.iter().filter(|(_, h)| h.shows_active()).map(|(id, _)| *id).collect();
+            histories.iter().filter(|(_, h)| h.shows_active() && !has_left(h)).map(|(id, _)| *id).collect();
         histories.iter().map(|(id, _)| *id).filter(|id| !had.contains(id)).cloned().collect()
     }
 

@@ -17,6 +17,7 @@ pub mod removal;
 pub mod runner;
 pub mod standing;
 
+use crate::membership::Phase;
 use crate::replica::entry::Entry;
 use crate::requests::Origin;
 use crate::wire::{Message, Submission};
@@ -189,6 +190,11 @@ impl Node {
         view: crate::membership::view::ViewId,
         submission: Submission,
     ) {
+        if matches!(&self.membership.phase, Phase::Flushed { view: next, .. } if *next == view) {
+            // It has the view already, in which this node coordinates.
+            self.membership.early_submissions.push((from, view, submission));
+            return;
+        }
         let mine = self.view().is_some_and(|v| v.id == view && v.members.contains_key(&from));
         if !mine || !self.is_dc() {
             return;

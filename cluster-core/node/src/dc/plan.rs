@@ -156,11 +156,7 @@ impl Node {
         self.transitions = number;
         let actions = transition.actions.len();
         dc.runner.insert(Runner::new(transition, number)).node_limit = node_limit;
-        self.event(
-            "transition",
-            format!("transition {number}: {actions} actions"),
-            json!({"transition": number, "phase": "start", "actions": actions}),
-        );
+        self.tell_of_transition(number, actions, false);
         self.fire_ready();
         self.end_transition();
     }
@@ -193,11 +189,7 @@ impl Node {
         let (number, left, aborted) = (runner.number, runner.left_over(), runner.aborted.is_some());
         dc.runner = None;
         if !aborted {
-            self.event(
-                "transition",
-                format!("transition {number} is complete, {left} left over"),
-                json!({"transition": number, "phase": "end", "left_over": left}),
-            );
+            self.tell_of_transition(number, left, true);
         }
     }
 }

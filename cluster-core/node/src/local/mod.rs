@@ -217,8 +217,9 @@ impl Node {
         self.operation_event(&outcome);
         if outcome.recorded {
             record_outcome(&mut self.local.part, &outcome);
-            self.remember_history(&outcome.resource.id);
+            // In this order: a process that dies between the two must not give the number again.
             self.remember_call_id();
+            self.remember_history(&outcome.resource.id);
             self.settle_arrival(&outcome);
         }
         if let Some(stopping_alone) = &mut self.local.stopping_alone {
@@ -276,20 +277,6 @@ impl Node {
             stopping_alone.ended(&outcome);
         }
         self.submit(Entry::Outcome(Box::new(outcome)));
-    }
-
-    fn operation_event(&mut self, outcome: &Outcome) {
-        let r = &outcome.record;
-        let node = self.name(outcome.node);
-        self.event(
-            "operation",
-            format!("{} on {node}: rc {} after {} ms", r.key, r.rc, r.exec_ms),
-            serde_json::json!({
-                "node": node, "resource": outcome.resource.id, "operation": r.task, "phase": "done",
-                "interval_ms": r.interval_ms, "rc": r.rc, "target_rc": r.target_rc(), "status": r.status, "exec_ms": r.exec_ms,
-                "failed": r.has_failed(), "reason": r.exit_reason,
-            }),
-        );
     }
 }
 

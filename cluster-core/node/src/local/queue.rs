@@ -2,7 +2,6 @@
 
 use super::{Job, Purpose};
 use crate::{Executed, Node, OpStatus, Operation, Output};
-use serde_json::json;
 
 impl Node {
     pub(crate) fn enqueue(&mut self, job: Job) {
@@ -90,12 +89,7 @@ impl Node {
         let view = self.membership.view.as_ref().map_or(0, |v| v.id.counter);
         let node = self.name(self.me());
         if job.purpose != Purpose::Repeat {
-            self.event(
-                "operation",
-                format!("{} on {node}", intent.key),
-                json!({"node": node, "resource": intent.resource.id, "operation": task, "phase": "start",
-                       "interval_ms": interval_ms, "view": view}),
-            );
+            self.operation_begins(intent, &task, interval_ms);
         }
         let operation = Operation {
             id: job.id,

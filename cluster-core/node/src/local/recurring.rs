@@ -76,8 +76,9 @@ impl Node {
         if let Some(recurring) = self.local.recurring.get_mut(&key) {
             recurring.last = seen;
         }
-        self.remember_recurring(&key);
+        // In this order: a process that dies between the two tells it twice, instead of never.
         self.keep_outcome(outcome);
+        self.remember_recurring(&key);
     }
 
     /// `cancel` as an ordered action: the monitor ends and its entry goes.

@@ -33,6 +33,8 @@ pub(crate) struct CorosyncConfs {
     /// Clients that wait for their file to be in force.
     asked: BTreeMap<u64, Asked>,
     told: BTreeMap<NodeId, (u64, u64)>,
+    /// To nodes that were taken out. One that is put in again in the same life would take a new one for stale.
+    unlisted: BTreeMap<NodeId, Channel>,
     /// Of the file in force.
     pub mark: u16,
 }
@@ -250,8 +252,15 @@ impl Node {
         self.names.retain(|id, _| self.replica.status.parts.contains_key(id));
         self.names.extend(corosync.nodes.iter().map(|peer| (peer.id, peer.name.clone())));
         let (me, incarnation) = (self.me(), self.config.incarnation);
-        self.channels.retain(|id, _| listed(id));
+        let (stay, gone): (_, BTreeMap<_, _>) =
+            std::mem::take(&mut self.channels).into_iter().partition(|(id, _)| listed(id));
+        self.channels = stay;
+        self.corosync_confs.unlisted.extend(gone);
         for peer in corosync.nodes.iter().filter(|peer| peer.id != me) {
+            if let Some(mut channel) = self.corosync_confs.unlisted.remove(&peer.id) {
+                channel.reset();
+                self.channels.insert(peer.id, channel);
+            }
             self.channels.entry(peer.id).or_insert_with(|| Channel::new(incarnation));
         }
         self.target_changes();

@@ -219,6 +219,9 @@ impl Node {
         m.attempts = 0;
         m.insists = false;
         m.installed_at = now;
+        for id in view.members.keys().filter(|id| m.unwilling.remove(id)) {
+            m.excluded.remove(id);
+        }
         if view.quorum.quorate && was.as_ref().is_none_or(|was| !was.quorum.quorate) {
             m.quorate_since = now;
         }
@@ -251,6 +254,10 @@ impl Node {
         } else {
             self.dc = None;
         }
+        for (from, id, submission) in std::mem::take(&mut self.membership.early_submissions) {
+            self.take_submission(from, id, submission);
+        }
+        self.tell_stored_meanwhile();
         self.resend_own_part();
         self.clients_view_began();
         self.fencing_view_began();

@@ -18,7 +18,7 @@ use crate::heartbeat::{Beacon, Connectivity};
 use crate::replica::config::Stamp;
 use crate::replica::entry::Entry;
 use crate::replica::status::Status;
-use crate::wire::{FlushState, Message, Proposal};
+use crate::wire::{FlushState, Message, Proposal, Submission};
 use crate::{Incarnation, Node, NodeId, quorum};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,6 +53,8 @@ pub(crate) struct Membership {
     pub at_rest: BTreeSet<NodeId>,
     /// What members said of their disks before their view was installed here.
     pub early_stored: Vec<(NodeId, ViewId, Stamp, bool)>,
+    /// And what they have asked of its coordinator.
+    pub early_submissions: Vec<(NodeId, ViewId, Submission)>,
     target: Members,
     /// The target may be another one now.
     target_stale: bool,
@@ -74,6 +76,8 @@ pub(crate) struct Membership {
     pub quorate_since: u64,
     /// They beat but do not answer: not asked again before this.
     excluded: BTreeMap<NodeId, (u64, Incarnation)>,
+    /// Those of them who have neither left nor been fenced: a view that they agree on ends it.
+    unwilling: BTreeSet<NodeId>,
     early: Vec<(NodeId, ViewId, u64, Entry)>,
     suspected: BTreeSet<NodeId>,
     told_fenced: BTreeMap<NodeId, u64>,
@@ -270,6 +274,7 @@ impl Node {
         self.membership.phase = Phase::Out;
         self.membership.early.clear();
         self.membership.early_stored.clear();
+        self.membership.early_submissions.clear();
     }
 
     /// S2: without asking anybody, as soon as those who are heard carry no quorum.
@@ -321,6 +326,7 @@ impl Node {
                             self.membership
                                 .excluded
                                 .insert(id, (now + 2 * self.config.corosync.token_ms, life));
+                            self.membership.unwilling.insert(id);
                             self.membership.target_stale = true;
                         }
                     }
@@ -405,8 +411,6 @@ impl Node {
         }
         self.leave_view();
         self.membership.promised = view;
-        // Left out for refusing, it would be dropped from its own view at once.
-        self.membership.excluded.remove(&from);
         let mut state = Box::new(self.flush_state(view, Some(&config)));
         let shown = Box::new(state.shown(self.me()));
         state.shorten(&known, self.me());
@@ -448,6 +452,7 @@ impl Node {
             // It keeps refusing although the matrix says otherwise: leave it out for a while.
             let life = self.incarnation_of(from);
             self.membership.excluded.insert(from, (self.now.mono_ms + self.config.corosync.token_ms, life));
+            self.membership.unwilling.insert(from);
             self.membership.attempts = 0;
             self.target_changes();
         }
@@ -501,6 +506,7 @@ impl Node {
         self.membership
             .excluded
             .insert(from, (self.now.mono_ms + 2 * self.config.corosync.token_ms, incarnation));
+        self.membership.unwilling.remove(&from);
         if let Some(row) = self.net.rows.get_mut(&self.config.id) {
             std::sync::Arc::make_mut(row).hears.remove(&from);
         }

@@ -13,7 +13,8 @@ use serde_json::json;
 impl Node {
     pub(crate) fn apply(&mut self, number: u64, entry: Entry) {
         let Some(view) = self.view() else { return };
-        let touched = (view.id, number);
+        let (touched, dc) = ((view.id, number), view.dc);
+        self.overhear(&entry);
         self.counters.entries += 1;
         self.replica.updates += 1;
         let me = self.me();
@@ -56,10 +57,10 @@ impl Node {
                 let part = self.replica.status.parts.entry(*node).or_default();
                 let is_news = part.attributes.get(name) != value.as_ref();
                 part.change(touched, |part| part.set_attribute(name, value.as_deref()));
-                if is_news && self.is_dc() && !name.starts_with(ARRIVING) {
+                if is_news && !name.starts_with(ARRIVING) {
                     let node = self.name(*node);
                     let text = format!("{name} of {node} is {} now", value.as_deref().unwrap_or("not set"));
-                    self.event("attribute", text, json!({"node": node, "name": name, "value": value}));
+                    self.event_of(dc, "attribute", text, json!({"node": node, "name": name, "value": value}));
                 }
                 // Of an arrival this node may know more by now than it has said.
                 if *node == me && !name.starts_with(ARRIVING) {
@@ -68,10 +69,8 @@ impl Node {
             }
             Entry::Ticket { ticket, values } => {
                 self.replica.status.tickets.set(ticket, values.as_ref(), touched);
-                if self.is_dc() {
-                    let text = format!("ticket {ticket} {}", tickets::told(values.as_ref()));
-                    self.event("ticket", text, json!({"ticket": ticket, "values": values}));
-                }
+                let text = format!("ticket {ticket} {}", tickets::told(values.as_ref()));
+                self.event_of(dc, "ticket", text, json!({"ticket": ticket, "values": values}));
             }
             Entry::Fenced { node, incarnation } => {
                 if self.replica.status.fence(*node, *incarnation, touched) {

@@ -186,6 +186,15 @@ impl Node {
         self.replica.disk.writing.as_ref().is_some_and(|w| self.now.mono_ms >= w.since + SLOW_MS)
     }
 
+    /// A view begins: the disk may have answered while there was nobody to tell.
+    pub(crate) fn tell_stored_meanwhile(&mut self) {
+        let (stamp, disk) = (&self.replica.held.stamp, &self.replica.disk);
+        if disk.stored.as_ref() == Some(stamp) && !disk.broken && !self.membership.stored.contains(&self.me())
+        {
+            self.tell_stored(stamp.clone(), true);
+        }
+    }
+
     fn tell_stored(&mut self, stamp: Stamp, ok: bool) {
         let Some(view) = self.view() else { return };
         let (id, dc) = (view.id, view.dc);

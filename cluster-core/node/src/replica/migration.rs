@@ -72,7 +72,7 @@ impl Part {
 
 impl History {
     /// The `migrate_to` after which nothing was done with the resource here.
-    fn departure(&self) -> Option<&OpRecord> {
+    pub(crate) fn departure(&self) -> Option<&OpRecord> {
         let to = self.ops.get(TO)?;
         let is_later = |op: &OpRecord| match (op.is_pending(), &op.previous) {
             (true, previous) => previous.as_ref().is_some_and(|op| op.call_id > to.call_id),

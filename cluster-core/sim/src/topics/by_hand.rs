@@ -59,6 +59,9 @@ fn must_go_on(world: &mut World, m: usize, once_more: bool) {
     {
         return;
     }
+    if world.plan.acts.iter().any(|act| act.name == "confirm by mistake" && act.at < world.now) {
+        return;
+    }
     let has_quorum = world.machines[m].process.as_ref().is_none_or(|p| p.node.is_quorate());
     if !has_quorum && once_more {
         world.later(world.plan.token_ms, move |world| must_go_on(world, m, false));

@@ -198,7 +198,8 @@ fn last_man(plan: &mut Plan, rng: &mut Rng) {
             world.later(step - 100, |world| {
                 let works =
                     world.machines[0].process.as_ref().is_some_and(|process| process.node.is_quorate());
-                if !works {
+                // Another topic may have stopped one.
+                if !works && world.machines.iter().all(|machine| machine.enabled) {
                     Checks::fail(world, "last_man_standing: n1 has no quorum".to_owned());
                 }
             });

@@ -55,7 +55,9 @@ fn when_stopped(world: &mut World, m: usize, looks: u32, back: u64) {
         // What is left alone there runs on: the operator is refused.
         let is_empty = world.machines[m].active.is_empty();
         if world.machines[m].process.is_none() && !world.machines[m].enabled && is_empty {
-            world.checks.spared.insert(m);
+            if is_known_to_be_down(world, m) {
+                world.checks.spared.insert(m);
+            }
             take_out(world, m);
             world.later(back, move |world| put_in(world, m));
         } else if looks > 0 {
@@ -97,19 +99,7 @@ fn put_in(world: &mut World, m: usize) {
         return;
     }
     // Of a cluster that never let it go, or has lost it and not fenced it yet, it is a member that dies.
-    let name = Some(world.machines[m].name.as_str());
-    let misses = |process: &Process| {
-        let cib = process.node.cib();
-        let mut states = cib.status().into_iter().flat_map(|status| cib.children(status));
-        states.any(|e| cib.attr(e, "uname") == name && cib.attr(e, "expected") == Some("member"))
-    };
-    let witness = has_left(world, world.machines[m].id).and_then(|m| world.machines[m].process.as_ref());
-    let rests = world
-        .machines
-        .iter()
-        .flat_map(|machine| &machine.process)
-        .any(|p| p.node.is_quorate() && p.node.belief().idle);
-    if rests && witness.is_some_and(|process| !misses(process)) {
+    if has_left(world, world.machines[m].id).is_some() && is_known_to_be_down(world, m) {
         world.checks.spared.insert(m);
     }
     world.power_off(m, "destroyed");
@@ -118,6 +108,17 @@ fn put_in(world: &mut World, m: usize) {
     world.after(if world.end_of_faults { 0 } else { 700 }, Event::Boot { m });
     let peer = world.plan.corosync().nodes.swap_remove(m);
     publish(world, |corosync| corosync.nodes.push(peer));
+}
+
+/// To a coordinator with quorum that has nothing left to do.
+fn is_known_to_be_down(world: &World, m: usize) -> bool {
+    let name = Some(world.machines[m].name.as_str());
+    let nodes = world.machines.iter().flat_map(|machine| &machine.process).map(|process| &process.node);
+    nodes.filter(|node| node.is_quorate() && node.belief().idle).any(|node| {
+        let cib = node.cib();
+        let mut states = cib.status().into_iter().flat_map(|status| cib.children(status));
+        !states.any(|e| cib.attr(e, "uname") == name && cib.attr(e, "expected") == Some("member"))
+    })
 }
 
 fn quorate(world: &World) -> Option<usize> {

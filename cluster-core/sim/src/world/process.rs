@@ -204,6 +204,7 @@ impl World {
                 };
             }
             Output::Reply { id, response } => self.reply(m, id, response),
+            Output::Event(event) if event.fields["elsewhere"] == true => {}
             Output::Event(event) => self.say(m, || format!("{}: {}", event.code, event.text)),
             Output::Exit(Exit::Left) => {
                 self.say(m, || "left in order".to_owned());

@@ -1,7 +1,6 @@
 //! What wakes a watching crm_mon: the cluster, keys, signals.
 
 use crate::compat::exit::{Exit, Problem};
-use rhapsody_api::core::Request;
 use rhapsody_client::{Client, ClientError};
 use signal_hook::consts::{SIGCONT, SIGHUP, SIGINT, SIGTERM, SIGWINCH};
 use signal_hook::iterator::Signals;
@@ -12,8 +11,8 @@ use std::time::Duration;
 
 /// Between attempts to reach a cluster that is away.
 const PAUSE: Duration = Duration::from_secs(1);
-/// What other nodes do is no event here, but moves the version of the CIB, which costs next to nothing to ask for.
-const ASK_VERSION: Duration = Duration::from_millis(250);
+/// Nothing comes of it when nothing has happened for so long.
+const PATIENCE: Duration = Duration::from_secs(3600);
 
 pub enum News {
     /// Something happened in the cluster, or it went away or came back.
@@ -66,12 +65,8 @@ pub fn listen(cluster: bool, keys: bool) -> Result<Receiver<News>, Problem> {
 /// As long as the connection lasts.
 fn follow(tell: &Sender<News>) -> Result<(), ClientError> {
     let mut events = Client::connect("crm_mon")?.events(0)?;
-    let mut core = Client::connect("crm_mon")?;
-    let mut version = None;
     loop {
-        let is_news = events.next(ASK_VERSION)?.is_some()
-            || version.replace(core.request(Request::Version)?) != version;
-        if is_news && tell.send(News::Changed).is_err() {
+        if events.next(PATIENCE)?.is_some() && tell.send(News::Changed).is_err() {
             return Ok(());
         }
     }
