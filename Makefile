@@ -3,7 +3,7 @@
 CARGO   ?= cargo
 PREFIX  ?= /usr
 DESTDIR ?=
-SEEDS   ?= 20000
+SEEDS   ?= 50000
 SECONDS_EACH ?= 60
 
 # One build serves demo, tests and yardsticks; RELEASE is what is installed and measured.
@@ -48,7 +48,7 @@ lint: format
 test-all:
 	RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
 
-test-unit: ## unit tests, cli sessions, a thousand simulated worlds and the bugs they must notice
+test-unit: ## unit tests, cli sessions, three thousand simulated worlds and the bugs they must notice
 	$(CARGO) test -q --workspace --exclude rhapsody-tests
 
 test-live: programs ## real processes in namespaces
@@ -63,7 +63,7 @@ conformance: programs ## scores by every yardstick that is beside this tree (ONL
 differential: programs ## ours against the installed crm_simulate on generated CIBs
 	@tests/differential $(BIN)
 
-soak: ## many simulated worlds (SEEDS=20000)
+soak: ## many simulated worlds (SEEDS=50000)
 	RHAPSODY_SEEDS=$(SEEDS) $(CARGO) test --release -p rhapsody-sim -- --nocapture
 
 fuzz: ## parsers and the scheduler under random input for a while (SECONDS_EACH=60)

@@ -87,9 +87,15 @@ pub struct Ask {
     pub user: User,
 }
 
+tokio::task_local! {
+    /// What the command that runs was given as `--request-timeout`, so that no request of it can forget that.
+    pub static COMMANDS_REQUEST_TIME: Duration;
+}
+
 impl Ask {
     pub fn get(path: &str, user: &User) -> Self {
-        Ask { path: path.to_owned(), form: None, content_type: FORM, time: REQUEST_TIME, user: user.clone() }
+        let time = COMMANDS_REQUEST_TIME.try_with(|time| *time).unwrap_or(REQUEST_TIME);
+        Ask { path: path.to_owned(), form: None, content_type: FORM, time, user: user.clone() }
     }
 
     pub fn post(path: &str, user: &User, pairs: &[(&str, &str)]) -> Self {

@@ -41,6 +41,8 @@ pub struct Machine {
     pub active: BTreeSet<String>,
     /// What the cluster has stopped, and nobody has started since.
     pub stopped: BTreeSet<String>,
+    /// Its last `migrate_to` has reached the target.
+    pub sends_guest: bool,
     /// What they were started with.
     pub values: BTreeMap<String, String>,
     /// When a beat of each peer last arrived at a process that could read it.
@@ -153,6 +155,7 @@ impl Machine {
             highest_operation: 0,
             active: BTreeSet::new(),
             stopped: BTreeSet::new(),
+            sends_guest: false,
             values: BTreeMap::new(),
             heard: BTreeMap::new(),
             deferred: Vec::new(),

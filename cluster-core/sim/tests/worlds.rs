@@ -121,6 +121,7 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
         (33921, "a node that was taken out and put in again in one life was not understood"),
         (35608, "a disk answered between two views, and was blamed for its silence"),
         (37290, "a disk that had the change was blamed for refusing the notes beside it"),
+        (4433, "the target of a migration had missed the order"),
         (15642, "a result crossed a refresh"),
     ] {
         let report = run(seed, Plan::new(seed), false);
@@ -274,7 +275,7 @@ mod bugs {
 
     #[test]
     fn a_frozen_part_that_starts_something_is_noticed() {
-        must_notice(Bugs { thaw: true, ..Bugs::default() }, "S1", 65);
+        must_notice(Bugs { thaw: true, ..Bugs::default() }, "S1", 51);
     }
 
     #[test]

@@ -53,7 +53,8 @@ impl Failover {
     fn done(&mut self, event: &Event) {
         let starts = matches!(text(event, "operation"), "start" | "promote" | "migrate_from");
         if self.since.is_some() && starts && text(event, "phase") == "done" && !failed(event) {
-            self.started.insert(text(event, "resource").to_owned(), text(event, "node").to_owned());
+            let role = if text(event, "operation") == "promote" { " promoted" } else { "" };
+            self.started.insert(format!("{}{role}", text(event, "resource")), text(event, "node").to_owned());
         }
     }
 

@@ -29,9 +29,9 @@ mod wait;
 
 use crate::app::App;
 use crate::auth::User;
-use crate::cluster_files;
 use crate::permissions::Access::Needs;
 use crate::permissions::Permission::Read;
+use crate::{cluster_files, peers};
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish, TaskResult, TaskState};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_rest as rest;
@@ -190,11 +190,15 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         return (TaskFinish::Fail, Value::Null);
     }
     let note = audit::note(&app, &user, &command_name, access);
-    let done = match handlers::find(&command_name) {
-        Some(handler) => handler(ctx, params).await,
-        None if conf::access(&command_name).is_some() => conf::run(&ctx, &command_name, params).await,
-        None => live::run(&ctx, &command_name, params).await,
+    let time = ctx.request_time(peers::REQUEST_TIME);
+    let work = async {
+        match handlers::find(&command_name) {
+            Some(handler) => handler(ctx, params).await,
+            None if conf::access(&command_name).is_some() => conf::run(&ctx, &command_name, params).await,
+            None => live::run(&ctx, &command_name, params).await,
+        }
     };
+    let done = peers::COMMANDS_REQUEST_TIME.scope(time, work).await;
     note.write(done.is_ok()).await;
     match done {
         Ok(value) if !reports.list().iter().any(Report::is_error) => (TaskFinish::Success, value),

@@ -21,6 +21,7 @@ fn waiting_tells_what_became_of_a_resource() {
 
     tells(&c, "resource create a ocf:rhapsody:Dummy --wait=20", "(timeout: 20 seconds)...");
     tells(&c, "resource disable a --wait", "resource 'a' is not running on any node");
+    tells(&c, "resource disable a --safe --wait", "resource 'a' is not running on any node");
     tells(&c, "resource create off ocf:rhapsody:Dummy --disabled --wait", "'off' is not running");
     tells(&c, "resource create many ocf:rhapsody:Dummy clone --wait", "running on nodes 'n1', 'n2', 'n3'");
     tells(&c, "tag create both a off", "");

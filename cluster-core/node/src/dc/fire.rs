@@ -88,7 +88,13 @@ impl Node {
             }
             (ActionKind::Resource, _) => match (node, &action.resource) {
                 (Some(node), Some(resource)) => {
-                    if self.is_changing(node, &resource.id, &action.task, &action.key) {
+                    let part = self.replica.status.parts.get(&node).filter(|_| action.task == "stop");
+                    let too_soon =
+                        part.is_some_and(|part| self.may_yet_arrive(part, &resource.id) && self.may_decide());
+                    if too_soon
+                        || self.awaits_unplanned(action, &resource.id)
+                        || self.is_changing(node, &resource.id, &action.task, &action.key)
+                    {
                         return false;
                     }
                     self.fire_operation(action, node);
@@ -124,8 +130,7 @@ impl Node {
     /// What an earlier transition has begun with this resource may make of it what this plan does not know:
     /// a monitor of what is just being stopped would find a failure. Its end brings another plan.
     fn is_changing(&self, node: NodeId, resource: &str, task: &str, key: &str) -> bool {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.forget_what_flies {
+        if self.forgets_what_flies() {
             return false;
         }
         let Some(dc) = self.dc.as_ref().filter(|_| !matches!(task, "notify" | "cancel")) else {
@@ -133,9 +138,14 @@ impl Node {
         };
         let same = (node, flight_key(task, key));
         let mut there = dc.flights.range((node, String::new())..).take_while(|(key, _)| key.0 == node);
-        // The same key does not say that a migration has the same target.
-        (task == "migrate_to" || !dc.flights.contains_key(&same))
-            && there.any(|(_, flight)| flight.changes(resource))
+        !dc.flights.contains_key(&same) && there.any(|(_, flight)| flight.changes(resource))
+    }
+
+    pub(crate) fn forgets_what_flies(&self) -> bool {
+        #[cfg(debug_assertions)]
+        return self.config.bugs.forget_what_flies;
+        #[cfg(not(debug_assertions))]
+        false
     }
 
     /// The members that stay take over what ran on the one that leaves, and their agents are told of it:

@@ -16,6 +16,7 @@ pub mod plan;
 pub mod removal;
 pub mod runner;
 pub mod standing;
+mod unplanned;
 
 use crate::membership::Phase;
 use crate::replica::entry::Entry;
@@ -45,6 +46,8 @@ pub(crate) struct Dc {
     start_failure_is_fatal: bool,
     /// What the present transition may not start: see [`freeze`].
     frozen: BTreeSet<String>,
+    /// What is under way although the present transition does not have it: see [`unplanned`].
+    unplanned: Vec<Flight>,
     recheck_at: Option<u64>,
     /// A node that may leave waits for the others until then.
     leave_at: Option<u64>,

@@ -208,6 +208,7 @@ impl Node {
         let Some(dc) = &mut self.dc else { return };
         // Operations there ended with the node.
         dc.flights.retain(|key, _| key.0 != node);
+        let waits = !dc.unplanned.is_empty();
         let id = dc.runner.as_ref().and_then(|r| {
             r.flying_action(|a| {
                 a.task == "stonith" && a.node.as_deref() == Some(name.as_str()) && word_of(a).ends_a_life()
@@ -223,6 +224,9 @@ impl Node {
                 }
             }
             _ => self.abort_transition(&format!("{name} was fenced")),
+        }
+        if waits {
+            self.abort_transition(&format!("{name} was fenced"));
         }
         // Of a pair this one has survived: what it was asked for counts.
         self.judge_change();

@@ -141,8 +141,10 @@ impl Node {
         let number = self.transitions + 1;
         self.name_instances(&mut transition);
         hold::stops(&mut transition, |action| self.is_under_way(action));
+        let unplanned = self.unplanned_flights(&transition);
         let Some(dc) = &mut self.dc else { return };
         dc.frozen = frozen;
+        dc.unplanned = unplanned;
         let at = transition.recheck_at.map(|at| {
             let ahead = u64::try_from(at - wall_s).unwrap_or(0).max(1).saturating_mul(1000);
             now + ahead

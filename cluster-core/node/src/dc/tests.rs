@@ -259,7 +259,7 @@ fn who_lets_go_of_its_resources_first_ends_what_it_has_begun() {
     let a = one.history("a_last_0").unwrap();
     assert_eq!(a["operation"], "start", "it is not forgotten: {a:?}");
     let cib = one.node.cib().to_xml();
-    assert!(cib.contains(r#"name="maintenance" value="true""#), "{cib}");
+    assert!(!cib.contains("#away"), "nobody knows yet what runs there: {cib}");
     one.ends(0);
     one.pass(10);
     assert!(one.node.detaching.is_none() && one.node.deadline().is_none(), "it has gone");
@@ -304,4 +304,31 @@ fn what_must_await_a_slow_start_is_not_stopped_before() {
     assert!(one.executes.is_empty(), "{:?}", one.executes);
     one.ended(slow.id, crate::OpStatus::Done, 0);
     assert_eq!((one.executes[0].resource.id.as_str(), one.executes[0].task.as_str()), ("address", "stop"));
+}
+
+/// The one node is the target. That it is the source as well does not matter to it.
+#[test]
+fn what_has_migrated_is_taken_and_stopped_with_what_it_was_sent_with() {
+    let mut one = One::new("<resources/>");
+    let way = "CRM_meta_migrate_source=n1 CRM_meta_migrate_target=n1";
+    one.plan(vec![action(1, "migrate_to", "vm", &format!("config=old {way}"))]);
+    one.ends(0);
+    assert_eq!(one.node.own_attribute("#arriving-vm"), Some("n1"));
+    for task in ["migrate_from", "stop"] {
+        one.plan(vec![action(1, task, "vm", &format!("config=new {way}"))]);
+        assert_eq!(one.ends(0).params["config"], "old", "{task}");
+        assert_eq!(one.node.own_attribute("#arriving-vm"), None);
+    }
+}
+
+/// The move of a group is taken back while its first member is being stopped.
+#[test]
+fn nothing_is_started_on_top_of_what_is_being_stopped() {
+    for (under_way, planned) in [("stop", ("start", "second")), ("migrate_from", ("notify", "first"))] {
+        let mut one = One::new("<resources/>");
+        one.plan(vec![action(1, under_way, "first", "")]);
+        one.plan(vec![action(1, planned.0, planned.1, "")]);
+        assert_eq!(one.ends(0).task, under_way);
+        assert!(one.executes.is_empty() && one.asked.is_some(), "{under_way}: it plans anew");
+    }
 }

@@ -159,7 +159,7 @@ impl Node {
         }
         let outcome = self.outcome_of(job, executed, true);
         self.started_after(job, &outcome);
-        if job.intent.task == "stop" {
+        if job.intent.task == "stop" && !self.forgets_what_flies() {
             // Ordered meanwhile, by a coordinator that did not know that this node stops by itself.
             self.drop_recurring_of(&job.intent.resource.id);
         }

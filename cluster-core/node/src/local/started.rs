@@ -60,6 +60,11 @@ impl Node {
         let known = self.local.started.get(&id);
         match job.intent.task.as_str() {
             _ if job.purpose != Purpose::Ordered => {}
+            "migrate_from" if known.is_some() && self.local.part.arrives_from(&id).is_some() => {
+                // What arrives is what was sent. The history says so, and the scheduler sees what has changed since.
+                known.inspect(|started| started.give(job));
+                job.intent.digest = crate::dc::fire::digest_of(&job.intent.params, 0);
+            }
             "start" | "migrate_from" => self.remember_started(&id, Some(Started::by(&job.intent))),
             task if is_reload(task) => self.remember_started(&id, Some(Started::by(&job.intent))),
             "stop" if !self.gives_the_new() => {

@@ -7,10 +7,12 @@
 //! that still tell something.
 
 use super::entry::{Entry, Intent, Outcome};
+use super::shared::Shared;
 use super::status::{History, OpRecord, Part, Status};
+use crate::membership::view::View;
 use crate::{Node, NodeId};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// With the name of a resource: from the order of its `migrate_to` until an agent here has dealt with it.
 /// The value is the source.
@@ -36,24 +38,72 @@ impl Node {
         }
     }
 
+    /// A view begins: this node may have missed an order while it was down or cut off.
+    pub(crate) fn catch_up_on_arrivals(&mut self, was: Option<&View>) {
+        let (node, name) = (self.me(), self.name(self.me()));
+        let (mut coming, mut unsure) = (Vec::new(), BTreeSet::new());
+        for (id, part) in self.replica.status.parts.iter().filter(|(id, _)| **id != node) {
+            let was_apart = was.is_none_or(|was| !was.members.contains_key(id));
+            if !was_apart && self.membership.at_rest.contains(id) {
+                continue;
+            }
+            for (resource, history) in &part.resources {
+                let Some(to) = history.ops.get(TO) else { continue };
+                match &to.migration {
+                    Some((source, target)) if *target == name && self.sends(part, to) => {
+                        coming.push((resource.clone(), source.clone()));
+                    }
+                    _ if was_apart && part.member => drop(unsure.insert(resource.clone())),
+                    _ => {}
+                }
+            }
+        }
+        for (resource, source) in coming {
+            self.say_arriving(&resource, Some(source));
+        }
+        // What is held for stopped here is looked for once more.
+        let own = &self.local.part;
+        let is_stopped = |h: &Shared<History>| {
+            let last = h.ops.values().max_by_key(|op| (op.is_pending(), op.call_id));
+            last.is_some_and(|op| matches!((op.task.as_str(), op.rc), ("stop", 0) | ("monitor", 7)))
+                && !h.ops.contains_key("last_failure_0")
+        };
+        unsure.retain(|id| own.arrives_from(id).is_none() && own.resources.get(id).is_some_and(is_stopped));
+        for resource in unsure {
+            self.submit(Entry::Forget { node, resource, slot: None, transition_key: None });
+        }
+    }
+
+    fn sends(&self, source: &Part, to: &OpRecord) -> bool {
+        to.is_pending() && (source.member || (source.expected && self.replica.fences()))
+    }
+
     /// A result of this node, before it is told.
     pub(crate) fn settle_arrival(&mut self, outcome: &Outcome) {
         let (id, record) = (&outcome.resource.id, &outcome.record);
         if self.local.part.arrives_from(id).is_none() {
             return;
         }
-        let sends = |part: &Part| {
-            part.resources.get(id).and_then(|h| h.ops.get(TO)).is_some_and(OpRecord::is_pending)
-        };
         let tells = match record.task.as_str() {
-            "start" | "stop" | "migrate_from" => true,
-            // What a probe does not find may be still on its way.
-            "monitor" => record.interval_ms == 0 && !self.replica.status.parts.values().any(sends),
+            // Without quorum it cannot wait until the source is fenced.
+            "stop" => self.is_condemned() || !self.may_yet_arrive(&self.local.part, id),
+            "start" | "migrate_from" => true,
+            "monitor" => record.interval_ms == 0 && !self.may_yet_arrive(&self.local.part, id),
             _ => false,
         };
         if tells {
             self.say_arriving(id, None);
         }
+    }
+
+    /// The source is at it still, or was when it was lost and is going to be fenced: what is stopped or not found
+    /// on the target now may be there a moment later.
+    pub(crate) fn may_yet_arrive(&self, target: &Part, resource: &str) -> bool {
+        let source = target.arrives_from(resource).and_then(|name| self.id_of(name));
+        source.and_then(|id| self.replica.status.parts.get(&id)).is_some_and(|source| {
+            let to = source.resources.get(resource).and_then(|history| history.ops.get(TO));
+            to.is_some_and(|to| self.sends(source, to))
+        })
     }
 
     fn say_arriving(&mut self, resource: &str, source: Option<String>) {

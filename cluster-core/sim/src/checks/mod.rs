@@ -23,7 +23,7 @@ pub struct Checks {
     /// What runs there counts again when they have come back in another life.
     lied: BTreeMap<usize, u64>,
     /// There was such a machine.
-    has_lied: bool,
+    pub has_lied: bool,
     views: Vec<ViewId>,
     /// In this boot the machine has been in a view with all nodes, or with one that had.
     has_waited: Vec<bool>,

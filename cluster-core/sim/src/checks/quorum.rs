@@ -19,9 +19,9 @@ impl Checks {
                 Self::fail(world, format!("n{} went back from view {old} to {}", m + 1, view.id));
                 return;
             }
-            // By a new corosync.conf it takes a majority of the old one too.
-            let by_two = view.quorum.waiting && view.corosync > 1;
-            let majority = !by_two && Self::is_majority(world, m, &Self::healthy(world));
+            // By a new corosync.conf it takes a majority of the old one too, and with `wait_for_all` all.
+            let needs_more = view.quorum.waiting && (view.corosync > 1 || world.plan.quorum.waits_for_all());
+            let majority = !needs_more && Self::is_majority(world, m, &Self::healthy(world));
             if majority && !view.quorum.quorate && Self::healthy(world).contains(&m) {
                 Self::fail(
                     world,

@@ -1,5 +1,6 @@
 //! `resource.disable_safe`, `resource.disable_simulate`: disable only what nothing else needs.
 
+use super::awaited::Awaited;
 use super::{Step, Trial, attempt, inside, touched_by};
 use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::wait;
@@ -8,6 +9,7 @@ use rhapsody_api::messages;
 use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::table;
 use rhapsody_rest::resource::{Disable, Simulated};
+use rhapsody_rest::wait::Wait;
 
 /// What disabling would do.
 struct Look {
@@ -16,9 +18,13 @@ struct Look {
     others: Vec<String>,
 }
 
-async fn look(ctx: &Ctx, params: &Disable) -> Result<Look, Stop> {
+fn step(params: &Disable) -> Step {
     let request = Request { resource_or_tag_ids: params.resource_or_tag_ids.clone(), ..Request::default() };
-    let trial = attempt(ctx, &Step::new(table::RESOURCE_DISABLE, &request)).await?;
+    Step::new(table::RESOURCE_DISABLE, &request)
+}
+
+async fn look(ctx: &Ctx, params: &Disable) -> Result<Look, Stop> {
+    let trial = attempt(ctx, &step(params)).await?;
     let (touched, planned) = touched_by(ctx, &trial.old, &trial.new).await?;
     let meant = inside(&trial.old, &params.resource_or_tag_ids);
     let others = touched
@@ -38,12 +44,17 @@ pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
                 ctx.stop(messages::resource_disable_affects_other_resources(disabled, &others, &text))
             );
         }
+        let step = step(&params);
+        let awaited = Awaited::of(&step.command, &step.params, &trial.old, &trial.new);
         if apply(ctx, &trial.old, trial.new, false, n < ATTEMPTS_MAX).await? {
             trial.reports.into_iter().for_each(|report| ctx.report(report));
+            if params.wait != Wait::No {
+                wait::idle(ctx, params.wait).await?;
+                awaited.tell(ctx).await?;
+            }
             break;
         }
     }
-    wait::idle(ctx, params.wait).await?;
     Ok(())
 }
 

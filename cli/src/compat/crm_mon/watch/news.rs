@@ -65,9 +65,9 @@ pub fn listen(cluster: bool, keys: bool) -> Result<Receiver<News>, Problem> {
 /// As long as the connection lasts.
 fn follow(tell: &Sender<News>) -> Result<(), ClientError> {
     let mut events = Client::connect("crm_mon")?.events(0)?;
-    loop {
-        if events.next(PATIENCE)?.is_some() && tell.send(News::Changed).is_err() {
-            return Ok(());
-        }
+    // The first news is that it is there: what has happened before this connection is told by no event.
+    while tell.send(News::Changed).is_ok() {
+        while events.next(PATIENCE)?.is_none() {}
     }
+    Ok(())
 }
