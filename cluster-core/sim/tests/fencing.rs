@@ -396,3 +396,21 @@ fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
         kept(&run(seed, plan, true)).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
 }
+
+#[test]
+fn a_pair_that_cannot_fence_takes_only_what_may_mend_that() {
+    let mut plan = quiet(1, 2, Rack::one(|device| device.disabled = true), Bugs::default());
+    cut_off(&mut plan, 8000, 8000);
+    plan.act(10_000, "changes on both", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
+    plan.act(12_000, "more time for fencing", |world| {
+        world.change(0, |cib| {
+            let config = cib.crm_config_mut();
+            let set = cib.child(config, "cluster_property_set").unwrap();
+            rhapsody_cib::nvpair::set(cib, set, "stonith-timeout", "90s");
+        });
+    });
+    let report = run(1, plan, true);
+    kept(&report).unwrap();
+    let refused = report.log.iter().filter(|line| line.contains("is lost and not fenced")).count();
+    assert_eq!((refused, report.acknowledged), (2, 1), "{}", told(&report));
+}

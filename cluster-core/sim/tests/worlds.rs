@@ -122,6 +122,7 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
         (35608, "a disk answered between two views, and was blamed for its silence"),
         (37290, "a disk that had the change was blamed for refusing the notes beside it"),
         (4433, "the target of a migration had missed the order"),
+        (5002, "the target of a migration had slept through the order"),
         (15642, "a result crossed a refresh"),
     ] {
         let report = run(seed, Plan::new(seed), false);
@@ -310,7 +311,7 @@ mod bugs {
 
     #[test]
     fn forgetting_the_target_of_a_migration_is_noticed() {
-        must_notice(Bugs { forget_arrivals: true, ..Bugs::default() }, "guest is active on", 106);
+        must_notice(Bugs { forget_arrivals: true, ..Bugs::default() }, "guest is active on", 427);
     }
 
     #[test]

@@ -141,6 +141,9 @@ impl Node {
         if let Some(error) = cib.errors_since(&held.cib).first() {
             return Err(CoreError::Invalid { text: error.to_string() });
         }
+        if let Some(text) = self.duel_forbids(&cib).filter(|_| wanted.origin.is_some()) {
+            return Err(CoreError::Refused { text });
+        }
         self.finish_cib(&mut cib, wanted.user.as_deref(), wanted.origin);
         let next = Held::new(cib, view, Some(&self.replica.held.lineage));
         let change = match patch::diff(&self.replica.held.cib, &next.cib) {

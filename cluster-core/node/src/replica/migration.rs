@@ -41,10 +41,12 @@ impl Node {
     /// A view begins: this node may have missed an order while it was down or cut off.
     pub(crate) fn catch_up_on_arrivals(&mut self, was: Option<&View>) {
         let (node, name) = (self.me(), self.name(self.me()));
+        // The others may have had a view without this node that it knows nothing of.
+        let has_gap = was.zip(self.view()).is_some_and(|(was, view)| view.id.counter > was.id.counter + 1);
         let (mut coming, mut unsure) = (Vec::new(), BTreeSet::new());
         for (id, part) in self.replica.status.parts.iter().filter(|(id, _)| **id != node) {
             let was_apart = was.is_none_or(|was| !was.members.contains_key(id));
-            if !was_apart && self.membership.at_rest.contains(id) {
+            if !was_apart && !has_gap && self.membership.at_rest.contains(id) {
                 continue;
             }
             for (resource, history) in &part.resources {
@@ -53,7 +55,9 @@ impl Node {
                     Some((source, target)) if *target == name && self.sends(part, to) => {
                         coming.push((resource.clone(), source.clone()));
                     }
-                    _ if was_apart && part.member => drop(unsure.insert(resource.clone())),
+                    Some((_, target)) if part.member && (was_apart || (has_gap && *target == name)) => {
+                        drop(unsure.insert(resource.clone()))
+                    }
                     _ => {}
                 }
             }

@@ -3,6 +3,7 @@
 use super::Topic;
 use crate::checks::Checks;
 use crate::faults::start_again;
+use crate::machine::Machine;
 use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::world::World;
@@ -53,9 +54,10 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 /// Whoever runs when the edited node comes keeps its quorum, but for the moment in which a view is formed.
 fn must_go_on(world: &mut World, m: usize, once_more: bool) {
     // Other topics take machines away.
-    let is_gone = world.plan.acts.len() > 1 && world.machines.iter().any(|machine| !machine.is_up());
-    let mut begun = world.plan.acts.iter().filter(|act| act.at < world.now);
-    if is_gone || begun.any(|act| matches!(act.name, "confirm by mistake" | "clocks stand still")) {
+    let calm = world.now.saturating_sub(2 * world.plan.token_ms);
+    let is_gone = |machine: &Machine| !machine.is_up() || machine.paused_until > calm || machine.boot > 1;
+    let is_cut_off = world.plan.acts.iter().any(|act| act.name == "confirm by mistake" && act.at < world.now);
+    if is_cut_off || (world.plan.acts.len() > 1 && world.machines.iter().any(is_gone)) {
         return;
     }
     let has_quorum = world.machines[m].process.as_ref().is_none_or(|p| p.node.is_quorate());
