@@ -7,6 +7,7 @@
 //! that still tell something.
 
 use super::entry::{Entry, Intent, Outcome};
+use super::render::Reader;
 use super::shared::Shared;
 use super::status::{History, OpRecord, Part, Status};
 use crate::membership::view::View;
@@ -142,6 +143,7 @@ impl History {
 pub(super) struct Halves<'a> {
     pub status: &'a Status,
     pub names: &'a BTreeMap<NodeId, String>,
+    pub reader: Reader,
 }
 
 impl<'a> Halves<'a> {
@@ -156,14 +158,14 @@ impl<'a> Halves<'a> {
     pub fn history(self, node: &str, part: &Part, resource: &str, history: &'a History) -> Cow<'a, History> {
         let mut shown = Cow::Borrowed(history);
         if history.ops.contains_key(TO) && history.departure().is_none() {
-            unpair(shown.to_mut(), TO);
+            self.unpair(shown.to_mut(), TO);
         }
         let arrives_from = part.arrives_from(resource);
         if let Some(from) = history.ops.get(FROM).filter(|from| !from.is_pending()) {
             let is_alone = |(source, _): &(String, String)| self.departure(resource, source, node).is_none();
             if arrives_from.is_some() || (from.has_failed() && from.migration.as_ref().is_some_and(is_alone))
             {
-                unpair(shown.to_mut(), FROM);
+                self.unpair(shown.to_mut(), FROM);
             }
         }
         let Some(source) = arrives_from else { return shown };
@@ -177,13 +179,13 @@ impl<'a> Halves<'a> {
         }
         shown
     }
-}
 
-/// It says nothing of the other node any more. A failure is still one that people want to see.
-fn unpair(history: &mut History, slot: &str) {
-    match history.ops.get_mut(slot) {
-        Some(op) if op.has_failed() => op.migration = None,
-        _ => drop(history.ops.remove(slot)),
+    /// It says nothing of the other node any more. A failure still counts, and people see all that has happened.
+    fn unpair(self, history: &mut History, slot: &str) {
+        match history.ops.get_mut(slot) {
+            Some(op) if op.has_failed() || self.reader == Reader::Tools => op.migration = None,
+            _ => drop(history.ops.remove(slot)),
+        }
     }
 }
 

@@ -25,7 +25,7 @@ pub fn status(cib: &mut Cib, status: &Status, names: &BTreeMap<NodeId, String>, 
     let root = cib.status_mut();
     cib.clear(root);
     for (id, part) in &status.parts {
-        node_state(cib, root, *id, part, Halves { status, names }, reader);
+        node_state(cib, root, *id, part, Halves { status, names, reader });
     }
     status.tickets.render(cib, root);
 }
@@ -38,7 +38,7 @@ fn as_read(op: &OpRecord, reader: Reader) -> &OpRecord {
     }
 }
 
-fn node_state(cib: &mut Cib, status: Element, id: NodeId, part: &Part, halves: Halves<'_>, reader: Reader) {
+fn node_state(cib: &mut Cib, status: Element, id: NodeId, part: &Part, halves: Halves<'_>) {
     let unknown = id.to_string();
     let name = halves.names.get(&id).unwrap_or(&unknown);
     // Who is away for an upgrade is in maintenance: what runs there is left alone, and runs nowhere else.
@@ -65,7 +65,7 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, part: &Part, halves: H
         cib.set_attr(lrm, "id", &unknown);
         let resources = cib.append(lrm, "lrm_resources");
         for (rsc, history) in &part.resources {
-            lrm_resource(cib, resources, rsc, &halves.history(name, part, rsc, history), name, reader);
+            lrm_resource(cib, resources, rsc, &halves.history(name, part, rsc, history), name, halves.reader);
         }
     }
     if !attributes.is_empty() {
