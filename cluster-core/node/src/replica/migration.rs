@@ -57,7 +57,7 @@ impl Node {
                         coming.push((resource.clone(), source.clone()));
                     }
                     Some((_, target)) if part.member && (was_apart || (has_gap && *target == name)) => {
-                        drop(unsure.insert(resource.clone()))
+                        unsure.insert(resource.clone());
                     }
                     _ => {}
                 }
