@@ -40,7 +40,7 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
     c.ok(&holder, "rhapsody status wait 30");
     let state = || c.ok(&other, "rhapsody tools crmadmin -q -S");
     assert_eq!(state().trim(), "S_IDLE");
-    let bans = || c.ok(&other, "rhapsody constraint --full").matches("cli-ban").count();
+    let bans = || c.ok(&other, "rhapsody constraint --full").matches("-for-now-").count();
     let limit = std::time::Duration::from_secs(20);
     std::thread::scope(|scope| {
         let moving = scope.spawn(|| c.on(&holder, "rhapsody resource move slow"));
@@ -50,12 +50,15 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
             _ => Err("no ban yet".to_owned()),
         };
         rhapsody_tests::until("the move begins", limit, begins);
+        c.ok(&other, &format!("rhapsody resource ban slow {holder}"));
         kill(c, &holder, "pcsd");
         assert_eq!(state().trim(), "S_TRANSITION_ENGINE");
         let moved = moving.join().expect("an answer");
         assert_eq!(moved.code, 1, "{}", moved.all());
     });
     rhapsody_tests::until("its ban is gone", limit, || (bans() == 0).then_some(()).ok_or("it stays".into()));
+    // What an operator has banned meanwhile is still there.
+    c.ok(&other, &format!("rhapsody constraint delete cli-ban-slow-on-{holder}"));
 
     // What is not stopped with its node would run twice.
     let holder = c.started_elsewhere(&other, "slow", "");

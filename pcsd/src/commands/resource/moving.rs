@@ -3,7 +3,7 @@
 use super::owed::Owed;
 use super::{Step, Trial, attempt, effects, inside, nodes_of, touched_by};
 use crate::commands::cib::current;
-use crate::commands::live::{ATTEMPTS_MAX, apply};
+use crate::commands::live::ATTEMPTS_MAX;
 use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
@@ -25,8 +25,8 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     for n in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, &step).await?;
         let made = check(ctx, &params, &trial).await?;
-        owed.get_or_insert_with(|| Owed::note(ctx, Step::remove_constraints(vec![made])));
-        if apply(ctx, &trial.old, trial.new, false, n < ATTEMPTS_MAX).await? {
+        owed = Owed::constraint(ctx, trial, &made, n < ATTEMPTS_MAX).await?;
+        if owed.is_some() {
             break;
         }
     }

@@ -1,12 +1,14 @@
 //! What a command has changed for the moment only, it owes to take back. That is written down first: the
 //! command may be ended, and so may this daemon (an upgrade, a power cut); then the next one does it.
 
-use super::{Step, change};
+use super::{Step, Trial, change};
 use crate::app::App;
 use crate::auth::User;
+use crate::commands::live::apply;
 use crate::commands::{Ctx, Sink, Stop};
 use rhapsody_api::task::CommandOptions;
 use rhapsody_host::{files, unix_seconds};
+use rhapsody_ops::ids;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -25,8 +27,33 @@ pub struct Owed {
 }
 
 impl Owed {
+    /// Applies a change that makes the constraint `id`; `None` if another change was first and `again` is allowed.
+    /// The constraint gets a name of its own: under the usual one an operator may ban the same for good before this
+    /// is taken back, or have done so.
+    pub(super) async fn constraint(
+        ctx: &Ctx,
+        trial: Trial,
+        id: &str,
+        again: bool,
+    ) -> Result<Option<Owed>, Stop> {
+        let Trial { old, mut new, .. } = trial;
+        let own = format!("{id}-for-now-{}-{}", old.version().epoch, std::process::id());
+        if let Some(made) = ids::find(&new, id) {
+            new.set_attr(made, "id", &own);
+        }
+        if let Some((section, before)) = new.constraints().zip(ids::find(&old, id)) {
+            new.copy_from(section, usize::MAX, &old, before);
+        }
+        let owed = Owed::note(ctx, Step::remove_constraints(vec![own]));
+        if apply(ctx, &old, new, false, again).await? {
+            return Ok(Some(owed));
+        }
+        owed.forget();
+        Ok(None)
+    }
+
     /// To be said before the change: the operation that takes it back.
-    pub fn note(ctx: &Ctx, note: Step) -> Owed {
+    fn note(ctx: &Ctx, note: Step) -> Owed {
         static LAST: AtomicU64 = AtomicU64::new(0);
         let folder = ctx.app.paths.pcsd("owed");
         let number = LAST.fetch_add(1, Ordering::Relaxed);
@@ -47,7 +74,7 @@ impl Owed {
     }
 
     /// Nothing was changed, or it is taken back.
-    pub fn forget(mut self) {
+    fn forget(mut self) {
         self.is_open = false;
         let _ = files::remove(&self.path);
     }

@@ -1,8 +1,9 @@
 //! `resource.restart`: stop and start, everywhere or on one node, and leave the configuration as it was.
 
 use super::owed::Owed;
-use super::{Step, change, nodes_of, stopping};
+use super::{Step, attempt, nodes_of, stopping};
 use crate::commands::cib::current;
+use crate::commands::live::ATTEMPTS_MAX;
 use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
@@ -81,12 +82,16 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<B
 
 /// By a ban that is taken back, whatever comes of it.
 async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
-    let owed = Owed::note(ctx, Step::remove_constraints(vec![format!("cli-ban-{id}-on-{node}")]));
     let ban = Request { resource_id: id.to_owned(), node: Some(node.to_owned()), ..Request::default() };
-    if let Err(refused) = change(ctx, &Step::new(table::RESOURCE_BAN, &ban)).await {
-        owed.forget();
-        return Err(refused);
+    let (step, name) = (Step::new(table::RESOURCE_BAN, &ban), format!("cli-ban-{id}-on-{node}"));
+    let mut owed = None;
+    for n in 1..=ATTEMPTS_MAX {
+        owed = Owed::constraint(ctx, attempt(ctx, &step).await?, &name, n < ATTEMPTS_MAX).await?;
+        if owed.is_some() {
+            break;
+        }
     }
+    let owed = owed.ok_or(Stop)?;
     let stopped = wait::quietly(ctx, wait).await;
     let left = current(ctx).await.map(|cib| nodes_of(&cib, id, false));
     owed.pay(ctx).await?;
