@@ -123,6 +123,7 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
         (37290, "a disk that had the change was blamed for refusing the notes beside it"),
         (4433, "the target of a migration had missed the order"),
         (5002, "the target of a migration had slept through the order"),
+        (44250, "a process died between noting an operation as pending and keeping its job"),
         (15642, "a result crossed a refresh"),
     ] {
         let report = run(seed, Plan::new(seed), false);

@@ -110,6 +110,9 @@ impl Node {
         let name = slot(&intent.task, intent.interval_ms);
         let history = self.local.part.resources.get(&intent.resource.id);
         let before = history.and_then(|h| h.ops.get(&name)).cloned();
+        let job = self.new_job(intent.clone(), Purpose::Ordered, before);
+        // First of all: a process that dies here must not leave something pending that no job will end.
+        self.remember_job(&job);
         if intent.recorded {
             self.local.part.record(&intent.resource, pending_record(intent), false);
             self.remember_history(&intent.resource.id);
@@ -117,8 +120,7 @@ impl Node {
         if intent.interval_ms > 0 {
             self.add_recurring(intent);
         }
-        let job = self.new_job(intent.clone(), Purpose::Ordered, before);
-        self.enqueue(job);
+        self.enqueue_remembered(job);
     }
 
     pub(crate) fn new_job(&mut self, intent: Intent, purpose: Purpose, before: Option<OpRecord>) -> Job {

@@ -5,8 +5,12 @@ use crate::{Executed, Node, OpStatus, Operation, Output};
 
 impl Node {
     pub(crate) fn enqueue(&mut self, job: Job) {
-        let key = job.intent.resource.id.clone();
         self.remember_job(&job);
+        self.enqueue_remembered(job);
+    }
+
+    pub(super) fn enqueue_remembered(&mut self, job: Job) {
+        let key = job.intent.resource.id.clone();
         self.local.queues.entry(key.clone()).or_default().push_back(job);
         self.run_queue(key);
     }
