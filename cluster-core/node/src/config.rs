@@ -1,7 +1,7 @@
 //! What a node knows before it starts.
 
 use crate::format::Versions;
-use crate::{Incarnation, NodeId};
+use crate::{Bug, Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -23,8 +23,8 @@ pub struct Config {
     pub speaks: Versions,
     /// Of the machine's processors.
     pub cores: u32,
-    /// Deliberate defects, for the simulation only: always the default, which has none.
-    pub bugs: Bugs,
+    /// A deliberate defect, for the simulation only.
+    pub bug: Option<Bug>,
 }
 
 /// What of corosync.conf may change while the node runs: see [`crate::membership::corosync_conf`].
@@ -80,69 +80,6 @@ pub enum TieBreaker {
     Highest,
     /// The first of these that was a member.
     List(Vec<NodeId>),
-}
-
-/// Defects that the simulation must notice. Only debug builds can have them, so that the tests need
-/// no build of their own; in a release build this is empty.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Bugs {
-    /// A configuration change is acknowledged before it is on disk.
-    #[cfg(debug_assertions)]
-    pub acknowledge_before_sync: bool,
-    /// A fence action counts as done when it was started.
-    #[cfg(debug_assertions)]
-    pub start_before_fenced: bool,
-    /// A view older than the present one is installed.
-    #[cfg(debug_assertions)]
-    pub accept_old_view: bool,
-    /// `wait_for_all` has no effect.
-    #[cfg(debug_assertions)]
-    pub ignore_wait_for_all: bool,
-    #[cfg(debug_assertions)]
-    pub fencing: Option<crate::fencing::Bug>,
-    /// A resource is stopped with what the configuration says now.
-    #[cfg(debug_assertions)]
-    pub stop_with_the_new: bool,
-    /// Of two configurations the one of the side that was quorate last as far as it knows wins, also
-    /// when it slept meanwhile.
-    #[cfg(debug_assertions)]
-    pub believe_sleepers: bool,
-    /// Numbers of views begin anew after a power cut.
-    #[cfg(debug_assertions)]
-    pub forget_view_numbers: bool,
-    /// A node whose disk has lost a configuration votes with the one before.
-    #[cfg(debug_assertions)]
-    pub vote_without_memory: bool,
-    /// A new corosync.conf counts wherever it is.
-    #[cfg(debug_assertions)]
-    pub count_by_any_file: bool,
-    /// The time in which this machine stood still is never the silence of others.
-    #[cfg(debug_assertions)]
-    pub excuse_silence: bool,
-    /// A partition that is frozen starts what only a failed probe has told it of.
-    #[cfg(debug_assertions)]
-    pub thaw: bool,
-    /// Who has a change on disk is forgotten with the view in which it was made.
-    #[cfg(debug_assertions)]
-    pub forget_who_stored: bool,
-    /// What an earlier transition has begun and not ended is no concern of the next one.
-    #[cfg(debug_assertions)]
-    pub forget_what_flies: bool,
-    /// Only the source of a migration knows of it.
-    #[cfg(debug_assertions)]
-    pub forget_arrivals: bool,
-    /// That an operation has ended is kept before what came of it.
-    #[cfg(debug_assertions)]
-    pub forget_jobs_first: bool,
-    /// Nothing is known any more of a node that corosync.conf no longer lists.
-    #[cfg(debug_assertions)]
-    pub forget_who_left: bool,
-    /// An attribute that a node gets while a view is agreed upon stays its secret.
-    #[cfg(debug_assertions)]
-    pub keep_attributes: bool,
-    /// Each node counts by its own corosync.conf, as long as they have one version.
-    #[cfg(debug_assertions)]
-    pub trust_versions: bool,
 }
 
 impl CorosyncConf {

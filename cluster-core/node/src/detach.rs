@@ -2,12 +2,11 @@
 //! this node. It lets go only when each of them has agreed to that; otherwise the first thing they
 //! would do is to start its resources once more.
 
-use crate::fencing::Bug;
 use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
 use crate::replica::status::Part;
 use crate::wire::Message;
-use crate::{Exit, KEPT, Node, NodeId, Output, kept, quorum};
+use crate::{Bug, Exit, KEPT, Node, NodeId, Output, kept, quorum};
 use rhapsody_api::core::{CoreError, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::json;

@@ -5,7 +5,7 @@
 
 use crate::config::{CorosyncConf, QuorumConfig, TieBreaker};
 use crate::membership::view::ViewId;
-use crate::{Config, NodeId};
+use crate::{Bug, Config, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -157,8 +157,7 @@ impl Verdict {
 }
 
 fn waits(config: &Config) -> bool {
-    #[cfg(debug_assertions)]
-    if config.bugs.ignore_wait_for_all {
+    if config.has_bug(Bug::IgnoresWaitForAll) {
         return false;
     }
     config.corosync.quorum.waits_for_all()

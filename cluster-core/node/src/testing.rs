@@ -1,7 +1,7 @@
 //! A cluster of one node with nothing around it, for tests of single steps: the test is the
 //! scheduler, the executor and the clock.
 
-use crate::config::{Bugs, CorosyncConf};
+use crate::config::CorosyncConf;
 use crate::{
     Config, Document, Executed, FenceRequest, Input, Node, Now, OpStatus, Operation, Output, Peer, Start,
 };
@@ -77,7 +77,7 @@ impl One {
             have_watchdog: false,
             speaks: crate::format::SPEAKS,
             cores: 8,
-            bugs: Bugs::default(),
+            bug: None,
         };
         let mut one = One {
             node: Node::new(config),

@@ -3,8 +3,8 @@
 use crate::rng::Rng;
 use crate::tally::Fault;
 use crate::world::{Rack, World};
-use rhapsody_node::config::{Bugs, CorosyncConf};
-use rhapsody_node::{Peer, QuorumConfig};
+use rhapsody_node::config::CorosyncConf;
+use rhapsody_node::{Bug, Peer, QuorumConfig};
 use std::fmt;
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
@@ -22,7 +22,7 @@ pub struct Plan {
     /// When each machine is switched on.
     pub power_on: Vec<u64>,
     pub clients: Vec<u64>,
-    pub bugs: Bugs,
+    pub bug: Option<Bug>,
     /// What the [`topics`](crate::topics) have happen.
     pub acts: Vec<Act>,
     /// What there is to fence with.
@@ -192,7 +192,7 @@ impl Plan {
             faults,
             power_on,
             clients,
-            bugs: Bugs::default(),
+            bug: None,
             acts: Vec::new(),
             rack: Rack::default(),
             properties: Vec::new(),

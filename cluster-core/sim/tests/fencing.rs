@@ -4,9 +4,8 @@
 //! worlds notice it.
 
 use rhapsody_api::core::{FenceAction, Request};
+use rhapsody_node::Bug;
 use rhapsody_node::QuorumConfig;
-use rhapsody_node::config::Bugs;
-use rhapsody_node::fencing::Bug;
 use rhapsody_sim::plan::{Plan, Planned};
 use rhapsody_sim::tally::Fault;
 use rhapsody_sim::world::{Event, Rack, World};
@@ -15,9 +14,9 @@ use rhapsody_sim::{Report, run};
 const SEEDS: u64 = 40;
 
 /// Runs the worlds of many seeds, as they are and with a mistake.
-fn hold(world: fn(u64, Bugs) -> Result<(), String>, mistake: Bug) {
+fn hold(world: fn(u64, Option<Bug>) -> Result<(), String>, mistake: Bug) {
     for seed in 1..=SEEDS {
-        if let Err(why) = world(seed, Bugs::default()) {
+        if let Err(why) = world(seed, None) {
             panic!("seed {seed}: {why}");
         }
     }
@@ -25,22 +24,22 @@ fn hold(world: fn(u64, Bugs) -> Result<(), String>, mistake: Bug) {
 }
 
 #[cfg(debug_assertions)]
-fn notice(world: fn(u64, Bugs) -> Result<(), String>, mistake: Bug) {
-    let bugs = Bugs { fencing: Some(mistake), ..Bugs::default() };
-    let noticed = (1..=SEEDS).find_map(|seed| Some((seed, world(seed, bugs).err()?)));
+fn notice(world: fn(u64, Option<Bug>) -> Result<(), String>, mistake: Bug) {
+    let bug = Some(mistake);
+    let noticed = (1..=SEEDS).find_map(|seed| Some((seed, world(seed, bug).err()?)));
     let (seed, why) = noticed.expect("the mistake goes unnoticed");
     println!("{mistake:?}: seed {seed}: {}", why.lines().next().unwrap_or_default());
 }
 
 #[cfg(not(debug_assertions))]
-fn notice(_: fn(u64, Bugs) -> Result<(), String>, _: Bug) {}
+fn notice(_: fn(u64, Option<Bug>) -> Result<(), String>, _: Bug) {}
 
 /// Nothing goes wrong of itself; a node that is cut off keeps what it runs.
-fn quiet(seed: u64, nodes: usize, rack: Rack, bugs: Bugs) -> Plan {
+fn quiet(seed: u64, nodes: usize, rack: Rack, bug: Option<Bug>) -> Plan {
     Plan {
         nodes,
         rack,
-        bugs,
+        bug,
         policy: "freeze",
         token_ms: 1000,
         quorum: QuorumConfig { two_node: nodes == 2, ..QuorumConfig::default() },
@@ -83,8 +82,8 @@ fn fenced(report: &Report) -> Vec<&str> {
 
 #[test]
 fn a_node_with_two_power_supplies_is_dead_when_both_are_off() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::two_switches(), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::two_switches(), bug);
         cut_off(&mut plan, 8000 + seed, 8000);
         let report = run(seed, plan, true);
         kept(&report)?;
@@ -99,10 +98,10 @@ fn a_node_with_two_power_supplies_is_dead_when_both_are_off() {
 
 #[test]
 fn a_level_without_one_of_its_devices_fences_nobody() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut rack = Rack::two_switches();
         rack.devices[1].disabled = true;
-        let mut plan = quiet(seed, 3, rack, bugs);
+        let mut plan = quiet(seed, 3, rack, bug);
         cut_off(&mut plan, 8000 + seed, 8000);
         kept(&run(seed, plan, true))
     }
@@ -111,8 +110,8 @@ fn a_level_without_one_of_its_devices_fences_nobody() {
 
 #[test]
 fn a_late_report_is_about_the_life_that_was_fenced() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::one(|device| device.late_ms = 9000 + 20 * seed), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::one(|device| device.late_ms = 9000 + 20 * seed), bug);
         cut_off(&mut plan, 8000, 1500);
         cut_off(&mut plan, 17_000, 8000);
         kept(&run(seed, plan, true))
@@ -122,8 +121,8 @@ fn a_late_report_is_about_the_life_that_was_fenced() {
 
 #[test]
 fn to_switch_a_node_on_is_not_to_fence_it() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::one(|device| device.late_ms = 4000), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::one(|device| device.late_ms = 4000), bug);
         plan.act(8000 + seed, "switch on by hand", |world| {
             world.request(0, Request::Fence { node: "n3".to_owned(), action: FenceAction::On });
         });
@@ -135,8 +134,8 @@ fn to_switch_a_node_on_is_not_to_fence_it() {
 
 #[test]
 fn a_node_is_let_in_once() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let report = run(seed, quiet(seed, 3, Rack::one(|device| device.unfences = true), bugs), true);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let report = run(seed, quiet(seed, 3, Rack::one(|device| device.unfences = true), bug), true);
         kept(&report)?;
         let on = report.log.iter().filter(|line| line.contains("FENCE") && line.contains(" on by ")).count();
         if on == 3 { Ok(()) } else { Err(format!("{on} times for 3 nodes\n{}", told(&report))) }
@@ -146,8 +145,8 @@ fn a_node_is_let_in_once() {
 
 #[test]
 fn a_device_that_one_member_reaches_fences_for_all() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::one(|device| device.only_from = Some(1)), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::one(|device| device.only_from = Some(1)), bug);
         plan.faults = vec![Planned {
             at: 9000 + seed,
             lasts: 14_000,
@@ -165,8 +164,8 @@ fn a_device_that_one_member_reaches_fences_for_all() {
 
 #[test]
 fn of_two_nodes_that_lose_each_other_one_survives() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 2, Rack::default(), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::default(), bug);
         cut_off(&mut plan, 8000 + 13 * seed, 8000);
         let report = run(seed, plan, true);
         kept(&report)?;
@@ -182,8 +181,8 @@ fn of_two_nodes_that_lose_each_other_one_survives() {
 /// Operators work on both halves. Only the one that goes on may tell them that it is done.
 #[test]
 fn what_a_pair_acknowledges_no_fencing_takes_away() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 2, Rack::default(), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::default(), bug);
         cut_off(&mut plan, 8000, 8000);
         for at in (7900..12_000).step_by(150 + seed as usize) {
             plan.act(at, "changes on both sides", |world| {
@@ -200,8 +199,8 @@ fn what_a_pair_acknowledges_no_fencing_takes_away() {
 /// `dc-deadtime`: whoever is not seen yet may be on its way, but whoever was there is lost.
 #[test]
 fn who_is_switched_on_later_is_not_fenced() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
         let (late, waits) = (2000 + 300 * seed, seed % 4 != 0);
         plan.power_on = vec![0, 40, late];
         if !waits {
@@ -219,7 +218,7 @@ fn who_is_switched_on_later_is_not_fenced() {
 #[test]
 fn who_was_there_is_fenced_at_once_also_by_new_processes() {
     for seed in 1..=SEEDS {
-        let mut plan = quiet(seed, 3, Rack::default(), Bugs::default());
+        let mut plan = quiet(seed, 3, Rack::default(), None);
         let crash = |machine, fault| Planned { at: 8000 + seed, lasts: 12_000, fault, machine, other: 0 };
         plan.faults = vec![crash(2, Fault::MachineCrash)];
         plan.act(8000 + seed, "both processes crash", |world| {
@@ -241,7 +240,7 @@ fn who_was_there_is_fenced_at_once_also_by_new_processes() {
 #[test]
 fn what_became_of_a_coordinator_that_fences_itself_is_told() {
     for seed in 1..=SEEDS {
-        let mut plan = quiet(seed, 3, Rack::default(), Bugs::default());
+        let mut plan = quiet(seed, 3, Rack::default(), None);
         let asked = seed as usize % 3;
         plan.act(8000 + seed, "fence the coordinator", move |world| {
             world.request(asked, Request::Fence { node: "n1".to_owned(), action: FenceAction::Reboot });
@@ -259,8 +258,8 @@ fn what_became_of_a_coordinator_that_fences_itself_is_told() {
 /// that was started since.
 #[test]
 fn who_lives_although_it_was_fenced_stops_by_itself() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
         plan.resources = Vec::new();
         plan.more_resources = "<primitive id=\"r9\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\"><meta_attributes id=\"r9-m\"><nvpair id=\"r9-s\" name=\"resource-stickiness\" value=\"100\"/></meta_attributes></primitive>".to_owned();
         plan.constraints = "<rsc_location id=\"l\" rsc=\"r9\" node=\"n3\" score=\"50\"/>".to_owned();
@@ -297,8 +296,8 @@ fn who_lives_although_it_was_fenced_stops_by_itself() {
 /// All other processes end at a time: by chance, or because the nodes are upgraded together.
 #[test]
 fn who_is_away_is_awaited_by_those_who_begin_anew() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
         plan.properties.push(("dc-deadtime", "3s".to_owned()));
         plan.act(8000 + seed, "an upgrade begins", |world| {
             world.machines[2].enabled = false;
@@ -326,8 +325,8 @@ fn who_is_away_is_awaited_by_those_who_begin_anew() {
 /// Nothing there is touched while it lives; when it is dead, what it had runs elsewhere.
 #[test]
 fn maintenance_ends_with_the_node() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
         plan.act(7000, "maintenance", |world| {
             world.change(0, |cib| rhapsody_sim::topics::attribute(cib, 2, "maintenance", true));
         });
@@ -345,8 +344,8 @@ fn maintenance_ends_with_the_node() {
 
 #[test]
 fn halves_that_meet_again_fence_nobody() {
-    fn world(seed: u64, bugs: Bugs) -> Result<(), String> {
-        let mut plan = quiet(seed, 6, Rack::default(), bugs);
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 6, Rack::default(), bug);
         plan.act(8000 + seed, "two halves", |world| {
             for (one, other) in (0..3).flat_map(|one| (3..6).map(move |other| (one, other))) {
                 world.network.link(one, other).cut = true;
@@ -369,7 +368,7 @@ fn halves_that_meet_again_fence_nobody() {
 #[test]
 fn a_pair_with_a_long_token_acknowledges_nothing_that_dies_with_the_loser() {
     for seed in 1..=6 {
-        let mut plan = Plan { token_ms: 3000, ..quiet(seed, 2, Rack::default(), Bugs::default()) };
+        let mut plan = Plan { token_ms: 3000, ..quiet(seed, 2, Rack::default(), None) };
         plan.act(7000, "the coordinator has less to lose", |world| {
             world.change(0, |cib| rhapsody_sim::topics::attribute(cib, 0, "standby", true));
         });
@@ -387,7 +386,7 @@ fn a_pair_with_a_long_token_acknowledges_nothing_that_dies_with_the_loser() {
 fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
     use rhapsody_sim::topics::migration::{add_guest, prefer};
     for seed in 1..=20 {
-        let mut plan = Plan { token_ms: 300, ..quiet(seed, 3, Rack::default(), Bugs::default()) };
+        let mut plan = Plan { token_ms: 300, ..quiet(seed, 3, Rack::default(), None) };
         add_guest(&mut plan);
         plan.faults = vec![Planned { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
         plan.act(8000, "to the second", |world| drop(world.change(1, |cib| prefer(cib, 1))));
@@ -399,7 +398,7 @@ fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
 
 #[test]
 fn a_pair_that_cannot_fence_takes_only_what_may_mend_that() {
-    let mut plan = quiet(1, 2, Rack::one(|device| device.disabled = true), Bugs::default());
+    let mut plan = quiet(1, 2, Rack::one(|device| device.disabled = true), None);
     cut_off(&mut plan, 8000, 8000);
     plan.act(10_000, "changes on both", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
     plan.act(12_000, "more time for fencing", |world| {

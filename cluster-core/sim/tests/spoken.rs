@@ -78,7 +78,7 @@ fn beat(bytes: &[u8]) -> Option<Value> {
         have_watchdog: false,
         speaks: format::SPEAKS,
         cores: 1,
-        bugs: Default::default(),
+        bug: None,
     });
     // Whose it is says the packet around it.
     heartbeat.receive(1, 5, bytes);

@@ -201,12 +201,12 @@ fn who_hears_both_sides_of_a_deaf_link_goes_on() {
 #[cfg(debug_assertions)]
 mod bugs {
     use super::*;
-    use rhapsody_node::config::Bugs;
+    use rhapsody_node::Bug;
 
     /// A seed that notices a bug: `known`, or else the first one.
-    fn noticed(bugs: Bugs, what: &str, known: u64) -> Option<(u64, String)> {
+    fn noticed(bug: Bug, what: &str, known: u64) -> Option<(u64, String)> {
         let found = Mutex::new(None::<(u64, String)>);
-        let plan = |seed| Plan { bugs, ..Plan::new(seed) };
+        let plan = |seed| Plan { bug: Some(bug), ..Plan::new(seed) };
         let violation = |report: rhapsody_sim::Report| {
             report.failure.and_then(|failure| failure.violations.into_iter().find(|v| v.contains(what)))
         };
@@ -224,99 +224,99 @@ mod bugs {
     }
 
     /// `known` saves the search as long as its world stays as it is; the output says which one it is now.
-    fn must_notice(bugs: Bugs, what: &str, known: u64) {
+    fn must_notice(bug: Bug, what: &str, known: u64) {
         let (seed, violation) =
-            noticed(bugs, what, known).expect("the bug went unnoticed through a thousand worlds");
-        println!("{bugs:?}: seed {seed}: {violation}");
+            noticed(bug, what, known).expect("the bug went unnoticed through a thousand worlds");
+        println!("{bug:?}: seed {seed}: {violation}");
     }
 
     #[test]
     fn acknowledging_before_the_disk_has_it_is_noticed() {
-        must_notice(Bugs { acknowledge_before_sync: true, ..Bugs::default() }, "S3", 14);
+        must_notice(Bug::AcknowledgesBeforeSync, "S3", 14);
     }
 
     #[test]
     fn starting_before_the_fence_is_confirmed_is_noticed() {
-        must_notice(Bugs { start_before_fenced: true, ..Bugs::default() }, "S1", 6);
+        must_notice(Bug::StartsBeforeFenced, "S1", 6);
     }
 
     #[test]
     fn going_back_to_an_old_view_is_noticed() {
-        must_notice(Bugs { accept_old_view: true, ..Bugs::default() }, "went back", 179);
+        must_notice(Bug::AcceptsOldView, "went back", 179);
     }
 
     #[test]
     fn stopping_with_what_is_configured_now_is_noticed() {
-        must_notice(Bugs { stop_with_the_new: true, ..Bugs::default() }, "S9", 3);
+        must_notice(Bug::StopsWithTheNew, "S9", 3);
     }
 
     #[test]
     fn believing_who_slept_is_noticed() {
-        must_notice(Bugs { believe_sleepers: true, ..Bugs::default() }, "S3", 17);
+        must_notice(Bug::BelievesSleepers, "S3", 17);
     }
 
     #[test]
     fn view_numbers_that_begin_anew_are_noticed() {
-        must_notice(Bugs { forget_view_numbers: true, ..Bugs::default() }, "S3", 125);
+        must_notice(Bug::ForgetsViewNumbers, "S3", 125);
     }
 
     #[test]
     fn a_vote_without_memory_is_noticed() {
-        must_notice(Bugs { vote_without_memory: true, ..Bugs::default() }, "S3", 77);
+        must_notice(Bug::VotesWithoutMemory, "S3", 77);
     }
 
     #[test]
     fn counting_by_any_corosync_conf_is_noticed() {
-        must_notice(Bugs { count_by_any_file: true, ..Bugs::default() }, "S2: two parts", 206);
+        must_notice(Bug::CountsByAnyFile, "S2: two parts", 206);
     }
 
     #[test]
     fn a_standstill_that_hides_a_lost_quorum_is_noticed() {
-        must_notice(Bugs { excuse_silence: true, ..Bugs::default() }, "S2", 143);
+        must_notice(Bug::ExcusesSilence, "S2", 143);
     }
 
     #[test]
     fn a_frozen_part_that_starts_something_is_noticed() {
-        must_notice(Bugs { thaw: true, ..Bugs::default() }, "S1", 51);
+        must_notice(Bug::Thaws, "S1", 51);
     }
 
     #[test]
     fn forgetting_whose_disk_has_a_change_is_noticed() {
-        must_notice(Bugs { forget_who_stored: true, ..Bugs::default() }, "is on the disk", 35);
+        must_notice(Bug::ForgetsWhoStored, "is on the disk", 35);
     }
 
     #[test]
     fn fencing_who_left_in_order_is_noticed() {
-        must_notice(Bugs { forget_who_left: true, ..Bugs::default() }, "S11", 106);
+        must_notice(Bug::ForgetsWhoLeft, "S11", 106);
     }
 
     #[test]
     fn watching_what_is_being_stopped_is_noticed() {
-        must_notice(Bugs { forget_what_flies: true, ..Bugs::default() }, "S13", 237);
+        must_notice(Bug::ForgetsWhatFlies, "S13", 237);
     }
 
     #[test]
     fn a_result_that_dies_with_its_process_is_noticed() {
-        must_notice(Bugs { forget_jobs_first: true, ..Bugs::default() }, "L1", 21);
+        must_notice(Bug::ForgetsJobsFirst, "L1", 21);
     }
 
     #[test]
     fn an_attribute_that_gets_lost_between_two_views_is_noticed() {
-        must_notice(Bugs { keep_attributes: true, ..Bugs::default() }, "has told nobody", 186);
+        must_notice(Bug::KeepsAttributes, "has told nobody", 186);
     }
 
     #[test]
     fn two_files_of_one_version_are_noticed() {
-        must_notice(Bugs { trust_versions: true, ..Bugs::default() }, "to a file of another node", 124);
+        must_notice(Bug::TrustsVersions, "to a file of another node", 124);
     }
 
     #[test]
     fn forgetting_the_target_of_a_migration_is_noticed() {
-        must_notice(Bugs { forget_arrivals: true, ..Bugs::default() }, "guest is active on", 427);
+        must_notice(Bug::ForgetsArrivals, "guest is active on", 427);
     }
 
     #[test]
     fn not_waiting_for_all_is_noticed() {
-        must_notice(Bugs { ignore_wait_for_all: true, ..Bugs::default() }, "wait_for_all", 4);
+        must_notice(Bug::IgnoresWaitForAll, "wait_for_all", 4);
     }
 }

@@ -198,7 +198,7 @@ impl Shell {
             have_watchdog: false,
             speaks: rhapsody_node::format::SPEAKS,
             cores: std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32),
-            bugs: Default::default(),
+            bug: None,
         };
         let hello = Hello {
             protocol: PROTOCOL,

@@ -7,7 +7,7 @@ use crate::replica::config::{Held, Stamp};
 use crate::replica::disk::SLOW_MS;
 use crate::replica::entry::{Change, Entry};
 use crate::requests::Origin;
-use crate::{Cib, Node, NodeId};
+use crate::{Bug, Cib, Node, NodeId};
 use rhapsody_api::core::{ConfigVersion, CoreError, Response};
 use rhapsody_cib::{Version, patch, time};
 use std::collections::{BTreeSet, VecDeque};
@@ -203,9 +203,8 @@ impl Node {
         cib.set_attr(root, "update-user", user.unwrap_or("root"));
     }
 
-    #[cfg(debug_assertions)]
     fn acknowledge_early(&mut self) {
-        if !self.config.bugs.acknowledge_before_sync {
+        if !self.has_bug(Bug::AcknowledgesBeforeSync) {
             return;
         }
         if let Some(p) = self.dc.as_mut().and_then(|dc| dc.changes.preparing.take()) {
@@ -213,9 +212,6 @@ impl Node {
             self.answer_change(p.origin, &p.stamp);
         }
     }
-
-    #[cfg(not(debug_assertions))]
-    fn acknowledge_early(&mut self) {}
 
     fn answer_change(&mut self, origin: Option<Origin>, stamp: &Stamp) {
         if let Some(origin) = origin {
@@ -347,8 +343,7 @@ impl Node {
             if p.stamp == held && (quorate || p.force) {
                 p.committed = true;
                 p.stored.clone_from(&self.membership.stored);
-                #[cfg(debug_assertions)]
-                if self.config.bugs.forget_who_stored {
+                if self.config.has_bug(Bug::ForgetsWhoStored) {
                     p.stored.clear();
                 }
                 p.refused.clear();

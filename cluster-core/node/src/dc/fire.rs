@@ -2,7 +2,7 @@
 
 use super::Flight;
 use crate::replica::entry::{Entry, Intent};
-use crate::{Node, NodeId};
+use crate::{Bug, Node, NodeId};
 use rhapsody_cib::digest;
 use rhapsody_transition::{Action, ActionKind};
 use serde_json::json;
@@ -130,7 +130,7 @@ impl Node {
     /// What an earlier transition has begun with this resource may make of it what this plan does not know:
     /// a monitor of what is just being stopped would find a failure. Its end brings another plan.
     fn is_changing(&self, node: NodeId, resource: &str, task: &str, key: &str) -> bool {
-        if self.forgets_what_flies() {
+        if self.has_bug(Bug::ForgetsWhatFlies) {
             return false;
         }
         let Some(dc) = self.dc.as_ref().filter(|_| !matches!(task, "notify" | "cancel")) else {
@@ -139,13 +139,6 @@ impl Node {
         let same = (node, flight_key(task, key));
         let mut there = dc.flights.range((node, String::new())..).take_while(|(key, _)| key.0 == node);
         !dc.flights.contains_key(&same) && there.any(|(_, flight)| flight.changes(resource))
-    }
-
-    pub(crate) fn forgets_what_flies(&self) -> bool {
-        #[cfg(debug_assertions)]
-        return self.config.bugs.forget_what_flies;
-        #[cfg(not(debug_assertions))]
-        false
     }
 
     /// The members that stay take over what ran on the one that leaves, and their agents are told of it:

@@ -4,15 +4,16 @@
 //! The scheduler takes a resource for active where a probe has failed, and would recover it. Without
 //! quorum that is no ground to start anything: the others may run it.
 
-use crate::Node;
 use crate::replica::status::History;
+use crate::{Bug, Node};
 use std::collections::BTreeSet;
 
 impl Node {
     /// Resources that no member is known to have had.
     pub(super) fn frozen_resources(&self) -> BTreeSet<String> {
         let freeze = self.replica.held.cib.property("no-quorum-policy") == Some("freeze");
-        let Some(view) = self.view().filter(|_| freeze && !self.quorate() && !self.thaws()) else {
+        let Some(view) = self.view().filter(|_| freeze && !self.quorate() && !self.has_bug(Bug::Thaws))
+        else {
             return BTreeSet::new();
         };
         let parts = self.replica.status.parts.iter().filter(|(id, _)| view.members.contains_key(id));
@@ -25,12 +26,5 @@ impl Node {
         let had: BTreeSet<&String> =
             histories.iter().filter(|(_, h)| h.shows_active() && !has_left(h)).map(|(id, _)| *id).collect();
         histories.iter().map(|(id, _)| *id).filter(|id| !had.contains(id)).cloned().collect()
-    }
-
-    fn thaws(&self) -> bool {
-        #[cfg(debug_assertions)]
-        return self.config.bugs.thaw;
-        #[cfg(not(debug_assertions))]
-        false
     }
 }

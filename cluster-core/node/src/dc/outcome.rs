@@ -2,10 +2,10 @@
 
 use super::Flight;
 use super::fire::flight_key;
-use crate::fencing::{Bug, word_of};
+use crate::fencing::word_of;
 use crate::replica::entry::{Entry, Outcome};
 use crate::replica::migration::ARRIVING;
-use crate::{Incarnation, Node, NodeId};
+use crate::{Bug, Incarnation, Node, NodeId};
 use serde_json::json;
 
 impl Node {

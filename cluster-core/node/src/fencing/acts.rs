@@ -5,10 +5,10 @@ use super::course::Course;
 use super::devices;
 use super::levels::levels;
 use super::wire::{End, Word};
-use super::{ATTEMPTS, Bug, GIVEN_UP_MS, word_of};
+use super::{ATTEMPTS, GIVEN_UP_MS, word_of};
 use crate::replica::entry::Entry;
 use crate::requests::Origin;
-use crate::{Incarnation, Node, NodeId};
+use crate::{Bug, Incarnation, Node, NodeId};
 use rhapsody_api::core::{CoreError, Response};
 use serde_json::json;
 

@@ -8,12 +8,11 @@
 //! since when it has been without a break ([`Part::born`](crate::replica::status::Part::born)), and
 //! whoever was fenced after that is held for fenced, whatever its incarnation.
 
-use super::Bug;
 use crate::local::Purpose;
 use crate::local::stopping_alone::StoppingAlone;
 use crate::replica::status::OpRecord;
 use crate::wire::{FlushState, Message};
-use crate::{Exit, Incarnation, Node, NodeId, Output};
+use crate::{Bug, Exit, Incarnation, Node, NodeId, Output};
 use serde_json::json;
 use std::collections::BTreeMap;
 

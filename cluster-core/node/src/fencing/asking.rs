@@ -2,10 +2,10 @@
 
 use super::acts::Act;
 use super::course::Step;
+use super::devices;
 use super::wire::{Call, End, Word};
-use super::{Bug, devices};
 use crate::wire::Message;
-use crate::{Incarnation, Node, NodeId};
+use crate::{Bug, Incarnation, Node, NodeId};
 
 /// The call that is awaited.
 pub(crate) struct Asked {

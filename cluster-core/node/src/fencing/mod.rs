@@ -13,7 +13,6 @@ pub(crate) mod acts;
 mod agents;
 mod alive;
 mod asking;
-mod bugs;
 mod calls;
 mod course;
 mod devices;
@@ -23,9 +22,8 @@ mod telling;
 pub mod wire;
 
 use crate::replica::entry::Entry;
-use crate::{Incarnation, Node, NodeId};
+use crate::{Bug, Incarnation, Node, NodeId};
 use acts::{Act, Wanted};
-pub use bugs::Bug;
 use calls::Calls;
 use rhapsody_api::core::FenceEvent;
 use rhapsody_cib::duration;
@@ -103,17 +101,13 @@ impl Node {
         true
     }
 
-    #[cfg(debug_assertions)]
     fn pretend_fenced(&mut self, action: &Action) {
-        if self.config.bugs.start_before_fenced {
+        if self.has_bug(Bug::StartsBeforeFenced) {
             if let Some(runner) = self.dc.as_mut().and_then(|dc| dc.runner.as_mut()) {
                 runner.confirm(action.id);
             }
         }
     }
-
-    #[cfg(not(debug_assertions))]
-    fn pretend_fenced(&mut self, _action: &Action) {}
 
     fn fencing_timeout_ms(&self) -> u64 {
         let timeout = self.fencing_option("timeout").and_then(duration::parse_ms);

@@ -5,8 +5,8 @@
 //! higher number always waits one unit, and the other one none or two, by what it has to lose: these
 //! are never the same. Delays of devices and `priority-fencing-delay` take the place of all this.
 
-use super::{Bug, devices};
-use crate::{Cib, Node, NodeId};
+use super::devices;
+use crate::{Bug, Cib, Node, NodeId};
 
 /// What the first blow may take beside the device: noticing the loss, planning, starting an agent.
 const UNIT_MS: u64 = 1_000;

@@ -17,7 +17,7 @@ mod wire;
 
 use crate::config::CorosyncConf;
 use crate::format::{self, Versions};
-use crate::{Config, Incarnation, NodeId};
+use crate::{Bug, Config, Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -88,8 +88,8 @@ pub struct Heartbeat {
     peers: BTreeMap<NodeId, PeerState>,
     token_ms: u64,
     interval_ms: u64,
-    #[cfg(debug_assertions)]
-    bugs: crate::config::Bugs,
+    /// [`Bug::ExcusesSilence`].
+    excuses_silence: bool,
     /// What this node says of itself.
     own: Arc<Row>,
     sequence: u64,
@@ -148,8 +148,7 @@ impl Heartbeat {
                 .collect(),
             token_ms: config.corosync.token_ms,
             interval_ms: interval_ms(config.corosync.token_ms),
-            #[cfg(debug_assertions)]
-            bugs: config.bugs,
+            excuses_silence: config.has_bug(Bug::ExcusesSilence),
             own: Arc::new(Row {
                 hears: BTreeSet::new(),
                 beacon: Beacon {
@@ -338,8 +337,7 @@ impl Heartbeat {
             self.late_ms = self.late_ms.max(gap);
             let suspect = suspect_after_ms(self.token_ms);
             let excused = (now_ms + grace_ms(self.token_ms)).saturating_sub(suspect);
-            #[cfg(debug_assertions)]
-            let excused = if self.bugs.excuse_silence { now_ms } else { excused };
+            let excused = if self.excuses_silence { now_ms } else { excused };
             for peer in self.peers.values_mut().filter(|peer| peer.heard) {
                 peer.last_heard = peer.last_heard.map(|at| (at + gap).min(excused).max(at));
             }

@@ -17,7 +17,7 @@ fn config(id: NodeId, n: u32) -> Config {
         have_watchdog: false,
         speaks: crate::format::SPEAKS,
         cores: 8,
-        bugs: Default::default(),
+        bug: None,
     }
 }
 

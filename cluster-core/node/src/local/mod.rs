@@ -14,7 +14,7 @@ pub(crate) mod stopping_alone;
 use crate::replica::apply::pending_record;
 use crate::replica::entry::{Entry, Intent, Outcome};
 use crate::replica::status::{OpRecord, Part, slot};
-use crate::{Config, Executed, Node, OpStatus, OperationId};
+use crate::{Bug, Config, Executed, Node, OpStatus, OperationId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -138,8 +138,7 @@ impl Node {
 
     pub(crate) fn take_executed(&mut self, executed: Executed) {
         let Some(job) = self.local.running.remove(&executed.id) else { return };
-        #[cfg(debug_assertions)]
-        if self.config.bugs.forget_jobs_first {
+        if self.has_bug(Bug::ForgetsJobsFirst) {
             self.forget_job(executed.id);
         }
         let what = job.intent.clone();
@@ -161,7 +160,7 @@ impl Node {
         }
         let outcome = self.outcome_of(job, executed, true);
         self.started_after(job, &outcome);
-        if job.intent.task == "stop" && !self.forgets_what_flies() {
+        if job.intent.task == "stop" && !self.has_bug(Bug::ForgetsWhatFlies) {
             // Ordered meanwhile, by a coordinator that did not know that this node stops by itself.
             self.drop_recurring_of(&job.intent.resource.id);
         }

@@ -6,7 +6,7 @@ use crate::membership::view::View;
 use crate::quorum::Memory;
 use crate::replica::entry::{Entry, Outcome};
 use crate::replica::status::{History, Part, slot};
-use crate::{Executed, Node, NodeId, OpStatus, OperationId, Output, Start};
+use crate::{Bug, Executed, Node, NodeId, OpStatus, OperationId, Output, Start};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::VecDeque;
@@ -184,8 +184,7 @@ impl Node {
     /// After a view was installed: whatever the others do not know of this node is sent again.
     pub(crate) fn resend_own_part(&mut self) {
         for entry in self.untold() {
-            #[cfg(debug_assertions)]
-            if self.config.bugs.keep_attributes && matches!(entry, Entry::Attribute { .. }) {
+            if self.has_bug(Bug::KeepsAttributes) && matches!(entry, Entry::Attribute { .. }) {
                 continue;
             }
             self.submit(entry);

@@ -7,7 +7,7 @@
 use super::{Job, Purpose};
 use crate::replica::entry::{Intent, Outcome};
 use crate::replica::status::is_reload;
-use crate::{Node, Output};
+use crate::{Bug, Node, Output};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -67,7 +67,7 @@ impl Node {
             }
             "start" | "migrate_from" => self.remember_started(&id, Some(Started::by(&job.intent))),
             task if is_reload(task) => self.remember_started(&id, Some(Started::by(&job.intent))),
-            "stop" if !self.gives_the_new() => {
+            "stop" if !self.has_bug(Bug::StopsWithTheNew) => {
                 if let Some(started) = known {
                     started.give(job);
                 }
@@ -125,14 +125,6 @@ impl Node {
             };
             self.begin_intent(&intent);
         }
-    }
-
-    fn gives_the_new(&self) -> bool {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.stop_with_the_new {
-            return true;
-        }
-        false
     }
 
     /// A result that tells whether there still is something to be stopped.

@@ -14,7 +14,7 @@ use crate::config::CorosyncConf;
 use crate::heartbeat::Beacon;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
-use crate::{Config, Node, NodeId, Output, quorum};
+use crate::{Bug, Config, Node, NodeId, Output, quorum};
 use rhapsody_api::core::{CoreError, Response};
 use serde_json::json;
 use std::cmp::Reverse;
@@ -46,8 +46,7 @@ struct Asked {
 
 impl CorosyncConfs {
     pub fn of(config: &Config) -> CorosyncConfs {
-        #[cfg(debug_assertions)]
-        if config.bugs.trust_versions {
+        if config.has_bug(Bug::TrustsVersions) {
             return CorosyncConfs::default();
         }
         let mark = if config.corosync.found { 0 } else { config.corosync.mark() };
@@ -116,8 +115,7 @@ impl Node {
     /// What must agree with a new file until a quorum of it is known to have the new one. Nodes that
     /// it leaves out and that are known to be down have no vote in that.
     fn replaced_by(&self, corosync: &CorosyncConf) -> Vec<CorosyncConf> {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.count_by_any_file {
+        if self.has_bug(Bug::CountsByAnyFile) {
             return Vec::new();
         }
         let mut before = self.quorum.before.clone();
@@ -147,8 +145,7 @@ impl Node {
         let mut old = counted;
         old.nodes.retain(|peer| corosync.nodes.iter().any(|here| here.id == peer.id));
         let before = if old.counts_as(corosync) || old.nodes.is_empty() { Vec::new() } else { vec![old] };
-        #[cfg(debug_assertions)]
-        let before = if self.config.bugs.count_by_any_file { Vec::new() } else { before };
+        let before = if self.has_bug(Bug::CountsByAnyFile) { Vec::new() } else { before };
         self.quorum.before = before;
     }
 

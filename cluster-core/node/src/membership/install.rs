@@ -5,7 +5,7 @@ use super::{Members, Phase};
 use crate::replica::config::{Held, Stamp};
 use crate::replica::merge;
 use crate::wire::{FlushState, Install, Message};
-use crate::{Incarnation, Node, NodeId, Output, quorum};
+use crate::{Bug, Incarnation, Node, NodeId, Output, quorum};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,9 +34,7 @@ impl Node {
         let newest = self.brings();
         let view = self.membership.view.as_ref();
         // Who slept does not know what he was when the others went on.
-        let awake = !self.membership.overslept;
-        #[cfg(debug_assertions)]
-        let awake = awake || self.config.bugs.believe_sleepers;
+        let awake = !self.membership.overslept || self.has_bug(Bug::BelievesSleepers);
         let was_quorate = awake && view.is_some_and(|v| v.quorum.quorate) && !self.membership.quorum_lost;
         let ignores = self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
         let at_rest = part.pending().next().is_none();
@@ -99,8 +97,7 @@ impl Node {
     }
 
     fn merge_rule(&self) -> merge::Rule {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.believe_sleepers {
+        if self.has_bug(Bug::BelievesSleepers) {
             return merge::Rule::BelievesSleepers;
         }
         let pair = self.config.corosync.nodes.len() == 2;
@@ -158,8 +155,7 @@ impl Node {
     }
 
     fn doubtful(&self, states: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.vote_without_memory {
+        if self.has_bug(Bug::VotesWithoutMemory) {
             return BTreeSet::new();
         }
         merge::doubtful(states)
@@ -185,12 +181,9 @@ impl Node {
         }
     }
 
-    fn installs_old(&self, _install: &Install) -> bool {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.accept_old_view {
-            return _install.view.members.get(&self.me()) == Some(&self.config.incarnation);
-        }
-        false
+    fn installs_old(&self, install: &Install) -> bool {
+        self.has_bug(Bug::AcceptsOldView)
+            && install.view.members.get(&self.me()) == Some(&self.config.incarnation)
     }
 
     fn begin_view(&mut self, install: Install, held: Option<Held>) {

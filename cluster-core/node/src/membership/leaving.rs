@@ -2,7 +2,7 @@
 
 use crate::config::CorosyncConf;
 use crate::replica::status::Part;
-use crate::{Cib, Node, NodeId};
+use crate::{Bug, Cib, Node, NodeId};
 
 /// A node that a corosync.conf does not list and that cannot go yet.
 pub(super) struct Stays {
@@ -42,8 +42,7 @@ impl Node {
     /// Whoever went is known to be down for as long as the CIB lists it: of a node that it lists and of
     /// which nothing is known the scheduler thinks that it may run something, and has it fenced.
     pub(super) fn is_known(&self, id: NodeId) -> bool {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.forget_who_left {
+        if self.has_bug(Bug::ForgetsWhoLeft) {
             return self.config.peer(id).is_some();
         }
         self.config.peer(id).is_some() || lists(&self.replica.held.cib, id)

@@ -19,7 +19,7 @@ use crate::replica::config::Stamp;
 use crate::replica::entry::Entry;
 use crate::replica::status::Status;
 use crate::wire::{FlushState, Message, Proposal, Submission};
-use crate::{Incarnation, Node, NodeId, quorum};
+use crate::{Bug, Incarnation, Node, NodeId, quorum};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use view::{View, ViewId};
@@ -420,8 +420,7 @@ impl Node {
     }
 
     fn may_promise(&self, view: ViewId) -> bool {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.accept_old_view {
+        if self.has_bug(Bug::AcceptsOldView) {
             return true;
         }
         view > self.membership.promised
@@ -473,7 +472,7 @@ impl Node {
         match &self.membership.phase {
             Phase::Installed => {
                 let Some(current) = &self.membership.view else { return };
-                if (current.id == view || self.accepts_old(view)) && current.dc == from {
+                if (current.id == view || self.has_bug(Bug::AcceptsOldView)) && current.dc == from {
                     if current.id == view && number != self.membership.next_number {
                         self.break_view(format!("entry {number} of view {view} is out of order"));
                         return;
@@ -489,14 +488,6 @@ impl Node {
             }
             _ => {}
         }
-    }
-
-    fn accepts_old(&self, _view: ViewId) -> bool {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.accept_old_view {
-            return true;
-        }
-        false
     }
 
     /// It leaves in order: wait for no timeout.

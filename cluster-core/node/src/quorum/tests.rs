@@ -39,7 +39,7 @@ fn config(line: &str) -> Config {
         have_watchdog: false,
         speaks: crate::format::SPEAKS,
         cores: 8,
-        bugs: Default::default(),
+        bug: None,
     }
 }
 

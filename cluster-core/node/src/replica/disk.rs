@@ -3,7 +3,7 @@
 use super::config::{Beside, Held, Stamp};
 use super::entry::Entry;
 use crate::wire::Message;
-use crate::{Document, Node, Output, Start, kept};
+use crate::{Bug, Document, Node, Output, Start, kept};
 use serde_json::json;
 
 /// A disk that takes longer does not take changes: it is waited for by nobody.
@@ -82,7 +82,7 @@ impl Node {
         match Held::load(document) {
             Ok((held, beside)) => {
                 self.membership.promised = held.stamp.made_in;
-                if !self.forgets_view_numbers() {
+                if !self.has_bug(Bug::ForgetsViewNumbers) {
                     self.membership.promised.counter = held.stamp.made_in.counter.max(beside.views);
                 }
                 let disk = &mut self.replica.disk;
@@ -95,13 +95,6 @@ impl Node {
                 self.event("config", format!("the stored configuration is unreadable: {text}"), json!({}));
             }
         }
-    }
-
-    fn forgets_view_numbers(&self) -> bool {
-        #[cfg(debug_assertions)]
-        return self.config.bugs.forget_view_numbers;
-        #[cfg(not(debug_assertions))]
-        false
     }
 
     /// Puts the newest configuration on disk, unless it is there or on its way.

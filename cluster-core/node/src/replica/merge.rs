@@ -26,7 +26,6 @@ pub enum Rule {
     /// Of a pair of nodes each may be quorate without the other: the one that acted until now.
     LastActive,
     /// The one that acted until now, as far as it knows: a mistake that the simulation notices.
-    #[cfg(debug_assertions)]
     BelievesSleepers,
 }
 

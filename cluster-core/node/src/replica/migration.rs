@@ -11,7 +11,7 @@ use super::render::Reader;
 use super::shared::Shared;
 use super::status::{History, OpRecord, Part, Status};
 use crate::membership::view::View;
-use crate::{Node, NodeId};
+use crate::{Bug, Node, NodeId};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,8 +26,7 @@ const LAST: &str = "last_0";
 impl Node {
     /// Any intent that is ordered, for whatever node.
     pub(crate) fn expect_arrival(&mut self, intent: &Intent) {
-        #[cfg(debug_assertions)]
-        if self.config.bugs.forget_arrivals {
+        if self.has_bug(Bug::ForgetsArrivals) {
             return;
         }
         let Some((source, target)) = intent.migration().filter(|_| intent.task == "migrate_to") else {

@@ -115,7 +115,7 @@ impl World {
             have_watchdog: false,
             speaks: machine.speaks,
             cores: 8,
-            bugs: self.plan.bugs,
+            bug: self.plan.bug,
         };
         let start = Start {
             document: machine.disk.stored.clone(),

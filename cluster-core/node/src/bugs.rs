@@ -1,0 +1,84 @@
+//! Mistakes that were made once. The simulation makes them again, to prove that it notices them.
+//!
+//! Any debug build can have them, so that the tests need no build of their own; a release build cannot.
+
+use crate::{Config, Node};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Bug {
+    /// Several devices of a level reboot a node one after the other.
+    RebootsInTurn,
+    /// A device that is disabled is left out of its level, and the rest counts.
+    LevelWithoutTheMissing,
+    /// What is reported late ends whichever life the node has by then.
+    LateReportCounts,
+    /// Switching a node on confirms that it was fenced.
+    OnCounts,
+    /// Nobody notes that a node was let in.
+    ForgetsWhoWasLetIn,
+    /// Other members do not use devices.
+    OnlyTheCoordinatorActs,
+    /// Of two nodes none waits.
+    NobodyWaits,
+    /// Of two nodes each acknowledges changes while it is open which of them will be fenced.
+    AcknowledgesInDuels,
+    /// Whoever was not seen yet is fenced at once, though it may be on its way.
+    FencesWhoBoots,
+    /// The first quorate view after a partition fences all who are not in it yet.
+    FencesWhoComes,
+    /// Whoever is held for fenced and lives comes back with all that it runs.
+    JoinsWithWhatItRuns,
+    /// When a lost node has been fenced nobody looks at what may be started now.
+    RestsAfterFencing,
+    /// A new process does not know who is away for an upgrade.
+    ForgetsWhoIsAway,
+    /// A configuration change is acknowledged before it is on disk.
+    AcknowledgesBeforeSync,
+    /// A fence action counts as done when it was started.
+    StartsBeforeFenced,
+    /// A view older than the present one is installed.
+    AcceptsOldView,
+    /// `wait_for_all` has no effect.
+    IgnoresWaitForAll,
+    /// A resource is stopped with what the configuration says now.
+    StopsWithTheNew,
+    /// Of two configurations the one of the side that was quorate last as far as it knows wins, also
+    /// when it slept meanwhile.
+    BelievesSleepers,
+    /// Numbers of views begin anew after a power cut.
+    ForgetsViewNumbers,
+    /// A node whose disk has lost a configuration votes with the one before.
+    VotesWithoutMemory,
+    /// A new corosync.conf counts wherever it is.
+    CountsByAnyFile,
+    /// The time in which this machine stood still is never the silence of others.
+    ExcusesSilence,
+    /// A partition that is frozen starts what only a failed probe has told it of.
+    Thaws,
+    /// Who has a change on disk is forgotten with the view in which it was made.
+    ForgetsWhoStored,
+    /// What an earlier transition has begun and not ended is no concern of the next one.
+    ForgetsWhatFlies,
+    /// Only the source of a migration knows of it.
+    ForgetsArrivals,
+    /// That an operation has ended is kept before what came of it.
+    ForgetsJobsFirst,
+    /// Nothing is known any more of a node that corosync.conf no longer lists.
+    ForgetsWhoLeft,
+    /// An attribute that a node gets while a view is agreed upon stays its secret.
+    KeepsAttributes,
+    /// Each node counts by its own corosync.conf, as long as they have one version.
+    TrustsVersions,
+}
+
+impl Config {
+    pub(crate) fn has_bug(&self, bug: Bug) -> bool {
+        cfg!(debug_assertions) && self.bug == Some(bug)
+    }
+}
+
+impl Node {
+    pub(crate) fn has_bug(&self, bug: Bug) -> bool {
+        self.config.has_bug(bug)
+    }
+}
