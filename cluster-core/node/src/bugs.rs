@@ -69,6 +69,8 @@ pub enum Bug {
     KeepsAttributes,
     /// Each node counts by its own corosync.conf, as long as they have one version.
     TrustsVersions,
+    /// One of a pair that is back from an upgrade goes on without having seen the other.
+    ReturnsWithItsQuorum,
 }
 
 impl Config {

@@ -30,10 +30,6 @@ pub(crate) struct Detaching {
 /// too: if all others end at a time, nobody else knows that it is awaited, and what it runs.
 const AWAY: &str = "away/";
 
-/// The one of a pair that stays has nobody to tell its next process that the other has gone in order or was
-/// fenced. Kept until the other is heard again, or this one stops.
-const PARTNER_DOWN: &str = "partner-down";
-
 #[derive(Serialize, Deserialize)]
 struct Awaited {
     /// By the clock of this boot: then it is lost.
@@ -58,18 +54,7 @@ impl Node {
         }
     }
 
-    pub(crate) fn keep_that_partner_is_down(&mut self) {
-        let [one, other] = &self.config.corosync.nodes[..] else { return };
-        let id = if one.id == self.me() { other.id } else { one.id };
-        let life = self.channels.get(&id).map_or(0, |channel| channel.peer());
-        let is_down = |part: &&Part| !part.member && !part.away && !part.expected && part.incarnation >= life;
-        let value = self.replica.status.parts.get(&id).filter(is_down).map(|part| kept::write(&(id, part)));
-        self.put(Output::Remember { key: PARTNER_DOWN.to_owned(), value });
-    }
-
     pub(crate) fn restore_the_away(&mut self, remembered: &BTreeMap<String, Vec<u8>>) {
-        let down = remembered.get(PARTNER_DOWN).filter(|_| self.config.corosync.nodes.len() == 2);
-        self.replica.status.parts.extend(down.and_then(|value| kept::read::<(NodeId, Part)>(value)));
         for (key, value) in remembered {
             let id = key.strip_prefix(KEPT).and_then(|key| key.strip_prefix(AWAY)?.parse().ok());
             let Some((id, awaited)) = id.zip(kept::read::<Awaited>(value)) else { continue };
@@ -138,6 +123,11 @@ impl Node {
     }
 
     fn let_go(&mut self) {
+        // The partner goes on, and fences nobody who is away: before it is seen again nothing here is up to date.
+        if self.is_whole_pair() && !self.has_bug(Bug::ReturnsWithItsQuorum) {
+            self.quorum.waited = false;
+            self.remember_boot();
+        }
         self.event(
             "detached",
             "this node leaves its resources running",

@@ -169,6 +169,7 @@ impl Node {
         self.load(&start);
         self.membership.begin(self.now.mono_ms, self.config.corosync.token_ms);
         self.restore_life(&start.remembered);
+        self.restore_partner(&start.remembered);
         self.restore_the_away(&start.remembered);
         self.restore_local(start);
         self.compare_corosync_confs();

@@ -16,6 +16,7 @@ mod asking;
 mod calls;
 mod course;
 mod devices;
+mod duel;
 mod levels;
 mod race;
 mod telling;

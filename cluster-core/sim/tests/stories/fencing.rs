@@ -1,84 +1,6 @@
 //! Fencing is one act on one life of a node: a world for each mistake that was made with it once.
-//!
-//! Each world keeps its promise; in a debug build the mistake is made again, and the same
-//! worlds notice it.
 
-use rhapsody_api::core::{FenceAction, Request};
-use rhapsody_node::Bug;
-use rhapsody_node::QuorumConfig;
-use rhapsody_sim::plan::{Plan, Planned};
-use rhapsody_sim::tally::Fault;
-use rhapsody_sim::world::{Event, Rack, World};
-use rhapsody_sim::{Report, run};
-
-const SEEDS: u64 = 40;
-
-/// Runs the worlds of many seeds, as they are and with a mistake.
-fn hold(world: fn(u64, Option<Bug>) -> Result<(), String>, mistake: Bug) {
-    for seed in 1..=SEEDS {
-        if let Err(why) = world(seed, None) {
-            panic!("seed {seed}: {why}");
-        }
-    }
-    notice(world, mistake);
-}
-
-#[cfg(debug_assertions)]
-fn notice(world: fn(u64, Option<Bug>) -> Result<(), String>, mistake: Bug) {
-    let bug = Some(mistake);
-    let noticed = (1..=SEEDS).find_map(|seed| Some((seed, world(seed, bug).err()?)));
-    let (seed, why) = noticed.expect("the mistake goes unnoticed");
-    println!("{mistake:?}: seed {seed}: {}", why.lines().next().unwrap_or_default());
-}
-
-#[cfg(not(debug_assertions))]
-fn notice(_: fn(u64, Option<Bug>) -> Result<(), String>, _: Bug) {}
-
-/// Nothing goes wrong of itself; a node that is cut off keeps what it runs.
-fn quiet(seed: u64, nodes: usize, rack: Rack, bug: Option<Bug>) -> Plan {
-    Plan {
-        nodes,
-        rack,
-        bug,
-        policy: "freeze",
-        token_ms: 1000,
-        quorum: QuorumConfig { two_node: nodes == 2, ..QuorumConfig::default() },
-        faults: Vec::new(),
-        clients: Vec::new(),
-        power_on: vec![0; nodes],
-        ..Plan::first(2 * seed)
-    }
-}
-
-/// The last node hears nobody for a while.
-fn cut_off(plan: &mut Plan, at: u64, lasts: u64) {
-    let last = plan.nodes - 1;
-    plan.act(at, "cut off", move |world| {
-        for other in 0..last {
-            world.network.link(last, other).cut = true;
-            world.network.link(other, last).cut = true;
-        }
-        world.later(lasts, |world: &mut World| world.network.heal());
-    });
-}
-
-fn kept(report: &Report) -> Result<(), String> {
-    match &report.failure {
-        None => Ok(()),
-        Some(failure) => Err(format!("{:#?}\n{}", failure.violations, told(report))),
-    }
-}
-
-fn told(report: &Report) -> String {
-    let from = report.log.len().saturating_sub(120);
-    report.log[from..].join("\n")
-}
-
-/// Who was without power by the work of a device.
-fn fenced(report: &Report) -> Vec<&str> {
-    let off = report.log.iter().filter(|line| line.contains("POWER OFF (fenced)"));
-    off.filter_map(|line| line.split_whitespace().nth(1)).collect()
-}
+use crate::*;
 
 #[test]
 fn a_node_with_two_power_supplies_is_dead_when_both_are_off() {
@@ -160,40 +82,6 @@ fn a_device_that_one_member_reaches_fences_for_all() {
         if known { Ok(()) } else { Err(format!("n3 was not fenced\n{}", told(&report))) }
     }
     hold(world, Bug::OnlyTheCoordinatorActs);
-}
-
-#[test]
-fn of_two_nodes_that_lose_each_other_one_survives() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 2, Rack::default(), bug);
-        cut_off(&mut plan, 8000 + 13 * seed, 8000);
-        let report = run(seed, plan, true);
-        kept(&report)?;
-        if fenced(&report).len() == 1 {
-            Ok(())
-        } else {
-            Err(format!("off: {:?}\n{}", fenced(&report), told(&report)))
-        }
-    }
-    hold(world, Bug::NobodyWaits);
-}
-
-/// Operators work on both halves. Only the one that goes on may tell them that it is done.
-#[test]
-fn what_a_pair_acknowledges_no_fencing_takes_away() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 2, Rack::default(), bug);
-        cut_off(&mut plan, 8000, 8000);
-        for at in (7900..12_000).step_by(150 + seed as usize) {
-            plan.act(at, "changes on both sides", |world| {
-                (0..2).for_each(|m| drop(world.change(m, |_| {})));
-            });
-        }
-        let report = run(seed, plan, true);
-        kept(&report)?;
-        if report.acknowledged > 5 { Ok(()) } else { Err(format!("{} changes", report.acknowledged)) }
-    }
-    hold(world, Bug::AcknowledgesInDuels);
 }
 
 /// `dc-deadtime`: whoever is not seen yet may be on its way, but whoever was there is lost.
@@ -364,23 +252,6 @@ fn halves_that_meet_again_fence_nobody() {
     hold(world, Bug::FencesWhoComes);
 }
 
-/// A silent partner looks like a slow disk, and with a long token it is missed later than such a disk is given up.
-#[test]
-fn a_pair_with_a_long_token_acknowledges_nothing_that_dies_with_the_loser() {
-    for seed in 1..=6 {
-        let mut plan = Plan { token_ms: 3000, ..quiet(seed, 2, Rack::default(), None) };
-        plan.act(7000, "the coordinator has less to lose", |world| {
-            world.change(0, |cib| rhapsody_sim::topics::attribute(cib, 0, "standby", true));
-        });
-        cut_off(&mut plan, 12_000, 12_000);
-        plan.act(12_010, "a change on the loser", |world| drop(world.change(0, |_| {})));
-        plan.act(20_000, "a change on the winner", |world| drop(world.change(1, |_| {})));
-        let report = run(seed, plan, true);
-        kept(&report).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
-        assert_eq!(fenced(&report), ["n1"], "seed {seed}");
-    }
-}
-
 /// Until it is fenced a source that is cut off from the cluster may go on sending.
 #[test]
 fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
@@ -394,22 +265,4 @@ fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
         plan.act(8600, "to the third", |world| drop(world.change(1, |cib| prefer(cib, 2))));
         kept(&run(seed, plan, true)).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
-}
-
-#[test]
-fn a_pair_that_cannot_fence_takes_only_what_may_mend_that() {
-    let mut plan = quiet(1, 2, Rack::one(|device| device.disabled = true), None);
-    cut_off(&mut plan, 8000, 8000);
-    plan.act(10_000, "changes on both", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
-    plan.act(12_000, "more time for fencing", |world| {
-        world.change(0, |cib| {
-            let config = cib.crm_config_mut();
-            let set = cib.child(config, "cluster_property_set").unwrap();
-            rhapsody_cib::nvpair::set(cib, set, "stonith-timeout", "90s");
-        });
-    });
-    let report = run(1, plan, true);
-    kept(&report).unwrap();
-    let refused = report.log.iter().filter(|line| line.contains("is lost and not fenced")).count();
-    assert_eq!((refused, report.acknowledged), (2, 1), "{}", told(&report));
 }

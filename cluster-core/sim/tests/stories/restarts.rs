@@ -1,17 +1,11 @@
 //! A node process that ends and begins again, for an upgrade or by accident: what operators did to it.
 
-use rhapsody_api::core::Request;
-use rhapsody_node::QuorumConfig;
+use crate::*;
 use rhapsody_sim::checks::Checks;
-use rhapsody_sim::plan::Plan;
-use rhapsody_sim::run;
-use rhapsody_sim::world::{Event, World};
 
 /// With fencing, and nothing goes wrong of itself.
 fn quiet(seed: u64, nodes: usize) -> Plan {
-    let quorum = QuorumConfig { two_node: nodes == 2, ..QuorumConfig::default() };
-    let (faults, clients, power_on) = (Vec::new(), Vec::new(), vec![0; nodes]);
-    Plan { nodes, policy: "stop", token_ms: 1000, quorum, faults, clients, power_on, ..Plan::first(2 * seed) }
+    Plan { policy: "stop", ..crate::quiet(seed, nodes, Rack::default(), None) }
 }
 
 /// The promises hold and nobody is fenced; the log.
@@ -20,12 +14,6 @@ fn peaceful(seed: u64, plan: Plan) -> String {
     let log = report.log.join("\n");
     assert!(report.failure.is_none() && !log.contains("FENCE"), "{log}\nseed {seed}: {:?}", report.failure);
     log
-}
-
-fn restart(world: &mut World, m: usize) {
-    world.kill_process(m, false);
-    let boot = world.machines[m].boot;
-    world.after(100, Event::StartProcess { m, boot });
 }
 
 #[test]

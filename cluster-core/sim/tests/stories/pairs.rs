@@ -1,0 +1,87 @@
+//! Two nodes, each of which has quorum without the other.
+
+use crate::*;
+
+#[test]
+fn of_two_nodes_that_lose_each_other_one_survives() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::default(), bug);
+        cut_off(&mut plan, 8000 + 13 * seed, 8000);
+        let report = run(seed, plan, true);
+        kept(&report)?;
+        if fenced(&report).len() == 1 {
+            Ok(())
+        } else {
+            Err(format!("off: {:?}\n{}", fenced(&report), told(&report)))
+        }
+    }
+    hold(world, Bug::NobodyWaits);
+    (SEEDS + 1..=100).for_each(|seed| world(seed, None).unwrap());
+}
+
+/// Operators work on both halves. Only the one that goes on may tell them that it is done.
+#[test]
+fn what_a_pair_acknowledges_no_fencing_takes_away() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::default(), bug);
+        cut_off(&mut plan, 8000, 8000);
+        for at in (7900..12_000).step_by(150 + seed as usize) {
+            plan.act(at, "changes on both sides", |world| {
+                (0..2).for_each(|m| drop(world.change(m, |_| {})));
+            });
+        }
+        let report = run(seed, plan, true);
+        kept(&report)?;
+        if report.acknowledged > 5 { Ok(()) } else { Err(format!("{} changes", report.acknowledged)) }
+    }
+    hold(world, Bug::AcknowledgesInDuels);
+}
+
+/// A silent partner looks like a slow disk, and with a long token it is missed later than such a disk is given up.
+#[test]
+fn a_pair_with_a_long_token_acknowledges_nothing_that_dies_with_the_loser() {
+    for seed in 1..=6 {
+        let mut plan = Plan { token_ms: 3000, ..quiet(seed, 2, Rack::default(), None) };
+        plan.act(7000, "the coordinator has less to lose", |world| {
+            world.change(0, |cib| rhapsody_sim::topics::attribute(cib, 0, "standby", true));
+        });
+        cut_off(&mut plan, 12_000, 12_000);
+        plan.act(12_010, "a change on the loser", |world| drop(world.change(0, |_| {})));
+        plan.act(20_000, "a change on the winner", |world| drop(world.change(1, |_| {})));
+        let report = run(seed, plan, true);
+        kept(&report).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        assert_eq!(fenced(&report), ["n1"], "seed {seed}");
+    }
+}
+
+#[test]
+fn a_pair_that_cannot_fence_takes_only_what_may_mend_that() {
+    let mut plan = quiet(1, 2, Rack::one(|device| device.disabled = true), None);
+    cut_off(&mut plan, 8000, 8000);
+    plan.act(10_000, "changes on both", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
+    plan.act(12_000, "more time for fencing", |world| {
+        world.change(0, |cib| {
+            let config = cib.crm_config_mut();
+            let set = cib.child(config, "cluster_property_set").unwrap();
+            rhapsody_cib::nvpair::set(cib, set, "stonith-timeout", "90s");
+        });
+    });
+    let report = run(1, plan, true);
+    kept(&report).unwrap();
+    let refused = report.log.iter().filter(|line| line.contains("is lost and not fenced")).count();
+    assert_eq!((refused, report.acknowledged), (2, 1), "{}", told(&report));
+}
+
+#[test]
+fn who_returns_from_an_upgrade_into_a_split_waits_for_the_other() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::default(), bug);
+        plan.act(8000, "an upgrade", |world| _ = world.request(1, Request::Detach));
+        cut_off(&mut plan, 8100, 16_000);
+        plan.act(8150, "a change meanwhile", |world| drop(world.change(0, |_| {})));
+        plan.act(22_000, "one on the other side", |world| drop(world.change(1, |_| {})));
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).is_empty() && report.acknowledged == 1, "n1 goes on alone")
+    }
+    hold(world, Bug::ReturnsWithItsQuorum);
+}
