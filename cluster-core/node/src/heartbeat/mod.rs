@@ -234,7 +234,8 @@ impl Heartbeat {
                 peer.last_heard = None;
                 return;
             }
-            if peer.last_heard.is_some_and(|at| now_ms.saturating_sub(at) > 16 * token) {
+            // It has held since, or was gone for long: neither is flapping.
+            if now_ms > peer.trusted_from + 16 * token {
                 peer.losses = 0;
             }
             peer.last_heard = Some(now_ms);
@@ -317,7 +318,7 @@ impl Heartbeat {
             && let Some(peer) = self.peers.get_mut(&id)
         {
             // A new life has nothing to do with how the link fared in the old one, whoever tells of it first.
-            peer.trusted_from = 0;
+            peer.trusted_from = peer.trusted_from.min(now_ms);
         }
         if (row.beacon.incarnation, sequence) > (old.row.beacon.incarnation, old.sequence) {
             self.dirty |= now_ms.saturating_sub(old.seen) > self.token_ms;
@@ -356,7 +357,7 @@ impl Heartbeat {
                 Arc::make_mut(&mut self.own).hears.remove(id);
                 self.dirty = true;
                 peer.losses = (peer.losses + 1).min(4);
-                // A flapping link has to prove itself for longer each time, up to eight tokens.
+                // A flapping link has to prove itself for longer each time, up to four tokens.
                 peer.trusted_from = now_ms + self.token_ms / 4 * (1 << peer.losses);
                 // The others should not take our word of a moment ago for the present.
                 self.next_beat = 0;

@@ -180,3 +180,12 @@ fn many_nodes_pass_on_the_rows_that_somebody_misses() {
     let rows = m[0].changed(3000).unwrap().rows;
     assert!(!rows[&1].hears.contains(&12) && rows[&12].hears.len() == 11);
 }
+
+#[test]
+fn losses_that_lie_far_apart_are_no_flapping() {
+    let mut m = mesh(2);
+    for minute in (0..4).map(|n| n * 60_000) {
+        run(&mut m, minute, minute + 60_000, |_, _, now| (58_000..59_200).contains(&(now - minute)));
+        assert!(m[0].peers[&2].heard, "{minute}");
+    }
+}
