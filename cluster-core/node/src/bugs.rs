@@ -71,6 +71,8 @@ pub enum Bug {
     TrustsVersions,
     /// One of a pair that is back from an upgrade goes on without having seen the other.
     ReturnsWithItsQuorum,
+    /// Who was cut off from its storage and lives comes back without being let in.
+    StaysLetIn,
 }
 
 impl Config {

@@ -203,6 +203,7 @@ impl Story {
     fn fence(&mut self, event: &Event) -> Option<Line> {
         let (node, action) = (text(event, "node"), text(event, "action"));
         Some(match (text(event, "phase"), text(event, "result")) {
+            ("start", _) | (_, "ok") if action == "on" => line(Priority::Notice, sentence(&event.text)),
             ("start", _) => {
                 let why = match text(event, "reason") {
                     "" => String::new(),

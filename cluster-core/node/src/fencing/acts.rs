@@ -5,7 +5,7 @@ use super::course::Course;
 use super::devices;
 use super::levels::levels;
 use super::wire::{End, Word};
-use super::{ATTEMPTS, GIVEN_UP_MS, word_of};
+use super::{ATTEMPTS, GIVEN_UP_MS, UNFENCED, word_of};
 use crate::replica::entry::Entry;
 use crate::requests::Origin;
 use crate::{Bug, Incarnation, Node, NodeId};
@@ -112,7 +112,7 @@ impl Node {
         course.in_turn = self.has_bug(Bug::RebootsInTurn);
         self.counters.fencings += 1;
         let text = word.as_str();
-        let done = if word == Word::On { "let in" } else { "fenced" };
+        let done = word.done();
         self.event(
             "fence",
             format!("{target} is to be {done} ({text}): {reason}"),
@@ -271,7 +271,9 @@ impl Node {
         let Some(i) = self.fencing.acts.iter().position(is_it) else { return };
         let act = &mut self.fencing.acts[i];
         let Some(asked) = act.asked.take() else { return };
-        act.last_member = Some(from);
+        if act.last_member.is_none() || matches!(end, End::Failed(_)) {
+            act.last_member = Some(from);
+        }
         if let End::Failed(why) = &end {
             // Another device may succeed, and nobody would learn that this one has to be mended.
             let (target, device) = (act.target.clone(), &asked.call.device);
@@ -331,7 +333,7 @@ impl Node {
     /// The scheduler remembers by these that, and with what, a node was let in.
     fn let_in(&mut self, node: NodeId, attributes: Vec<(String, Option<String>)>) {
         let now = Some(self.wall_s().to_string());
-        for (name, value) in [("#node-unfenced".to_owned(), now)].into_iter().chain(attributes) {
+        for (name, value) in [(UNFENCED.to_owned(), now)].into_iter().chain(attributes) {
             let entry = Entry::Attribute { node, name, value };
             // The transition wants it: it need not be made anew for that.
             if self.is_dc() { self.order_own(entry) } else { self.submit(entry) }
@@ -361,7 +363,7 @@ impl Node {
         }
         self.event(
             "fence",
-            format!("{target} could not be fenced (attempt {attempt}): {why}"),
+            format!("{target} could not be {} (attempt {attempt}): {why}", act.word.done()),
             json!({"node": target, "action": act.word.as_str(), "phase": "done", "result": "failed", "attempt": attempt, "reason": why}),
         );
         for origin in act.origins {

@@ -120,6 +120,7 @@ impl Node {
         }
         if left.is_empty() {
             let reason = std::mem::take(&mut condemned.reason);
+            self.forget_being_let_in();
             for key in [KEY, BORN] {
                 self.put(Output::Remember { key: key.to_owned(), value: None });
             }
@@ -132,6 +133,13 @@ impl Node {
             left.join(", ")
         );
         self.event("fence", text, json!({"node": self.name(self.me()), "resources": left}));
+    }
+
+    /// A device that cuts off storage leaves the machine running: its next life has to be let in anew.
+    fn forget_being_let_in(&mut self) {
+        if !self.has_bug(Bug::StaysLetIn) {
+            self.set_local_attribute(super::UNFENCED, None);
+        }
     }
 
     /// For the scheduler a failed stop is the end; here it is not.

@@ -76,8 +76,11 @@ impl Course {
     /// This member cannot use the device of the present step: another one may at once.
     pub fn cannot(&mut self, member: NodeId, why: String) {
         let Some(step) = self.steps.front() else { return };
+        // What the device itself has said to another member tells more.
+        if self.failed.iter().all(|(device, _)| *device != step.device) {
+            self.error = why;
+        }
         self.failed.insert((step.device.clone(), member));
-        self.error = why;
     }
 
     /// Nobody is left who could use the device of the present step, or it is the wrong one.

@@ -32,6 +32,8 @@ use rhapsody_transition::Action;
 use std::collections::BTreeMap;
 use wire::{End, Word};
 
+/// The attribute that says when a node was let in.
+const UNFENCED: &str = "#node-unfenced";
 /// Without `stonith-timeout`.
 const TIMEOUT_DEFAULT_MS: u64 = 60_000;
 /// Without `stonith-max-attempts`.

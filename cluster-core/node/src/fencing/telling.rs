@@ -35,7 +35,7 @@ impl Node {
 
     /// In the log of this node.
     pub(super) fn say_done(&mut self, target: &str, word: Word, device: &str, took_ms: u64) {
-        let done = if word == Word::On { "let in" } else { "fenced" };
+        let done = word.done();
         self.event(
             "fence",
             format!("{target} was {done} by {device} in {took_ms} ms"),

@@ -30,6 +30,11 @@ impl Word {
         }
     }
 
+    /// What the node is afterwards, for people.
+    pub fn done(self) -> &'static str {
+        if self == Word::On { "let in" } else { "fenced" }
+    }
+
     /// Nothing is left of the life that this is done to.
     pub fn ends_a_life(self) -> bool {
         self != Word::On

@@ -57,8 +57,10 @@ fn to_switch_a_node_on_is_not_to_fence_it() {
 #[test]
 fn a_node_is_let_in_once() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let report = run(seed, quiet(seed, 3, Rack::one(|device| device.unfences = true), bug), true);
-        kept(&report)?;
+        let mut plan = quiet(seed, 3, Rack::one(|device| device.unfences = true), bug);
+        plan.clients = vec![8000, 12_000];
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "EXEC stop").is_empty(), "changes restart nothing")?;
         let on = report.log.iter().filter(|line| line.contains("FENCE") && line.contains(" on by ")).count();
         if on == 3 { Ok(()) } else { Err(format!("{on} times for 3 nodes\n{}", told(&report))) }
     }
@@ -265,4 +267,19 @@ fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
         plan.act(8600, "to the third", |world| drop(world.change(1, |cib| prefer(cib, 2))));
         kept(&run(seed, plan, true)).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
+}
+
+/// As `fence_scsi`, the device takes no power away.
+#[test]
+fn who_was_shut_out_is_let_in_before_it_works_again() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::one(|device| device.unfences = true), bug);
+        plan.faults = vec![Planned { at: 7500, lasts: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
+        cut_off(&mut plan, 8000 + seed, 5000);
+        let report = run(seed, plan, true);
+        let let_in = seen(&report, "n3 was let in").get(1).map_or(f64::MAX, |(at, _)| *at);
+        let too_soon = |(at, node): &(f64, &str)| *node == "n3" && (8.0..let_in).contains(at);
+        must(&report, !seen(&report, "EXEC start r").iter().any(too_soon), "n3 is let in first")
+    }
+    hold(world, Bug::StaysLetIn);
 }
