@@ -73,6 +73,8 @@ pub enum Bug {
     ReturnsWithItsQuorum,
     /// Who was cut off from its storage and lives comes back without being let in.
     StaysLetIn,
+    /// A coordinator that has itself rebooted by two switches stays off.
+    LeavesTheOwnerOff,
 }
 
 impl Config {

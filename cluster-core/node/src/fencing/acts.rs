@@ -4,7 +4,7 @@ use super::asking::Asked;
 use super::course::Course;
 use super::devices;
 use super::levels::levels;
-use super::wire::{End, Word};
+use super::wire::{Call, End, Word};
 use super::{ATTEMPTS, GIVEN_UP_MS, UNFENCED, word_of};
 use crate::replica::entry::Entry;
 use crate::requests::Origin;
@@ -63,6 +63,27 @@ pub(crate) struct Act {
 }
 
 impl Act {
+    fn new(wanted: Wanted, life: Incarnation, course: Course, now: u64) -> Act {
+        Act {
+            number: 0,
+            target: wanted.target,
+            word: wanted.word,
+            life,
+            course,
+            asked: None,
+            last_member: None,
+            planned: wanted.planned,
+            origins: wanted.origin.into_iter().collect(),
+            attributes: wanted.attributes,
+            lost: false,
+            moot: false,
+            delayed: false,
+            put_off: 0,
+            not_before: now + wanted.wait_ms,
+            since: now,
+        }
+    }
+
     pub fn concerns_nobody(&self) -> bool {
         self.moot && self.origins.is_empty()
     }
@@ -76,8 +97,8 @@ impl Act {
 impl Node {
     pub(crate) fn begin_fencing(&mut self, wanted: Wanted) {
         let now = self.now.mono_ms;
-        let Wanted { target, word, planned, origin, wait_ms, reason, attributes } = wanted;
-        let id = self.id_of(&target);
+        let Wanted { ref target, word, planned, origin, wait_ms, ref reason, .. } = wanted;
+        let id = self.id_of(target);
         let member = id.and_then(|id| self.view()?.members.get(&id).copied());
         let part = id.and_then(|id| self.replica.status.parts.get(&id));
         let life = member.or(part.map(|p| p.incarnation)).unwrap_or(0);
@@ -90,7 +111,7 @@ impl Node {
         // A plan wants the end of a life, by whatever word; a person means the word.
         let same = |act: &&mut Act| {
             let word = act.word == word || (planned && word.ends_a_life() && act.word.ends_a_life());
-            word && act.target == target && act.life == life && !act.course.decided && !act.moot
+            word && act.target == *target && act.life == life && !act.course.decided && !act.moot
         };
         if let Some(act) = self.fencing.acts.iter_mut().find(same) {
             act.planned |= planned;
@@ -99,12 +120,12 @@ impl Node {
                 act.not_before = act.not_before.min(now + wait_ms);
             }
             act.origins.extend(origin);
-            act.attributes.extend(attributes);
+            act.attributes.extend(wanted.attributes);
             return;
         }
         let cib = &self.replica.held.cib;
         let devices = devices::devices(cib, self.wall_s());
-        let mut levels = levels(cib, &devices, &target, word);
+        let mut levels = levels(cib, &devices, target, word);
         if self.has_bug(Bug::LevelWithoutTheMissing) {
             levels.iter_mut().for_each(|level| level.retain(|m| devices.iter().any(|d| d.id == m.device)));
         }
@@ -118,25 +139,17 @@ impl Node {
             format!("{target} is to be {done} ({text}): {reason}"),
             json!({"node": target, "action": text, "phase": "start", "wait_ms": wait_ms, "reason": reason}),
         );
-        let number = self.tell_begin(&target, text, origin.as_ref().map(|origin| origin.node));
-        self.fencing.acts.push(Act {
-            number,
-            target,
-            word,
-            life,
-            course,
-            asked: None,
-            last_member: None,
-            planned,
-            origins: origin.into_iter().collect(),
-            attributes,
-            lost: member.is_none(),
-            moot: false,
-            delayed: false,
-            put_off: 0,
-            not_before: now + wait_ms,
-            since: now,
-        });
+        let number = self.tell_begin(target, text, origin.as_ref().map(|origin| origin.node));
+        self.fencing.acts.push(Act { number, lost: member.is_none(), ..Act::new(wanted, life, course, now) });
+    }
+
+    /// The owner of a reboot by several devices has not lived to see its end: it was the target, most likely.
+    pub(super) fn switch_on_again(&mut self, call: &Call) {
+        if !call.then_on.is_empty() && !self.has_bug(Bug::LeavesTheOwnerOff) {
+            let (wanted, course) =
+                (Wanted::new(&call.target, Word::Reboot), Course::of_courtesies(&call.then_on));
+            self.fencing.acts.push(Act::new(wanted, call.life, course, self.now.mono_ms));
+        }
     }
 
     /// Whatever can go on goes on.
@@ -230,7 +243,10 @@ impl Node {
                 return false;
             }
             "it is gone"
-        } else if self.is_back(&act.target, act.life) && (act.lost || member != Some(act.life)) {
+        } else if !act.course.half_way
+            && self.is_back(&act.target, act.life)
+            && (act.lost || member != Some(act.life))
+        {
             "it is back"
         } else {
             return false;

@@ -60,8 +60,9 @@ impl Node {
             word: step.word,
             target: act.target.clone(),
             life: act.life,
-            unless_back: act.only_planned() && act.lost && !step.courtesy,
+            unless_back: act.only_planned() && act.lost && !step.courtesy && !act.course.half_way,
             decides: step.word.ends_a_life() && !act.course.decided && act.course.is_last(),
+            then_on: act.course.courtesies(),
         };
         // Its list, its turn at the device, and the thing itself.
         let deadline = self.now.mono_ms + 3 * timeout + 30_000;

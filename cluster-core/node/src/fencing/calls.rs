@@ -264,6 +264,7 @@ impl Node {
             if let Some(node) = self.id_of(&call.target) {
                 self.life_is_over(node, call.life);
             }
+            self.switch_on_again(call);
         }
         for (node, id) in one.askers {
             if end != End::NotNow {

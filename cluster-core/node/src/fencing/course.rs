@@ -29,6 +29,8 @@ pub(crate) struct Course {
     failed_in_round: bool,
     /// All that has to be done is done.
     pub decided: bool,
+    /// A device of this level has switched off: to call it off now would leave the node with one supply.
+    pub half_way: bool,
     pub error: String,
     /// As it was once, which the simulation notices.
     pub in_turn: bool,
@@ -41,9 +43,20 @@ impl Course {
         Course { levels, word: Some(word), ahead, error, ..Course::default() }
     }
 
+    /// What is left of an act that is decided.
+    pub fn of_courtesies(devices: &[String]) -> Course {
+        let on = |device: &String| Step { device: device.clone(), word: Word::On, courtesy: true };
+        Course { steps: devices.iter().map(on).collect(), decided: true, ..Course::default() }
+    }
+
+    pub fn courtesies(&self) -> Vec<String> {
+        self.steps.iter().filter(|step| step.courtesy).map(|step| step.device.clone()).collect()
+    }
+
     /// The device whose turn it is. `None`: nothing is left to try, or everything is done.
     pub fn next(&mut self) -> Option<Step> {
         while self.steps.is_empty() && !self.decided {
+            self.half_way = false;
             match self.ahead.pop_front() {
                 Some(level) => self.steps = steps(&level, self.word?, self.in_turn),
                 None if std::mem::take(&mut self.failed_in_round) => self.ahead = self.levels.clone().into(),
@@ -58,6 +71,7 @@ impl Course {
         self.steps.pop_front();
         let now = !self.decided && self.steps.iter().all(|step| step.courtesy);
         self.decided |= now;
+        self.half_way = !self.decided;
         now
     }
 

@@ -57,6 +57,9 @@ pub struct Call {
     pub unless_back: bool,
     /// Nothing else is needed for this life to be over.
     pub decides: bool,
+    /// The devices to switch on again after that, should the owner not be there to ask for it.
+    #[serde(default)]
+    pub then_on: Vec<String>,
 }
 
 /// What came of it.

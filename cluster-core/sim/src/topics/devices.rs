@@ -69,7 +69,7 @@ fn repair(world: &mut World) {
     for machine in &mut world.machines {
         machine.supplies = [true; 2];
     }
-    // A coordinator that has itself fenced by two switches is not there to have them switched on again.
+    // A coordinator that dies while it uses two switches is not there to have them switched on again.
     world.later(20_000, |world| {
         for m in 0..world.plan.nodes {
             world.machines[m].supplies = [true; 2];

@@ -283,3 +283,29 @@ fn who_was_shut_out_is_let_in_before_it_works_again() {
     }
     hold(world, Bug::StaysLetIn);
 }
+
+#[test]
+fn a_coordinator_that_two_switches_reboot_comes_on_again() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::two_switches(), bug);
+        plan.act(8000, "fence the coordinator", |world| {
+            world.request(1, Request::Fence { node: "n1".to_owned(), action: FenceAction::Reboot });
+        });
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "FENCE n1 on").len() >= 2, "both switch it on")
+    }
+    hold(world, Bug::LeavesTheOwnerOff);
+}
+
+#[test]
+fn who_is_back_between_two_switches_is_not_left_with_one_supply() {
+    for seed in 1..=SEEDS {
+        let mut rack = Rack::two_switches();
+        rack.devices[0].late_ms = 2000;
+        let mut plan = quiet(seed, 3, rack, None);
+        cut_off(&mut plan, 8000, 1500);
+        let report = run(seed, plan, true);
+        let told = |word: &str| seen(&report, &format!("FENCE n3 {word} by switch-a")).len();
+        must(&report, (told("off"), told("on")) == (1, 1), "off and on").unwrap();
+    }
+}
