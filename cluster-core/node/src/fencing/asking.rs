@@ -2,8 +2,8 @@
 
 use super::acts::Act;
 use super::course::Step;
-use super::devices;
 use super::wire::{Call, End, Word};
+use super::{bans, devices};
 use crate::wire::Message;
 use crate::{Bug, Incarnation, Node, NodeId};
 
@@ -28,7 +28,7 @@ impl Node {
             .keys()
             .copied()
             .filter(|id| act.course.may_ask(&step.device, *id))
-            .filter(|id| !devices::barred(cib, &step.device, &self.name(*id)))
+            .filter(|id| !bans::is_banned(cib, &step.device, &self.name(*id), self.wall_s()))
             .filter(|id| !(step.courtesy && Some(*id) == target))
             .filter(|id| *id == self.me() || !self.has_bug(Bug::OnlyTheCoordinatorActs))
             .min_by_key(|id| {

@@ -43,19 +43,33 @@ pub(crate) fn device(cib: &Cib, id: &str, now: i64) -> Option<Device> {
     (!disabled(cib, e, &context)).then(|| read(cib, e, &context))
 }
 
-fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
+pub(super) fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
     cib.resources()
         .into_iter()
         .flat_map(|resources| cib.descendants(resources))
-        .filter(|e| cib.name(*e) == "primitive" && cib.attr(*e, "class") == Some("stonith"))
+        .filter(|e| cib.name(*e) == "primitive" && cib.attr(kind(cib, *e), "class") == Some("stonith"))
+}
+
+/// What names the agent of a resource: its template, or itself.
+pub(super) fn kind(cib: &Cib, e: Element) -> Element {
+    let template =
+        |id| cib.children_named(cib.resources()?, "template").find(|t| cib.attr(*t, "id") == Some(id));
+    cib.attr(e, "template").and_then(template).unwrap_or(e)
+}
+
+/// Its own, then those of its template.
+fn values(cib: &Cib, e: Element, blocks: &str, context: &RuleContext) -> nvpair::Values {
+    let mut values = nvpair::resolve(cib, kind(cib, e), blocks, context);
+    values.extend(nvpair::resolve(cib, e, blocks, context));
+    values
 }
 
 fn read(cib: &Cib, e: Element, context: &RuleContext) -> Device {
-    let meta = nvpair::resolve(cib, e, "meta_attributes", context);
+    let meta = values(cib, e, "meta_attributes", context);
     Device {
         id: cib.attr(e, "id").unwrap_or_default().to_owned(),
-        agent: cib.attr(e, "type").unwrap_or_default().to_owned(),
-        params: nvpair::resolve(cib, e, "instance_attributes", context)
+        agent: cib.attr(kind(cib, e), "type").unwrap_or_default().to_owned(),
+        params: values(cib, e, "instance_attributes", context)
             .iter()
             .map(|(k, v)| (k.to_string(), v.to_string()))
             .collect(),
@@ -66,7 +80,7 @@ fn read(cib: &Cib, e: Element, context: &RuleContext) -> Device {
 fn disabled(cib: &Cib, e: Element, context: &RuleContext) -> bool {
     let mut at = Some(e);
     while let Some(e) = at {
-        let meta = nvpair::resolve(cib, e, "meta_attributes", context);
+        let meta = values(cib, e, "meta_attributes", context);
         if meta.get("target-role").is_some_and(|role| role.eq_ignore_ascii_case("stopped")) {
             return true;
         }
@@ -214,17 +228,6 @@ fn pairs(text: &str) -> Vec<(String, String)> {
     }
 }
 
-/// Members that a location constraint keeps away from a device do not use it either.
-pub(crate) fn barred(cib: &Cib, device: &str, node: &str) -> bool {
-    let Some(constraints) = cib.constraints() else { return false };
-    cib.children_named(constraints, "rsc_location").any(|e| {
-        let never = cib.attr(e, "score").is_some_and(|score| matches!(score, "-INFINITY" | "-infinity"));
-        never
-            && cib.attr(e, "rsc") == Some(device)
-            && cib.attr(e, "node").is_some_and(|name| same(name, node))
-    })
-}
-
 /// An agent without `reboot` switches off, as with Pacemaker; what it has for the rest it is told.
 pub(crate) fn told(word: Word, agent: &Agent) -> &'static str {
     if word == Word::Reboot && !agent.reboots { Word::Off.as_str() } else { word.as_str() }
@@ -316,13 +319,13 @@ mod tests {
     }
 
     #[test]
-    fn a_device_is_not_used_from_where_it_is_banned() {
+    fn a_device_has_what_its_template_says() {
         let cib = Cib::parse(
-            "<cib><configuration><constraints><rsc_location id='l' rsc='f' node='n1' score='-INFINITY'/>\
-             <rsc_location id='m' rsc='f' node='n2' score='-5'/></constraints></configuration></cib>",
-        )
-        .unwrap();
-        let barred = |device, node| barred(&cib, device, node);
-        assert!(barred("f", "n1") && !barred("f", "n2") && !barred("g", "n1"));
+            "<cib><configuration><resources><template id='t' class='stonith' type='fence_x'><instance_attributes id='ti'>\
+             <nvpair name='user' value='all'/><nvpair name='ip' value='any'/></instance_attributes></template>\
+             <primitive id='f' template='t'><instance_attributes id='fi'><nvpair name='ip' value='own'/>\
+             </instance_attributes></primitive></resources></configuration></cib>",
+        );
+        assert_eq!(devices(&cib.unwrap(), 0), [device(&[("user", "all"), ("ip", "own")])]);
     }
 }

@@ -45,7 +45,7 @@ impl Node {
 /// All that a configuration says about fencing: devices, where they may be used, levels and options.
 fn fencing_of(cib: &Cib) -> Vec<String> {
     let all = || cib.descendants(cib.root());
-    let is_device = |e| cib.attr(e, "class") == Some("stonith");
+    let is_device = |e| cib.attr(devices::kind(cib, e), "class") == Some("stonith");
     let holds_device = |e: &_| {
         matches!(cib.name(*e), "primitive" | "template" | "group" | "clone")
             && cib.descendants(*e).any(is_device)

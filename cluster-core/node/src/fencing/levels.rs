@@ -64,11 +64,14 @@ fn topology<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
     levels
 }
 
+pub(super) fn fits(pattern: &str, name: &str) -> bool {
+    const MAX_SIZE: usize = 1 << 20;
+    RegexBuilder::new(pattern).size_limit(MAX_SIZE).build().is_ok_and(|regex| regex.is_match(name))
+}
+
 fn means(cib: &Cib, level: Element, node: &str) -> bool {
     if let Some(pattern) = cib.attr(level, "target-pattern") {
-        const MAX_SIZE: usize = 1 << 20;
-        let regex = RegexBuilder::new(pattern).size_limit(MAX_SIZE).build();
-        return regex.is_ok_and(|regex| regex.is_match(node));
+        return fits(pattern, node);
     }
     let (Some(name), Some(value)) = (cib.attr(level, "target-attribute"), cib.attr(level, "target-value"))
     else {

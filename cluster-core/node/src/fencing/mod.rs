@@ -13,6 +13,7 @@ pub(crate) mod acts;
 mod agents;
 mod alive;
 mod asking;
+mod bans;
 mod calls;
 mod course;
 mod devices;

@@ -1,0 +1,74 @@
+//! Members that a location constraint keeps away from a device do not use it either.
+//!
+//! Only the configuration counts: a rule about an attribute that it does not give the node bans nobody. Better to
+//! try a device in vain than to fence nobody.
+
+use super::{devices, levels};
+use crate::Cib;
+use rhapsody_cib::{Element, RuleContext, Score, nvpair, rules};
+
+pub(super) fn is_banned(cib: &Cib, device: &str, node: &str, now: i64) -> bool {
+    let device = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(device));
+    let with_its_parents = std::iter::successors(device, |e| cib.parent(*e));
+    let ids: Vec<&str> = with_its_parents.filter_map(|e| cib.attr(e, "id")).collect();
+    let attributes = attributes(cib, node, now);
+    let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
+    let never = |e| cib.attr(e, "score").and_then(Score::read) == Some(Score::MINUS_INFINITY);
+    let is_known = |rule| {
+        cib.descendants(rule)
+            .filter_map(|e| cib.attr(e, "attribute"))
+            .all(|name| attributes.contains_key(name))
+    };
+    let bans = |location| match cib.attr(location, "node") {
+        Some(name) => never(location) && name.eq_ignore_ascii_case(node),
+        None => cib
+            .children_named(location, "rule")
+            .any(|rule| never(rule) && is_known(rule) && rules::evaluate(cib, rule, &context)),
+    };
+    let locations = cib.constraints().into_iter().flat_map(|all| cib.children_named(all, "rsc_location"));
+    locations.filter(|location| ids.iter().any(|id| is_about(cib, *location, id))).any(bans)
+}
+
+fn is_about(cib: &Cib, location: Element, id: &str) -> bool {
+    cib.attr(location, "rsc") == Some(id)
+        || cib.attr(location, "rsc-pattern").is_some_and(|pattern| levels::fits(pattern, id))
+        || cib.descendants(location).any(|e| cib.name(e) == "resource_ref" && cib.attr(e, "id") == Some(id))
+}
+
+fn attributes(cib: &Cib, node: &str, now: i64) -> nvpair::Values {
+    let mut all = cib.nodes().into_iter().flat_map(|all| cib.children_named(all, "node"));
+    let own = all.find(|e| cib.attr(*e, "uname") == Some(node));
+    let own = own.map(|e| nvpair::resolve(cib, e, "instance_attributes", &RuleContext::at(now)));
+    let mut values = own.unwrap_or_default();
+    values.extend([("#uname".into(), node.into()), ("#kind".into(), "cluster".into())]);
+    values
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_device_is_not_used_from_where_it_is_banned() {
+        let rule =
+            |expression: &str| format!("rsc='f'><rule score='-INFINITY'><expression {expression}/></rule>");
+        for (location, banned) in [
+            ("rsc='f' node='n1' score='-INFINITY'>", [true, false]),
+            ("rsc='f' node='n1' score='-5'>", [false, false]),
+            ("rsc='other' node='n1' score='-INFINITY'>", [false, false]),
+            ("rsc='g' node='n2' score='-INFINITY'>", [false, true]),
+            ("rsc-pattern='^f' node='n2' score='-INFINITY'>", [false, true]),
+            (&rule("attribute='#uname' operation='ne' value='n1'"), [false, true]),
+            (&rule("attribute='site' operation='eq' value='far'"), [true, false]),
+            (&rule("attribute='pingd' operation='not_defined'"), [false, false]),
+        ] {
+            let cib = Cib::parse(&format!(
+                "<cib><configuration><nodes><node uname='n1'><instance_attributes><nvpair name='site' value='far'/>\
+                 </instance_attributes></node></nodes><resources><group id='g'><primitive id='f' class='stonith'/></group>\
+                 </resources><constraints><rsc_location {location}</rsc_location></constraints></configuration></cib>"
+            ))
+            .unwrap();
+            assert_eq!(["n1", "n2"].map(|node| is_banned(&cib, "f", node, 0)), banned, "{location}");
+        }
+    }
+}
