@@ -75,6 +75,8 @@ pub enum Bug {
     StaysLetIn,
     /// A coordinator that has itself rebooted by two switches stays off.
     LeavesTheOwnerOff,
+    /// Delays of devices and `priority-fencing-delay` have no effect.
+    IgnoresDelays,
 }
 
 impl Config {

@@ -209,6 +209,15 @@ impl Plan {
         self.acts.push(Act { at, name, does: Arc::new(does) });
     }
 
+    /// One more resource, with one meta attribute, that likes to be on a node.
+    pub fn add_resource(&mut self, id: &str, (name, value): (&str, &str), node: &str) {
+        self.more_resources += &format!(
+            "<primitive id='{id}' class='ocf' provider='heartbeat' type='Dummy'><meta_attributes id='{id}-a'>\
+             <nvpair id='{id}-a1' name='{name}' value='{value}'/></meta_attributes></primitive>"
+        );
+        self.constraints += &format!("<rsc_location id='{id}-l' rsc='{id}' node='{node}' score='100'/>");
+    }
+
     /// The corosync.conf that all machines begin with.
     pub fn corosync(&self) -> CorosyncConf {
         let peer = |id| Peer { id, name: format!("n{id}"), votes: 1 };

@@ -200,7 +200,7 @@ impl Node {
             if !act.delayed && step.word.ends_a_life() {
                 act.delayed = true;
                 let delay = self.device_delay_ms(&step.device, i);
-                if delay > 0 {
+                if delay > 0 && !self.has_bug(Bug::IgnoresDelays) {
                     self.fencing.acts[i].not_before = now + delay;
                     return true;
                 }

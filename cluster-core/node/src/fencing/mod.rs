@@ -99,7 +99,8 @@ impl Node {
             }
         } else {
             let delay = action.meta("priority_fencing_delay").and_then(duration::parse_ms);
-            wanted.wait_ms = delay.unwrap_or(0) + self.race_wait_ms(&target) + self.boot_wait_ms(&target);
+            let delay = delay.filter(|_| !self.has_bug(Bug::IgnoresDelays)).unwrap_or(0);
+            wanted.wait_ms = self.race_wait_ms(&target, delay) + self.boot_wait_ms(&target);
         }
         self.begin_fencing(wanted);
         true

@@ -3,7 +3,8 @@
 //!
 //! What the two believe of each other may differ in the moment of the split. So the node with the
 //! higher number always waits one unit, and the other one none or two, by what it has to lose: these
-//! are never the same. Delays of devices and `priority-fencing-delay` take the place of all this.
+//! are never the same. Delays of devices take the place of all this; with `priority-fencing-delay` the
+//! priorities say who has more to lose.
 
 use super::devices;
 use crate::{Bug, Node, NodeId};
@@ -36,26 +37,24 @@ impl Node {
         until.saturating_sub(self.now.mono_ms)
     }
 
-    pub(crate) fn race_wait_ms(&self, target: &str) -> u64 {
-        let Some(target) = self.id_of(target) else { return 0 };
-        let two = self.config.corosync.nodes.len() == 2;
-        let ignores = self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
-        // Otherwise at most one of them has quorum.
-        let race = two && (self.config.corosync.quorum.two_node || ignores);
-        let member = self.is_member(target);
-        if !race || member || self.has_own_delays() || self.has_bug(Bug::NobodyWaits) {
-            return 0;
-        }
-        let me = self.me();
-        let first = self.burden(me) >= self.burden(target);
-        self.race_unit_ms() * turns(me < target, first)
-    }
-
-    fn has_own_delays(&self) -> bool {
+    /// `by_priority`: what the scheduler has this node wait, because the other one runs what matters more.
+    pub(crate) fn race_wait_ms(&self, target: &str, by_priority: u64) -> u64 {
         let cib = &self.replica.held.cib;
-        let priority = cib.property("priority-fencing-delay").and_then(rhapsody_cib::duration::parse_ms);
-        priority.is_some_and(|ms| ms > 0)
-            || devices::devices(cib, self.wall_s()).iter().any(|d| d.has_delay())
+        // Otherwise at most one of them has quorum.
+        let race = self.config.corosync.quorum.two_node || cib.property("no-quorum-policy") == Some("ignore");
+        let rival =
+            self.partner().filter(|id| race && self.id_of(target) == Some(*id) && !self.is_member(*id));
+        let has_own_delays = || devices::devices(cib, self.wall_s()).iter().any(|d| d.has_delay());
+        let Some(rival) = rival.filter(|_| !has_own_delays() && !self.has_bug(Bug::NobodyWaits)) else {
+            return by_priority;
+        };
+        let (me, unit) = (self.me(), self.race_unit_ms());
+        if by_priority > 0 {
+            return by_priority.max(2 * unit);
+        }
+        // With equal priorities the scheduler has neither of them wait.
+        let delay = cib.property("priority-fencing-delay").and_then(rhapsody_cib::duration::parse_ms);
+        unit * turns(me < rival, delay.is_some_and(|ms| ms > 0) || self.burden(me) >= self.burden(rival))
     }
 
     /// The device has acted for the other node when this time is over: a start asks it something, too.

@@ -124,3 +124,15 @@ fn who_is_no_member_of_the_nodelist_is_fenced_too() {
     answer(&mut one, ok(""));
     assert_eq!(one.executes.len(), 1);
 }
+
+#[test]
+fn a_device_is_told_as_often_as_it_says() {
+    let mut one = with_device(&[("pcmk_host_check", "none"), ("pcmk_off_retries", "4")], &["off"]);
+    fence(&mut one, FenceAction::Off);
+    for _ in 0..4 {
+        assert_eq!(told(&one), ["off"]);
+        answer(&mut one, no());
+        one.pass(1000);
+    }
+    assert!(told(&one).is_empty() && one.replies.len() == 1);
+}

@@ -30,7 +30,7 @@ impl World {
         let victim = self.machines.iter().position(|x| x.name == target);
         let device = self.plan.rack.device(&request.device).cloned().unwrap_or_default();
         let (delay, result, works) = match self.fence_mode {
-            _ if !self.plan.rack.reaches(m, device.id) => (50, failed("no route"), false),
+            _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed("no route"), false),
             FenceMode::Works => (self.rng.between(20, 300), ok(""), true),
             FenceMode::Slow => {
                 self.tally.count(Fault::FenceSlow);

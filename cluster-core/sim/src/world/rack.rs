@@ -8,8 +8,8 @@ use std::fmt::Write as _;
 #[derive(Debug, Clone)]
 pub struct Rack {
     pub devices: Vec<Device>,
-    /// They are one level of a topology: all of them are needed.
-    pub together: bool,
+    /// Of a topology: each names the devices that are all needed.
+    pub levels: &'static [&'static str],
 }
 
 #[derive(Debug, Clone, Default)]
@@ -24,11 +24,15 @@ pub struct Device {
     pub disabled: bool,
     /// It answers so long after it has done its work.
     pub late_ms: u64,
+    /// It answers its monitor, and fails when it is needed.
+    pub broken: bool,
+    /// `pcmk_*`.
+    pub options: Vec<(&'static str, &'static str)>,
 }
 
 impl Default for Rack {
     fn default() -> Rack {
-        Rack { devices: vec![Device { id: "fence", feeds: &[0, 1], ..Device::default() }], together: false }
+        Rack { devices: vec![Device { id: "fence", feeds: &[0, 1], ..Device::default() }], levels: &[] }
     }
 }
 
@@ -36,7 +40,10 @@ impl Rack {
     /// A machine is without power only while both are off.
     pub fn two_switches() -> Rack {
         let switch = |id, feeds| Device { id, feeds, ..Device::default() };
-        Rack { devices: vec![switch("switch-a", &[0]), switch("switch-b", &[1])], together: true }
+        Rack {
+            devices: vec![switch("switch-a", &[0]), switch("switch-b", &[1])],
+            levels: &["switch-a,switch-b"],
+        }
     }
 
     /// The one switch, with a habit.
@@ -56,7 +63,10 @@ impl Rack {
             let pair = |name: &str, value: &str| {
                 format!("<nvpair id=\"{id}-{name}\" name=\"{name}\" value=\"{value}\"/>")
             };
-            let mut params = format!("<nvpair id=\"{id}-l\" name=\"pcmk_host_check\" value=\"none\"/>");
+            let mut params: String = device.options.iter().map(|(name, value)| pair(name, value)).collect();
+            if !params.contains("pcmk_host_list") {
+                params += &format!("<nvpair id=\"{id}-l\" name=\"pcmk_host_check\" value=\"none\"/>");
+            }
             if device.late_ms > 0 {
                 params += &(pair("pcmk_reboot_timeout", "60s") + &pair("pcmk_on_timeout", "60s"));
             }
@@ -80,15 +90,18 @@ impl Rack {
 
     /// `<fencing-topology>`, if there is one.
     pub(super) fn topology(&self, nodes: usize) -> String {
-        if !self.together {
+        if self.levels.is_empty() {
             return String::new();
         }
-        let devices: Vec<&str> = self.devices.iter().map(|d| d.id).collect();
-        let devices = devices.join(",");
-        let level = |i| {
-            format!("<fencing-level id=\"level-{i}\" target=\"n{i}\" index=\"1\" devices=\"{devices}\"/>")
-        };
-        let levels: String = (1..=nodes).map(level).collect();
+        let mut levels = String::new();
+        for i in 1..=nodes {
+            for (index, devices) in (1..).zip(self.levels) {
+                let _ = write!(
+                    levels,
+                    "<fencing-level id=\"l{i}-{index}\" target=\"n{i}\" index=\"{index}\" devices=\"{devices}\"/>"
+                );
+            }
+        }
         format!("<fencing-topology>{levels}</fencing-topology>")
     }
 

@@ -85,3 +85,28 @@ fn who_returns_from_an_upgrade_into_a_split_waits_for_the_other() {
     }
     hold(world, Bug::ReturnsWithItsQuorum);
 }
+
+#[test]
+fn delays_and_priorities_say_who_survives() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::default(), bug);
+        let (delay, priority, loser) = [
+            (Some("n2:3s;n1:0"), None, "n1"),
+            (Some("n1:3s;n2:0"), None, "n2"),
+            (None, Some("n2"), "n1"),
+            (None, Some("n1"), "n2"),
+            (None, None, "n2"),
+        ][seed as usize % 5];
+        match delay {
+            Some(delay) => plan.rack.devices[0].options.push(("pcmk_delay_base", delay)),
+            None => plan.properties.push(("priority-fencing-delay", "5s".to_owned())),
+        }
+        if let Some(node) = priority {
+            plan.add_resource("precious", ("priority", "10"), node);
+        }
+        cut_off(&mut plan, 8000 + 13 * seed, 8000);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report) == [loser], &format!("{loser} alone is fenced"))
+    }
+    hold(world, Bug::IgnoresDelays);
+}
