@@ -128,13 +128,12 @@ impl rhapsody_crm::Host for Here {
     }
 
     fn write(&mut self, change: &dyn Fn(&Cib) -> Result<Cib, String>) -> Result<(), String> {
-        let live = self.file.is_none();
         let change = |now: &mut Cib| {
             let after = change(now).map_err(|text| Problem::new(Exit::Error, text))?;
             let before = std::mem::replace(now, after);
             let policy = now.property("no-quorum-policy");
             let changed = policy != before.property("no-quorum-policy");
-            Ok(changed.then(|| risk_of_quorum_policy(now, policy, live)).flatten())
+            Ok(changed.then(|| risk_of_quorum_policy(now, policy)).flatten())
         };
         let risk = self.store()?.change(change).map_err(|problem| problem.text)?;
         if let Some(risk) = risk {

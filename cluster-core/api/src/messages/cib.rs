@@ -64,14 +64,6 @@ pub fn quorum_ignored(nodes: usize) -> Message {
     Message::new("QUORUM_IGNORED", text).with("node_count", nodes)
 }
 
-pub fn quorum_policy_not_there(policy: &str) -> Message {
-    let text = format!(
-        "no-quorum-policy={policy} is not there yet: who loses quorum stops what it runs, as with 'stop', and is \
-         fenced by the others only"
-    );
-    Message::new("QUORUM_POLICY_NOT_THERE", text).with("policy", policy)
-}
-
 // Defaults.
 
 pub fn cib_nvset_ambiguous_provide_nvset_id(ids: &[String]) -> Message {

@@ -84,6 +84,7 @@ impl Node {
         let mut picture = self.picture_for(Reader::Scheduler);
         self.show_members(&mut picture.configuration);
         self.stop_removals(&mut picture.configuration);
+        self.allow_panic(&mut picture.configuration);
         picture
     }
 

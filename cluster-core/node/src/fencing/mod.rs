@@ -19,6 +19,7 @@ mod course;
 mod devices;
 mod duel;
 mod levels;
+mod panic;
 mod race;
 mod telling;
 pub mod wire;

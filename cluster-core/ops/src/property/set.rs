@@ -134,17 +134,13 @@ fn check_removed(work: &mut Work<'_>, given: &IndexMap<String, String>, force: b
 /// other and start what these ran, while the rest of that part does the same.
 ///
 /// The warning, where one is due.
-pub fn risk_of_quorum_policy(cib: &Cib, policy: Option<&str>, live: bool) -> Option<Message> {
+pub fn risk_of_quorum_policy(cib: &Cib, policy: Option<&str>) -> Option<Message> {
     let nodes = sections::get(cib, "nodes").map_or(0, |section| cib.children_named(section, "node").count());
-    match policy? {
-        "ignore" if nodes > 2 => Some(messages::quorum_ignored(nodes)),
-        policy @ ("suicide" | "fence") if live => Some(messages::quorum_policy_not_there(policy)),
-        _ => None,
-    }
+    (policy == Some("ignore") && nodes > 2).then(|| messages::quorum_ignored(nodes))
 }
 
 pub(crate) fn warn_of_quorum_policy(work: &mut Work<'_>, policy: Option<&str>) {
-    if let Some(message) = risk_of_quorum_policy(&work.cib, policy, work.env.live) {
+    if let Some(message) = risk_of_quorum_policy(&work.cib, policy) {
         work.warning(message);
     }
 }

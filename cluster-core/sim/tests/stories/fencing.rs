@@ -309,3 +309,18 @@ fn who_is_back_between_two_switches_is_not_left_with_one_supply() {
         must(&report, (told("off"), told("on")) == (1, 1), "off and on").unwrap();
     }
 }
+
+#[test]
+fn with_suicide_a_part_without_quorum_fences_itself_or_else_stops() {
+    for (seed, broken) in (1..=10).map(|seed| (seed, seed % 2 == 0)) {
+        let rack = Rack::one(|device| device.broken = broken);
+        let mut plan = Plan { policy: "suicide", ..quiet(seed, 5, rack, None) };
+        plan.act(8000, "three die", |world| (2..5).for_each(|m| world.power_off(m, "crash")));
+        plan.act(20_000, "nothing runs", |world| {
+            assert!(world.machines.iter().all(|m| m.active.iter().all(|id| id == "fence")))
+        });
+        plan.act(21_000, "all are back", |world| (2..5).for_each(|m| world.boot(m)));
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() == if broken { 0 } else { 2 }, "both, once").unwrap();
+    }
+}
