@@ -77,6 +77,12 @@ pub enum Bug {
     LeavesTheOwnerOff,
     /// Delays of devices and `priority-fencing-delay` have no effect.
     IgnoresDelays,
+    /// A request that meets the proposal of a view on its way gets no answer.
+    DropsCrossedRequests,
+    /// The change of a ticket is acknowledged when only the coordinator has it.
+    AnswersForTicketsAtOnce,
+    /// Tickets end with the processes that know them.
+    ForgetsTickets,
 }
 
 impl Config {

@@ -169,6 +169,7 @@ impl Node {
         self.load(&start);
         self.membership.begin(self.now.mono_ms, self.config.corosync.token_ms);
         self.restore_life(&start.remembered);
+        self.restore_tickets(&start.remembered);
         self.restore_partner(&start.remembered);
         self.restore_the_away(&start.remembered);
         self.restore_local(start);
@@ -285,6 +286,9 @@ impl Node {
             Message::Transition { number, actions, ended } => {
                 self.transition_event(from, number, actions, ended)
             }
+            Message::NotTaken { view, request } => self.take_back_request(view, request),
+            Message::Have { view, number } => self.take_have(from, view, number),
+            Message::Has { view, number } => self.take_has(from, view, number),
             Message::Leave => self.take_leave(from),
             Message::WillWait { view, incarnation } => self.take_will_wait(from, view, incarnation),
             Message::YouWereFenced { incarnation } => self.take_you_were_fenced(from, incarnation),

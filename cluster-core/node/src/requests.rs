@@ -6,6 +6,7 @@ use crate::cleanup::Cleanup;
 use crate::dc::changes;
 use crate::fencing::acts::Wanted;
 use crate::fencing::wire::Word;
+use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
 use crate::wire::{Message, Submission};
 use crate::{Exit, Incarnation, Node, NodeId, Output};
@@ -40,6 +41,7 @@ struct Pending {
     deadline: u64,
     /// The coordinator that has it, in which life.
     sent_to: Option<(NodeId, Incarnation)>,
+    sent_in: ViewId,
 }
 
 impl Clients {
@@ -108,7 +110,9 @@ impl Node {
             _ => 0,
         };
         let deadline = self.now.mono_ms + PATIENCE_MS + longer;
-        self.clients.pending.insert(id, Pending { request, deadline, sent_to: None });
+        self.clients
+            .pending
+            .insert(id, Pending { request, deadline, sent_to: None, sent_in: ViewId::default() });
         self.hand_over(id);
     }
 
@@ -120,12 +124,22 @@ impl Node {
         let me = self.me();
         let Some(pending) = self.clients.pending.get_mut(&id) else { return };
         pending.sent_to = Some((dc, life.unwrap_or_default()));
+        pending.sent_in = view;
         let request = pending.request.clone();
         if dc == me {
             self.dc_request(Origin { node: me, request: id }, request);
         } else {
             let json = request.to_json();
             self.send(dc, &Message::Submit { view, submission: Submission::Request { request: id, json } });
+        }
+    }
+
+    /// It has crossed the proposal of the next view, and is for the coordinator of that one.
+    pub(crate) fn take_back_request(&mut self, view: ViewId, id: u64) {
+        let Some(pending) = self.clients.pending.get_mut(&id).filter(|p| p.sent_in == view) else { return };
+        pending.sent_to = None;
+        if self.view_id() != Some(view) {
+            self.hand_over(id);
         }
     }
 
@@ -275,13 +289,8 @@ impl Node {
                 }
                 self.answer(origin, Response::Done);
             }
-            // Who would grant what the others take away at the same time must not win.
-            Request::SetTicket { .. } if !self.may_decide() => {
-                self.answer(origin, Response::Error(CoreError::NoQuorum));
-            }
             Request::SetTicket { ticket, values } => {
-                self.order(Entry::Ticket { ticket, values });
-                self.answer(origin, Response::Done);
+                self.set_ticket(origin, Entry::Ticket { ticket, values })
             }
             Request::KeepStopped { resources, for_ms } => {
                 self.keep_stopped(resources, for_ms);

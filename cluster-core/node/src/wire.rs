@@ -32,6 +32,12 @@ pub enum Message {
     Stored { view: ViewId, stamp: Stamp, ok: bool },
     /// The answer to a forwarded request (JSON of `api::core::Response`).
     Answer { request: u64, response: String },
+    /// That request came when I had left this view, and nothing was done with it.
+    NotTaken { view: ViewId, request: u64 },
+    /// Say it when you have the entries of this view up to that one.
+    Have { view: ViewId, number: u64 },
+    /// I have them.
+    Has { view: ViewId, number: u64 },
     /// I leave in order, or leave my resources running and have your word to wait.
     Leave,
     /// The cluster holds this life of yours for fenced.

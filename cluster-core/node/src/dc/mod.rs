@@ -16,13 +16,14 @@ pub mod plan;
 pub mod removal;
 pub mod runner;
 pub mod standing;
+mod tickets;
 mod unplanned;
 
 use crate::membership::Phase;
 use crate::replica::entry::Entry;
 use crate::requests::Origin;
 use crate::wire::{Message, Submission};
-use crate::{Incarnation, Node, NodeId};
+use crate::{Bug, Incarnation, Node, NodeId};
 use changes::Changes;
 use runner::Runner;
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,6 +59,7 @@ pub(crate) struct Dc {
     recent: Vec<u64>,
     removals: removal::Removals,
     pub changes: Changes,
+    tickets: Vec<tickets::Unanswered>,
     waiters: Vec<(Origin, u64)>,
     /// When to look next whether the CIB has what it must; `None`: it has.
     pub house_at: Option<u64>,
@@ -123,6 +125,7 @@ impl Node {
         dc.frozen.clear();
         self.dc = Some(dc);
         self.changes_view_began();
+        self.set_tickets_again();
     }
 
     /// The view is left: nothing is ordered any more.
@@ -200,6 +203,11 @@ impl Node {
         }
         let mine = self.view().is_some_and(|v| v.id == view && v.members.contains_key(&from));
         if !mine || !self.is_dc() {
+            if let Submission::Request { request, .. } = submission
+                && !self.has_bug(Bug::DropsCrossedRequests)
+            {
+                self.send(from, &Message::NotTaken { view, request });
+            }
             return;
         }
         match submission {
@@ -225,6 +233,7 @@ impl Node {
         if self.membership.quorum_lost {
             return;
         }
+        self.tick_tickets();
         self.keep_house();
         self.tick_removals();
         self.tick_standing();
@@ -296,6 +305,7 @@ impl Node {
             self.plan_deadline(),
             self.standing_deadline(),
             self.changes_deadline(),
+            self.tickets_deadline(),
         ]
         .into_iter()
         .flatten()

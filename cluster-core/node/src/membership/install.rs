@@ -233,6 +233,7 @@ impl Node {
         self.keep_the_away();
         self.keep_that_partner_is_down();
         self.keep_unstored();
+        self.keep_tickets();
         self.announce_view(was.as_ref(), &view);
         self.local_view_began(was.as_ref());
 

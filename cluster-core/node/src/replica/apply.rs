@@ -69,6 +69,7 @@ impl Node {
             }
             Entry::Ticket { ticket, values } => {
                 self.replica.status.tickets.set(ticket, values.as_ref(), touched);
+                self.keep_tickets();
                 let text = format!("ticket {ticket} {}", tickets::told(values.as_ref()));
                 self.event_of(dc, "ticket", text, json!({"ticket": ticket, "values": values}));
             }

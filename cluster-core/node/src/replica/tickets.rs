@@ -1,7 +1,7 @@
-//! Tickets of geo-clusters: granted and taken from outside, known to all members, in memory only.
+//! Tickets of geo-clusters: granted and taken from outside, known to all members, kept until they stop.
 
-use crate::Cib;
 use crate::membership::view::ViewId;
+use crate::{Bug, Cib, Node, Output, kept};
 use rhapsody_cib::Element;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -49,6 +49,23 @@ impl Tickets {
                 cib.set_attr(state, name, value);
             }
         }
+    }
+}
+
+const KEY: &str = "tickets";
+
+impl Node {
+    /// For the next process: if those of all members end at a time, nobody else knows.
+    pub(crate) fn keep_tickets(&mut self) {
+        let tickets = &self.replica.status.tickets;
+        if *tickets != Tickets::default() && !self.has_bug(Bug::ForgetsTickets) {
+            self.put(Output::Remember { key: KEY.to_owned(), value: Some(kept::write(tickets)) });
+        }
+    }
+
+    pub(crate) fn restore_tickets(&mut self, remembered: &BTreeMap<String, Vec<u8>>) {
+        self.replica.status.tickets =
+            remembered.get(KEY).and_then(|kept| kept::read(kept)).unwrap_or_default();
     }
 }
 

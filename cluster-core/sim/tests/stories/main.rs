@@ -5,6 +5,7 @@
 
 mod fencing;
 mod pairs;
+mod requests;
 mod restarts;
 
 use rhapsody_api::core::{FenceAction, Request};

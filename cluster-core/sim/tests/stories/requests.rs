@@ -1,0 +1,61 @@
+//! Who asks gets an answer, and it is true.
+
+use crate::*;
+
+#[test]
+fn who_asks_while_a_node_joins_is_answered() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.power_on = vec![0, 0, 8000];
+        plan.act(7000, "a long way", |world| world.network.link(1, 0).delay_ms = 5);
+        for at in 8000..8400 {
+            plan.act(at, "ask", |world| _ = world.request(1, Request::CleanFenceHistory { node: None }));
+        }
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "is answered: Done").len() == 400, "all are answered")
+    }
+    hold(world, Bug::DropsCrossedRequests);
+}
+
+fn grant(world: &mut World, granted: bool) {
+    let values = Some([("granted".to_owned(), Some(granted.to_string()))].into());
+    world.request(0, Request::SetTicket { ticket: "T".to_owned(), values });
+}
+
+/// `site` runs on n2 as long as the ticket is granted, as it is from the fifth second on.
+fn with_ticket(seed: u64, bug: Option<Bug>) -> Plan {
+    let mut plan = quiet(seed, 3, Rack::default(), bug);
+    plan.add_resource("site", ("priority", "0"), "n2");
+    plan.constraints += "<rsc_ticket id='t' rsc='site' ticket='T' loss-policy='stop'/>";
+    plan.act(5000, "grant", |world| grant(world, true));
+    plan
+}
+
+#[test]
+fn a_ticket_that_is_said_to_be_revoked_is_revoked() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = with_ticket(seed, bug);
+        plan.act(10_000, "revoke", |world| grant(world, false));
+        plan.act(9990 + seed, "cut off", |world| world.isolate(0));
+        let report = run(seed, plan, true);
+        let is_said = seen(&report, "is answered: Done").iter().any(|(at, _)| (10.0..30.0).contains(at));
+        must(
+            &report,
+            if is_said { seen(&report, "EXEC stop site").len() == 1 } else { seed < 30 },
+            "it stops",
+        )
+    }
+    hold(world, Bug::AnswersForTicketsAtOnce);
+}
+
+#[test]
+fn a_ticket_outlives_the_processes_of_all_nodes() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = with_ticket(seed, bug);
+        plan.act(10_000, "all restart", |world| (0..3).for_each(|m| restart(world, m)));
+        let report = run(seed, plan, true);
+        let times = |task: &str| seen(&report, &format!("EXEC {task} site")).len();
+        must(&report, (times("start"), times("stop")) == (1, 0), "it runs on")
+    }
+    hold(world, Bug::ForgetsTickets);
+}
