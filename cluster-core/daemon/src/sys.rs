@@ -147,3 +147,9 @@ pub fn lean_malloc() {
         libc::mallopt(libc::M_MMAP_THRESHOLD, 256 << 10);
     }
 }
+
+/// The load average of the last minute, in percent of one processor.
+pub fn load() -> u32 {
+    // The kernel gives it with sixteen bits after the point.
+    u32::try_from(rustix::system::sysinfo().loads[0].saturating_mul(100) >> 16).unwrap_or(u32::MAX)
+}

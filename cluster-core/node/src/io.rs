@@ -34,6 +34,8 @@ pub enum Input {
     Timer,
     /// What the heartbeat sees now.
     Connectivity(Connectivity),
+    /// The load average of the last minute, in percent of one processor.
+    Load(u32),
     /// A datagram of a peer's [`Output::Datagram`].
     Datagram { from: NodeId, bytes: Vec<u8> },
     /// The plan for an [`Output::Schedule`].

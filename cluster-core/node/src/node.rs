@@ -3,6 +3,7 @@
 //! Each part's behaviour stands with its topic (`membership`, `replica`, `local`, `dc`, ...), as
 //! `impl Node` blocks over the fields declared here.
 
+use crate::capacity::Capacity;
 use crate::channel::Channel;
 use crate::dc::Dc;
 use crate::detach::Detaching;
@@ -42,6 +43,8 @@ pub struct Node {
     pub(crate) dc: Option<Dc>,
     /// The number of the last transition that this life has planned, whatever it coordinated then.
     pub(crate) transitions: u32,
+    /// Of this machine, and what members have said of theirs.
+    pub(crate) capacities: BTreeMap<NodeId, Capacity>,
     pub(crate) clients: Clients,
     pub(crate) corosync_confs: CorosyncConfs,
     pub(crate) fencing: Fencing,
@@ -97,6 +100,7 @@ impl Node {
             local: Local::new(&config),
             dc: None,
             transitions: 0,
+            capacities: BTreeMap::new(),
             clients: Clients::default(),
             corosync_confs: CorosyncConfs::of(&config),
             fencing: Fencing::default(),
@@ -121,6 +125,7 @@ impl Node {
             Input::Start(start) => self.start(*start),
             Input::Timer => {}
             Input::Connectivity(net) => self.take_connectivity(net),
+            Input::Load(load) => self.take_load(load),
             Input::Datagram { from, bytes } => self.take_datagram(from, &bytes),
             Input::Scheduled { request, transition } => self.take_schedule(request, transition),
             Input::Persisted { seq, result } => self.take_persisted(seq, result),
@@ -289,6 +294,7 @@ impl Node {
             Message::NotTaken { view, request } => self.take_back_request(view, request),
             Message::Have { view, number } => self.take_have(from, view, number),
             Message::Has { view, number } => self.take_has(from, view, number),
+            Message::Capacity(capacity) => self.take_capacity(from, capacity),
             Message::Leave => self.take_leave(from),
             Message::WillWait { view, incarnation } => self.take_will_wait(from, view, incarnation),
             Message::YouWereFenced { incarnation } => self.take_you_were_fenced(from, incarnation),

@@ -2,6 +2,7 @@
 //!
 //! Written by [`format`](crate::format), which says what may change here. API values travel as JSON text.
 
+use crate::capacity::Capacity;
 use crate::config::CorosyncConf;
 use crate::fencing::wire::{Call, End};
 use crate::membership::exchange::Known;
@@ -47,6 +48,8 @@ pub enum Message {
     CorosyncConf(Box<CorosyncConf>),
     /// While this life of yours is away, what it left running is not touched.
     WillWait { view: ViewId, incarnation: Incarnation },
+    /// To the coordinator: what my machine has to work with.
+    Capacity(Capacity),
     /// Use this fence device.
     FenceCall(Box<Call>),
     /// What came of a call.

@@ -64,6 +64,9 @@ const OPERATION_STEP: u64 = 1000;
 /// Host names in corosync.conf are looked up again this often.
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(30);
 
+/// The load of the machine is looked at this often.
+const LOAD_MS: u64 = 10_000;
+
 /// What the loop is told.
 pub enum Happened {
     Heard(Heard),
@@ -278,6 +281,7 @@ impl Shell {
     }
 
     fn serve(&mut self) -> anyhow::Result<i32> {
+        let mut load_at = 0;
         loop {
             let now = now();
             while let Some(run) = self.agents.due() {
@@ -296,7 +300,14 @@ impl Shell {
             if now.mono_ms >= self.link_watch.deadline() {
                 self.look_at_links(now.mono_ms);
             }
+            if now.mono_ms >= load_at {
+                load_at = now.mono_ms + LOAD_MS;
+                if let Some(code) = self.handle(Input::Load(sys::load())) {
+                    return Ok(code);
+                }
+            }
             let deadlines = [
+                Some(load_at),
                 Some(self.link_watch.deadline()),
                 self.machine.deadline(),
                 self.agents.deadline(),

@@ -138,7 +138,6 @@ impl Node {
         let wall_s = self.wall_s();
         let recheck = self.recheck_interval_ms();
         let frozen = self.frozen_resources();
-        let node_limit = Some(self.node_action_limit());
         let number = self.transitions + 1;
         self.name_instances(&mut transition);
         hold::stops(&mut transition, |action| self.is_under_way(action));
@@ -158,7 +157,8 @@ impl Node {
         }
         self.transitions = number;
         let actions = transition.actions.len();
-        dc.runner.insert(Runner::new(transition, number)).node_limit = node_limit;
+        dc.runner = Some(Runner::new(transition, number));
+        self.limit_actions();
         self.tell_of_transition(number, actions, false);
         self.fire_ready();
         self.end_transition();
@@ -170,12 +170,6 @@ impl Node {
             |(dc, node): (&Dc, _)| dc.flights.contains_key(&(node, flight_key(&action.task, &action.key)));
         matches!(action.task.as_str(), "start" | "promote")
             && self.dc.as_ref().zip(self.action_node(action)).is_some_and(flies)
-    }
-
-    /// `node-action-limit`; without it twice the cores of this node, as the others will have as many.
-    fn node_action_limit(&self) -> u32 {
-        let set = self.replica.held.cib.property("node-action-limit").and_then(|n| n.trim().parse().ok());
-        set.filter(|limit| *limit > 0).unwrap_or(2 * self.config.cores.max(1))
     }
 
     fn recheck_interval_ms(&self) -> u64 {

@@ -48,6 +48,9 @@ type Turn = (Reverse<i32>, usize);
 /// The actions of one node.
 #[derive(Debug, Default)]
 struct Lane {
+    node: String,
+    /// So many operations run there at once.
+    limit: Option<u32>,
     /// Those that wait for nothing but room, by [`Load`].
     free: [BTreeSet<Turn>; 3],
     operations: u32,
@@ -65,8 +68,6 @@ pub(crate) struct Runner {
     passing: Vec<usize>,
     flying: BTreeSet<usize>,
     pub aborted: Option<String>,
-    /// So many operations run on a node at once.
-    pub node_limit: Option<u32>,
 }
 
 impl Runner {
@@ -93,21 +94,19 @@ impl Runner {
                 steps[i].missing += 1;
             }
         }
-        let lanes = nodes.values().map(|_| Lane::default()).collect();
+        let mut lanes: Vec<Lane> = nodes.values().map(|_| Lane::default()).collect();
+        for (node, lane) in nodes {
+            node.unwrap_or_default().clone_into(&mut lanes[lane].node);
+        }
         let (passing, flying) = (Vec::new(), BTreeSet::new());
-        let mut runner = Runner {
-            transition,
-            number,
-            steps,
-            index,
-            lanes,
-            passing,
-            flying,
-            aborted: None,
-            node_limit: None,
-        };
+        let mut runner = Runner { transition, number, steps, index, lanes, passing, flying, aborted: None };
         (0..runner.steps.len()).for_each(|i| runner.offer(i));
         runner
+    }
+
+    /// From now on so many operations run at once on the node of each name.
+    pub fn limit(&mut self, of: impl Fn(&str) -> u32) {
+        self.lanes.iter_mut().for_each(|lane| lane.limit = Some(of(&lane.node)));
     }
 
     fn turn(&self, i: usize) -> Turn {
@@ -180,7 +179,7 @@ impl Runner {
         for lane in &self.lanes {
             let free =
                 |load: Load| lane.free[load as usize].iter().copied().take_while(|t| t.0.0 >= at_least);
-            let operations = room(self.node_limit, lane.operations);
+            let operations = room(lane.limit, lane.operations);
             let migrations = room(self.transition.migration_limit, lane.migrations).min(operations);
             let mut here: Vec<Turn> = free(Load::Operation).take(operations).collect();
             here.extend(free(Load::Migration).take(migrations));

@@ -254,6 +254,7 @@ impl Node {
         self.tell_stored_meanwhile();
         self.resend_own_part();
         self.catch_up_on_arrivals(was.as_ref());
+        self.tell_capacity();
         self.clients_view_began();
         self.fencing_view_began();
         self.ask_for_corosync_confs_again();
