@@ -237,7 +237,11 @@ impl Node {
         if intent.interval_ms > 0 && self.is_asked_for(job) {
             self.drop_recurring(&intent.resource.id, &intent.key);
         }
-        if intent.recorded {
+        // It has waited behind another order, whose result stands there now.
+        let there = self.local.part.resources.get(&intent.resource.id).and_then(|h| h.ops.get(&name));
+        let is_overwritten =
+            job.before.as_ref().is_some_and(OpRecord::is_pending) && !there.is_some_and(OpRecord::is_pending);
+        if intent.recorded && !is_overwritten {
             match &job.before {
                 Some(before) => {
                     self.local.part.record(&intent.resource, before.clone(), false);

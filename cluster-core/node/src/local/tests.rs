@@ -189,3 +189,14 @@ fn who_is_asked_to_leave_again_does_not_begin_anew() {
     one.pass(100);
     assert!(one.asked.is_some() && one.node.cib().to_xml().contains("name=\"shutdown\""));
 }
+
+#[test]
+fn an_order_that_comes_to_nothing_leaves_the_result_of_the_one_before() {
+    let mut one = One::new(CONFIGURATION);
+    one.plan(vec![action(1, "monitor", "a", "")]);
+    one.plan(vec![action(1, "start", "a", "")]);
+    assert_eq!(one.ends(7).task, "monitor");
+    let start = one.executes.pop().unwrap();
+    one.ended(start.id, OpStatus::NotExecuted, 1);
+    assert_eq!(one.history("a_last_0").unwrap()["rc-code"], "7");
+}
