@@ -48,9 +48,18 @@ pub fn linked(hears: &Matrix, a: NodeId, b: NodeId) -> bool {
 }
 
 fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
-    let all: Vec<NodeId> = nodes.iter().copied().collect();
+    // Who hears all and is heard by all belongs to any group: mostly nobody is left to search among.
+    let has_all =
+        |node: &NodeId| mesh.hears.get(node).is_some_and(|row| nodes.difference(row).all(|n| n == node));
+    let mut doubtful: BTreeSet<NodeId> = BTreeSet::new();
+    for node in nodes.iter().filter(|node| !has_all(node)) {
+        doubtful.insert(*node);
+        doubtful.extend(nodes.difference(mesh.hears.get(node).unwrap_or(&BTreeSet::new())));
+    }
+    let (candidates, mut group): (Vec<NodeId>, Vec<NodeId>) =
+        nodes.iter().partition(|n| doubtful.contains(n));
     let mut search = Search { mesh, best: Vec::new(), best_rank: Rank::default(), steps: 0 };
-    search.extend(&mut Vec::new(), &all);
+    search.extend(&mut group, &candidates);
     search.best.into_iter().collect()
 }
 
@@ -86,22 +95,24 @@ impl Search<'_> {
         Rank { votes: self.votes(group), nodes: group.len(), established }
     }
 
-    /// What `group` can become at best when all of `candidates` join it.
-    fn bound(&self, group: &[NodeId], candidates: &[NodeId]) -> Rank {
-        let votes = self.votes(group) + self.votes(candidates);
-        Rank { votes, nodes: group.len() + candidates.len(), established: votes }
+    /// Whether `group` would be better than the best if all of `candidates` joined it.
+    fn may_win(&self, group: &[NodeId], candidates: &[NodeId]) -> bool {
+        let most = (self.votes(group) + self.votes(candidates), group.len() + candidates.len());
+        let best = (self.best_rank.votes, self.best_rank.nodes);
+        most > best || (most == best && self.rank(&[group, candidates].concat()) > self.best_rank)
     }
 
     /// Candidates come in ascending order, so the first group of a rank has the lowest numbers.
     fn extend(&mut self, group: &mut Vec<NodeId>, candidates: &[NodeId]) {
         self.steps += 1;
-        let rank = self.rank(group);
+        // A group that can grow is not the best.
+        let rank = if candidates.is_empty() { self.rank(group) } else { Rank::default() };
         if rank > self.best_rank {
             self.best_rank = rank;
             self.best = group.clone();
         }
         for (at, node) in candidates.iter().enumerate() {
-            if self.bound(group, &candidates[at..]) <= self.best_rank || self.steps > STEPS_MAX {
+            if !self.may_win(group, &candidates[at..]) || self.steps > STEPS_MAX {
                 return;
             }
             let linked = |n: &NodeId| linked(&self.mesh.hears, *node, *n);
