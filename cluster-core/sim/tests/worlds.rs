@@ -125,6 +125,7 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
         (5002, "the target of a migration had slept through the order"),
         (44250, "a process died between noting an operation as pending and keeping its job"),
         (15642, "a result crossed a refresh"),
+        (59816, "a lost node was taken out unfenced, because a refresh had erased what it ran"),
     ] {
         let report = run(seed, Plan::new(seed), false);
         assert!(report.failure.is_none(), "seed {seed} ({what}): {:#?}", report.failure);

@@ -71,6 +71,10 @@ impl Fencing {
         self.acts.iter().all(Act::concerns_nobody)
     }
 
+    pub fn has_failed(&self, target: &str) -> bool {
+        self.failures.contains_key(target)
+    }
+
     /// Different in every life of this node, so that no late answer meets another question.
     fn number(&mut self, incarnation: Incarnation) -> u64 {
         self.last_number += 1;

@@ -89,11 +89,11 @@ impl Node {
     }
 
     /// A node that was just stopped is a member for a moment yet: its end is awaited, so long as it
-    /// may take to miss it.
+    /// may take to miss it. So is the fencing of a lost one, unless that has failed already.
     fn ask_for_corosync_conf(&mut self, id: u64, corosync: CorosyncConf) {
         let stays = self.who_stays(&corosync);
-        let runs = stays.as_ref().is_some_and(|stays| stays.runs);
-        let patience = if runs { 2 * self.config.corosync.token_ms } else { PATIENCE_MS };
+        let soon = stays.as_ref().is_some_and(|stays| stays.runs || self.fencing.has_failed(&stays.name));
+        let patience = if soon { 2 * self.config.corosync.token_ms } else { PATIENCE_MS };
         let deadline = self.now.mono_ms + patience;
         self.corosync_confs.asked.insert(id, Asked { corosync: corosync.clone(), deadline });
         if stays.is_none() {

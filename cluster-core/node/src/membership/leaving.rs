@@ -1,12 +1,12 @@
 //! Nodes that a new corosync.conf leaves out: who may not go yet, and what is kept of those who went.
 
 use crate::config::CorosyncConf;
-use crate::replica::status::Part;
+use crate::replica::status::{OpRecord, Part};
 use crate::{Bug, Cib, Node, NodeId};
 
 /// A node that a corosync.conf does not list and that cannot go yet.
 pub(super) struct Stays {
-    name: String,
+    pub name: String,
     /// Otherwise it is lost, and what it had may run still.
     pub runs: bool,
 }
@@ -35,7 +35,8 @@ impl Node {
             return Some(stays(id, true));
         }
         let mut parts = self.replica.status.parts.iter();
-        let found = parts.find(|(id, part)| leaves(id) && is_lost(part)).filter(|_| self.replica.fences());
+        let found =
+            parts.find(|(id, part)| leaves(id) && self.is_lost(part)).filter(|_| self.replica.fences());
         found.map(|(id, _)| stays(id, false))
     }
 
@@ -53,15 +54,21 @@ impl Node {
         parts.retain(|id, _| self.is_known(*id));
         for (_, part) in parts.iter_mut().filter(|(id, _)| self.config.peer(**id).is_none()) {
             // With nothing that may run there it is as good as stopped, and nobody has to fence it.
-            part.expected &= is_lost(part);
+            part.expected &= self.is_lost(part);
         }
         self.replica.status.parts = parts;
     }
-}
 
-fn is_lost(part: &Part) -> bool {
-    let left = part.fenced || !(part.expected || part.away);
-    !left && part.resources.values().any(|history| history.shows_active())
+    /// Also where nobody knows what it has: a refresh has erased that, or it was not asked yet.
+    fn is_lost(&self, part: &Part) -> bool {
+        let cib = &self.replica.held.cib;
+        let is_known =
+            |id: &str| part.resources.get(id).is_some_and(|h| !h.ops.values().any(OpRecord::is_pending));
+        let all = cib.resources().into_iter().flat_map(|all| cib.descendants(all));
+        let mut ids = all.filter(|e| cib.name(*e) == "primitive").filter_map(|e| cib.attr(e, "id"));
+        let left = part.fenced || !(part.expected || part.away);
+        !left && (part.resources.values().any(|history| history.shows_active()) || !ids.all(is_known))
+    }
 }
 
 fn lists(cib: &Cib, id: NodeId) -> bool {
