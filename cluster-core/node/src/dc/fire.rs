@@ -9,7 +9,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Beyond an operation's own timeout: its way to the node and back, and the queue there.
-const GRACE_MS: u64 = 10_000;
+pub(super) const GRACE_MS: u64 = 10_000;
 /// A node that has nothing left to stop stays so long at most, for the sake of the others.
 const LEAVE_MS: u64 = 5_000;
 const TIMEOUT_DEFAULT_MS: u64 = 20_000;

@@ -1,7 +1,7 @@
 //! What an applied entry means for the coordinator's plans.
 
 use super::Flight;
-use super::fire::flight_key;
+use super::fire::{GRACE_MS, flight_key};
 use crate::fencing::word_of;
 use crate::replica::entry::{Entry, Outcome};
 use crate::replica::migration::ARRIVING;
@@ -192,6 +192,14 @@ impl Node {
             dc.flights.iter().filter(|(_, f)| now >= f.deadline).map(|(k, _)| k.clone()).collect();
         for key in overdue {
             let Some(dc) = &mut self.dc else { return };
+            // A plan does not see it, and would have another instance promoted beside it.
+            let part = self.replica.status.parts.get(&key.0);
+            let promotes = part
+                .is_some_and(|part| part.pending().any(|(_, op)| op.task == "promote" && op.key == key.1));
+            if let Some(flight) = dc.flights.get_mut(&key).filter(|_| promotes) {
+                flight.deadline = now + GRACE_MS;
+                continue;
+            }
             dc.flights.remove(&key);
             let text = format!("{} does not answer for {}", self.name(key.0), key.1);
             self.event("operation", text.clone(), json!({"node": self.name(key.0), "phase": "lost"}));

@@ -1,4 +1,4 @@
-//! A plan takes a resource that is being stopped, demoted or migrated for what it was before. Mostly it wants the
+//! A plan takes a resource that is being stopped, demoted, promoted or migrated for what it was. Mostly it wants the
 //! same again and awaits it. Where it does not, as when a move is taken back, it builds on something that is about
 //! to go: it would start the second of a group while the first is being stopped. Such a plan waits, and the end of
 //! that operation brings another one.
@@ -17,7 +17,7 @@ impl Node {
         };
         let flights =
             self.dc.iter().flat_map(|dc| &dc.flights).filter(|(key, flight)| match flight.task.as_str() {
-                "stop" | "demote" | "migrate_from" => !is_planned(key),
+                "stop" | "demote" | "promote" | "migrate_from" => !is_planned(key),
                 // The same key does not say that a migration has the same target.
                 "migrate_to" => true,
                 _ => false,

@@ -14,7 +14,7 @@ const AWAY: &str = "#away";
 pub enum Reader {
     /// Everything as it is.
     Tools,
-    /// A stop, demote or reload under way has not happened yet: the scheduler sees what was known
+    /// A stop, demote, reload or promotion under way has not happened yet: the scheduler sees what was known
     /// before, plans it again (and it is adopted), and lets everything that depends on it wait.
     /// Taken for done, or for unknown, it would let the resource start elsewhere.
     Scheduler,
@@ -30,8 +30,11 @@ pub fn status(cib: &mut Cib, status: &Status, names: &BTreeMap<NodeId, String>, 
     status.tickets.render(cib, root);
 }
 
-fn as_read(op: &OpRecord, reader: Reader) -> &OpRecord {
-    let stays = op.is_pending() && (matches!(op.task.as_str(), "stop" | "demote") || is_reload(&op.task));
+fn as_read<'a>(op: &'a OpRecord, part: &Part, reader: Reader) -> &'a OpRecord {
+    // On a lost node it may have happened.
+    let promotes = op.task == "promote" && part.member;
+    let stays =
+        op.is_pending() && (matches!(op.task.as_str(), "stop" | "demote") || is_reload(&op.task) || promotes);
     match &op.previous {
         Some(previous) if stays && reader == Reader::Scheduler => previous,
         _ => op,
@@ -65,7 +68,11 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, part: &Part, halves: H
         cib.set_attr(lrm, "id", &unknown);
         let resources = cib.append(lrm, "lrm_resources");
         for (rsc, history) in &part.resources {
-            lrm_resource(cib, resources, rsc, &halves.history(name, part, rsc, history), name, halves.reader);
+            let history = halves.history(name, part, rsc, history);
+            let resource = lrm_resource(cib, resources, rsc, &history);
+            for (slot, op) in &history.ops {
+                lrm_rsc_op(cib, resource, &format!("{rsc}_{slot}"), as_read(op, part, halves.reader), name);
+            }
         }
     }
     if !attributes.is_empty() {
@@ -89,7 +96,7 @@ fn id_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.')
 }
 
-fn lrm_resource(cib: &mut Cib, parent: Element, id: &str, history: &History, node: &str, reader: Reader) {
+fn lrm_resource(cib: &mut Cib, parent: Element, id: &str, history: &History) -> Element {
     let e = cib.append(parent, "lrm_resource");
     cib.set_attr(e, "id", id);
     cib.set_attr(e, "class", &history.class);
@@ -100,9 +107,7 @@ fn lrm_resource(cib: &mut Cib, parent: Element, id: &str, history: &History, nod
     if let Some(since) = history.shutdown_lock {
         cib.set_attr(e, "shutdown-lock", &since.to_string());
     }
-    for (slot, op) in &history.ops {
-        lrm_rsc_op(cib, e, &format!("{id}_{slot}"), as_read(op, reader), node);
-    }
+    e
 }
 
 fn lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &str) {

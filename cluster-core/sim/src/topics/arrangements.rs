@@ -4,7 +4,7 @@
 
 use super::Topic;
 use crate::checks::Checks;
-use crate::machine::Machine;
+use crate::machine::{Machine, Running};
 use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::world::World;
@@ -26,6 +26,22 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if !rng.percent(30) {
         return;
     }
+    add(plan);
+    let constraints = [
+        format!("<rsc_order id=\"k1\" first=\"{CLONE}-c\" then=\"g\"/>"),
+        format!("<rsc_order id=\"k2\" first=\"{PROMOTABLE}-c\" first-action=\"promote\" then=\"g\"/>"),
+        format!(
+            "<rsc_colocation id=\"k3\" rsc=\"g\" with-rsc=\"{PROMOTABLE}-c\" with-rsc-role=\"Promoted\" score=\"INFINITY\"/>"
+        ),
+        "<rsc_order id=\"k4\" first=\"g\" then=\"r1\"/>".to_owned(),
+        "<rsc_colocation id=\"k5\" rsc=\"r2\" with-rsc=\"g\" score=\"-20\"/>".to_owned(),
+    ];
+    plan.constraints.extend(constraints.iter().filter(|_| rng.percent(30)).map(String::as_str));
+    plan.act(1, "resources in groups and clones", |_| {});
+}
+
+/// Without constraints.
+pub fn add(plan: &mut Plan) {
     let members: String = GROUP.iter().map(|id| primitive(id, "")).collect();
     let clone = |id: &str, meta: &str, operations: &str| {
         let primitive = primitive(id, operations);
@@ -48,17 +64,6 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         clone(CLONE, "", ""),
         clone(PROMOTABLE, &(meta("promotable") + &meta("notify")), &roles)
     );
-    let constraints = [
-        format!("<rsc_order id=\"k1\" first=\"{CLONE}-c\" then=\"g\"/>"),
-        format!("<rsc_order id=\"k2\" first=\"{PROMOTABLE}-c\" first-action=\"promote\" then=\"g\"/>"),
-        format!(
-            "<rsc_colocation id=\"k3\" rsc=\"g\" with-rsc=\"{PROMOTABLE}-c\" with-rsc-role=\"Promoted\" score=\"INFINITY\"/>"
-        ),
-        "<rsc_order id=\"k4\" first=\"g\" then=\"r1\"/>".to_owned(),
-        "<rsc_colocation id=\"k5\" rsc=\"r2\" with-rsc=\"g\" score=\"-20\"/>".to_owned(),
-    ];
-    plan.constraints.extend(constraints.iter().filter(|_| rng.percent(30)).map(String::as_str));
-    plan.act(1, "resources in groups and clones", |_| {});
 }
 
 fn primitive(id: &str, operations: &str) -> String {
@@ -98,6 +103,12 @@ pub fn executes(world: &mut World, m: usize, operation: &Operation) {
         if let Some(other) = wrong {
             let text = format!("S10: {task} {rsc} on n{} out of the order of its group: {other}", m + 1);
             Checks::fail(world, text);
+        }
+    }
+    if (rsc, task) == (GROUP[0], "start") && world.plan.constraints.contains("first-action=\"promote\"") {
+        let promotes = |run: &Running| run.operation.task == "promote";
+        if world.machines[m].running.values().any(promotes) {
+            Checks::fail(world, format!("S10: start {rsc} on n{} before the promotion has ended", m + 1));
         }
     }
     if rsc == PROMOTABLE && task == "promote" {

@@ -34,7 +34,11 @@ impl World {
         }
         arrangements::executes(self, m, &operation);
         if operation.interval_ms == 0 {
-            self.say(m, || format!("EXEC {task} {rsc}"));
+            let of = |what: &str| operation.params.get(&format!("CRM_meta_notify_{what}"));
+            self.say(m, || match of("type").zip(of("operation")) {
+                Some((when, what)) => format!("EXEC {task} {rsc} {when}-{what}"),
+                None => format!("EXEC {task} {rsc}"),
+            });
         }
         let mut delay = match task.as_str() {
             "start" => self.rng.between(5, 200),
@@ -44,6 +48,12 @@ impl World {
         };
         if task == "start" && self.rng.percent(5) {
             delay = 3000;
+        }
+        if let Some(at) =
+            self.slow_agents.iter().position(|(slow, _)| *slow == task && operation.interval_ms == 0)
+        {
+            delay = self.slow_agents.remove(at).1;
+            self.checks.fault_at(self.now, delay);
         }
         let wrong = self.agent_faults.iter().position(|(at, fault)| {
             *at == m
@@ -135,6 +145,15 @@ impl World {
         self.after(0, Event::Result { m, boot, id });
         if let Some(operation) = operation {
             arrangements::after(self, m, &operation);
+        }
+    }
+
+    pub(super) fn cancel(&mut self, m: usize, id: OperationId) {
+        let machine = &mut self.machines[m];
+        if machine.running.remove(&id).is_some() {
+            let (status, exit_reason, boot) = (OpStatus::Cancelled, String::new(), machine.boot);
+            machine.unreported.push(Executed { id, status, rc: 1, exit_reason, exec_ms: 0, queue_ms: 0 });
+            self.after(1, Event::Result { m, boot, id });
         }
     }
 

@@ -129,6 +129,8 @@ pub struct World {
     pub slow_schedules: bool,
     /// Operations that go wrong next, by machine.
     pub agent_faults: Vec<(usize, Fault)>,
+    /// The next operation of that kind takes so long, wherever it is.
+    pub slow_agents: Vec<(&'static str, u64)>,
     /// Every document that lost a merge, as text.
     pub kept: Vec<String>,
     pub end_of_faults: bool,
@@ -162,6 +164,7 @@ impl World {
             fence_mode: FenceMode::Works,
             slow_schedules: false,
             agent_faults: Vec::new(),
+            slow_agents: Vec::new(),
             kept: Vec::new(),
             end_of_faults: false,
             sent_bytes: 0,

@@ -194,7 +194,7 @@ impl World {
                 }
             }
             Output::Execute(operation) => self.execute(m, *operation),
-            Output::Cancel(_) => {}
+            Output::Cancel(id) => self.cancel(m, id),
             Output::Fence(request) => self.fence(m, *request),
             Output::Remember { key, value } => {
                 let remembered = &mut self.machines[m].remembered;

@@ -3,6 +3,7 @@
 //! Each world keeps its promise; in a debug build a mistake that was made once is made again, and the same
 //! worlds notice it.
 
+mod agents;
 mod fencing;
 mod pairs;
 mod requests;
