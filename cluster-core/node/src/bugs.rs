@@ -2,7 +2,7 @@
 //!
 //! Any debug build can have them, so that the tests need no build of their own; a release build cannot.
 
-use crate::{Config, Node};
+use crate::{Cib, Config, Node};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
@@ -83,6 +83,43 @@ pub enum Bug {
     AnswersForTicketsAtOnce,
     /// Tickets end with the processes that know them.
     ForgetsTickets,
+    /// `last_man_standing` has no effect.
+    NeverCountsAnew,
+    /// A monitor that has ended is still kept for the next process.
+    KeepsMonitors,
+    /// Whatever is forgotten while a transition runs is taken for its own work.
+    OverlooksRefreshes,
+    /// An agent that is told of a node that is lost meanwhile is awaited.
+    AwaitsVainNotifications,
+    /// What is to be deleted is not stopped before.
+    DeletesWhatRuns,
+    /// A node leaves while the agents of the others are being told of it.
+    LeavesAmidNotifications,
+    /// Nobody plans when a `failure-timeout` ends.
+    SleepsThroughExpiry,
+    /// The history does not say what a reload can change.
+    NeverReloads,
+    /// A failed migration raises the fail count.
+    CountsFailedMigrations,
+    /// The history of a migration names no nodes.
+    HidesWhereMigrationsGo,
+    /// An operation under way has the call-id 0.
+    PendingIsOldest,
+}
+
+impl Bug {
+    /// Those that are mistakes in writing it.
+    pub(crate) fn spoil_history(self, cib: &mut Cib) {
+        for op in cib.descendants(cib.root()).collect::<Vec<_>>() {
+            match self {
+                Bug::PendingIsOldest if cib.attr(op, "call-id") == Some("-1") => {
+                    cib.set_attr(op, "call-id", "0")
+                }
+                Bug::HidesWhereMigrationsGo => _ = cib.remove_attr(op, "migrate_target"),
+                _ => {}
+            }
+        }
+    }
 }
 
 impl Config {

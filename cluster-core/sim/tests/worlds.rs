@@ -320,4 +320,24 @@ mod bugs {
     fn not_waiting_for_all_is_noticed() {
         must_notice(Bug::IgnoresWaitForAll, "wait_for_all", 4);
     }
+
+    #[test]
+    fn a_last_man_who_does_not_stand_is_noticed() {
+        must_notice(Bug::NeverCountsAnew, "last_man_standing", 1);
+    }
+
+    #[test]
+    fn the_ghost_of_a_monitor_is_noticed() {
+        must_notice(Bug::KeepsMonitors, "S13", 1);
+    }
+
+    #[test]
+    fn a_lost_refresh_is_noticed() {
+        must_notice(Bug::OverlooksRefreshes, "L2", 1);
+    }
+
+    #[test]
+    fn a_history_without_the_ends_of_a_migration_is_noticed() {
+        must_notice(Bug::HidesWhereMigrationsGo, "guest", 1);
+    }
 }

@@ -148,7 +148,7 @@ impl Node {
         let Some(dc) = &mut self.dc else { return false };
         let busy = dc.runner.as_ref().is_some_and(|runner| runner.flying() > 0);
         let until = *dc.leave_at.get_or_insert(now + LEAVE_MS);
-        if busy && now < until {
+        if busy && now < until && !self.config.has_bug(Bug::LeavesAmidNotifications) {
             return true;
         }
         dc.leave_at = None;

@@ -14,6 +14,11 @@ impl Node {
         if !self.is_dc() {
             return;
         }
+        let overlooks =
+            self.has_bug(Bug::OverlooksRefreshes) && matches!(entry, Entry::Forget { slot: None, .. });
+        if overlooks && self.dc.as_ref().is_some_and(|dc| dc.runner.is_some() && !dc.own.contains(&number)) {
+            return;
+        }
         if self.dc.as_mut().is_some_and(|dc| dc.own.remove(&number)) {
             self.touch_plan();
             self.look_at_what_is_free(entry);
@@ -159,8 +164,9 @@ impl Node {
     /// fail-count and last-failure, as Pacemaker's controller writes them.
     fn count_failure(&mut self, outcome: &Outcome) {
         let record = &outcome.record;
-        let counts =
-            record.interval_ms > 0 || matches!(record.task.as_str(), "start" | "stop" | "promote" | "demote");
+        let counts = record.interval_ms > 0
+            || matches!(record.task.as_str(), "start" | "stop" | "promote" | "demote")
+            || self.has_bug(Bug::CountsFailedMigrations);
         if !counts || !outcome.recorded || record.status == 1 {
             return;
         }

@@ -5,7 +5,7 @@ use super::runner::Runner;
 use super::{Dc, Requested, hold};
 use crate::replica::picture::Picture;
 use crate::replica::render::Reader;
-use crate::{Node, Output};
+use crate::{Bug, Node, Output};
 use rhapsody_transition::{Action, Transition};
 use serde_json::json;
 
@@ -85,6 +85,7 @@ impl Node {
         self.show_members(&mut picture.configuration);
         self.stop_removals(&mut picture.configuration);
         self.allow_panic(&mut picture.configuration);
+        picture.bug = self.config.bug;
         picture
     }
 
@@ -145,7 +146,7 @@ impl Node {
         let Some(dc) = &mut self.dc else { return };
         dc.frozen = frozen;
         dc.unplanned = unplanned;
-        let at = transition.recheck_at.map(|at| {
+        let at = transition.recheck_at.filter(|_| !self.config.has_bug(Bug::SleepsThroughExpiry)).map(|at| {
             let ahead = u64::try_from(at - wall_s).unwrap_or(0).max(1).saturating_mul(1000);
             now + ahead
         });

@@ -2,7 +2,7 @@
 //! still says how they stop. That is no change of the configuration: if he does not come to its end, nothing
 //! is left of it.
 
-use crate::{Cib, Node};
+use crate::{Bug, Cib, Node};
 use rhapsody_cib::nvpair;
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ impl Removals {
 impl Node {
     /// Whoever removes them says so again and again, for as long as it takes.
     pub(crate) fn keep_stopped(&mut self, resources: Vec<String>, for_ms: u64) {
-        let until = self.now.mono_ms + for_ms;
+        let until = self.now.mono_ms + if self.has_bug(Bug::DeletesWhatRuns) { 0 } else { for_ms };
         let Some(dc) = &mut self.dc else { return };
         let mut new = false;
         for resource in resources {

@@ -2,14 +2,14 @@
 //! cluster can lose one node after the other.
 
 use crate::replica::entry::Entry;
-use crate::{Node, NodeId, quorum};
+use crate::{Bug, Node, NodeId, quorum};
 use serde_json::json;
 use std::collections::BTreeSet;
 
 impl Node {
     /// When the votes are to be counted anew; `None`: there is nothing to give up.
     pub(crate) fn standing_deadline(&self) -> Option<u64> {
-        let view = self.view().filter(|view| view.dc == self.me())?;
+        let view = self.view().filter(|view| view.dc == self.me() && !self.has_bug(Bug::NeverCountsAnew))?;
         let due = !self.membership.quorum_lost && quorum::stands(&self.config, &view.quorum);
         due.then(|| self.membership.installed_at + self.config.corosync.quorum.window_ms())
     }

@@ -2,7 +2,7 @@
 
 use crate::replica::entry::Intent;
 use crate::replica::status::{Listed, is_reload};
-use crate::{Agent, Node};
+use crate::{Agent, Bug, Node};
 use rhapsody_cib::digest;
 use rhapsody_transition::ActionResource;
 
@@ -37,7 +37,7 @@ impl Node {
         let restart = agent
             .fixed
             .as_ref()
-            .filter(|_| compared)
+            .filter(|_| compared && !self.has_bug(Bug::NeverReloads))
             .map(|fixed| Listed { names: list(fixed), digest: digest_of(&|name| fixed.contains(name)) });
         let secret = &agent.secret;
         let secure = (!secret.is_empty())

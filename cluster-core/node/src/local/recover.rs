@@ -263,7 +263,7 @@ impl Node {
         let parts = &self.replica.status.parts;
         let lost = |id: &NodeId| !view.members.contains_key(id) && parts.get(id).is_some_and(|p| p.expected);
         let gone: Vec<String> = was.members.keys().filter(|id| lost(id)).map(|id| self.name(*id)).collect();
-        if gone.is_empty() {
+        if gone.is_empty() || self.has_bug(Bug::AwaitsVainNotifications) {
             return;
         }
         let is_vain = |job: &Job| {

@@ -3,7 +3,7 @@
 use super::{Job, Purpose};
 use crate::replica::entry::{Entry, Intent, Outcome};
 use crate::replica::status::slot;
-use crate::{Executed, Node, OpStatus, Output};
+use crate::{Bug, Executed, Node, OpStatus, Output};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -25,7 +25,7 @@ impl Node {
 
     pub(crate) fn drop_recurring(&mut self, resource: &str, key: &str) {
         let key = (resource.to_owned(), key.to_owned());
-        if self.local.recurring.remove(&key).is_some() {
+        if self.local.recurring.remove(&key).is_some() && !self.has_bug(Bug::KeepsMonitors) {
             self.put(Output::Remember { key: format!("recurring/{}/{}", key.0, key.1), value: None });
         }
     }

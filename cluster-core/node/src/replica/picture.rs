@@ -3,7 +3,7 @@
 
 use super::render::{self, Reader};
 use super::status::Status;
-use crate::{Cib, Node, NodeId};
+use crate::{Bug, Cib, Node, NodeId};
 use std::collections::BTreeMap;
 
 /// What the whole CIB is made of: configuration, status, and the attributes of the root that tools
@@ -19,6 +19,7 @@ pub struct Picture {
     pub(crate) quorate: bool,
     pub(crate) dc: Option<NodeId>,
     pub(crate) reader: Reader,
+    pub(crate) bug: Option<Bug>,
 }
 
 impl Picture {
@@ -31,6 +32,9 @@ impl Picture {
     pub fn write(self) -> Cib {
         let mut cib = self.configuration;
         render::status(&mut cib, &self.status, &self.names, self.reader);
+        if let Some(bug) = self.bug {
+            bug.spoil_history(&mut cib);
+        }
         let mut version = cib.version();
         version.num_updates = self.updates;
         cib.set_version(version);
@@ -58,6 +62,7 @@ impl Node {
             quorate: self.quorate(),
             dc: self.view().map(|view| view.dc),
             reader,
+            bug: None,
         }
     }
 

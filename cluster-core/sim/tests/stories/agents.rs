@@ -1,7 +1,9 @@
 //! What agents are asked to do, and when.
 
 use crate::*;
-use rhapsody_sim::topics::{arrangements, attribute};
+use rhapsody_cib::{Cib, Element, nvpair};
+use rhapsody_node::{Agent, Input};
+use rhapsody_sim::topics::{arrangements, attribute, migration};
 
 /// With a group, and a database that is promoted on n1.
 fn arranged(seed: u64, bug: Option<Bug>) -> Plan {
@@ -36,6 +38,168 @@ fn what_follows_a_slow_promotion_awaits_it_also_under_a_new_coordinator() {
         let (starts, told) = (times("EXEC start g1"), times("post-promote"));
         let is_right =
             starts.len() == 1 && starts[0] > 18.0 && told.len() == 2 && times("EXEC promote").len() == 1;
-        must(&report, is_right, "one promotion, its notification, then the group").unwrap();
+        must(&report, is_right, &format!("one promotion, told at {told:?}, then the group at {starts:?}"))
+            .unwrap();
+    }
+}
+
+fn element(cib: &Cib, id: &str) -> Element {
+    cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(id)).unwrap()
+}
+
+/// A probe has once found it promoted there.
+#[test]
+fn an_instance_that_is_being_started_does_not_look_promoted() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = arranged(seed, bug);
+        plan.act(10_000, "refresh", |world| {
+            world.request(0, Request::Refresh { resource: None, node: None, strict: false });
+        });
+        plan.act(12_000, "standby", |world| standby(world, 0, true));
+        plan.act(19_000, "no more the favourite", |world| {
+            world.change(0, |cib| {
+                let location = element(cib, "p");
+                cib.set_attr(location, "score", "-5");
+            });
+        });
+        plan.act(20_000, "unstandby", |world| {
+            world.slow_agents = vec![("start", 4000); 4];
+            standby(world, 0, false);
+        });
+        plan.act(21_000, "another plan", |world| restart(world, 2));
+        let report = run(seed, plan, true);
+        must(&report, after(&report, 20.0, "demote").is_empty(), "nobody is demoted")
+    }
+    hold(world, Bug::PendingIsOldest);
+}
+
+#[test]
+fn a_notification_about_a_dead_partner_holds_up_no_promotion() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = arranged(seed, bug);
+        plan.act(12_000, "agents hang on the news", |world| {
+            world.slow_agents = vec![("notify", 15_000); 3];
+            standby(world, 2, true);
+        });
+        plan.act(12_500, "the promoted one dies", |world| world.power_off(0, "crash"));
+        let report = run(seed, plan, true);
+        must(&report, after(&report, 12.0, "EXEC promote").first().is_some_and(|at| *at < 20.0), "soon")
+    }
+    hold(world, Bug::AwaitsVainNotifications);
+}
+
+#[test]
+fn agents_are_told_once_when_the_promoted_node_is_stopped() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = arranged(seed, bug);
+        plan.act(12_000, "stop", |world| {
+            world.slow_agents.push(("promote", 500));
+            world.request(0, Request::Stop);
+        });
+        let report = run(seed, plan, true);
+        let news = ["pre-demote", "post-demote", "pre-stop", "post-stop", "pre-promote", "post-promote"];
+        let times = news.map(|news| after(&report, 12.0, &format!("notify database {news}")).len());
+        must(&report, times == [3, 3, 3, 2, 2, 2], &format!("once for each instance: {times:?}"))
+    }
+    hold(world, Bug::LeavesAmidNotifications);
+}
+
+/// As `resource delete` does it. The order of the group is checked in every world.
+#[test]
+fn what_is_deleted_is_stopped_in_order_first() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = arranged(seed, bug);
+        let ids = ["g", "database-c"];
+        plan.act(12_000, "stop", move |world| {
+            world.request(1, Request::KeepStopped { resources: ids.map(str::to_owned).into(), for_ms: 5000 });
+        });
+        plan.act(14_000, "delete", move |world| {
+            // Nobody expects them to run in the end.
+            world.plan.more_resources.clear();
+            world.change(1, |cib| {
+                for id in ["p", ids[0], ids[1]] {
+                    let found = element(cib, id);
+                    cib.remove(found);
+                }
+            });
+        });
+        let report = run(seed, plan, true);
+        let times =
+            ["EXEC demote", "post-demote", "EXEC stop g"].map(|words| after(&report, 12.0, words).len());
+        must(&report, times == [1, 3, 3], "demoted with notifications")
+    }
+    hold(world, Bug::DeletesWhatRuns);
+}
+
+#[test]
+fn what_has_failed_is_tried_again_when_its_failure_timeout_ends() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { resources: Vec::new(), ..quiet(seed, 3, Rack::default(), bug) };
+        plan.add_resource("shy", ("failure-timeout", "5s"), "n2");
+        plan.act(6000, "standby", |world| standby(world, 1, true));
+        plan.act(10_000 + 25 * seed, "its start fails", |world| {
+            world.agent_faults.push((1, Fault::AgentFailed));
+            standby(world, 1, false);
+        });
+        let report = run(seed, plan, true);
+        let is_back = |(at, node): &(f64, &str)| *node == "n2" && (15.0..19.0).contains(at);
+        must(&report, seen(&report, "EXEC start shy").iter().any(is_back), "it is back in time")
+    }
+    hold(world, Bug::SleepsThroughExpiry);
+}
+
+#[test]
+fn a_reloadable_parameter_restarts_nothing() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.act(61, "the agent says that it can", |world| {
+            let agent = Agent {
+                name: "ocf:heartbeat:Dummy".into(),
+                fixed: Some(vec!["state".into()]),
+                secret: vec![],
+            };
+            (0..3).for_each(|m| world.drive(m, Input::Agent(agent.clone())));
+        });
+        for (at, name) in [(8000, "state"), (14_000, "colour")] {
+            plan.act(at, "update", move |world| {
+                world.change(0, |cib| {
+                    let resource = element(cib, "r1");
+                    let block = nvpair::block_mut(cib, resource, "instance_attributes");
+                    nvpair::set(cib, block, name, "new");
+                });
+            });
+        }
+        let report = run(seed, plan, true);
+        let times = ["EXEC stop r1", "EXEC reload-agent r1"].map(|words| after(&report, 8.0, words).len());
+        must(&report, times == [1, 1], "one restart, one reload")
+    }
+    hold(world, Bug::NeverReloads);
+}
+
+/// One in four fails.
+#[test]
+fn a_failed_migration_raises_no_fail_count() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        migration::add_guest(&mut plan);
+        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
+    }
+    hold(world, Bug::CountsFailedMigrations);
+}
+
+#[test]
+fn without_quorum_each_policy_does_what_it_says() {
+    for (policy, want) in
+        [("stop", [1, 1, 0]), ("demote", [1, 0, 0]), ("freeze", [0, 0, 0]), ("ignore", [0, 0, 1])]
+    {
+        let mut plan = Plan { policy, fencing: false, ..arranged(1, None) };
+        plan.add_resource("far", ("priority", "0"), "n3");
+        plan.act(12_000, "two die", |world| (1..3).for_each(|m| world.power_off(m, "crash")));
+        let report = run(1, plan, true);
+        let times = ["EXEC demote", "EXEC stop database", "EXEC start far"]
+            .map(|words| after(&report, 12.0, words).len());
+        must(&report, times == want, &format!("{policy}: {times:?}")).unwrap();
     }
 }
