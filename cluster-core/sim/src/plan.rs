@@ -105,8 +105,13 @@ const KINDS: [Fault; 26] = [
 impl Plan {
     /// The world of a seed: what [`Plan::first`] draws, and what the topics add.
     pub fn new(seed: u64) -> Plan {
+        Plan::with_topics(seed, usize::MAX)
+    }
+
+    /// As it was drawn when there were only so many.
+    pub fn with_topics(seed: u64, topics: usize) -> Plan {
         let mut plan = Plan::first(seed);
-        crate::topics::draw(&mut plan, seed);
+        crate::topics::draw(&mut plan, seed, topics);
         plan
     }
 

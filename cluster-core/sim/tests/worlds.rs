@@ -98,7 +98,7 @@ fn worlds_that_once_failed_keep_the_promises() {
     }
 }
 
-/// Likewise, with all topics.
+/// Likewise, with the topics that there were.
 #[test]
 fn worlds_with_topics_that_once_failed_keep_the_promises() {
     for (seed, what) in [
@@ -127,7 +127,7 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
         (15642, "a result crossed a refresh"),
         (59816, "a lost node was taken out unfenced, because a refresh had erased what it ran"),
     ] {
-        let report = run(seed, Plan::new(seed), false);
+        let report = run(seed, Plan::with_topics(seed, 14), false);
         assert!(report.failure.is_none(), "seed {seed} ({what}): {:#?}", report.failure);
     }
 }

@@ -63,15 +63,18 @@ impl Checks {
         }
     }
 
-    /// Nothing was ever wrong with a fence device, nor with who was held for off.
+    /// Of a pair no half can have acknowledged anything beside the other.
     fn fences_in_time(world: &World) -> bool {
-        use crate::tally::Fault::{FenceFailed, FenceHung, FenceLied, FenceSlow};
-        let wrong = [FenceFailed, FenceHung, FenceLied, FenceSlow].iter().any(|f| world.tally.of(*f) > 0);
+        use crate::tally::Fault::{FenceFailed, FenceHung, FenceSlow};
+        let wrong = [FenceFailed, FenceHung, FenceSlow].iter().any(|f| world.tally.of(*f) > 0);
         let devices = &world.plan.rack.devices;
-        let sound = devices.iter().all(|d| d.only_from.is_none() && d.late_ms == 0 && !d.disabled);
-        // Who is away for an upgrade is not fenced, and may come back where it does not hear the other.
+        let sound =
+            devices.iter().all(|d| d.only_from.is_none() && d.late_ms == 0 && !d.disabled && !d.broken);
         let was_away = world.machines.iter().any(|machine| machine.speaks != rhapsody_node::format::SPEAKS);
-        world.plan.fencing && world.plan.nodes == 2 && !was_away && sound && !wrong && !world.checks.has_lied
+        // Who begins without having seen the other depends on fencing it at once.
+        let waits = world.checks.waits && !world.checks.ignore;
+        let is_pair = world.plan.fencing && world.plan.nodes == 2;
+        is_pair && !world.checks.has_lied && (waits || (!was_away && sound && !wrong))
     }
 
     /// After everything has settled: what was acknowledged is there.

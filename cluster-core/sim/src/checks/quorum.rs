@@ -59,13 +59,21 @@ impl Checks {
         // Who just got a shorter token has heard the others in time by the longer one.
         let shortened = now < world.checks.reconfigured_at + world.checks.token_ms;
         let unaware = world.checks.unaware_at[m].is_some_and(|at| now <= at + token + 20);
-        if now < paused + grace || unaware || shortened || world.checks.two_node || world.checks.shrinks {
+        if now < paused + grace || unaware || shortened {
             return;
         }
         let heard = machine.heard.iter().filter(|(_, at)| now.saturating_sub(**at) <= token + 20);
         let heard: Vec<usize> = heard.map(|(peer, _)| *peer).chain([m]).collect();
         let quorate = process.node.is_quorate();
-        if quorate && !Self::is_majority(world, m, &heard) {
+        // Where fewer than half are enough, that is for a view to say: it has none with those who are gone.
+        if world.checks.two_node || world.checks.shrinks {
+            let view = process.node.belief().view.filter(|_| quorate && now > paused + 3 * token);
+            let is_gone =
+                |id: &u32| machine.heard.get(&(*id as usize - 1)).is_some_and(|at| now > at + 3 * token);
+            if let Some(gone) = view.and_then(|view| view.members.into_keys().find(is_gone)) {
+                Self::fail(world, format!("S2: n{} counts the vote of n{gone}, who is long silent", m + 1));
+            }
+        } else if quorate && !Self::is_majority(world, m, &heard) {
             let peers = heard.len() - 1;
             Self::fail(world, format!("S2: n{} believes in a quorum and hears {peers} peers", m + 1));
         }

@@ -7,6 +7,7 @@
 
 pub mod arrangements;
 mod by_hand;
+mod cleanups;
 mod clocks;
 mod configuration;
 mod devices;
@@ -17,8 +18,11 @@ mod mid_sentence;
 pub mod migration;
 mod nodes;
 mod operators;
+mod racks;
 pub mod resources;
+mod slow_agents;
 mod upgrades;
+mod votes;
 
 pub use operators::set as attribute;
 
@@ -35,7 +39,8 @@ pub struct Topic {
     pub repair: fn(&mut World),
 }
 
-/// In this order: the first changes how many nodes there are.
+/// In this order: the first changes how many nodes there are, and worlds that once failed are known by how many
+/// there were. So a new one goes to the end.
 const ALL: &[(&str, Topic)] = &[
     ("configuration", configuration::TOPIC),
     ("operators", operators::TOPIC),
@@ -51,10 +56,15 @@ const ALL: &[(&str, Topic)] = &[
     ("mid sentence", mid_sentence::TOPIC),
     ("links", links::TOPIC),
     ("migration", migration::TOPIC),
+    ("racks", racks::TOPIC),
+    ("slow agents", slow_agents::TOPIC),
+    ("cleanups", cleanups::TOPIC),
+    ("votes", votes::TOPIC),
 ];
 
-pub fn draw(plan: &mut Plan, seed: u64) {
-    for (name, topic) in ALL {
+/// The first so many.
+pub fn draw(plan: &mut Plan, seed: u64, topics: usize) {
+    for (name, topic) in ALL.iter().take(topics) {
         let own = name.bytes().fold(seed, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte)));
         (topic.draw)(plan, &mut Rng::new(own));
     }

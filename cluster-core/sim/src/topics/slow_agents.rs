@@ -1,0 +1,22 @@
+//! Operations that take seconds, so that new plans are made while they run.
+
+use super::Topic;
+use crate::plan::Plan;
+use crate::rng::Rng;
+
+pub const TOPIC: Topic = Topic { acts: &["slow agents"], draw, repair: |world| world.slow_agents.clear() };
+
+fn draw(plan: &mut Plan, rng: &mut Rng) {
+    if plan.faults.is_empty() || !rng.percent(25) {
+        return;
+    }
+    for _ in 0..rng.between(1, 3) {
+        let tasks =
+            ["start", "stop", "stop", "promote", "demote", "notify", "monitor", "monitor", "migrate_from"];
+        let mut slow = tasks.map(|task| (task, rng.between(1200, 4500))).to_vec();
+        slow.retain(|_| rng.percent(50));
+        let at = rng.pick(&plan.faults).at;
+        plan.act(at, "slow agents", move |world| world.slow_agents.extend(&slow));
+        plan.clients.push(at + rng.between(200, 3000));
+    }
+}

@@ -1,0 +1,32 @@
+//! `last_man_standing`, tie breakers and a damaged file amid all other faults.
+
+use super::Topic;
+use crate::plan::Plan;
+use crate::rng::Rng;
+use crate::world::Event;
+use rhapsody_node::config::TieBreaker;
+
+pub const TOPIC: Topic = Topic { acts: &["votes that shrink", "a crash tears a file"], draw, repair: |_| {} };
+
+fn draw(plan: &mut Plan, rng: &mut Rng) {
+    if plan.faults.is_empty() || plan.nodes < 3 || plan.policy == "ignore" {
+        return;
+    }
+    if rng.percent(10) {
+        let quorum = &mut plan.quorum;
+        (quorum.last_man_standing, quorum.last_man_standing_window_ms) = (true, 1000);
+        quorum.wait_for_all = Some(true);
+        quorum.auto_tie_breaker = rng.percent(60);
+        quorum.auto_tie_breaker_node =
+            rng.pick(&[TieBreaker::Lowest, TieBreaker::Highest, TieBreaker::List(vec![2, 3, 1])]).clone();
+        plan.act(1, "votes that shrink", |_| {});
+    } else if rng.percent(10) {
+        let m = rng.below(plan.nodes as u64) as usize;
+        let (at, off) = (rng.pick(&plan.clients) + rng.below(300), rng.between(300, 4000));
+        plan.act(at, "a crash tears a file", move |world| {
+            world.power_off(m, "crash");
+            world.machines[m].disk.damage();
+            world.after(off, Event::Boot { m });
+        });
+    }
+}
