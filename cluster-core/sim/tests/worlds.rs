@@ -125,6 +125,7 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
         (5002, "the target of a migration had slept through the order"),
         (44250, "a process died between noting an operation as pending and keeping its job"),
         (15642, "a result crossed a refresh"),
+        (60151, "a node went away with half of a group that ran elsewhere, too"),
         (59816, "a lost node was taken out unfenced, because a refresh had erased what it ran"),
     ] {
         let report = run(seed, Plan::with_topics(seed, 14), false);
@@ -293,7 +294,7 @@ mod bugs {
 
     #[test]
     fn watching_what_is_being_stopped_is_noticed() {
-        must_notice(Bug::ForgetsWhatFlies, "S13", 237);
+        must_notice(Bug::ForgetsWhatFlies, "S13", 75);
     }
 
     #[test]
@@ -308,12 +309,12 @@ mod bugs {
 
     #[test]
     fn two_files_of_one_version_are_noticed() {
-        must_notice(Bug::TrustsVersions, "to a file of another node", 124);
+        must_notice(Bug::TrustsVersions, "to a file of another node", 903);
     }
 
     #[test]
     fn forgetting_the_target_of_a_migration_is_noticed() {
-        must_notice(Bug::ForgetsArrivals, "guest is active on", 427);
+        must_notice(Bug::ForgetsArrivals, "guest is active on", 872);
     }
 
     #[test]
@@ -323,21 +324,21 @@ mod bugs {
 
     #[test]
     fn a_last_man_who_does_not_stand_is_noticed() {
-        must_notice(Bug::NeverCountsAnew, "last_man_standing", 1);
+        must_notice(Bug::NeverCountsAnew, "last_man_standing", 81);
     }
 
     #[test]
     fn the_ghost_of_a_monitor_is_noticed() {
-        must_notice(Bug::KeepsMonitors, "S13", 1);
+        must_notice(Bug::KeepsMonitors, "S13", 3);
     }
 
     #[test]
     fn a_lost_refresh_is_noticed() {
-        must_notice(Bug::OverlooksRefreshes, "L2", 1);
+        must_notice(Bug::OverlooksRefreshes, "L2", 228);
     }
 
     #[test]
     fn a_history_without_the_ends_of_a_migration_is_noticed() {
-        must_notice(Bug::HidesWhereMigrationsGo, "guest", 1);
+        must_notice(Bug::HidesWhereMigrationsGo, "guest", 74);
     }
 }

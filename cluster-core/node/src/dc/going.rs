@@ -15,12 +15,13 @@ impl Node {
         self.order(Entry::Away { node, incarnation, away: true });
     }
 
-    /// By a plan that knows everything, nothing there is under way or still to be found out.
+    /// By a plan that knows everything, nothing there is under way, still to be found out, or half stopped.
     fn knows_all_of(&self, node: NodeId) -> bool {
         let Some(dc) = &self.dc else { return false };
         let finds_out = |action: &Action| {
             let is_probe = action.task == "monitor" && action.interval_ms() == 0;
-            (is_probe || action.task == "migrate_from") && self.action_node(action) == Some(node)
+            (is_probe || matches!(action.task.as_str(), "migrate_from" | "stop"))
+                && self.action_node(action) == Some(node)
         };
         let is_planned = match &dc.runner {
             Some(runner) => runner.aborted.is_none() && !runner.waiting().any(finds_out),
