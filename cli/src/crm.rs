@@ -128,11 +128,13 @@ impl rhapsody_crm::Host for Here {
     }
 
     fn write(&mut self, change: &dyn Fn(&Cib) -> Result<Cib, String>) -> Result<(), String> {
+        // Of a running cluster the store warns.
+        let is_file = self.file.is_some();
         let change = |now: &mut Cib| {
             let after = change(now).map_err(|text| Problem::new(Exit::Error, text))?;
             let before = std::mem::replace(now, after);
             let policy = now.property("no-quorum-policy");
-            let changed = policy != before.property("no-quorum-policy");
+            let changed = is_file && policy != before.property("no-quorum-policy");
             Ok(changed.then(|| risk_of_quorum_policy(now, policy)).flatten())
         };
         let risk = self.store()?.change(change).map_err(|problem| problem.text)?;

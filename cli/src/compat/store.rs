@@ -10,6 +10,7 @@ use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, patch, secrets};
 use rhapsody_client::{Client, ClientError};
 use rhapsody_host::{Paths, text_file};
+use rhapsody_ops::property::set::risk_of_quorum_policy;
 use rhapsody_rest as rest;
 use rhapsody_rest::state::Asked;
 use std::io::Read;
@@ -150,7 +151,9 @@ impl Store {
                     self.request(request)?;
                 }
             }
-            let Some(delta) = patch::diff(&old, &new) else { return Ok(result) };
+            let Some(delta) = patch::diff(&old, &new) else {
+                return if self.is_file() { Ok(result) } else { must_know(&old).map(|()| result) };
+            };
             match self {
                 Store::File(path) => {
                     let who = Who { user: user.as_deref().unwrap_or_default(), groups: &groups };
@@ -171,7 +174,10 @@ impl Store {
                     let (user, groups) = (user.clone(), groups.clone());
                     let request = Request::Apply { patch: delta, base, force: false, user, groups };
                     match self.ask(request) {
-                        Ok(_) => return Ok(result),
+                        Ok(_) => {
+                            warn_of_policy(&old, &new);
+                            return Ok(result);
+                        }
                         // Somebody was faster: make the change from what is there now.
                         Err(ClientError::Core(CoreError::Stale { .. })) => {}
                         Err(e) => return Err(e.into()),
@@ -242,6 +248,25 @@ impl Store {
             }
             Store::File(path) => Err(odd(format!("{} is no cluster", path.display()))),
         }
+    }
+}
+
+/// That there is nothing to change is known from this node's copy, and without quorum the others may have another.
+/// An agent is not told so: it would fail to stop its resource.
+fn must_know(cib: &Cib) -> Result<(), Problem> {
+    let is_cut_off = cib.has_attr(cib.root(), "dc-uuid") && cib.attr(cib.root(), "have-quorum") == Some("0");
+    let is_agent = std::env::var_os("OCF_RESOURCE_INSTANCE").is_some();
+    if is_cut_off && !is_agent && cib.property("no-quorum-policy") != Some("ignore") {
+        return Err(Problem::new(Exit::Quorum, messages::no_quorum_to_be_sure().message));
+    }
+    Ok(())
+}
+
+fn warn_of_policy(old: &Cib, new: &Cib) {
+    let policy =
+        new.property("no-quorum-policy").filter(|policy| Some(*policy) != old.property("no-quorum-policy"));
+    if let Some(risk) = risk_of_quorum_policy(new, policy) {
+        eprintln!("Warning: {}", risk.message);
     }
 }
 

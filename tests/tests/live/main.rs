@@ -7,6 +7,7 @@ mod corosync_conf;
 mod crm;
 mod fencing;
 mod guides;
+mod its_word;
 mod killed_daemons;
 mod moving_resources;
 mod operating;

@@ -64,6 +64,12 @@ pub fn quorum_ignored(nodes: usize) -> Message {
     Message::new("QUORUM_IGNORED", text).with("node_count", nodes)
 }
 
+pub fn last_man_without_waiting() -> Message {
+    let text = "last_man_standing is not safe without wait_for_all=1: nodes that were given up may have a quorum of \
+                their own when they start again, and run the same resources";
+    Message::new("LAST_MAN_WITHOUT_WAITING", text)
+}
+
 // Defaults.
 
 pub fn cib_nvset_ambiguous_provide_nvset_id(ids: &[String]) -> Message {

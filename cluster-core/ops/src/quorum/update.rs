@@ -42,6 +42,9 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
         window_needs_last_man(after("last_man_standing"), &mut work.reports);
     }
     work.reports.check()?;
+    if after("last_man_standing") == Some("1") && after("wait_for_all") != Some("1") {
+        work.reports.warning(messages::last_man_without_waiting());
+    }
     for (name, value) in &options {
         match value.as_str() {
             "" => {

@@ -48,8 +48,8 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
         if waits_for_all(cluster) {
             warn(
                 "WAITING_FOR_ALL",
-                "Perhaps it waits until it has seen every node once (wait_for_all). Where the others are down for \
-                 certain, 'rhapsody quorum unblock' ends that"
+                "Perhaps it waits until it has seen every node once (wait_for_all, or a damaged configuration on a \
+                 disk). Where the others are down for certain, 'rhapsody quorum unblock' ends that"
                     .to_owned(),
             );
         }
