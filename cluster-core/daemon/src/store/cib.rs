@@ -3,7 +3,8 @@
 //! Each version is a file of its own, `NUMBER.xml`, never changed after it was renamed into place;
 //! the present one is that with the highest number whose checksum is right (see
 //! [`rhapsody_cib::stored`]). A file whose checksum is wrong is renamed to `bad-NUMBER.xml`; a
-//! configuration that lost in a merge is kept as `loser-NUMBER.xml`.
+//! configuration that lost in a merge is kept as `loser-NUMBER.xml`. `newest` has the number of the present one,
+//! so that it is missed when a repair of the file system has taken it away.
 
 use anyhow::Context;
 use rhapsody_cib::stored::Stored;
@@ -15,6 +16,7 @@ use std::path::{Path, PathBuf};
 
 /// So many versions are kept, and so many losers.
 const KEPT: usize = 100;
+const NEWEST: &str = "newest";
 
 pub struct Store {
     folder: PathBuf,
@@ -59,7 +61,9 @@ impl Store {
             }
         }
         // With those that were set aside just now.
-        let newest = good.iter().chain(&bad).max().copied().unwrap_or(0);
+        let noted = fs::read_to_string(folder.join(NEWEST)).ok().and_then(|text| text.trim().parse().ok());
+        let noted = noted.filter(|_| present.is_some());
+        let newest = good.iter().chain(&bad).chain(&noted).max().copied().unwrap_or(0);
         found.lost = newest > present.as_ref().map_or(0, |(number, _)| *number);
         let next = newest + 1;
         Ok((Store { folder: folder.to_owned(), next, present }, found))
@@ -82,10 +86,13 @@ impl Store {
         // The same configuration with other notes beside it is no further version.
         let is_same = |old: &Document| old.xml == document.xml && written.is_ok();
         if let Some((number, _)) = self.present.take_if(|(_, old)| is_withdrawn(old) || is_same(old)) {
+            let _ = fs::remove_file(self.folder.join(NEWEST));
             let _ = fs::remove_file(self.folder.join(format!("{number}.xml")));
         }
         written.with_context(|| format!("cannot write {}", path.display()))?;
         self.present = Some((self.next, document.clone()));
+        // Not synced: an older number does no harm.
+        let _ = fs::write(self.folder.join(NEWEST), format!("{}\n", self.next));
         self.next += 1;
         prune(&self.folder, "", KEPT);
         Ok(())
@@ -177,7 +184,8 @@ mod tests {
         fs::create_dir_all(folder.join("6.xml/x")).unwrap();
         assert!(store.write(&document(2)).is_err());
         fs::remove_dir_all(folder.join("6.xml")).unwrap();
-        assert_eq!(Store::open(&folder).unwrap().1.document, Some(document(2)));
+        let (_, found) = Store::open(&folder).unwrap();
+        assert_eq!((found.document, found.lost), (Some(document(2)), false));
         fs::remove_dir_all(folder).unwrap();
     }
 
@@ -213,6 +221,17 @@ mod tests {
         store.write(&document(9)).unwrap();
         let (_, found) = Store::open(&folder).unwrap();
         assert_eq!((found.document, found.lost), (Some(document(9)), false));
+        fs::remove_dir_all(folder).unwrap();
+    }
+
+    #[test]
+    fn the_newest_file_is_missed() {
+        let folder = folder("missed");
+        let (mut store, _) = Store::open(&folder).unwrap();
+        (1..=3).for_each(|epoch| store.write(&document(epoch)).unwrap());
+        fs::remove_file(folder.join("3.xml")).unwrap();
+        let (_, found) = Store::open(&folder).unwrap();
+        assert_eq!((found.document, found.lost), (Some(document(2)), true));
         fs::remove_dir_all(folder).unwrap();
     }
 }
