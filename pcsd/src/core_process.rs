@@ -68,6 +68,11 @@ impl CoreProcess {
         pid_in(&self.lock_file())
     }
 
+    /// That of its other half, the node process.
+    pub fn node_pid(&self) -> Option<u32> {
+        pid_in(&self.paths.run().join("node.pid"))
+    }
+
     /// How long it has been running.
     pub fn age(&self) -> Option<Duration> {
         Process::of(self.pid()?)?.age()
@@ -97,12 +102,20 @@ impl CoreProcess {
 
     /// It went away without stopping its resources: the executor's folder still has what they were started with.
     pub fn has_left_something(&self) -> bool {
+        !self.is_running() && self.remembers("kept/started/")
+    }
+
+    /// And not because they are in maintenance: who leaves in order keeps no history.
+    pub fn was_cut_short(&self) -> bool {
+        self.has_left_something() && self.remembers("history/")
+    }
+
+    fn remembers(&self, prefix: &str) -> bool {
         let remembered = std::fs::read_dir(self.paths.run().join("executor/remember"));
-        let is_started = |entry: std::fs::DirEntry| {
+        remembered.into_iter().flatten().flatten().any(|entry| {
             let key = BASE64_URL_SAFE_NO_PAD.decode(entry.file_name().as_encoded_bytes());
-            key.is_ok_and(|key| key.starts_with(b"kept/started/"))
-        };
-        !self.is_running() && remembered.into_iter().flatten().flatten().any(is_started)
+            key.is_ok_and(|key| key.starts_with(prefix.as_bytes()))
+        })
     }
 
     pub fn is_enabled(&self) -> bool {

@@ -28,7 +28,13 @@ async fn return_to_what_was_left(app: &App) -> Result<(), String> {
 
 pub async fn stop(app: &App) -> Result<(), String> {
     return_to_what_was_left(app).await?;
-    app.engine.stop().await.map_err(|error| error.to_string())
+    app.engine.stop().await.map_err(|error| error.to_string())?;
+    if app.core.was_cut_short() {
+        let text = "the cluster on this node was ended before it had stopped its resources, and they may run on; \
+                    'rhapsody cluster stop' once more stops them";
+        return Err(text.to_owned());
+    }
+    Ok(())
 }
 
 /// Stops the cluster here and removes everything that makes this host a node of it.

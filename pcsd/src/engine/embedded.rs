@@ -275,6 +275,9 @@ impl Engine for Embedded {
             if leaving.is_none() {
                 return Ok(());
             }
+            // Either half goes on with it when the other one dies.
+            let node = self.core.node_pid();
+            let goes_on = || self.core.pid() == leaving || (node.is_some() && self.core.node_pid() == node);
             match self.call(Request::Stop, STOP_TIME).await {
                 Ok(_) | Err(EngineError::Lost(_)) => {}
                 Err(EngineError::NotRunning) => self.core.give_up(),
@@ -283,7 +286,7 @@ impl Engine for Embedded {
             let deadline = Instant::now() + STOP_TIME;
             let mut ask_at = Instant::now() + STOP_AGAIN;
             // Another one was started since, and nobody has asked that to stop.
-            while self.core.pid() == leaving && Instant::now() < deadline {
+            while goes_on() && Instant::now() < deadline {
                 tokio::time::sleep(START_POLL).await;
                 if Instant::now() >= ask_at {
                     // A node process that died meanwhile has a successor that nobody has asked yet.
@@ -291,7 +294,7 @@ impl Engine for Embedded {
                     ask_at = Instant::now() + STOP_AGAIN;
                 }
             }
-            if self.core.pid() == leaving {
+            if goes_on() {
                 return Err(EngineError::Timeout(STOP_TIME));
             }
             Ok(())

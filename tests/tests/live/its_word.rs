@@ -25,3 +25,56 @@ fn who_is_cut_off_does_not_say_that_there_is_nothing_to_change() {
         assert!(answer.code != 0 && answer.all().contains("quorum"), "{command}: {}", answer.all());
     }
 }
+
+#[test]
+fn a_stop_that_is_cut_short_is_no_success() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("cut-short", 1, &[]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok(
+        "n1",
+        "rhapsody resource create slow ocf:heartbeat:Delay startdelay=0 mondelay=0 stopdelay=4 --wait=30",
+    );
+    std::thread::scope(|scope| {
+        scope.spawn(|| c.refused("n1", "rhapsody cluster stop --force", &["may run on"]));
+        c.shows("n1", "rhapsody status", &["Stopping"]);
+        c.ok("n1", "rhapsody cluster kill");
+    });
+    c.ok("n1", "rhapsody cluster stop --force");
+}
+
+#[test]
+fn nothing_is_left_of_what_is_changed_or_deleted_and_alerts_tell_of_it() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("nothing-left", 1, &[]);
+    c.write(
+        "n1",
+        "/var/lib/told.sh",
+        "#!/bin/sh\nprintf '%s %s, ' $CRM_alert_task $CRM_alert_rsc >> /run/told\n",
+    );
+    c.ok("n1", "chmod 755 /var/lib/told.sh && install -m 666 /dev/null /run/told && mkdir /run/state");
+    c.ok("n1", "rhapsody property set stonith-enabled=false && rhapsody alert create path=/var/lib/told.sh");
+    for id in ["a", "b"] {
+        c.ok(
+            "n1",
+            &format!(
+                "rhapsody resource create {id} ocf:heartbeat:Dummy state=/run/state/{id} --group g --wait=30"
+            ),
+        );
+    }
+    c.ok("n1", "rhapsody resource update b state=/run/state/new --wait=30");
+    assert_eq!(c.ok("n1", "ls /run/state"), "a\nnew\n");
+    c.ok("n1", "rhapsody resource delete g");
+    assert_eq!(c.ok("n1", "ls /run/state"), "");
+    c.shows("n1", "cat /run/told", &["stop b, stop a"]);
+    assert_eq!(
+        c.ok("n1", "find /var/log/rhapsody -maxdepth 0 -perm /o+rx"),
+        "",
+        "logs are not for everybody"
+    );
+    c.shows("n1", "rhapsody log", &["root"]);
+}
