@@ -124,14 +124,22 @@ fn what_is_ordered_after_a_clone_awaits_the_instance_that_is_being_started() {
            score="INFINITY"/></constraints></configuration><status>{}</status></cib>"#,
         status.concat()
     );
-    let cib = Cib::parse(&source).unwrap();
-    let vip_starts = |beside_starts| {
+    let vip_starts = |source: &str, beside_starts| {
+        let cib = Cib::parse(source).unwrap();
         let options = Options { now: NOW, beside_starts, ..Options::default() };
         let lines = action_lines(&schedule(&cib, &options).transition, true);
-        lines.lines().find(|line| line.contains("vip_start_0 on n2")).unwrap_or_default().trim().to_owned()
+        lines.lines().find(|line| line.contains("* vip_start_0 on n2")).unwrap_or_default().trim().to_owned()
     };
-    assert_eq!(vip_starts(false), "* vip_start_0 on n2 <- vip_stop_0 on n1", "as crm_simulate has it");
-    assert_eq!(vip_starts(true), "* vip_start_0 on n2 <- db:1_start_0 on n2, vip_stop_0 on n1");
+    assert_eq!(
+        vip_starts(&source, false),
+        "* vip_start_0 on n2 <- vip_stop_0 on n1",
+        "as crm_simulate has it"
+    );
+    assert_eq!(vip_starts(&source, true), "* vip_start_0 on n2 <- db:1_start_0 on n2, vip_stop_0 on n1");
+    let in_group =
+        source.replace("</clone>", "</clone><group id='g'>").replace("</resources>", "</group></resources>");
+    let line = vip_starts(&in_group.replace("then=\"vip\"", "then='g'"), true);
+    assert!(line.contains("db:1_start_0 on n2"), "{line}");
 }
 
 /// Rhapsody speaks to no remote and guest nodes yet: they must not keep the rest from running.

@@ -165,6 +165,14 @@ impl Plan<'_> {
             first.is(PSEUDO) && first.is(OPTIONAL) && first.task == Task::RUNNING && first.rsc != then.rsc
         };
         let mut milestones: Vec<ActionIdx> = before.iter().map(|r| r.other).filter(is_behind).collect();
+        // What its group or clone is ordered after.
+        let wholes = std::iter::successors(then.rsc, |part| self.c[*part].parent).skip(1);
+        for whole in wholes.flat_map(|whole| self.own_actions(whole)).map(|a| self.action(*a)) {
+            if whole.task == then.task {
+                milestones
+                    .extend(whole.before.iter().filter(|r| r.flags != 0).map(|r| r.other).filter(is_behind));
+            }
+        }
         while let Some(milestone) = milestones.pop() {
             let parts = || self.action(milestone).before.iter().map(|r| r.other);
             // Those of the groups in a clone.

@@ -22,6 +22,18 @@ const PROMOTABLE: &str = "database";
 /// What is active where the instance is promoted.
 const PROMOTED: &str = "database, promoted";
 
+/// Where the constraint of this id is there: while one of these does that, the last does not start on its machine.
+const ORDERS: [(&str, &[&str], &str, &str); 4] = [
+    ("k1", &[CLONE], "start", GROUP[0]),
+    ("k4", &GROUP, "start", "r1"),
+    ("k6", &[PROMOTABLE], "promote", GROUP[0]),
+    ("k7", &["r3"], "start", GROUP[0]),
+];
+/// More constraints, for where agents are slow.
+pub const AFTER_PROMOTION: &str =
+    "<rsc_order id='k6' first='database-c' first-action='promote' then='g' then-action='start'/>";
+pub const AFTER_ANOTHER: &str = "<rsc_order id='k7' first='r3' then='g'/>";
+
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if !rng.percent(30) {
         return;
@@ -105,10 +117,12 @@ pub fn executes(world: &mut World, m: usize, operation: &Operation) {
             Checks::fail(world, text);
         }
     }
-    if (rsc, task) == (GROUP[0], "start") && world.plan.constraints.contains("first-action=\"promote\"") {
-        let promotes = |run: &Running| run.operation.task == "promote";
-        if world.machines[m].running.values().any(promotes) {
-            Checks::fail(world, format!("S10: start {rsc} on n{} before the promotion has ended", m + 1));
+    for (order, first, first_task, then) in ORDERS {
+        let is_first =
+            |run: &Running| run.operation.task == first_task && first.contains(&&*run.operation.resource.id);
+        let is_ordered = (rsc, task) == (then, "start") && world.plan.constraints.contains(order);
+        if is_ordered && world.machines[m].running.values().any(is_first) {
+            Checks::fail(world, format!("S10: start {rsc} on n{} amid the {first_task} of {first:?}", m + 1));
         }
     }
     if rsc == PROMOTABLE && task == "promote" {

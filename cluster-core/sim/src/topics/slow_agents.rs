@@ -1,6 +1,7 @@
 //! Operations that take seconds, so that new plans are made while they run.
 
 use super::Topic;
+use super::arrangements::{AFTER_ANOTHER, AFTER_PROMOTION};
 use crate::plan::Plan;
 use crate::rng::Rng;
 
@@ -9,6 +10,9 @@ pub const TOPIC: Topic = Topic { acts: &["slow agents"], draw, repair: |world| w
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if plan.faults.is_empty() || !rng.percent(25) {
         return;
+    }
+    if plan.more_resources.contains("<group") {
+        plan.constraints.extend([AFTER_PROMOTION, AFTER_ANOTHER].into_iter().filter(|_| rng.percent(50)));
     }
     for _ in 0..rng.between(1, 3) {
         let tasks =

@@ -109,6 +109,11 @@ impl World {
     }
 
     pub fn drive(&mut self, m: usize, input: Input) {
+        // Who asks a node that stands still has to wait.
+        let awake = self.machines[m].paused_until.max(self.machines[m].process_paused_until);
+        if self.now < awake && matches!(input, Input::Request { .. } | Input::Reload { .. }) {
+            return self.later(awake - self.now + 1, move |world| world.drive(m, input));
+        }
         let now = self.clock(m);
         let Some(process) = &mut self.machines[m].process else { return };
         self.checks.view_before = process.node.view_id().map_or(0, |v| v.counter);

@@ -26,8 +26,7 @@ fn after(report: &Report, second: f64, words: &str) -> Vec<f64> {
 fn what_follows_a_slow_promotion_awaits_it_also_under_a_new_coordinator() {
     for seed in 1..=10 {
         let mut plan = arranged(seed, None);
-        plan.constraints +=
-            "<rsc_order id='k' first='database-c' first-action='promote' then='g' then-action='start'/>";
+        plan.constraints += arrangements::AFTER_PROMOTION;
         plan.act(12_000, "another one is promoted", |world| {
             world.slow_agents.push(("promote", 6000));
             standby(world, 0, true);
