@@ -9,7 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Lets stops wait for what `is_under_way` where they are made for the sake of what has to wait for it.
 pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
     let actions = &transition.actions;
-    let begun: Vec<ActionId> = actions.iter().filter(|a| is_under_way(a)).map(|a| a.id).collect();
+    let begun: Vec<ActionId> = actions
+        .iter()
+        .filter(|a| matches!(a.task.as_str(), "start" | "promote") && is_under_way(a))
+        .map(|a| a.id)
+        .collect();
     if begun.is_empty() {
         return;
     }
@@ -40,6 +44,28 @@ pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) 
         if let Some(action) = transition.actions.iter_mut().find(|a| a.id == stop) {
             action.inputs.push(start);
         }
+    }
+}
+
+/// What is under way was announced to the agents when it began. Told again, the one that does it would hear it
+/// when it is over, and the plan would never come to tell them how it has ended.
+pub(super) fn announce_once(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
+    let announced = |action: &Action| {
+        let is_before = action.task == "notify" && action.meta("notify_type") == Some("pre");
+        let resource =
+            action.resource.as_ref().filter(|_| is_before && action.kind == ActionKind::Resource)?;
+        Some((resource.id.clone(), action.meta("notify_operation")?.to_owned()))
+    };
+    let mut old: BTreeSet<(String, String)> = transition.actions.iter().filter_map(announced).collect();
+    old.retain(|(id, task)| {
+        let is_it = |a: &&Action| a.task == *task && a.resource.as_ref().is_some_and(|r| r.id == *id);
+        let mut all = transition.actions.iter().filter(is_it).peekable();
+        all.peek().is_some() && all.all(&is_under_way)
+    });
+    if !old.is_empty() {
+        let again =
+            transition.actions.iter_mut().filter(|a| announced(a).is_some_and(|news| old.contains(&news)));
+        again.for_each(|action| action.kind = ActionKind::Pseudo);
     }
 }
 

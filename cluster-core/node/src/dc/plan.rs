@@ -141,7 +141,10 @@ impl Node {
         let frozen = self.frozen_resources();
         let number = self.transitions + 1;
         self.name_instances(&mut transition);
-        hold::stops(&mut transition, |action| self.is_under_way(action));
+        if self.dc.as_ref().is_some_and(|dc| !dc.flights.is_empty()) {
+            hold::stops(&mut transition, |action| self.is_under_way(action));
+            hold::announce_once(&mut transition, |action| self.is_under_way(action));
+        }
         let unplanned = self.unplanned_flights(&transition);
         let Some(dc) = &mut self.dc else { return };
         dc.frozen = frozen;
@@ -169,8 +172,7 @@ impl Node {
     fn is_under_way(&self, action: &Action) -> bool {
         let flies =
             |(dc, node): (&Dc, _)| dc.flights.contains_key(&(node, flight_key(&action.task, &action.key)));
-        matches!(action.task.as_str(), "start" | "promote")
-            && self.dc.as_ref().zip(self.action_node(action)).is_some_and(flies)
+        self.dc.as_ref().zip(self.action_node(action)).is_some_and(flies)
     }
 
     fn recheck_interval_ms(&self) -> u64 {

@@ -220,11 +220,11 @@ impl Runner {
         self.flying.iter().map(|i| &self.transition.actions[*i]).find(|a| is_it(a)).map(|a| a.id)
     }
 
-    /// After an abort: something that flies will be followed by what completes it.
+    /// After an abort: what completes a thing flies, or will follow what does.
     pub fn owes(&self) -> bool {
         let completes = |i: &usize| self.transition.actions[*i].priority >= COMPLETES;
         let mut first = self.lanes.iter().flat_map(|lane| &lane.free).filter_map(BTreeSet::first);
-        if first.any(|(_, i)| completes(i)) {
+        if first.any(|(_, i)| completes(i)) || self.flying.iter().any(completes) {
             return true;
         }
         let mut comes: Vec<usize> = self.flying.iter().copied().collect();

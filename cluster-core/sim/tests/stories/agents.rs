@@ -202,3 +202,18 @@ fn without_quorum_each_policy_does_what_it_says() {
         must(&report, times == want, &format!("{policy}: {times:?}")).unwrap();
     }
 }
+
+#[test]
+fn what_follows_a_promotion_awaits_its_notification_also_after_a_change() {
+    for seed in 1..=10 {
+        let mut plan = Plan { clients: vec![14_000], ..arranged(seed, None) };
+        plan.constraints += arrangements::AFTER_PROMOTION;
+        plan.act(12_000, "another one is promoted", |world| {
+            world.slow_agents.push(("promote", 4000));
+            standby(world, 0, true);
+        });
+        plan.act(15_000, "a slow notification", |world| world.slow_agents.push(("notify", 4000)));
+        let report = run(seed, plan, true);
+        must(&report, after(&report, 12.0, "EXEC start g1")[0] > 20.0, "the group waits").unwrap();
+    }
+}
