@@ -179,7 +179,10 @@ pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosyn
     let mut all = Memory::default();
     let mut last_order = ViewId::default();
     let mut before: BTreeMap<u64, &CorosyncConf> = BTreeMap::new();
+    let mut is_counted_by = false;
     for (last, memory) in members {
+        is_counted_by |=
+            memory.corosync == corosync && memory.latest != ViewId::default() && memory.before.is_empty();
         all.waited |= memory.waited;
         all.met.extend(&memory.met);
         // Of different orders the later view's counts.
@@ -195,7 +198,7 @@ pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosyn
         all.corosync = all.corosync.max(memory.corosync);
         before.extend(memory.before.iter().map(|old| (old.version, old)));
     }
-    if all.corosync != corosync {
+    if !is_counted_by {
         all.before = before.into_values().cloned().collect();
     }
     all

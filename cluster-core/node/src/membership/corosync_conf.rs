@@ -139,7 +139,8 @@ impl Node {
         self.set_local_attribute(OTHER_CONF, None);
         let Some(counted) = self.replica.disk.beside.corosync.clone() else { return };
         let corosync = &self.config.corosync;
-        if counted.version == corosync.version || self.quorum.corosync == corosync.version {
+        // Who edits it by hand seldom raises its version.
+        if counted.version != corosync.version && self.quorum.corosync == corosync.version {
             return;
         }
         let mut old = counted;

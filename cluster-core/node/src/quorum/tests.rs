@@ -141,7 +141,7 @@ fn a_new_corosync_conf_counts_when_a_quorum_of_the_old_one_has_it() {
     let two = [1, 2].into();
     let verdict = judge(&config, &fresh, &two);
     assert!(verdict.quorate);
-    let settled = remember(&fresh, &verdict, ViewId::default(), &two, 2);
+    let settled = remember(&fresh, &verdict, ViewId { counter: 1, proposer: 1 }, &two, 2);
     assert!(judge(&config, &settled, &[1].into()).quorate);
     // Whoever was in that view tells those who were not.
     let memory = together([(ViewId::default(), &fresh), (ViewId::default(), &settled)].into_iter(), 2);

@@ -70,3 +70,20 @@ fn a_refused_change_stays_refused_where_the_withdrawal_is_missed() {
     }
     assert_eq!(refused, 20);
 }
+
+#[test]
+fn votes_that_are_edited_in_a_split_make_no_second_quorum() {
+    for boots in [false, true] {
+        let mut plan = Plan { fencing: false, ..quiet(1, 3) };
+        cut_off(&mut plan, 8000, 12_000);
+        plan.act(11_000, "more votes in the same version", move |world| {
+            world.machines[2].corosync.nodes[2].votes = 5;
+            if boots {
+                world.power_off(2, "reboot");
+                world.boot(2);
+            }
+            restart(world, 2);
+        });
+        peaceful(1, plan);
+    }
+}
