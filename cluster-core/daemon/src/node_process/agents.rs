@@ -102,6 +102,11 @@ impl Agents {
         operations
     }
 
+    /// Fence agents of an earlier node process. Nobody would hear what they do, and to whom by then.
+    pub fn orphans(known: &[Known]) -> impl Iterator<Item = u64> {
+        known.iter().filter(|known| known.id >= FENCE_NUMBERS && known.result.is_none()).map(|known| known.id)
+    }
+
     pub fn execute(&mut self, operation: &Operation) -> Begun {
         let resource = &operation.resource;
         let device = (resource.class == "stonith").then(|| (resource.id.clone(), operation.task.clone()));

@@ -109,7 +109,9 @@ fn the_operations_of_an_earlier_life_are_understood() {
     let mut second = agents();
     let known = Known { id: 1, tag: started.tag, result: None };
     let fence = Known { id: FENCE_NUMBERS + 1, tag: String::new(), result: None };
-    assert_eq!(second.adopt(&[known, fence]), [1]);
+    let both = [known, fence];
+    assert_eq!(second.adopt(&both), [1]);
+    assert!(Agents::orphans(&both).eq([FENCE_NUMBERS + 1]));
     let (input, _) = second.finished(1, &result(End::Exited(7), ""));
     assert!(matches!(input, Some(Input::Executed(Executed { rc: 7, .. }))));
     assert!(second.finished(FENCE_NUMBERS + 1, &result(End::Exited(0), "")).0.is_none());

@@ -272,6 +272,7 @@ impl Shell {
             .into_iter()
             .filter_map(|(key, value)| Some((key, BASE64_STANDARD.decode(value).ok()?)))
             .collect();
+        Agents::orphans(&greeting.operations).for_each(|id| self.executor.cancel(id));
         let running = self.agents.adopt(&greeting.operations);
         let start = Start { document, lost, remembered, running, next_operation };
         self.handle(Input::Start(Box::new(start)));

@@ -92,6 +92,7 @@ impl Node {
                     let too_soon =
                         part.is_some_and(|part| self.may_yet_arrive(part, &resource.id) && self.may_decide());
                     if too_soon
+                        || self.goes_to_the_doomed(&resource.id)
                         || self.awaits_unplanned(action, &resource.id)
                         || self.is_changing(node, &resource.id, &action.task, &action.key)
                     {
@@ -115,6 +116,18 @@ impl Node {
             }
         }
         true
+    }
+
+    /// It stays where it is until it is known whether its next node lives on.
+    fn goes_to_the_doomed(&self, resource: &str) -> bool {
+        let waiting = || self.dc.iter().flat_map(|dc| &dc.runner).flat_map(|runner| runner.waiting());
+        self.doomed().any(|node| {
+            waiting().any(|action| {
+                matches!(action.task.as_str(), "start" | "promote" | "migrate_from")
+                    && action.node.as_deref() == Some(node)
+                    && action.resource.as_ref().is_some_and(|r| r.id == resource)
+            })
+        })
     }
 
     /// A stop that was ordered earlier is not in this transition; as long as it runs, so may the resource.

@@ -183,6 +183,13 @@ impl Node {
         if now < self.fencing.acts[i].not_before || self.view().is_none() {
             return true;
         }
+        // The `on` with which an earlier reboot ends would undo this.
+        let act = &self.fencing.acts[i];
+        if !act.course.decided
+            && self.fencing.acts[..i].iter().any(|other| other.target == act.target && other.course.decided)
+        {
+            return true;
+        }
         if self.is_coming(&self.fencing.acts[i]) {
             self.fencing.acts[i].not_before =
                 now + crate::heartbeat::interval_ms(self.config.corosync.token_ms);

@@ -37,6 +37,18 @@ impl Node {
             })
     }
 
+    /// Members that have come back while a device is at work on them. Not those that have been without power since:
+    /// that may have been its work.
+    pub(crate) fn doomed(&self) -> impl Iterator<Item = &str> {
+        let is_at_work =
+            |act: &&Act| act.lost && act.asked.as_ref().is_some_and(|asked| asked.call.word.ends_a_life());
+        let is_back = |act: &&Act| {
+            let part = self.id_of(&act.target).and_then(|id| self.replica.status.parts.get(&id));
+            part.is_some_and(|part| part.member && part.born <= act.life)
+        };
+        self.fencing.acts.iter().filter(is_at_work).filter(is_back).map(|act| act.target.as_str())
+    }
+
     fn device_runs_on(&self, device: &str, node: NodeId) -> bool {
         let history = self.replica.status.parts.get(&node).and_then(|part| part.resources.get(device));
         let last = history.and_then(|history| history.ops.get("last_0"));

@@ -324,3 +324,32 @@ fn with_suicide_a_part_without_quorum_fences_itself_or_else_stops() {
         must(&report, fenced(&report).len() == if broken { 0 } else { 2 }, "both, once").unwrap();
     }
 }
+
+#[test]
+fn who_is_back_while_its_fence_agent_runs_is_given_nothing() {
+    for seed in 1..=SEEDS {
+        let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::default(), None) };
+        plan.faults = vec![Planned { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
+        cut_off(&mut plan, 8000, 1500);
+        let report = run(seed, plan, true);
+        let off = seen(&report, "POWER OFF")[0].0;
+        let in_vain = |(at, node): &(f64, &str)| *node == "n3" && (8.0..off).contains(at);
+        must(&report, !seen(&report, "EXEC start").iter().any(in_vain), "no start there").unwrap();
+    }
+}
+
+#[test]
+fn the_end_of_a_reboot_does_not_undo_a_later_off() {
+    for seed in 1..=SEEDS {
+        let mut rack = Rack::two_switches();
+        rack.devices.iter_mut().for_each(|device| device.options.push(("pcmk_action_limit", "-1")));
+        let mut plan = quiet(seed, 3, rack, None);
+        for (at, action) in [(8000, FenceAction::Reboot), (8610, FenceAction::Off)] {
+            plan.act(at, "fence", move |world| {
+                _ = world.request(0, Request::Fence { node: "n3".into(), action })
+            });
+        }
+        plan.act(20_000, "it is off", move |world| assert!(!world.machines[2].powered, "seed {seed}"));
+        kept(&run(seed, plan, true)).unwrap();
+    }
+}
