@@ -154,6 +154,7 @@ fn votes_are_set_and_waiting_is_ended_by_hand() {
     c.refused("n1", "rhapsody quorum unblock < /dev/null", &["data corruption"]);
     c.ok("n1", "rhapsody quorum unblock --force");
     c.see("n2", "the two go on", 20, |view| view.quorate);
+    c.shows("n2", "rhapsody status", &["OFFLINE: [ n3 ]"]);
     c.refused("n1", "rhapsody quorum unblock --force", &["not waiting"]);
     c.ok("n1", "rhapsody quorum expected-votes 9");
     c.see("n2", "nine votes are too many", 20, |view| !view.quorate);
