@@ -9,7 +9,9 @@ fn line(command: Signature, alone: bool) -> String {
     let fields: Vec<String> = blank.as_object().unwrap().keys().map(|name| format!("`{name}`")).collect();
     let permission = format!("{:?}", command.permission).to_lowercase();
     let alone = if alone { ", alone" } else { "" };
-    format!("| `{}` | {permission}{alone} | {} |\n", command.name, fields.join(", "))
+    let reads = command.permission == Permission::Read;
+    let programs = if reads && rhapsody_ops::runs_programs(command.name) { ", runs agents" } else { "" };
+    format!("| `{}` | {permission}{programs}{alone} | {} |\n", command.name, fields.join(", "))
 }
 
 fn table(title: &str, mut lines: Vec<String>) -> String {
