@@ -16,8 +16,8 @@ impl Checks {
         if rises {
             let belief = world.machines[m].process.as_ref().map(|p| p.node.belief());
             let view = belief.as_ref().and_then(|b| b.view.as_ref()).map(|v| v.id.counter);
-            // Or ordered in the view that the same input made it leave.
-            if view != Some(operation.view) && world.checks.view_before != operation.view {
+            // Or ordered in the view that the same input made it leave, or enter and leave.
+            if view != Some(operation.view) && world.checks.view_before > operation.view {
                 Self::fail(world, format!("S5: {what} of view {}, but the view is {view:?}", operation.view));
             }
             if world.checks.late[m] {

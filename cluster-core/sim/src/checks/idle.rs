@@ -1,6 +1,7 @@
 //! Who rests has nothing to do (L2).
 
 use super::Checks;
+use crate::topics::arrangements::is_clone;
 use crate::world::World;
 use rhapsody_cib::Cib;
 use rhapsody_transition::ActionKind;
@@ -42,10 +43,18 @@ impl Checks {
         });
         let work: Vec<String> =
             work.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect();
-        if !work.is_empty() && !takes_two_plans(&process.node.cib()) {
+        if !work.is_empty() && !takes_two_plans(&process.node.cib()) && !runs_twice(world) {
             Self::fail(world, format!("L2: n{} rests, and there is to do: {}", m + 1, work.join(", ")));
         }
     }
+}
+
+/// After a split without fencing. While one copy is in maintenance, each plan restarts what is ordered after it.
+fn runs_twice(world: &World) -> bool {
+    let copies = |id: &String| world.machines.iter().filter(|machine| machine.active.contains(id)).count();
+    let mut all = world.machines.iter().flat_map(|machine| &machine.active);
+    world.plan.acts.iter().any(|act| act.name == "maintenance")
+        && all.any(|id| !is_clone(id) && copies(id) > 1)
 }
 
 /// The scheduler has more to say after its own transition. Who failed to be promoted is passed over by one plan

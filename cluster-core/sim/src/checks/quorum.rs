@@ -21,7 +21,9 @@ impl Checks {
             }
             // By a new corosync.conf it takes a majority of the old one too, and with `wait_for_all` all.
             let needs_more = view.quorum.waiting && (view.corosync > 1 || world.plan.quorum.waits_for_all());
-            let majority = !needs_more && Self::is_majority(world, m, &Self::healthy(world));
+            let majority = !needs_more
+                && !world.plan.quorum.last_man_standing
+                && Self::is_majority(world, m, &Self::healthy(world));
             if majority && !view.quorum.quorate && Self::healthy(world).contains(&m) {
                 Self::fail(
                     world,

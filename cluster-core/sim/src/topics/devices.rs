@@ -66,14 +66,17 @@ fn confirm_by_mistake(world: &mut World, asked: usize, of: usize) {
 
 /// Electricity is back wherever somebody has left it off.
 fn repair(world: &mut World) {
-    for machine in &mut world.machines {
+    // Who runs may be between the two switches that fence it.
+    for machine in world.machines.iter_mut().filter(|machine| !machine.powered) {
         machine.supplies = [true; 2];
     }
     // A coordinator that dies while it uses two switches is not there to have them switched on again.
     world.later(20_000, |world| {
         for m in 0..world.plan.nodes {
-            world.machines[m].supplies = [true; 2];
-            world.boot(m);
+            if !world.machines[m].powered {
+                world.machines[m].supplies = [true; 2];
+                world.boot(m);
+            }
         }
     });
 }
