@@ -4,10 +4,12 @@ use crate::config::CorosyncConf;
 use crate::heartbeat::{Beacon, Connectivity};
 use crate::{Incarnation, NodeId};
 use rhapsody_api::core::{Event, Request, Response};
-use rhapsody_transition::{ActionResource, Transition};
+use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+pub use crate::dc::basis::Basis;
+pub use crate::dc::runner::Runner;
 pub use crate::replica::picture::Picture;
 pub use rhapsody_cib::Cib;
 
@@ -39,7 +41,7 @@ pub enum Input {
     /// A datagram of a peer's [`Output::Datagram`].
     Datagram { from: NodeId, bytes: Vec<u8> },
     /// The plan for an [`Output::Schedule`].
-    Scheduled { request: u64, transition: Result<Box<Transition>, String> },
+    Scheduled { request: u64, transition: Result<Box<Runner>, String> },
     /// The document of an [`Output::Persist`] is on disk (file and folder synced), or is not.
     Persisted { seq: u64, result: Result<(), String> },
     /// An [`Output::Execute`] ended.
@@ -89,8 +91,11 @@ pub enum Output {
     Schedule {
         request: u64,
         picture: Box<Picture>,
+        basis: Box<Basis>,
         now: i64,
     },
+    /// Drop this elsewhere: to free a large one takes long.
+    Spent(Box<Runner>),
     /// Put this on disk, whole. A later one replaces an earlier one that is not done yet; that one
     /// may then be answered together with the later one.
     Persist {

@@ -126,7 +126,7 @@ impl One {
                 Output::Cancel(id) => self.cancelled.push(id),
                 Output::Fence(request) => self.fences.push(*request),
                 Output::Reply { response, .. } => self.replies.push(response),
-                Output::Schedule { request, picture, now } => {
+                Output::Schedule { request, picture, now, .. } => {
                     self.asked = Some((request, picture.write(), now))
                 }
                 Output::Persist { seq, .. } => stored.push(seq),
@@ -174,7 +174,7 @@ impl One {
     fn answer(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
         let (request, ..) = self.asked.take().expect("it asks for a plan");
         let transition = Transition { actions, recheck_at, ..Transition::default() };
-        self.give(Input::Scheduled { request, transition: Ok(Box::new(transition)) });
+        self.give(Input::Scheduled { request, transition: Ok(self.node.basis().prepare(transition)) });
     }
 
     /// The operation that was executed last, and ends so.

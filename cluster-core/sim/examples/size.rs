@@ -15,8 +15,9 @@ const LOOK_MS: u64 = 500;
 fn main() {
     let mut sizes = std::env::args().skip(1).filter_map(|word| word.parse().ok());
     let (nodes, resources) = (sizes.next().unwrap_or(16), sizes.next().unwrap_or(300));
-    let mut plan = Plan { nodes, fencing: false, policy: "stop", token_ms: 1000, ..Plan::first(1) };
+    let mut plan = Plan { nodes, fencing: true, policy: "stop", token_ms: 1000, ..Plan::first(1) };
     plan.resources = (1..=resources).map(|number| format!("r{number}")).collect();
+    plan.properties.push(("stonith-action", "off".to_owned()));
     plan.writes_beats = true;
     let mut world = World::new(1, plan, false);
     world.longest_step = Some(Duration::ZERO);
@@ -35,11 +36,15 @@ fn main() {
         })
     });
     tell(&mut world, &mut since, "from the loss of the coordinator to a new view");
-    run(&mut world, VIEW_MS, 10, |world| {
+    let is_idle = |world: &World| {
         let idle = |m: usize| world.machines[m].process.as_ref().is_some_and(|p| p.node.belief().idle);
         world.coordinator().is_some_and(idle)
-    });
+    };
+    run(&mut world, VIEW_MS, 10, is_idle);
     tell(&mut world, &mut since, "from there until all runs again");
+    world.change(1, |_| {});
+    run(&mut world, VIEW_MS, 10, is_idle);
+    tell(&mut world, &mut since, "a change of the configuration");
 }
 
 /// What has happened since this time and this count of bytes.

@@ -39,8 +39,7 @@ use rhapsody_conf::Found;
 use rhapsody_host::Paths;
 use rhapsody_host::Process;
 use rhapsody_host::files;
-use rhapsody_node::{Config, Exit, Heartbeat, Input, Node, Now, Output, Start};
-use rhapsody_transition::Transition;
+use rhapsody_node::{Config, Exit, Heartbeat, Input, Node, Now, Output, Runner, Start};
 use setup::Setup;
 use snapshots::Snapshots;
 use socket::{ClientId, Clients, Turn};
@@ -108,7 +107,7 @@ pub enum Happened {
     },
     Scheduled {
         request: u64,
-        transition: Result<Box<Transition>, String>,
+        transition: Result<Box<Runner>, String>,
     },
     Addresses {
         generation: u64,
@@ -438,7 +437,10 @@ impl Shell {
         match output {
             Output::Datagram { to, bytes } => self.links.send(to, bytes),
             Output::Advertise(beacon) => self.links.advertise(beacon),
-            Output::Schedule { request, picture, now } => self.workers.schedule(request, picture, now),
+            Output::Schedule { request, picture, basis, now } => {
+                self.workers.schedule(request, picture, basis, now)
+            }
+            Output::Spent(runner) => self.workers.free(runner),
             Output::Persist { seq, document } => self.workers.persist(seq, document),
             Output::KeepLoser { origin, document } => self.workers.keep_loser(origin, document),
             Output::Execute(operation) => {

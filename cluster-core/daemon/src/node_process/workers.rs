@@ -9,7 +9,7 @@ use crate::store::told::Told;
 use crate::store::transitions::Inputs;
 use rhapsody_api::core::Event;
 use rhapsody_host::Paths;
-use rhapsody_node::{Cib, Document, Picture};
+use rhapsody_node::{Basis, Cib, Document, Picture, Runner};
 use rhapsody_transition::Transition;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -35,10 +35,9 @@ enum Persist {
     Loser { origin: String, document: Document },
 }
 
-struct Schedule {
-    request: u64,
-    picture: Box<Picture>,
-    now: i64,
+enum Schedule {
+    Plan { request: u64, picture: Box<Picture>, basis: Box<Basis>, now: i64 },
+    Free(Box<Runner>),
 }
 
 impl Workers {
@@ -71,8 +70,12 @@ impl Workers {
         let _ = self.persist.send(Persist::Loser { origin, document });
     }
 
-    pub fn schedule(&self, request: u64, picture: Box<Picture>, now: i64) {
-        let _ = self.schedule.send(Schedule { request, picture, now });
+    pub fn schedule(&self, request: u64, picture: Box<Picture>, basis: Box<Basis>, now: i64) {
+        let _ = self.schedule.send(Schedule::Plan { request, picture, basis, now });
+    }
+
+    pub fn free(&self, runner: Box<Runner>) {
+        let _ = self.schedule.send(Schedule::Free(runner));
     }
 
     pub fn write_line(&self, event: Arc<Event>) {
@@ -120,12 +123,19 @@ fn write_configurations(mut store: Store, waiting: &Receiver<Persist>, to_loop: 
 }
 
 fn run_schedules(inputs: &SyncSender<String>, waiting: &Receiver<Schedule>, to_loop: &SyncSender<Happened>) {
-    while let Ok(Schedule { request, picture, now }) = waiting.recv() {
+    for work in waiting {
+        let (request, picture, basis, now) = match work {
+            Schedule::Plan { request, picture, basis, now } => (request, picture, basis, now),
+            Schedule::Free(runner) => {
+                drop(runner);
+                continue;
+            }
+        };
         let mut cib = picture.write();
-        let planned = catch_unwind(AssertUnwindSafe(|| plan(&cib, now)));
-        let transition =
-            planned.unwrap_or_else(|_| Err("the scheduler failed on this configuration".to_owned()));
-        let keep = transition.as_ref().map_or(true, |transition| !transition.actions.is_empty());
+        let input = &cib;
+        let planned = catch_unwind(AssertUnwindSafe(move || basis.prepare(plan(input, now))));
+        let transition = planned.map_err(|_| "the scheduler failed on this configuration".to_owned());
+        let keep = transition.as_ref().map_or(true, |runner| !runner.transition().actions.is_empty());
         if to_loop.send(Happened::Scheduled { request, transition }).is_err() {
             return;
         }
@@ -138,10 +148,10 @@ fn run_schedules(inputs: &SyncSender<String>, waiting: &Receiver<Schedule>, to_l
     }
 }
 
-fn plan(cib: &Cib, now: i64) -> Result<Box<Transition>, String> {
+fn plan(cib: &Cib, now: i64) -> Transition {
     let options =
         rhapsody_scheduler::Options { now, beside_starts: true, ..rhapsody_scheduler::Options::default() };
-    Ok(Box::new(rhapsody_scheduler::schedule(cib, &options).transition))
+    rhapsody_scheduler::schedule(cib, &options).transition
 }
 
 fn write_lines(mut writer: Writer, mut told: Told, waiting: &Receiver<Arc<Event>>) {

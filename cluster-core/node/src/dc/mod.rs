@@ -4,6 +4,7 @@
 //! what it had in flight is in the status as pending operations, which its successor awaits or
 //! adopts.
 
+pub mod basis;
 pub mod changes;
 pub mod fire;
 pub mod freeze;
@@ -32,14 +33,12 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct Dc {
     /// The last entry ordered in this view.
     number: u64,
-    pub runner: Option<Runner>,
+    pub runner: Option<Box<Runner>>,
     /// The status or the configuration is not what the last plan was made from.
     dirty_since: Option<u64>,
     /// Counts what makes a plan in the making worthless.
     generation: u64,
     requested: Option<Requested>,
-    /// Plans dropped one after the other.
-    stale: u32,
     /// Numbers of entries that the transition itself has ordered: it knows what they change.
     own: BTreeSet<u64>,
     /// Operations that were ordered and have not ended, by node and operation key.
@@ -96,9 +95,9 @@ impl Node {
     /// This node coordinates the view that was just installed.
     pub(crate) fn dc_begin(&mut self) {
         let now = self.now.mono_ms;
+        self.drop_transition();
         let mut dc = self.dc.take().unwrap_or_default();
         dc.number = 0;
-        dc.runner = None;
         dc.requested = None;
         dc.generation += 1;
         dc.dirty_since = Some(now);
@@ -131,8 +130,8 @@ impl Node {
     /// The view is left: nothing is ordered any more.
     pub(crate) fn dc_suspend(&mut self) {
         self.todo.clear();
+        self.drop_transition();
         if let Some(dc) = &mut self.dc {
-            dc.runner = None;
             dc.requested = None;
             dc.generation += 1;
         }

@@ -4,17 +4,14 @@
 //! they were started, or had several of them on a node, they have a number (`cx:2`): an agent that keeps its
 //! state by name finds nothing under another one, and neither does whoever compares parameters.
 
-use crate::Node;
 use crate::replica::status::Part;
 use rhapsody_transition::{Action, ActionKind, Transition};
 use std::collections::BTreeSet;
 
-impl Node {
-    /// Calls the instances in a plan as their agents and the history know them.
-    pub(crate) fn name_instances(&self, transition: &mut Transition) {
-        transition.actions.iter_mut().for_each(as_history_does);
-        as_started(transition, |action| self.replica.status.parts.get(&self.action_node(action)?));
-    }
+/// Calls the instances in a plan as their agents and the history know them.
+pub(super) fn of_instances<'a>(transition: &mut Transition, part: impl Fn(&Action) -> Option<&'a Part>) {
+    transition.actions.iter_mut().for_each(as_history_does);
+    as_started(transition, part);
 }
 
 /// Gives actions the names under which their resources were started; `part` tells what is known of the node

@@ -1,12 +1,10 @@
 //! When a plan is asked for, and which plan is still worth something.
 
-use super::fire::flight_key;
+use super::Requested;
 use super::runner::Runner;
-use super::{Dc, Requested, hold};
 use crate::replica::picture::Picture;
 use crate::replica::render::Reader;
 use crate::{Bug, Node, Output};
-use rhapsody_transition::{Action, Transition};
 use serde_json::json;
 
 /// An aborted transition's running operations are awaited so long before the rest is planned
@@ -64,7 +62,6 @@ impl Node {
             if runner.aborted.is_none() || !(landed || now >= since + patience) {
                 return;
             }
-            dc.runner = None;
         } else if !dc.flights.is_empty() && now < since + LANDING_MS {
             return;
         }
@@ -74,9 +71,15 @@ impl Node {
         self.clients.next_schedule += 1;
         let request = self.clients.next_schedule;
         dc.requested = Some(Requested { request, generation: dc.generation, at: now });
+        self.drop_transition();
         self.counters.schedules += 1;
         let picture = Box::new(self.to_plan_for());
-        self.put(Output::Schedule { request, picture, now: i64::try_from(wall / 1000).unwrap_or(i64::MAX) });
+        self.put(Output::Schedule {
+            request,
+            picture,
+            basis: self.basis(),
+            now: i64::try_from(wall / 1000).unwrap_or(i64::MAX),
+        });
     }
 
     /// What a plan is made for, now.
@@ -110,22 +113,16 @@ impl Node {
         Some(self.plan_not_before())
     }
 
-    pub(crate) fn take_schedule(&mut self, request: u64, transition: Result<Box<Transition>, String>) {
+    pub(crate) fn take_schedule(&mut self, request: u64, transition: Result<Box<Runner>, String>) {
         if self.stopping_alone_plan(request, &transition) {
             return;
         }
-        let now = self.now.mono_ms;
-        let Some(dc) = &mut self.dc else { return };
-        let Some(requested) = dc.requested.take_if(|r| r.request == request) else { return };
-        if requested.generation != dc.generation {
-            dc.stale += 1;
-            dc.dirty_since.get_or_insert(now);
-            self.counters.schedules_stale += 1;
-            return;
-        }
-        dc.stale = 0;
+        let (now, is_wanted) = (self.now.mono_ms, self.plan_has_come(request));
+        let Some(dc) = self.dc.as_mut().filter(|_| is_wanted) else {
+            return transition.into_iter().for_each(|stale| self.put(Output::Spent(stale)));
+        };
         match transition {
-            Ok(transition) => self.begin_transition(*transition),
+            Ok(runner) => self.begin_transition(runner),
             Err(text) => {
                 let dc_recheck = now + 10_000;
                 dc.recheck_at = Some(dc_recheck);
@@ -134,18 +131,32 @@ impl Node {
         }
     }
 
-    fn begin_transition(&mut self, mut transition: Transition) {
+    /// Whether it is still worth something.
+    fn plan_has_come(&mut self, request: u64) -> bool {
+        let Some(dc) = &mut self.dc else { return false };
+        let Some(requested) = dc.requested.take_if(|r| r.request == request) else { return false };
+        if requested.generation != dc.generation {
+            dc.dirty_since.get_or_insert(self.now.mono_ms);
+            self.counters.schedules_stale += 1;
+        }
+        requested.generation == dc.generation
+    }
+
+    pub(super) fn drop_transition(&mut self) {
+        if let Some(runner) = self.dc.as_mut().and_then(|dc| dc.runner.take()) {
+            self.put(Output::Spent(runner));
+        }
+    }
+
+    fn begin_transition(&mut self, mut runner: Box<Runner>) {
         let now = self.now.mono_ms;
         let wall_s = self.wall_s();
         let recheck = self.recheck_interval_ms();
         let frozen = self.frozen_resources();
         let number = self.transitions + 1;
-        self.name_instances(&mut transition);
-        if self.dc.as_ref().is_some_and(|dc| !dc.flights.is_empty()) {
-            hold::stops(&mut transition, |action| self.is_under_way(action));
-            hold::announce_once(&mut transition, |action| self.is_under_way(action));
-        }
-        let unplanned = self.unplanned_flights(&transition);
+        runner.number = number;
+        let transition = runner.transition();
+        let unplanned = self.unplanned_flights(transition);
         let Some(dc) = &mut self.dc else { return };
         dc.frozen = frozen;
         dc.unplanned = unplanned;
@@ -161,18 +172,11 @@ impl Node {
         }
         self.transitions = number;
         let actions = transition.actions.len();
-        dc.runner = Some(Runner::new(transition, number));
+        dc.runner = Some(runner);
         self.limit_actions();
         self.tell_of_transition(number, actions, false);
         self.fire_ready();
         self.end_transition();
-    }
-
-    /// An earlier transition has begun it, and it has not ended.
-    fn is_under_way(&self, action: &Action) -> bool {
-        let flies =
-            |(dc, node): (&Dc, _)| dc.flights.contains_key(&(node, flight_key(&action.task, &action.key)));
-        self.dc.as_ref().zip(self.action_node(action)).is_some_and(flies)
     }
 
     fn recheck_interval_ms(&self) -> u64 {
@@ -187,7 +191,7 @@ impl Node {
             return;
         }
         let (number, left, aborted) = (runner.number, runner.left_over(), runner.aborted.is_some());
-        dc.runner = None;
+        self.drop_transition();
         if !aborted {
             self.tell_of_transition(number, left, true);
         }

@@ -31,7 +31,7 @@ enum Load {
 }
 
 /// What is known of the action at the same place in the transition.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Step {
     state: State,
     load: Load,
@@ -46,7 +46,7 @@ struct Step {
 type Turn = (Reverse<i32>, usize);
 
 /// The actions of one node.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Lane {
     node: String,
     /// So many operations run there at once.
@@ -57,21 +57,22 @@ struct Lane {
     migrations: u32,
 }
 
-#[derive(Debug)]
-pub(crate) struct Runner {
+/// A transition as a node carries it out; [`Basis`](super::basis::Basis) makes it.
+#[derive(Debug, Clone)]
+pub struct Runner {
     transition: Transition,
-    pub number: u32,
+    pub(crate) number: u32,
     steps: Vec<Step>,
     index: BTreeMap<ActionId, usize>,
     lanes: Vec<Lane>,
     /// Pseudo actions whose inputs are confirmed.
     passing: Vec<usize>,
     flying: BTreeSet<usize>,
-    pub aborted: Option<String>,
+    pub(crate) aborted: Option<String>,
 }
 
 impl Runner {
-    pub fn new(transition: Transition, number: u32) -> Runner {
+    pub(crate) fn new(transition: Transition) -> Runner {
         let actions = &transition.actions;
         let index: BTreeMap<ActionId, usize> = actions.iter().enumerate().map(|(i, a)| (a.id, i)).collect();
         let mut nodes = BTreeMap::new();
@@ -99,14 +100,19 @@ impl Runner {
             node.unwrap_or_default().clone_into(&mut lanes[lane].node);
         }
         let (passing, flying) = (Vec::new(), BTreeSet::new());
-        let mut runner = Runner { transition, number, steps, index, lanes, passing, flying, aborted: None };
+        let mut runner =
+            Runner { transition, number: 0, steps, index, lanes, passing, flying, aborted: None };
         (0..runner.steps.len()).for_each(|i| runner.offer(i));
         runner
     }
 
     /// From now on so many operations run at once on the node of each name.
-    pub fn limit(&mut self, of: impl Fn(&str) -> u32) {
+    pub(crate) fn limit(&mut self, of: impl Fn(&str) -> u32) {
         self.lanes.iter_mut().for_each(|lane| lane.limit = Some(of(&lane.node)));
+    }
+
+    pub fn transition(&self) -> &Transition {
+        &self.transition
     }
 
     fn turn(&self, i: usize) -> Turn {
@@ -156,16 +162,16 @@ impl Runner {
 
     /// Actions to fire now, the most important first. Pseudo actions are confirmed on the way. The
     /// caller says with [`flies`](Self::flies) or [`confirm`](Self::confirm) what became of them.
-    pub fn ready(&mut self) -> Vec<Action> {
+    pub(crate) fn ready(&mut self) -> Vec<Action> {
         self.ready_ids().into_iter().filter_map(|id| self.action(id).cloned()).collect()
     }
 
-    pub fn action(&self, id: ActionId) -> Option<&Action> {
+    pub(crate) fn action(&self, id: ActionId) -> Option<&Action> {
         self.index.get(&id).map(|i| &self.transition.actions[*i])
     }
 
     /// As [`ready`](Self::ready), for one who may fire only some of them.
-    pub fn ready_ids(&mut self) -> Vec<ActionId> {
+    pub(crate) fn ready_ids(&mut self) -> Vec<ActionId> {
         let at_least = if self.aborted.is_some() { COMPLETES } else { i32::MIN };
         while let Some(i) = self.passing.pop() {
             let action = &self.transition.actions[i];
@@ -193,35 +199,35 @@ impl Runner {
         ready.into_iter().map(|(_, i)| self.transition.actions[i].id).collect()
     }
 
-    pub fn flies(&mut self, id: ActionId) {
+    pub(crate) fn flies(&mut self, id: ActionId) {
         self.set(id, State::Flying);
     }
 
-    pub fn confirm(&mut self, id: ActionId) {
+    pub(crate) fn confirm(&mut self, id: ActionId) {
         self.set(id, State::Confirmed);
     }
 
-    pub fn fail(&mut self, id: ActionId) {
+    pub(crate) fn fail(&mut self, id: ActionId) {
         self.set(id, State::Failed);
     }
 
-    pub fn abort(&mut self, why: &str) {
+    pub(crate) fn abort(&mut self, why: &str) {
         if self.aborted.is_none() {
             self.aborted = Some(why.to_owned());
         }
     }
 
-    pub fn flying(&self) -> usize {
+    pub(crate) fn flying(&self) -> usize {
         self.flying.len()
     }
 
     /// The flying action that this is the result of.
-    pub fn flying_action(&self, is_it: impl Fn(&Action) -> bool) -> Option<ActionId> {
+    pub(crate) fn flying_action(&self, is_it: impl Fn(&Action) -> bool) -> Option<ActionId> {
         self.flying.iter().map(|i| &self.transition.actions[*i]).find(|a| is_it(a)).map(|a| a.id)
     }
 
     /// After an abort: what completes a thing flies, or will follow what does.
-    pub fn owes(&self) -> bool {
+    pub(crate) fn owes(&self) -> bool {
         let completes = |i: &usize| self.transition.actions[*i].priority >= COMPLETES;
         let mut first = self.lanes.iter().flat_map(|lane| &lane.free).filter_map(BTreeSet::first);
         if first.any(|(_, i)| completes(i)) || self.flying.iter().any(completes) {
@@ -245,16 +251,16 @@ impl Runner {
     }
 
     /// Nothing flies and nothing can be fired any more.
-    pub fn is_over(&mut self) -> bool {
+    pub(crate) fn is_over(&mut self) -> bool {
         self.flying() == 0 && self.ready_ids().is_empty()
     }
 
     /// Actions that were never carried out.
-    pub fn left_over(&self) -> usize {
-        self.waiting().count()
+    pub(crate) fn left_over(&self) -> usize {
+        self.steps.iter().filter(|step| step.state == State::Waiting).count()
     }
 
-    pub fn waiting(&self) -> impl Iterator<Item = &Action> {
+    pub(crate) fn waiting(&self) -> impl Iterator<Item = &Action> {
         let all = self.steps.iter().zip(&self.transition.actions);
         all.filter(|(step, _)| step.state == State::Waiting).map(|(_, action)| action)
     }

@@ -11,7 +11,7 @@ use crate::replica::render::Reader;
 use crate::replica::status::Part;
 use crate::{Node, Output};
 use rhapsody_cib::nvpair;
-use rhapsody_transition::{Action, ActionId, Transition};
+use rhapsody_transition::{Action, ActionId};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
@@ -64,7 +64,7 @@ impl Node {
             let request = self.clients.next_schedule;
             stopping_alone.request = Some(request);
             let picture = Box::new(self.lonely_picture());
-            self.put(Output::Schedule { request, picture, now: self.wall_s() });
+            self.put(Output::Schedule { request, picture, basis: self.basis(), now: self.wall_s() });
             return;
         }
         self.fire_stopping_alone();
@@ -92,19 +92,15 @@ impl Node {
     }
 
     /// True if the plan was for this.
-    pub(crate) fn stopping_alone_plan(
-        &mut self,
-        request: u64,
-        plan: &Result<Box<Transition>, String>,
-    ) -> bool {
+    pub(crate) fn stopping_alone_plan(&mut self, request: u64, plan: &Result<Box<Runner>, String>) -> bool {
         if self.local.stopping_alone.as_ref().is_none_or(|alone| alone.request != Some(request)) {
             return false;
         }
-        if let Ok(mut transition) = plan.clone() {
+        if let Ok(mut runner) = plan.clone() {
             self.transitions += 1;
-            self.name_instances(&mut transition);
+            runner.number = self.transitions;
             if let Some(stopping_alone) = &mut self.local.stopping_alone {
-                stopping_alone.runner = Some(Runner::new(*transition, self.transitions));
+                stopping_alone.runner = Some(*runner);
             }
         }
         self.fire_stopping_alone();

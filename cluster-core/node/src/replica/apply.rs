@@ -43,6 +43,7 @@ impl Node {
                 }
                 if outcome.node == me {
                     self.forget_what_crossed(outcome);
+                    self.share_history(&outcome.resource.id);
                 }
             }
             Entry::Forget { node, resource, slot, .. } => {
@@ -149,6 +150,14 @@ impl Node {
             }
         }
         self.dc_applied(number, &entry);
+    }
+
+    /// One copy where this node and the view know the same: the next view has nothing to compare, and nothing to free.
+    fn share_history(&mut self, resource: &str) {
+        let known = self.replica.status.parts.get(&self.me()).and_then(|part| part.resources.get(resource));
+        if let Some(known) = known.filter(|known| self.local.part.resources.get(resource) == Some(known)) {
+            self.local.part.resources.insert(resource.to_owned(), known.clone());
+        }
     }
 
     fn prepare(&mut self, stamp: &Stamp, change: &Change) {

@@ -21,8 +21,7 @@ pub use fencing::FenceMode;
 use queue::Queue;
 pub use rack::{Device, Rack};
 use rhapsody_node::heartbeat::Beat;
-use rhapsody_node::{Document, FenceResult, Input, OperationId};
-use rhapsody_transition::Transition;
+use rhapsody_node::{Document, FenceResult, Input, OperationId, Runner};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -73,7 +72,7 @@ pub enum Event {
         m: usize,
         life: u64,
         request: u64,
-        transition: Box<Transition>,
+        transition: Box<Runner>,
     },
     StartProcess {
         m: usize,

@@ -10,6 +10,7 @@ use rhapsody_node::format::SPEAKS;
 use rhapsody_node::heartbeat::Beat;
 use rhapsody_node::{Document, Exit, Input, Now, Output};
 use rustix::time::{ClockId, clock_gettime};
+use std::panic::resume_unwind;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -152,14 +153,15 @@ impl World {
                     process.heartbeat.advertise(beacon);
                 }
             }
-            Output::Schedule { request, picture, now } => {
+            Output::Schedule { request, picture, basis, now } => {
                 let options = rhapsody_scheduler::Options {
                     now,
                     beside_starts: true,
                     ..rhapsody_scheduler::Options::default()
                 };
-                let transition =
-                    Box::new(rhapsody_scheduler::schedule(&picture.write(), &options).transition);
+                let transition = self.aside(move || {
+                    basis.prepare(rhapsody_scheduler::schedule(&picture.write(), &options).transition)
+                });
                 let slow = self.slow_schedules;
                 let delay = if slow { self.rng.between(300, 2500) } else { self.rng.between(1, 5) };
                 if slow {
@@ -167,6 +169,7 @@ impl World {
                 }
                 self.after(delay, Event::Planned { m, life, request, transition });
             }
+            Output::Spent(runner) => self.aside(move || drop(runner)),
             Output::Persist { seq, document } => {
                 let boot = self.machines[m].boot;
                 let disk = &mut self.machines[m].disk;
@@ -238,6 +241,17 @@ impl World {
                 let boot = self.machines[m].boot;
                 self.after(50, Event::StartProcess { m, boot });
             }
+        }
+    }
+
+    /// What the daemon does on another thread. So it is here where steps are timed: else the allocator would tidy up
+    /// after it in the next one.
+    fn aside<T: Send>(&self, work: impl FnOnce() -> T + Send) -> T {
+        match self.longest_step {
+            None => work(),
+            Some(_) => std::thread::scope(|scope| {
+                scope.spawn(work).join().unwrap_or_else(|panic| resume_unwind(panic))
+            }),
         }
     }
 

@@ -25,7 +25,7 @@ fn graph(text: &str) -> Runner {
             }
         })
         .collect();
-    Runner::new(Transition { actions, ..Transition::default() }, 1)
+    Runner::new(Transition { actions, ..Transition::default() })
 }
 
 fn fire(runner: &mut Runner) -> String {
@@ -63,7 +63,7 @@ fn the_important_goes_first_and_limits_hold() {
     assert_eq!(fire(&mut r), "1 3");
     let mut transition = graph("1 2 3 4!").transition;
     transition.actions[1].node = Some("n2".into());
-    let mut r = Runner::new(transition, 1);
+    let mut r = Runner::new(transition);
     r.limit(|_| 1);
     assert_eq!(fire(&mut r), "4 2");
     r.confirm(ActionId(4));
