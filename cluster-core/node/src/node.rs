@@ -56,6 +56,8 @@ pub struct Node {
     pub(crate) todo: VecDeque<(u64, Entry)>,
     /// Messages since the last input.
     pub(crate) said_in_step: usize,
+    /// All of the configuration was gone through since then: what would do that again waits for the next one.
+    pub(crate) worked_in_step: bool,
     pub(crate) counters: Counters,
 }
 
@@ -108,6 +110,7 @@ impl Node {
             kept_away: BTreeSet::new(),
             todo: VecDeque::new(),
             said_in_step: 0,
+            worked_in_step: false,
             counters: Counters::default(),
             config,
         }
@@ -120,7 +123,7 @@ impl Node {
         }
         self.notice_lateness(now);
         self.now = now;
-        self.said_in_step = 0;
+        (self.said_in_step, self.worked_in_step) = (0, false);
         match input {
             Input::Start(start) => self.start(*start),
             Input::Timer => {}

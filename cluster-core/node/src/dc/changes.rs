@@ -18,6 +18,9 @@ const QUEUE_MAX: usize = 1000;
 #[derive(Default)]
 pub(crate) struct Changes {
     queue: VecDeque<Wanted>,
+    /// What the first of them makes of the configuration. To find that out and to give it its identity each read all
+    /// of a large one: these are two steps of the node.
+    checked: Option<Cib>,
     preparing: Option<Preparing>,
     /// The last one, if it was taken back.
     pub withdrawn: Option<Stamp>,
@@ -54,6 +57,9 @@ impl Changes {
 impl Node {
     pub(crate) fn changes_deadline(&self) -> Option<u64> {
         let changes = &self.dc.as_ref().filter(|dc| !dc.changes.is_idle())?.changes;
+        if self.worked_in_step {
+            return Some(self.now.mono_ms);
+        }
         let duel = self.duel_until();
         let due = changes.preparing.as_ref().filter(|_| self.counts_by_the_view());
         let due = due.map(|p| duel.max(p.since + self.patience_with_disks()));
@@ -107,22 +113,25 @@ impl Node {
     }
 
     fn next_change(&mut self) {
-        while let Some(dc) = &self.dc {
-            // What the loser of a duel has on its disk would come back with it.
-            let is_asked = dc.changes.queue.front().is_some_and(|wanted| wanted.origin.is_some());
-            if dc.changes.preparing.is_some() || (is_asked && self.now.mono_ms < self.duel_until()) {
-                return;
-            }
-            let Some(wanted) = self.dc.as_mut().and_then(|dc| dc.changes.queue.pop_front()) else { return };
-            if let Err(error) = self.prepare_change(&wanted) {
-                if let Some(origin) = wanted.origin {
-                    self.answer(origin, Response::Error(error));
-                }
-            }
+        let Some(dc) = &self.dc else { return };
+        // What the loser of a duel has on its disk would come back with it.
+        let is_asked = dc.changes.queue.front().is_some_and(|wanted| wanted.origin.is_some());
+        if self.worked_in_step
+            || dc.changes.preparing.is_some()
+            || (is_asked && self.now.mono_ms < self.duel_until())
+        {
+            return;
+        }
+        let Some(wanted) = self.dc.as_mut().and_then(|dc| dc.changes.queue.pop_front()) else { return };
+        self.worked_in_step = true;
+        let origin = wanted.origin;
+        if let (Err(error), Some(origin)) = (self.advance_change(wanted), origin) {
+            self.answer(origin, Response::Error(error));
         }
     }
 
-    fn prepare_change(&mut self, wanted: &Wanted) -> Result<(), CoreError> {
+    fn advance_change(&mut self, wanted: Wanted) -> Result<(), CoreError> {
+        let checked = self.dc.as_mut().and_then(|dc| dc.changes.checked.take());
         // It may have waited since an earlier view.
         if !self.may_decide() && !wanted.force {
             return Err(CoreError::NoQuorum);
@@ -135,6 +144,10 @@ impl Node {
         let Some(view) = self.view().map(|v| v.id) else {
             return Err(CoreError::NotReady { text: "no view is installed; try again".to_owned() });
         };
+        if let Some(cib) = checked {
+            self.prepare_change(&wanted, cib, view);
+            return Ok(());
+        }
         let mut cib = held.cib.clone();
         patch::apply(&mut cib, &wanted.patch).map_err(|e| CoreError::Invalid { text: e.to_string() })?;
         self.keep_members(&mut cib);
@@ -144,6 +157,14 @@ impl Node {
         if let Some(text) = self.duel_forbids(&cib).filter(|_| wanted.origin.is_some()) {
             return Err(CoreError::Refused { text });
         }
+        if let Some(dc) = &mut self.dc {
+            dc.changes.checked = Some(cib);
+            dc.changes.queue.push_front(wanted);
+        }
+        Ok(())
+    }
+
+    fn prepare_change(&mut self, wanted: &Wanted, mut cib: Cib, view: ViewId) {
         self.finish_cib(&mut cib, wanted.user.as_deref(), wanted.origin);
         let next = Held::new(cib, view, Some(&self.replica.held.lineage));
         let change = match patch::diff(&self.replica.held.cib, &next.cib) {
@@ -173,7 +194,6 @@ impl Node {
         }
         self.order(Entry::Prepare { stamp, change });
         self.acknowledge_early();
-        Ok(())
     }
 
     fn makes_same(&self, text: &str, stamp: &Stamp) -> bool {
@@ -339,6 +359,7 @@ impl Node {
         let now = self.now.mono_ms;
         let quorate = self.quorate();
         let Some(dc) = &mut self.dc else { return };
+        dc.changes.checked = None;
         if let Some(mut p) = dc.changes.preparing.take() {
             if p.stamp == held && (quorate || p.force) {
                 p.committed = true;

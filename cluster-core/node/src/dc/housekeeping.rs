@@ -16,16 +16,19 @@ impl Node {
         if !self.quorate() || !self.dc.as_ref().is_some_and(due) {
             return;
         }
-        let mut next = self.replica.held.cib.clone();
-        self.complete(&mut next);
+        let mut held = self.replica.held.cib.clone();
         // To compare all resources takes longer than a new view may.
-        let house = |cib: &Cib| [cib.nodes(), cib.crm_config()].map(|part| part.map(|e| cib.compact(e)));
-        let held = &self.replica.held.cib;
-        let patch = if house(held) == house(&next) { None } else { patch::diff(held, &next) };
+        for section in [held.resources(), held.constraints()].into_iter().flatten() {
+            held.clear(section);
+        }
+        let mut next = held.clone();
+        self.complete(&mut next);
+        let patch = patch::diff(&held, &next);
         if let Some(dc) = &mut self.dc {
             dc.house_at = patch.as_ref().map(|_| now + LOOK_AGAIN_MS);
         }
         let Some(patch) = patch else { return };
+        self.worked_in_step = true;
         self.want_change(Wanted {
             origin: None,
             patch,

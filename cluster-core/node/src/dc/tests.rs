@@ -86,6 +86,7 @@ fn change(one: &mut One, patch: impl Fn(&mut crate::Cib)) -> Response {
     let patch = rhapsody_cib::patch::diff(&old, &new).unwrap();
     let request = Request::Apply { patch, base, force: false, user: None, groups: Vec::new() };
     one.give(Input::Request { id: 77, request });
+    one.pass(5);
     one.replies.pop().expect("it answers")
 }
 

@@ -276,5 +276,8 @@ impl World {
 
 /// Of this thread: it does not count what else the machine does meanwhile.
 fn processor_time() -> Duration {
+    // Asked for a large piece, the allocator tidies up what was freed. All nodes share it: so each step pays for
+    // its own, and not the next node for all.
+    drop(std::hint::black_box(Vec::<u8>::with_capacity(4096)));
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }
