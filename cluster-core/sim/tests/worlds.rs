@@ -134,6 +134,14 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
 }
 
 #[test]
+fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
+    for (seed, what) in [(75560, "a process died before its disk had taken a refused change back")] {
+        let report = run(seed, Plan::with_topics(seed, 18), false);
+        assert!(report.failure.is_none(), "seed {seed} ({what}): {:#?}", report.failure);
+    }
+}
+
+#[test]
 fn the_loss_of_one_link_of_two_changes_no_view() {
     for seed in 1..=20 {
         let mut plan = Plan { faults: Vec::new(), ..Plan::first(seed) };

@@ -124,6 +124,7 @@ impl Node {
             }
             Entry::Withdraw { stamp } => {
                 self.replica.staged.take_if(|s| s.stamp == *stamp);
+                self.keep_withdrawal(stamp);
                 // Where it is on disk already it has to go from there too.
                 self.persist_newest();
             }

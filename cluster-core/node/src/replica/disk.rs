@@ -17,6 +17,8 @@ const RETRY_MS: u64 = 5000;
 /// The executor keeps what is in force while the disk does not take it: one of a pair keeps its quorum over a
 /// restart of this process, and must not go on from an older configuration.
 const UNSTORED: &str = "unstored";
+/// And what was taken back, with what is in force: a process may die before its disk has taken it back too.
+const WITHDRAWN: &str = "withdrawn";
 
 #[derive(Default)]
 pub(crate) struct Disk {
@@ -32,6 +34,8 @@ pub(crate) struct Disk {
     retry_at: Option<u64>,
     /// What is kept as [`UNSTORED`].
     unstored: Option<Stamp>,
+    /// And as [`WITHDRAWN`].
+    withdrawn: Option<Stamp>,
 }
 
 struct Writing {
@@ -56,6 +60,7 @@ impl Beside {
 impl Node {
     pub(crate) fn load(&mut self, start: &Start) {
         self.load_stored(start);
+        self.load_withdrawal(start);
         let document = start.remembered.get(UNSTORED).and_then(|bytes| kept::read::<Document>(bytes));
         let Some(Ok((held, beside))) = document.as_ref().map(Held::load) else { return };
         self.replica.disk.unstored = Some(held.stamp.clone());
@@ -63,6 +68,21 @@ impl Node {
             self.replica.held = held;
             self.replica.disk.beside = beside;
         }
+    }
+
+    fn load_withdrawal(&mut self, start: &Start) {
+        let kept = start.remembered.get(WITHDRAWN).and_then(|bytes| kept::read::<(Stamp, Document)>(bytes));
+        let Some((stamp, before)) = kept else { return };
+        if let Some((held, _)) = Held::load(&before).ok().filter(|_| stamp == self.replica.held.stamp) {
+            self.replica.held = held;
+        }
+        self.replica.disk.withdrawn = Some(stamp);
+    }
+
+    pub(super) fn keep_withdrawal(&mut self, stamp: &Stamp) {
+        self.replica.disk.withdrawn = Some(stamp.clone());
+        let value = Some(kept::write(&(stamp, self.replica.held.document(&self.replica.disk.beside))));
+        self.put(Output::Remember { key: WITHDRAWN.to_owned(), value });
     }
 
     pub(crate) fn keep_unstored(&mut self) {
@@ -100,6 +120,16 @@ impl Node {
     /// Puts the newest configuration on disk, unless it is there or on its way.
     pub(crate) fn persist_newest(&mut self) {
         let stamp = self.newest().stamp.clone();
+        // It is wanted after all, or long past.
+        if self
+            .replica
+            .disk
+            .withdrawn
+            .take_if(|old| *old == stamp || old.version() < stamp.version())
+            .is_some()
+        {
+            self.put(Output::Remember { key: WITHDRAWN.to_owned(), value: None });
+        }
         let promised = self.membership.promised.counter;
         let disk = &mut self.replica.disk;
         if promised + VIEWS_AHEAD / 2 > disk.beside.views {
