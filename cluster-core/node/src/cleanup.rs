@@ -87,7 +87,7 @@ impl Node {
 }
 
 /// Without the number of an instance.
-fn base(id: &str) -> &str {
+pub(crate) fn base(id: &str) -> &str {
     id.split_once(':').map_or(id, |(base, _)| base)
 }
 

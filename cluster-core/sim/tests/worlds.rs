@@ -135,7 +135,10 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
 
 #[test]
 fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
-    for (seed, what) in [(75560, "a process died before its disk had taken a refused change back")] {
+    for (seed, what) in [
+        (80710, "an instance was promoted while the promoted one was being looked for"),
+        (75560, "a process died before its disk had taken a refused change back"),
+    ] {
         let report = run(seed, Plan::with_topics(seed, 18), false);
         assert!(report.failure.is_none(), "seed {seed} ({what}): {:#?}", report.failure);
     }

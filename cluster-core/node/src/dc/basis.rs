@@ -20,6 +20,7 @@ impl Basis {
     /// For [`Input::Scheduled`](crate::Input::Scheduled).
     pub fn prepare(&self, mut transition: Transition) -> Box<Runner> {
         names::of_instances(&mut transition, |action| self.node(action).map(|(_, part)| part));
+        hold::promotions(&mut transition);
         if !self.flights.is_empty() {
             hold::stops(&mut transition, |action| self.is_under_way(action));
             hold::announce_once(&mut transition, |action| self.is_under_way(action));

@@ -1,12 +1,11 @@
-//! A plan that is made while something of an earlier one is still being started.
-//!
-//! What can begin elsewhere only after that runs on where it is until then: an address is not taken from
-//! one node a minute before the other one has its database. Pacemaker makes no plan before all has ended.
+//! What a running cluster has to wait for beyond what the scheduler says. Most of it comes of plans that are made
+//! while something of an earlier one still runs; Pacemaker makes none before all has ended.
 
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Lets stops wait for what `is_under_way` where they are made for the sake of what has to wait for it.
+/// Lets stops wait for what `is_under_way` where they are made for the sake of what has to wait for it: an
+/// address is not taken from one node a minute before the other one has its database.
 pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
     let actions = &transition.actions;
     let begun: Vec<ActionId> = actions
@@ -17,14 +16,8 @@ pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) 
     if begun.is_empty() {
         return;
     }
-    let mut before: BTreeMap<ActionId, Vec<ActionId>> = BTreeMap::new();
-    let mut after: BTreeMap<ActionId, Vec<ActionId>> = BTreeMap::new();
-    for action in actions {
-        for input in &action.inputs {
-            before.entry(action.id).or_default().push(*input);
-            after.entry(*input).or_default().push(action.id);
-        }
-    }
+    let before = actions.iter().map(|action| (action.id, action.inputs.clone())).collect();
+    let after = followers(actions);
     let is_stop =
         |a: &&Action| a.kind == ActionKind::Resource && matches!(a.task.as_str(), "stop" | "demote");
     let stops: BTreeSet<ActionId> = actions.iter().filter(is_stop).map(|a| a.id).collect();
@@ -43,6 +36,30 @@ pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) 
     for (stop, start) in waits {
         if let Some(action) = transition.actions.iter_mut().find(|a| a.id == stop) {
             action.inputs.push(start);
+        }
+    }
+}
+
+/// The scheduler has a promotion await probes only by way of a start. Where none is planned, as after a refresh of
+/// a node in maintenance, the instance that is being looked for may be the promoted one.
+pub(super) fn promotions(transition: &mut Transition) {
+    let actions = &mut transition.actions;
+    let of = |action: &Action, task: &str| {
+        let is_it = action.task == task && action.kind == ActionKind::Resource && action.interval_ms() == 0;
+        action
+            .resource
+            .as_ref()
+            .filter(|_| is_it)
+            .map(|resource| crate::cleanup::base(&resource.id).to_owned())
+    };
+    for at in 0..actions.len() {
+        let Some(resource) = of(&actions[at], "promote") else { continue };
+        let probes = actions.iter().filter(|a| of(a, "monitor").as_ref() == Some(&resource));
+        let mut probes: Vec<ActionId> = probes.map(|a| a.id).collect();
+        if !probes.is_empty() {
+            let later = reached(&followers(actions), [actions[at].id]);
+            probes.retain(|probe| !later.contains(probe));
+            actions[at].inputs.extend(probes);
         }
     }
 }
@@ -67,6 +84,14 @@ pub(super) fn announce_once(transition: &mut Transition, is_under_way: impl Fn(&
             transition.actions.iter_mut().filter(|a| announced(a).is_some_and(|news| old.contains(&news)));
         again.for_each(|action| action.kind = ActionKind::Pseudo);
     }
+}
+
+fn followers(actions: &[Action]) -> BTreeMap<ActionId, Vec<ActionId>> {
+    let mut followers: BTreeMap<ActionId, Vec<ActionId>> = BTreeMap::new();
+    for action in actions {
+        action.inputs.iter().for_each(|input| followers.entry(*input).or_default().push(action.id));
+    }
+    followers
 }
 
 /// All that can be reached from some actions, without these.

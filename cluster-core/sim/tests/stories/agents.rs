@@ -217,3 +217,25 @@ fn what_follows_a_promotion_awaits_its_notification_also_after_a_change() {
         must(&report, after(&report, 12.0, "EXEC start g1")[0] > 20.0, "the group waits").unwrap();
     }
 }
+
+#[test]
+fn nobody_is_promoted_while_the_promoted_one_is_looked_for() {
+    for seed in 1..=10 {
+        let mut plan = Plan { clients: vec![14_500], ..arranged(seed, None) };
+        plan.act(12_000, "maintenance", |world| {
+            drop(world.change(0, |cib| attribute(cib, 0, "maintenance", true)))
+        });
+        plan.act(14_000, "refresh", |world| {
+            world.slow_agents.push(("monitor", 4000));
+            world.request(
+                0,
+                Request::Refresh {
+                    resource: Some("database".into()),
+                    node: Some("n1".into()),
+                    strict: false,
+                },
+            );
+        });
+        kept(&run(seed, plan, true)).unwrap();
+    }
+}
