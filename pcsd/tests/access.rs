@@ -158,7 +158,7 @@ async fn secrets_of_nodes_are_in_no_status_of_a_reader() {
 }
 
 #[tokio::test]
-async fn nothing_is_stopped_for_who_may_not_delete_it() {
+async fn nothing_is_stopped_for_who_may_not_change_it() {
     let (pcsd, core) = with_users("acls-delete", &[("ann", "write")]).await;
     let acls = r#"<constraints/><acls><acl_role id="r"><acl_permission id="p" kind="read" xpath="/cib"/></acl_role>
         <acl_target id="ann"><role id="r"/></acl_target></acls>"#;
@@ -176,6 +176,8 @@ async fn nothing_is_stopped_for_who_may_not_delete_it() {
     }
     let ann = pcsd.login("ann", "ann").await;
     let answer = pcsd.run_command(&ann, "cib.remove_elements", json!({"ids": ["a"]})).await;
+    assert_eq!(codes(&answer), ["NOT_AUTHORIZED"], "{answer}");
+    let answer = pcsd.run_command(&ann, "resource.restart", json!({"resource_id": "a"})).await;
     assert_eq!(codes(&answer), ["NOT_AUTHORIZED"], "{answer}");
     let asked = format!("{:?}", core.state.lock().unwrap().asked);
     assert!(!asked.contains("KeepStopped"), "{asked}");

@@ -17,6 +17,7 @@ const SECRET: &[&str] = &[
     "passw",
     "passphrase",
     "secret",
+    "credential",
     "community",
     "token",
     "apikey",

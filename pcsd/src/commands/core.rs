@@ -6,6 +6,7 @@ use crate::engine::EngineError;
 use crate::permissions::{Access, Permission};
 use rhapsody_api::core::{CoreError, Request, Response};
 use rhapsody_api::messages;
+use rhapsody_cib::Cib;
 use rhapsody_rest::state::Asked;
 use std::time::Duration;
 
@@ -47,6 +48,18 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
         Request::Snapshot => {
             let cib = cib::current(ctx).await?.to_xml();
             return Ok(Response::Snapshot { cib });
+        }
+        Request::GetAttribute { .. } => {
+            let count = |cib: Cib| {
+                cib.status()
+                    .map_or(0, |all| cib.descendants(all).filter(|e| cib.name(*e) == "nvpair").count())
+            };
+            let whole = cib::whole(ctx).await?;
+            if crate::sight::of(&ctx.app, &ctx.user, whole.clone()).map(count) != Some(count(whole)) {
+                return Err(
+                    ctx.stop(messages::not_authorized_by_acls("they hide attributes of nodes".to_owned()))
+                );
+            }
         }
         Request::Apply { user, groups, .. } => {
             *user = Some(ctx.user.name.clone());

@@ -11,6 +11,7 @@ pub async fn show(ctx: &Ctx, _: Nothing) -> Done<Vec<FenceEvent>> {
 }
 
 pub async fn cleanup(ctx: &Ctx, params: CleanHistory) -> Done {
+    cluster::check_acls(ctx).await?;
     let cleaned = messages::fence_history_cleaned_up(params.node.as_deref());
     let request = Request::CleanFenceHistory { node: params.node };
     let done = ctx.app.engine.request(request, ctx.request_time(super::core::TIME)).await;

@@ -2,14 +2,14 @@
 
 use super::owed::Owed;
 use super::{Step, attempt, nodes_of, stopping};
-use crate::commands::cib::current;
+use crate::commands::cib::{self, current};
 use crate::commands::live::ATTEMPTS_MAX;
 use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, acl};
 use rhapsody_ops::resource::moving::Request;
-use rhapsody_ops::resource::tree;
+use rhapsody_ops::resource::{switch, tree};
 use rhapsody_ops::table;
 use rhapsody_rest::resource::Restart;
 use rhapsody_rest::wait::Wait;
@@ -67,6 +67,11 @@ fn whole(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop> {
 
 /// Where it is still active after that.
 async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
+    if acl::concern(&cib::whole(ctx).await?, &ctx.user.name) {
+        // The core sees no change to judge: he may if he might disable it.
+        let disable = switch::Request { resource_or_tag_ids: vec![id.to_owned()], ..Default::default() };
+        attempt(ctx, &Step::new(table::RESOURCE_DISABLE, &disable)).await?;
+    }
     let inner: Vec<String> = tree::find(cib, id)
         .into_iter()
         .flat_map(|resource| tree::primitives_in(cib, resource))
