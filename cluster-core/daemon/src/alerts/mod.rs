@@ -3,7 +3,7 @@
 //! As with Pacemaker each node tells of its own operations, every member of nodes and fencings, and
 //! the coordinator of attributes. The programs run as hacluster, by way of the executor. For each
 //! recipient they are started in the order of events, one after the other; one that hangs holds up
-//! the next for a second.
+//! the next for ten seconds.
 
 mod config;
 
@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// Runs of alerts have this bit, those of fence agents the one above it, and operations none.
 const NUMBERS: u64 = 1 << 62;
 /// So long the next waits for one that has not ended.
-const PATIENCE_MS: u64 = 1_000;
+const PATIENCE_MS: u64 = 10_000;
 /// Of one recipient at the same time.
 const RUNNING_MAX: usize = 8;
 /// For one recipient; later ones are lost.

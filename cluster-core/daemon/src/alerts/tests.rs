@@ -138,6 +138,7 @@ fn each_recipient_hears_in_order_and_a_hung_agent_holds_up_nobody() {
     assert!(alerts.finished(first[1].id, &ended(1)));
     let second = alerts.next(20);
     assert_eq!(started(&second), ["two 2"]);
+    assert!(alerts.next(5000).is_empty(), "to send a mail takes seconds");
     assert_eq!(alerts.deadline(), Some(PATIENCE_MS));
     assert_eq!(started(&alerts.next(PATIENCE_MS)), ["one 2"]);
     assert!(alerts.finished(second[0].id, &ended(0)) && !alerts.finished(7, &ended(0)));
