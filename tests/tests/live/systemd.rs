@@ -85,6 +85,15 @@ fn units_are_the_clusters_while_it_runs_them() {
     let view = c.view("n1").expect("status");
     assert_eq!((view.running("work"), view.failed_actions), (vec![holder.clone()], failures));
 
+    // One that ran before it became a resource is the cluster's, too.
+    service(&c, "n1", "early", "ExecStart=/bin/sleep infinity\nRestart=always\n");
+    c.ok(
+        "n1",
+        "systemctl start early && rhapsody resource create early systemd:early meta resource-stickiness=100",
+    );
+    c.shows("n1", "systemctl show -p Restart -p ActiveState early", &["Restart=no", "=active"]);
+    c.ok("n1", "rhapsody resource delete early");
+
     // One that is killed comes back by the cluster; one whose core is stopped goes with it.
     c.ok(&holder, "systemctl kill --signal=KILL work");
     until("another process of the service", Duration::from_secs(20), || {

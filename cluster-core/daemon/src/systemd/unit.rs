@@ -92,11 +92,16 @@ impl Systemd {
     }
 
     /// Is it there? If not, systemd may have it back: who was killed while it stopped the unit has left the
-    /// drop-in behind.
+    /// drop-in behind. If so, it is the cluster's from now on, whoever has started it.
     fn probe(&mut self, unit: &str) -> Result<End, End> {
         let end = self.monitor(unit)?;
         if end.0 == rc::NOT_RUNNING {
             self.hand_back(unit)?;
+        } else if end.0 == rc::OK
+            && !drop_in_folder(unit).join(DROP_IN).exists()
+            && write_drop_in(unit).is_ok()
+        {
+            read_units_again();
         }
         Ok(end)
     }
@@ -109,10 +114,7 @@ impl Systemd {
     }
 
     fn start(&mut self, unit: &str) -> Result<End, End> {
-        let folder = drop_in_folder(unit);
-        fs::create_dir_all(&folder)
-            .and_then(|()| fs::write(folder.join(DROP_IN), drop_in(unit)))
-            .map_err(|error| (rc::GENERIC, format!("cannot write {}: {error}", folder.display())))?;
+        write_drop_in(unit)?;
         let outdated = self.is_outdated(unit)?;
         // How often it may be started is the cluster's to say; systemd counts as well.
         let _ = self.manager("ResetFailedUnit", &[unit])?;
@@ -241,6 +243,13 @@ impl Systemd {
         sleep(pause);
         Ok(())
     }
+}
+
+fn write_drop_in(unit: &str) -> Result<(), End> {
+    let folder = drop_in_folder(unit);
+    fs::create_dir_all(&folder)
+        .and_then(|()| fs::write(folder.join(DROP_IN), drop_in(unit)))
+        .map_err(|error| (rc::GENERIC, format!("cannot write {}: {error}", folder.display())))
 }
 
 fn drop_in_folder(unit: &str) -> PathBuf {
