@@ -105,6 +105,8 @@ pub enum Bug {
     HidesWhereMigrationsGo,
     /// An operation under way has the call-id 0.
     PendingIsOldest,
+    /// A new process takes what is on its disk for the configuration, although that was refused.
+    ForgetsWithdrawals,
 }
 
 impl Bug {

@@ -72,7 +72,7 @@ impl Node {
 
     fn load_withdrawal(&mut self, start: &Start) {
         let kept = start.remembered.get(WITHDRAWN).and_then(|bytes| kept::read::<(Stamp, Document)>(bytes));
-        let Some((stamp, before)) = kept else { return };
+        let Some((stamp, before)) = kept.filter(|_| !self.has_bug(Bug::ForgetsWithdrawals)) else { return };
         if let Some((held, _)) = Held::load(&before).ok().filter(|_| stamp == self.replica.held.stamp) {
             self.replica.held = held;
         }

@@ -151,6 +151,11 @@ impl Checks {
         self.views[m] = ViewId::default();
     }
 
+    /// All are without power: a version that is on no disk was never acknowledged, and may be given again.
+    pub fn forget_versions_above(&mut self, stored: (u64, u64)) {
+        self.digests.retain(|(_, version), _| *version <= stored);
+    }
+
     pub fn left(&mut self, m: usize) {
         self.has_waited[m] = false;
         self.views[m] = ViewId::default();
@@ -198,7 +203,7 @@ impl Checks {
         else {
             return false;
         };
-        let near = |(a, b): &&(u64, u64)| *a < now && b + 6_000 > *from;
+        let near = |(a, b): &&(u64, u64)| *a <= now && b + 6_000 > *from;
         checks.faults.iter().filter(near).count() == 1 && checks.calm_since.is_some_and(|at| at + 500 < *from)
     }
 

@@ -52,6 +52,11 @@ impl World {
         self.checks.hurt(Some(m), now + 3000);
         self.say(m, || format!("POWER OFF ({why})"));
         self.checks.powered_off(m);
+        if self.machines.iter().all(|machine| !machine.powered) {
+            let stored = self.machines.iter().filter_map(|machine| machine.disk.stored.as_ref());
+            self.checks
+                .forget_versions_above(stored.map(|d| (d.admin_epoch, d.epoch)).max().unwrap_or_default());
+        }
     }
 
     /// Nothing runs on the machine for a time, or only its node process stands still.

@@ -87,3 +87,19 @@ fn votes_that_are_edited_in_a_split_make_no_second_quorum() {
         peaceful(1, plan);
     }
 }
+
+#[test]
+fn a_refused_change_stays_refused_where_a_process_dies_before_its_disk_knows() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, ..quiet(seed, 3) };
+        plan.act(8000, "a change that only the coordinator's disk takes", |world| {
+            (1..3).for_each(|m| world.machines[m].disk.refuses_until = 9000);
+            let Some(marker) = world.change(0, |_| {}) else { return };
+            world.later(1, |world| world.machines[0].disk.slow_until = 8200);
+            world.later(100, |world| restart(world, 0));
+            world.later(1500, move |world| Checks::refused(world, 0, &marker));
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::ForgetsWithdrawals);
+}
