@@ -84,6 +84,15 @@ impl Act {
         }
     }
 
+    /// An `on` between the two `off` of a level would leave a node running that counts as fenced. So would the one
+    /// with which an earlier reboot ends.
+    fn must_await(&self, earlier: &Act) -> bool {
+        let takes_several = |act: &Act| act.word.ends_a_life() && act.course.takes_several();
+        self.target == earlier.target
+            && !self.course.decided
+            && (earlier.course.decided || takes_several(self) || takes_several(earlier))
+    }
+
     pub fn concerns_nobody(&self) -> bool {
         self.moot && self.origins.is_empty()
     }
@@ -183,11 +192,7 @@ impl Node {
         if now < self.fencing.acts[i].not_before || self.view().is_none() {
             return true;
         }
-        // The `on` with which an earlier reboot ends would undo this.
-        let act = &self.fencing.acts[i];
-        if !act.course.decided
-            && self.fencing.acts[..i].iter().any(|other| other.target == act.target && other.course.decided)
-        {
+        if self.fencing.acts[..i].iter().any(|earlier| self.fencing.acts[i].must_await(earlier)) {
             return true;
         }
         if self.is_coming(&self.fencing.acts[i]) {

@@ -49,6 +49,11 @@ impl Course {
         Course { steps: devices.iter().map(on).collect(), decided: true, ..Course::default() }
     }
 
+    /// One of its levels has more than one device.
+    pub fn takes_several(&self) -> bool {
+        self.levels.iter().any(|level| level.len() > 1)
+    }
+
     pub fn courtesies(&self) -> Vec<String> {
         self.steps.iter().filter(|step| step.courtesy).map(|step| step.device.clone()).collect()
     }
