@@ -158,7 +158,8 @@ impl Node {
             self.undo(job, &executed.exit_reason);
             return;
         }
-        let outcome = self.outcome_of(job, executed, true);
+        let mut outcome = self.outcome_of(job, executed, true);
+        outcome.recorded &= !self.is_overtaken(&job.intent);
         self.started_after(job, &outcome);
         if job.intent.task == "stop" && !self.has_bug(Bug::ForgetsWhatFlies) {
             // Ordered meanwhile, by a coordinator that did not know that this node stops by itself.
@@ -168,6 +169,16 @@ impl Node {
             self.first_result(&job.intent, &outcome);
         }
         self.keep_outcome(outcome);
+    }
+
+    /// A probe behind which a start waits, or the like. In the history its result would take the place of that, and a
+    /// new coordinator would not know what is under way here.
+    fn is_overtaken(&self, intent: &Intent) -> bool {
+        let last =
+            self.local.part.resources.get(&intent.resource.id).and_then(|history| history.ops.get("last_0"));
+        intent.task == "monitor"
+            && intent.interval_ms == 0
+            && last.is_some_and(|op| op.is_pending() && op.task != "monitor")
     }
 
     pub(crate) fn outcome_of(&mut self, job: &Job, executed: &Executed, answers: bool) -> Outcome {
@@ -242,7 +253,8 @@ impl Node {
         let is_overwritten =
             job.before.as_ref().is_some_and(OpRecord::is_pending) && !there.is_some_and(OpRecord::is_pending);
         if intent.recorded && !is_overwritten {
-            match &job.before {
+            // What a probe before it has found is not known: it has to be looked for again.
+            match job.before.as_ref().filter(|before| !before.is_pending() || before.task != "monitor") {
                 Some(before) => {
                     self.local.part.record(&intent.resource, before.clone(), false);
                     let outcome = Outcome {

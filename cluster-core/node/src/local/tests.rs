@@ -191,12 +191,13 @@ fn who_is_asked_to_leave_again_does_not_begin_anew() {
 }
 
 #[test]
-fn an_order_that_comes_to_nothing_leaves_the_result_of_the_one_before() {
+fn a_start_behind_a_probe_is_known_while_it_runs_and_no_longer() {
     let mut one = One::new(CONFIGURATION);
     one.plan(vec![action(1, "monitor", "a", "")]);
     one.plan(vec![action(1, "start", "a", "")]);
     assert_eq!(one.ends(7).task, "monitor");
+    assert_eq!(one.history("a_last_0").unwrap()["operation"], "start");
     let start = one.executes.pop().unwrap();
     one.ended(start.id, OpStatus::NotExecuted, 1);
-    assert_eq!(one.history("a_last_0").unwrap()["rc-code"], "7");
+    assert_eq!(one.history("a_last_0"), None);
 }
