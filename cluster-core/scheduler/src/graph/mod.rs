@@ -5,7 +5,7 @@ mod load;
 mod params;
 
 use crate::actions::{
-    ALWAYS, ActionIdx, IN_GRAPH, MIGRATABLE, ON_DC, OPTIONAL, PSEUDO, RUNNABLE, Relation, Task,
+    ALWAYS, ActionIdx, IN_GRAPH, MIGRATABLE, MIN_RUNNABLE, ON_DC, OPTIONAL, PSEUDO, RUNNABLE, Relation, Task,
 };
 use crate::model::{Flags, NodeIdx, ResourceIdx, Variant};
 use crate::order::flags::*;
@@ -162,7 +162,9 @@ impl Plan<'_> {
         }
         let is_behind = |first: &ActionIdx| {
             let first = self.action(*first);
-            first.is(PSEUDO) && first.is(OPTIONAL) && first.task == Task::RUNNING && first.rsc != then.rsc
+            // Or "enough of them run", of a set or with `clone-min`.
+            let is_milestone = first.task == Task::RUNNING || first.is(MIN_RUNNABLE);
+            first.is(PSEUDO) && first.is(OPTIONAL) && is_milestone && first.rsc != then.rsc
         };
         let mut milestones: Vec<ActionIdx> = before.iter().map(|r| r.other).filter(is_behind).collect();
         // What its group or clone is ordered after.

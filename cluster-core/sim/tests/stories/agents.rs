@@ -239,3 +239,14 @@ fn nobody_is_promoted_while_the_promoted_one_is_looked_for() {
         kept(&run(seed, plan, true)).unwrap();
     }
 }
+
+#[test]
+fn what_needs_one_of_a_set_awaits_it_also_after_a_change() {
+    let mut plan = Plan { clients: vec![1000], ..quiet(1, 3, Rack::default(), None) };
+    plan.constraints = "<rsc_order id='o'><resource_set id='any' sequential='false' require-all='false'>\
+        <resource_ref id='r1'/><resource_ref id='r2'/></resource_set><resource_set id='then'><resource_ref id='r3'/>\
+        </resource_set></rsc_order>".to_owned();
+    plan.act(1, "slow starts", |world| world.slow_agents = vec![("start", 4000); 3]);
+    let report = run(1, plan, true);
+    must(&report, after(&report, 0.0, "EXEC start r3")[0] > 4.0, "r3 waits").unwrap();
+}
