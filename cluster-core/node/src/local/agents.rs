@@ -15,7 +15,8 @@ pub fn agent_name(resource: &ActionResource) -> String {
 /// Whether the configuration is compared with this operation: then its history must say what of its
 /// parameters a reload can change.
 pub fn needs_agent(task: &str, interval_ms: u64) -> bool {
-    interval_ms == 0 && (matches!(task, "start" | "monitor" | "promote" | "migrate_from") || is_reload(task))
+    interval_ms == 0
+        && (matches!(task, "start" | "monitor" | "promote" | "demote" | "migrate_from") || is_reload(task))
 }
 
 impl Node {

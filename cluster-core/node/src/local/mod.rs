@@ -193,7 +193,9 @@ impl Node {
         let intent = &job.intent;
         let target: i32 = intent.transition_key.split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0);
         let failed = status != 0 || rc != target;
-        let (restart, secure) = self.digests(intent);
+        let as_it_runs = self.as_it_runs(job);
+        let compared = as_it_runs.as_ref().unwrap_or(intent);
+        let (restart, secure) = self.digests(compared);
         let started = job.queued_wall_s + i64::try_from(executed.queue_ms / 1000).unwrap_or(0);
         let record = OpRecord {
             key: intent.key.clone(),
@@ -206,7 +208,7 @@ impl Node {
             last_rc_change: started,
             exec_ms: executed.exec_ms,
             queue_ms: executed.queue_ms,
-            digest: intent.digest.clone(),
+            digest: compared.digest.clone(),
             restart,
             secure,
             migration: intent.migration(),

@@ -89,6 +89,16 @@ impl Node {
         }
     }
 
+    /// For the history of a change of role. It is called with what is configured, and the resource goes on with what it
+    /// was started with: the scheduler has to see whether that is the same.
+    pub(super) fn as_it_runs(&self, job: &Job) -> Option<Intent> {
+        let changes_role = matches!(job.intent.task.as_str(), "promote" | "demote");
+        let started = self.local.started.get(&job.intent.resource.id).filter(|_| changes_role)?;
+        let mut job = job.clone();
+        started.give(&mut job);
+        Some(Intent { digest: crate::dc::fire::digest_of(&job.intent.params, 0), ..job.intent })
+    }
+
     /// Another node sends it here with this `migrate_to`.
     pub(crate) fn remember_arrival(&mut self, intent: &Intent) {
         self.remember_started(&intent.resource.id, Some(Started::by(intent)));

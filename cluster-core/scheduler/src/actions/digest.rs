@@ -22,7 +22,7 @@ enum Changed {
 /// What an operation is judged by: a probe or promote by what the resource was started with.
 fn digest_task(task: &str, interval_ms: u64) -> &str {
     match task {
-        "monitor" | "migrate_from" | "promote" if interval_ms == 0 => "start",
+        "monitor" | "migrate_from" | "promote" | "demote" if interval_ms == 0 => "start",
         other => other,
     }
 }
@@ -204,6 +204,8 @@ impl Plan<'_> {
                 self.schedule_cancel(rsc, node, entry);
             } else if entry.interval_ms > 0
                 || matches!(entry.task.as_str(), "monitor" | "start" | "promote" | "migrate_from")
+// Otherwise an instance that was demoted last would never be restarted for its parameters.
+|| (self.beside_starts && entry.task == "demote")
             {
                 self.check_counted(rsc, node, entry);
             }

@@ -250,3 +250,21 @@ fn what_needs_one_of_a_set_awaits_it_also_after_a_change() {
     let report = run(1, plan, true);
     must(&report, after(&report, 0.0, "EXEC start r3")[0] > 4.0, "r3 waits").unwrap();
 }
+
+/// The plan for the restart ends after the demote.
+#[test]
+fn a_new_parameter_reaches_the_instance_that_was_demoted_last() {
+    for seed in 1..=10 {
+        let mut plan = Plan { clients: vec![12_500], ..arranged(seed, None) };
+        plan.act(12_000, "update", |world| {
+            world.slow_agents.push(("demote", 2000));
+            world.change(0, |cib| {
+                let resource = element(cib, "database");
+                let block = nvpair::block_mut(cib, resource, "instance_attributes");
+                nvpair::set(cib, block, "port", "new");
+            });
+        });
+        let report = run(seed, plan, true);
+        must(&report, after(&report, 12.0, "EXEC start database").len() == 3, "each restarts, once").unwrap();
+    }
+}
