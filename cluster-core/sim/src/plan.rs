@@ -32,6 +32,8 @@ pub struct Plan {
     /// More in `<resources>` and in `<constraints>`, as XML.
     pub more_resources: String,
     pub constraints: String,
+    /// The agent can reload all parameters but `state` and `value`.
+    pub reloads: bool,
     /// Beats travel as bytes. To write and read them takes longer than all else, so most worlds do without.
     pub writes_beats: bool,
     /// Who listens gets all that the nodes send.
@@ -203,6 +205,7 @@ impl Plan {
             properties: Vec::new(),
             more_resources: String::new(),
             constraints: String::new(),
+            reloads: false,
             writes_beats: seed % 11 == 0,
             listener: None,
         }

@@ -119,6 +119,11 @@ impl OpRecord {
         }
     }
 
+    fn shows_promoted(&self) -> bool {
+        let known = self.previous.as_deref().unwrap_or(self);
+        matches!((known.task.as_str(), known.rc), ("promote", 0) | ("monitor", 8))
+    }
+
     /// Against what was expected. A probe that finds the resource active is no failure: whoever asked did
     /// not know.
     pub fn has_failed(&self) -> bool {
@@ -215,8 +220,14 @@ impl Part {
         record.previous = None;
         if record.status == 0 && record.rc == 0 && is_reload(&record.task) {
             // As Pacemaker: from here on it runs with these parameters, as after a start.
-            record.task = "start".to_owned();
-            record.key = format!("{}_start_0", resource.id);
+            // But a start would say that it is not promoted, and another one would be beside it.
+            let task = if history.ops.get(&name).is_some_and(OpRecord::shows_promoted) {
+                "promote"
+            } else {
+                "start"
+            };
+            record.task = task.to_owned();
+            record.key = format!("{}_{task}_0", resource.id);
         }
         if record.is_pending() {
             record.previous = history.ops.get(&name).map(|old| {
@@ -439,6 +450,17 @@ mod tests {
             (pending("start", None), true),
         ] {
             assert_eq!(op.shows_active(), active, "{op:?}");
+        }
+    }
+
+    #[test]
+    fn a_reload_leaves_an_instance_promoted() {
+        for before in [op("promote", 0, 0), op("monitor", 0, 8)] {
+            let (mut part, reload) = (Part::default(), op("reload-agent", 0, 0));
+            for record in [before, OpRecord { status: PENDING, ..reload.clone() }, reload] {
+                part.record(&resource("a"), record, false);
+            }
+            assert_eq!(part.resources["a"].ops["last_0"].key, "a_promote_0");
         }
     }
 }

@@ -18,6 +18,7 @@ mod mid_sentence;
 pub mod migration;
 mod nodes;
 mod operators;
+pub mod parameters;
 mod racks;
 pub mod resources;
 mod slow_agents;
@@ -60,6 +61,7 @@ const ALL: &[(&str, Topic)] = &[
     ("slow agents", slow_agents::TOPIC),
     ("cleanups", cleanups::TOPIC),
     ("votes", votes::TOPIC),
+    ("parameters", parameters::TOPIC),
 ];
 
 /// The first so many.

@@ -3,7 +3,7 @@
 use super::{Event, World};
 use crate::machine::Process;
 use crate::tally::Fault;
-use rhapsody_node::{Config, Heartbeat, Input, Node, OpStatus, OperationId, Start};
+use rhapsody_node::{Agent, Config, Heartbeat, Input, Node, OpStatus, OperationId, Start};
 
 impl World {
     pub fn boot(&mut self, m: usize) {
@@ -140,6 +140,13 @@ impl World {
         let waiting: Vec<OperationId> = machine.unreported.iter().map(|e| e.id).collect();
         self.say(m, || format!("node process starts, incarnation {}", config.incarnation));
         self.drive(m, Input::Start(Box::new(start)));
+        if self.plan.reloads {
+            let fixed = Some(vec!["state".to_owned(), "value".to_owned()]);
+            self.drive(
+                m,
+                Input::Agent(Agent { name: "ocf:heartbeat:Dummy".to_owned(), fixed, secret: Vec::new() }),
+            );
+        }
         for id in waiting {
             self.after(1, Event::Result { m, boot, id });
         }

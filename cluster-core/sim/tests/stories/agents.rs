@@ -1,9 +1,8 @@
 //! What agents are asked to do, and when.
 
 use crate::*;
-use rhapsody_cib::{Cib, Element, nvpair};
-use rhapsody_node::{Agent, Input};
-use rhapsody_sim::topics::{arrangements, attribute, migration};
+use rhapsody_cib::{Cib, Element};
+use rhapsody_sim::topics::{arrangements, attribute, migration, parameters};
 
 /// With a group, and a database that is promoted on n1.
 fn arranged(seed: u64, bug: Option<Bug>) -> Plan {
@@ -151,22 +150,9 @@ fn what_has_failed_is_tried_again_when_its_failure_timeout_ends() {
 fn a_reloadable_parameter_restarts_nothing() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default(), bug);
-        plan.act(61, "the agent says that it can", |world| {
-            let agent = Agent {
-                name: "ocf:heartbeat:Dummy".into(),
-                fixed: Some(vec!["state".into()]),
-                secret: vec![],
-            };
-            (0..3).for_each(|m| world.drive(m, Input::Agent(agent.clone())));
-        });
+        plan.reloads = true;
         for (at, name) in [(8000, "state"), (14_000, "colour")] {
-            plan.act(at, "update", move |world| {
-                world.change(0, |cib| {
-                    let resource = element(cib, "r1");
-                    let block = nvpair::block_mut(cib, resource, "instance_attributes");
-                    nvpair::set(cib, block, name, "new");
-                });
-            });
+            plan.act(at, "update", move |world| parameters::set(world, 0, "r1", name));
         }
         let report = run(seed, plan, true);
         let times = ["EXEC stop r1", "EXEC reload-agent r1"].map(|words| after(&report, 8.0, words).len());
@@ -258,11 +244,7 @@ fn a_new_parameter_reaches_the_instance_that_was_demoted_last() {
         let mut plan = Plan { clients: vec![12_500], ..arranged(seed, None) };
         plan.act(12_000, "update", |world| {
             world.slow_agents.push(("demote", 2000));
-            world.change(0, |cib| {
-                let resource = element(cib, "database");
-                let block = nvpair::block_mut(cib, resource, "instance_attributes");
-                nvpair::set(cib, block, "port", "new");
-            });
+            parameters::set(world, 0, "database", "port");
         });
         let report = run(seed, plan, true);
         must(&report, after(&report, 12.0, "EXEC start database").len() == 3, "each restarts, once").unwrap();

@@ -1,0 +1,47 @@
+//! Parameters of groups and clones are changed, of which the agent can reload one, and the promotion is moved.
+
+use super::Topic;
+use crate::plan::{FIRST_MS, LAST_MS, Plan};
+use crate::rng::Rng;
+use crate::world::World;
+use rhapsody_api::core::Request;
+use rhapsody_cib::nvpair;
+
+pub const TOPIC: Topic =
+    Topic { acts: &["a new parameter", "another one is to be promoted"], draw, repair: |_| {} };
+
+fn draw(plan: &mut Plan, rng: &mut Rng) {
+    if plan.faults.is_empty() || !plan.more_resources.contains("<group") || !rng.percent(40) {
+        return;
+    }
+    plan.reloads = true;
+    for number in 1..=rng.between(1, 4) {
+        let near = rng.pick(&plan.faults).at.saturating_sub(rng.below(1500));
+        let at = if rng.percent(50) { near } else { rng.between(FIRST_MS, LAST_MS - 3000) };
+        let (id, name) = (
+            *rng.pick(&["database", "database", "g2", "everywhere"]),
+            *rng.pick(&["colour", "colour", "state"]),
+        );
+        let (m, lasts) = (rng.below(plan.nodes as u64) as usize, *rng.pick(&[10, 300, 2500]));
+        plan.act(at, "a new parameter", move |world| {
+            world.slow_agents.extend([("reload-agent", lasts), ("reload-agent", lasts), ("demote", lasts)]);
+            set(world, m, id, name);
+        });
+        plan.act(at + rng.below(2000), "another one is to be promoted", move |world| {
+            let (name, value) = ("master-database".to_owned(), Some((100 * number).to_string()));
+            world.request(m, Request::SetAttribute { node: None, name, value, dampen_ms: None });
+        });
+    }
+}
+
+/// Asks node `m` to give a parameter a value that it never had.
+pub fn set(world: &mut World, m: usize, resource: &str, name: &str) {
+    let value = world.now.to_string();
+    world.change(m, |cib| {
+        let Some(found) = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(resource)) else {
+            return;
+        };
+        let block = nvpair::block_mut(cib, found, "instance_attributes");
+        nvpair::set(cib, block, name, &value);
+    });
+}
