@@ -140,6 +140,7 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (75560, "the checks remembered a version that no disk had, over a power cut"),
         (96002, "a person switched a node on between the two switches that fenced it"),
         (98175, "the result of a probe hid the start that had waited behind it"),
+        (103175, "the checks overlooked a short transition"),
         (90876, "the checks overlooked a migration beside the crash of a process"),
     ] {
         let report = run(seed, Plan::with_topics(seed, 18), false);

@@ -10,6 +10,11 @@ use rhapsody_transition::ActionKind;
 const REST_MS: u64 = 3000;
 
 impl Checks {
+    /// It asks for a plan: its rest is over, however soon the next one begins.
+    pub fn plans(&mut self, m: usize) {
+        self.idle_since[m] = None;
+    }
+
     /// L2: for what a coordinator at rest knows, the scheduler has no plan.
     pub fn rests_with_reason(world: &mut World, m: usize) {
         let idle = world.machines[m].process.as_ref().is_some_and(|process| {

@@ -154,6 +154,7 @@ impl World {
                 }
             }
             Output::Schedule { request, picture, basis, now } => {
+                self.checks.plans(m);
                 let options = rhapsody_scheduler::Options {
                     now,
                     beside_starts: true,
