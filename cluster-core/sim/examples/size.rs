@@ -1,6 +1,7 @@
-//! `cargo run --release -p rhapsody-sim --example size -- [NODES] [RESOURCES]`: a large cluster at rest loses
-//! a node. Prints how long a new view takes, how much is sent for it, and the longest step of a node.
+//! `cargo run --release -p rhapsody-sim --example size -- [NODES] [RESOURCES] [STICKINESS]`: a large cluster at rest
+//! loses a node. Prints how long a new view takes, how much is sent for it, and the longest step of a node.
 
+use rhapsody_cib::nvpair;
 use rhapsody_sim::Plan;
 use rhapsody_sim::checks::Checks;
 use rhapsody_sim::world::{Event, World};
@@ -15,6 +16,8 @@ const LOOK_MS: u64 = 500;
 fn main() {
     let mut sizes = std::env::args().skip(1).filter_map(|word| word.parse().ok());
     let (nodes, resources) = (sizes.next().unwrap_or(16), sizes.next().unwrap_or(300));
+    // With none, the loss of one node moves most resources of the others, too.
+    let stickiness = sizes.next().unwrap_or(1);
     let mut plan = Plan { nodes, fencing: true, policy: "stop", token_ms: 1000, ..Plan::first(1) };
     plan.resources = (1..=resources).map(|number| format!("r{number}")).collect();
     plan.properties.push(("stonith-action", "off".to_owned()));
@@ -26,6 +29,19 @@ fn main() {
     println!("{nodes} nodes with {resources} resources");
     let mut since = (0, 0);
     tell(&mut world, &mut since, "from power-on until all runs");
+    let is_idle = |world: &World| {
+        let idle = |m: usize| world.machines[m].process.as_ref().is_some_and(|p| p.node.belief().idle);
+        world.coordinator().is_some_and(idle)
+    };
+    world.change(1, |cib| {
+        let Some(configuration) = cib.configuration() else { return };
+        let defaults = cib.append(configuration, "rsc_defaults");
+        let block = nvpair::new_block(cib, defaults, "meta_attributes", "defaults");
+        nvpair::set(cib, block, "resource-stickiness", &stickiness.to_string());
+    });
+    let asked = world.now;
+    run(&mut world, VIEW_MS, 10, |world| world.now > asked + 20 && is_idle(world));
+    tell(&mut world, &mut since, "a change of the configuration");
 
     let old = view(&world);
     world.power_off(0, "size");
@@ -36,15 +52,8 @@ fn main() {
         })
     });
     tell(&mut world, &mut since, "from the loss of the coordinator to a new view");
-    let is_idle = |world: &World| {
-        let idle = |m: usize| world.machines[m].process.as_ref().is_some_and(|p| p.node.belief().idle);
-        world.coordinator().is_some_and(idle)
-    };
     run(&mut world, VIEW_MS, 10, is_idle);
     tell(&mut world, &mut since, "from there until all runs again");
-    world.change(1, |_| {});
-    run(&mut world, VIEW_MS, 10, is_idle);
-    tell(&mut world, &mut since, "a change of the configuration");
 }
 
 /// What has happened since this time and this count of bytes.
