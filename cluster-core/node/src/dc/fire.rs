@@ -93,6 +93,7 @@ impl Node {
                         part.is_some_and(|part| self.may_yet_arrive(part, &resource.id) && self.may_decide());
                     if too_soon
                         || self.goes_to_the_doomed(&resource.id)
+                        || self.awaits_related(action, node, &resource.id)
                         || self.awaits_unplanned(action, &resource.id)
                         || self.is_changing(node, &resource.id, &action.task, &action.key)
                     {
@@ -203,6 +204,7 @@ impl Node {
             deadline: now + timeout_ms + delay + GRACE_MS,
             resource: resource.id.clone(),
             task: action.task.clone(),
+            adopted: false,
         };
         let recorded = flight.tells();
         let Some(dc) = &mut self.dc else { return };

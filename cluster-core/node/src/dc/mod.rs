@@ -14,6 +14,7 @@ pub mod housekeeping;
 mod names;
 pub mod outcome;
 pub mod plan;
+mod related;
 pub mod removal;
 pub mod runner;
 pub mod standing;
@@ -48,6 +49,7 @@ pub(crate) struct Dc {
     frozen: BTreeSet<String>,
     /// What is under way although the present transition does not have it: see [`unplanned`].
     unplanned: Vec<Flight>,
+    related: related::Related,
     recheck_at: Option<u64>,
     /// A node that may leave waits for the others until then.
     leave_at: Option<u64>,
@@ -77,6 +79,8 @@ struct Flight {
     deadline: u64,
     resource: String,
     task: String,
+    /// It was ordered in an earlier view.
+    adopted: bool,
 }
 
 impl Flight {
@@ -117,6 +121,7 @@ impl Node {
                     deadline: now + 60_000,
                     resource: resource.clone(),
                     task: op.task.clone(),
+                    adopted: true,
                 };
                 dc.flights.insert((*id, op.key.clone()), flight);
             }

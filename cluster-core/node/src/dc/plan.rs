@@ -153,12 +153,14 @@ impl Node {
         let wall_s = self.wall_s();
         let recheck = self.recheck_interval_ms();
         let frozen = self.frozen_resources();
+        let related = self.related();
         let number = self.transitions + 1;
         runner.number = number;
         let transition = runner.transition();
         let unplanned = self.unplanned_flights(transition);
         let Some(dc) = &mut self.dc else { return };
         dc.frozen = frozen;
+        dc.related = related;
         dc.unplanned = unplanned;
         let at = transition.recheck_at.filter(|_| !self.config.has_bug(Bug::SleepsThroughExpiry)).map(|at| {
             let ahead = u64::try_from(at - wall_s).unwrap_or(0).max(1).saturating_mul(1000);
