@@ -98,9 +98,11 @@ fn must_tell(world: &mut World, m: usize) {
         Some((node.view_id()?, node.untold())).filter(|(_, untold)| !untold.is_empty())
     };
     let Some(before) = untold(world) else { return };
+    let since = world.now;
     // A coordinator that hears nothing for so long is none any more.
     world.later(2 * world.plan.token_ms + 500, move |world| {
-        if untold(world).as_ref() == Some(&before) {
+        let has_run = world.machines[m].paused_until.max(world.machines[m].process_paused_until) < since;
+        if has_run && untold(world).as_ref() == Some(&before) {
             Checks::fail(world, format!("L2: n{} has told nobody: {:?}", m + 1, before.1));
         }
     });
