@@ -135,15 +135,17 @@ fn worlds_with_topics_that_once_failed_keep_the_promises() {
 
 #[test]
 fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
-    for (seed, what) in [
-        (80710, "an instance was promoted while the promoted one was being looked for"),
-        (75560, "the checks remembered a version that no disk had, over a power cut"),
-        (96002, "a person switched a node on between the two switches that fenced it"),
-        (98175, "the result of a probe hid the start that had waited behind it"),
-        (103175, "the checks overlooked a short transition"),
-        (90876, "the checks overlooked a migration beside the crash of a process"),
+    for (seed, topics, what) in [
+        (80710, 18, "an instance was promoted while the promoted one was being looked for"),
+        (75560, 18, "the checks remembered a version that no disk had, over a power cut"),
+        (96002, 18, "a person switched a node on between the two switches that fenced it"),
+        (98175, 18, "the result of a probe hid the start that had waited behind it"),
+        (103175, 18, "the checks overlooked a short transition"),
+        (90876, 18, "the checks overlooked a migration beside the crash of a process"),
+        (117276, 19, "a failed reload erased that an instance was promoted"),
+        (113458, 19, "the checks expected a word from a node that stood still"),
     ] {
-        let report = run(seed, Plan::with_topics(seed, 18), false);
+        let report = run(seed, Plan::with_topics(seed, topics), false);
         assert!(report.failure.is_none(), "seed {seed} ({what}): {:#?}", report.failure);
     }
 }

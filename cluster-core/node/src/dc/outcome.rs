@@ -110,6 +110,11 @@ impl Node {
             if ours {
                 dc.flights.remove(&key);
                 awaited = true;
+            } else {
+                // Told from the history, where a reload has another name.
+                dc.flights.retain(|key, flight| {
+                    key.0 != outcome.node || flight.transition_key != record.transition_key
+                });
             }
         }
         let names = &self.names;

@@ -159,7 +159,8 @@ impl Node {
     pub(crate) fn looked(&mut self, job: Job, executed: &Executed) {
         let rc = if executed.status == OpStatus::Done { executed.rc } else { -1 };
         let reached = match job.intent.task.as_str() {
-            "start" | "demote" | "migrate_from" | "reload-agent" | "reload" => rc == 0,
+            "start" | "demote" | "migrate_from" => rc == 0,
+            "reload-agent" | "reload" => matches!(rc, 0 | 8),
             "promote" => rc == 8,
             "stop" | "migrate_to" => rc == 7,
             // The monitor is the answer itself.

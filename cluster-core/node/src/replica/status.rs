@@ -218,14 +218,14 @@ impl Part {
         let name = slot(&record.task, record.interval_ms);
         let mut record = record;
         record.previous = None;
-        if record.status == 0 && record.rc == 0 && is_reload(&record.task) {
-            // As Pacemaker: from here on it runs with these parameters, as after a start.
-            // But a start would say that it is not promoted, and another one would be beside it.
-            let task = if history.ops.get(&name).is_some_and(OpRecord::shows_promoted) {
-                "promote"
-            } else {
-                "start"
-            };
+        let was_promoted = history.ops.get(&name).is_some_and(OpRecord::shows_promoted);
+        if is_reload(&record.task)
+            && !record.is_pending()
+            && (was_promoted || (record.status, record.rc) == (0, 0))
+        {
+            // As Pacemaker: from here on it runs with these parameters, as after a start. But however it has ended, a
+            // promoted instance is that still: else another one would be promoted beside it.
+            let task = if was_promoted { "promote" } else { "start" };
             record.task = task.to_owned();
             record.key = format!("{}_{task}_0", resource.id);
         }
@@ -455,8 +455,8 @@ mod tests {
 
     #[test]
     fn a_reload_leaves_an_instance_promoted() {
-        for before in [op("promote", 0, 0), op("monitor", 0, 8)] {
-            let (mut part, reload) = (Part::default(), op("reload-agent", 0, 0));
+        for (before, rc) in [(op("promote", 0, 0), 0), (op("monitor", 0, 8), 0), (op("promote", 0, 0), 1)] {
+            let (mut part, reload) = (Part::default(), op("reload-agent", 0, rc));
             for record in [before, OpRecord { status: PENDING, ..reload.clone() }, reload] {
                 part.record(&resource("a"), record, false);
             }

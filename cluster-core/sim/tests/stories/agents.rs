@@ -250,3 +250,19 @@ fn a_new_parameter_reaches_the_instance_that_was_demoted_last() {
         must(&report, after(&report, 12.0, "EXEC start database").len() == 3, "each restarts, once").unwrap();
     }
 }
+
+#[test]
+fn an_instance_whose_reload_fails_is_demoted_before_another_is_promoted() {
+    for seed in 1..=10 {
+        let mut plan = Plan { reloads: true, ..arranged(seed, None) };
+        plan.act(7000, "a reload that hangs", |world| {
+            parameters::set(world, 0, "database", "colour");
+            world.agent_faults.push((0, Fault::AgentHung));
+        });
+        let report = run(seed, plan, true);
+        if !seen(&report, "AgentHung: reload").is_empty() {
+            return must(&report, after(&report, 7.0, "EXEC demote").len() == 1, "it is demoted").unwrap();
+        }
+    }
+    panic!("monitors have always come first");
+}
