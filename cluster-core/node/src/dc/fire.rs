@@ -2,6 +2,7 @@
 
 use super::Flight;
 use crate::replica::entry::{Entry, Intent};
+use crate::replica::status::is_reload;
 use crate::{Bug, Node, NodeId};
 use rhapsody_cib::digest;
 use rhapsody_transition::{Action, ActionKind};
@@ -214,6 +215,10 @@ impl Node {
         // The same thing is under way already, ordered by an aborted transition or an earlier
         // coordinator: its result will do.
         if dc.flights.contains_key(&flight_key) {
+            if is_reload(&action.task) {
+                // Unless it has older parameters, which the next plan sees.
+                self.plan_again();
+            }
             return;
         }
         dc.flights.insert(flight_key, flight);

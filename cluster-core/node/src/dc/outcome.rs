@@ -94,7 +94,7 @@ impl Node {
     }
 
     /// When this transition has come to its end there is another plan.
-    fn plan_again(&mut self) {
+    pub(super) fn plan_again(&mut self) {
         if let Some(dc) = &mut self.dc {
             dc.dirty_since.get_or_insert(self.now.mono_ms);
         }
