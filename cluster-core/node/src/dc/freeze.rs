@@ -4,16 +4,33 @@
 //! The scheduler takes a resource for active where a probe has failed, and would recover it. Without
 //! quorum that is no ground to start anything: the others may run it.
 
-use crate::replica::status::History;
+use crate::replica::status::{History, Part, Status};
 use crate::{Bug, Node};
 use std::collections::BTreeSet;
 
 impl Node {
+    fn is_frozen(&self) -> bool {
+        let freeze = self.replica.held.cib.property("no-quorum-policy") == Some("freeze");
+        freeze && !self.quorate() && !self.has_bug(Bug::Thaws)
+    }
+
+    /// Who has started since, and has not been with a quorum, is down for all that the others know: they would not
+    /// fence it before they take over. So nothing moves there; for the scheduler it is in standby.
+    pub(super) fn spare_newcomers(&self, status: &mut Status) {
+        let works = |part: &Part| part.resources.values().any(|h| h.class != "stonith" && h.shows_active());
+        if !self.is_frozen() || !status.parts.values().any(|part| part.member && works(part)) {
+            return;
+        }
+        for (id, part) in status.parts.iter_mut().filter(|(_, part)| part.member && !works(part)) {
+            if !self.net.rows.get(id).is_some_and(|row| row.beacon.counted) {
+                part.set_attribute("standby", Some("on"));
+            }
+        }
+    }
+
     /// Resources that no member is known to have had.
     pub(super) fn frozen_resources(&self) -> BTreeSet<String> {
-        let freeze = self.replica.held.cib.property("no-quorum-policy") == Some("freeze");
-        let Some(view) = self.view().filter(|_| freeze && !self.quorate() && !self.has_bug(Bug::Thaws))
-        else {
+        let Some(view) = self.view().filter(|_| self.is_frozen()) else {
             return BTreeSet::new();
         };
         let parts = self.replica.status.parts.iter().filter(|(id, _)| view.members.contains_key(id));

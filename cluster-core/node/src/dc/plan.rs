@@ -88,6 +88,7 @@ impl Node {
         self.show_members(&mut picture.configuration);
         self.stop_removals(&mut picture.configuration);
         self.allow_panic(&mut picture.configuration);
+        self.spare_newcomers(&mut picture.status);
         picture.bug = self.config.bug;
         picture
     }
