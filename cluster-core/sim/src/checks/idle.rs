@@ -41,9 +41,10 @@ impl Checks {
         let members = process.node.belief().view.map(|view| view.members).unwrap_or_default();
         let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
         let work = plan.actions.iter().filter(|action| {
-            // A monitor that has failed in maintenance is cancelled by every plan.
+            // A monitor that has failed in maintenance is cancelled by every plan. And every plan tells agents
+            // of a stop or start that is blocked, as crm_simulate does.
             action.kind != ActionKind::Pseudo
-                && action.task != "cancel"
+                && !matches!(action.task.as_str(), "cancel" | "notify")
                 && (action.task == "stonith" || action.node.as_deref().is_some_and(is_member))
         });
         let work: Vec<String> =
