@@ -67,7 +67,10 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         if !world.checks.violations.is_empty() {
             break;
         }
-        if world.end_of_faults && world.checks.calm_for(world.now) >= CALM_MS {
+        if world.end_of_faults
+            && world.checks.calm_for(world.now) >= CALM_MS
+            && Checks::settled(&world).is_ok()
+        {
             Checks::finally(&mut world);
             break;
         }
