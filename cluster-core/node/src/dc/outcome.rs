@@ -191,7 +191,8 @@ impl Node {
             None => "1".to_owned(),
         };
         self.order(Entry::Attribute { node, name, value: Some(value) });
-        let value = Some(record.last_rc_change.max(0).to_string());
+        // Not when it began: one that hangs for longer than its `failure-timeout` would never count.
+        let value = Some(self.wall_s().to_string());
         self.order(Entry::Attribute { node, name: format!("last-failure-{what}"), value });
     }
 

@@ -266,3 +266,15 @@ fn an_instance_whose_reload_fails_is_demoted_before_another_is_promoted() {
     }
     panic!("monitors have always come first");
 }
+
+#[test]
+fn a_stop_that_hangs_for_longer_than_its_failure_timeout_has_failed() {
+    let mut plan = Plan { resources: Vec::new(), ..quiet(1, 3, Rack::default(), None) };
+    plan.add_resource("shy", ("failure-timeout", "5s"), "n2");
+    plan.act(6000, "its stop hangs", |world| {
+        world.agent_faults.push((1, Fault::AgentHung));
+        standby(world, 1, true);
+    });
+    let report = run(1, plan, true);
+    must(&report, fenced(&report) == ["n2"], "n2 is fenced").unwrap();
+}
