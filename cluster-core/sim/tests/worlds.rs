@@ -145,6 +145,8 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (126044, 19, "a reload that was under way passed for one with newer parameters"),
         (120394, 19, "a frozen part moved a resource to a node that the others had fenced"),
         (150644, 19, "the checks judged the end while a change was on its way"),
+        (153530, 19, "a lost node was taken out of the CIB before it was fenced"),
+        (153369, 19, "the last repair gave a file to machines that were all off"),
         (117276, 19, "a failed reload erased that an instance was promoted"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {

@@ -154,7 +154,9 @@ impl Node {
         if let Some(error) = cib.errors_since(&held.cib).first() {
             return Err(CoreError::Invalid { text: error.to_string() });
         }
-        if let Some(text) = self.duel_forbids(&cib).filter(|_| wanted.origin.is_some()) {
+        if let Some(text) =
+            self.duel_forbids(&cib).or_else(|| self.drops_the_lost(&cib)).filter(|_| wanted.origin.is_some())
+        {
             return Err(CoreError::Refused { text });
         }
         if let Some(dc) = &mut self.dc {

@@ -40,6 +40,18 @@ impl Node {
         found.map(|(id, _)| stays(id, false))
     }
 
+    /// Why this is not to be the next configuration. Nobody would fence a node that it does not list.
+    pub(crate) fn drops_the_lost(&self, next: &Cib) -> Option<String> {
+        let is_dropped = |id: NodeId| lists(&self.replica.held.cib, id) && !lists(next, id);
+        let mut absent =
+            self.replica.status.parts.iter().filter(|(_, part)| !part.member && self.replica.fences());
+        let name = self.name(*absent.find(|(id, part)| is_dropped(**id) && self.is_lost(part))?.0);
+        Some(format!(
+            "{name} was lost with resources and is not fenced, so it stays among the nodes; if it is down for certain, \
+             say so with 'rhapsody stonith confirm {name}'"
+        ))
+    }
+
     /// Whoever went is known to be down for as long as the CIB lists it: of a node that it lists and of
     /// which nothing is known the scheduler thinks that it may run something, and has it fenced.
     pub(super) fn is_known(&self, id: NodeId) -> bool {

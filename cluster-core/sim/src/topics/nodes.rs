@@ -138,7 +138,7 @@ fn publish(world: &mut World, edit: impl FnOnce(&mut CorosyncConf)) {
     corosync.version += 1;
     corosync.text = format!("corosync.conf {}", corosync.version);
     world.checks.reconfigured(world.now, corosync.token_ms);
-    for machine in world.machines.iter_mut().filter(|machine| machine.powered) {
+    for machine in world.machines.iter_mut().filter(|machine| machine.powered || world.end_of_faults) {
         if corosync.nodes.iter().any(|peer| peer.id == machine.id) {
             machine.corosync = corosync.clone();
         }
