@@ -159,7 +159,7 @@ impl Node {
             return;
         }
         let mut outcome = self.outcome_of(job, executed, true);
-        outcome.recorded &= !self.is_overtaken(&job.intent);
+        outcome.recorded &= !self.is_overtaken(&job.intent) && !self.is_forgotten(job);
         self.started_after(job, &outcome);
         if job.intent.task == "stop" && !self.has_bug(Bug::ForgetsWhatFlies) {
             // Ordered meanwhile, by a coordinator that did not know that this node stops by itself.
@@ -179,6 +179,15 @@ impl Node {
         intent.task == "monitor"
             && intent.interval_ms == 0
             && last.is_some_and(|op| op.is_pending() && op.task != "monitor")
+    }
+
+    /// The first run of a monitor that a refresh has ended meanwhile. With its result nobody would probe the resource,
+    /// and all would rely on a monitor that does not run.
+    fn is_forgotten(&self, job: &Job) -> bool {
+        let Intent { resource, task, interval_ms, .. } = &job.intent;
+        let history = self.local.part.resources.get(&resource.id);
+        let is_listed = history.is_some_and(|history| history.ops.contains_key(&slot(task, *interval_ms)));
+        *interval_ms > 0 && !is_listed && !self.is_asked_for(job)
     }
 
     pub(crate) fn outcome_of(&mut self, job: &Job, executed: &Executed, answers: bool) -> Outcome {

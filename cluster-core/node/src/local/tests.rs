@@ -201,3 +201,15 @@ fn a_start_behind_a_probe_is_known_while_it_runs_and_no_longer() {
     one.ended(start.id, OpStatus::NotExecuted, 1);
     assert_eq!(one.history("a_last_0"), None);
 }
+
+#[test]
+fn a_monitor_that_ends_after_a_refresh_does_not_stand_in_for_the_probe() {
+    let mut one = started("");
+    one.plan(vec![action(1, "monitor 10000", "a", "")]);
+    one.give(Input::Request {
+        id: 1,
+        request: Request::Refresh { resource: None, node: None, strict: false },
+    });
+    one.ends(0);
+    assert!(!one.node.has_history_of("a"));
+}
