@@ -31,6 +31,8 @@ pub(crate) struct Local {
     pub recurring: BTreeMap<(String, String), recurring::Recurring>,
     /// What runs here (or may) was started with, by resource.
     pub started: BTreeMap<String, started::Started>,
+    /// And what has stopped, as long as it has a history.
+    pub stopped: BTreeMap<String, started::Started>,
     /// What agents have said, by name.
     pub agents: BTreeMap<String, crate::Agent>,
     /// Resources are stopped because quorum is lost, before any agreement.

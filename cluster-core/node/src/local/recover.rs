@@ -64,6 +64,9 @@ impl Node {
         if slot.is_none() {
             self.drop_recurring_of(resource);
             self.look_for_removed();
+            if !self.local.part.resources.contains_key(resource) {
+                self.local.stopped.remove(resource);
+            }
         }
     }
 

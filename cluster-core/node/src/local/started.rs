@@ -68,7 +68,11 @@ impl Node {
             "start" | "migrate_from" => self.remember_started(&id, Some(Started::by(&job.intent))),
             task if is_reload(task) => self.remember_started(&id, Some(Started::by(&job.intent))),
             "stop" if !self.has_bug(Bug::StopsWithTheNew) => {
-                if let Some(started) = known {
+                // A node without quorum and its next coordinator may each stop what was deleted.
+                let is_bare = job.intent.params.keys().all(|name| is_meta(name));
+                let before =
+                    self.local.stopped.get(&id).filter(|s| is_bare && s.is_same_agent(&job.intent.resource));
+                if let Some(started) = known.or(before) {
                     started.give(job);
                 }
             }
@@ -143,7 +147,10 @@ impl Node {
         let id = &outcome.resource.id;
         let known = self.local.started.contains_key(id);
         match (record.task.as_str(), record.rc) {
-            ("stop", 0) if known && record.status == 0 => self.remember_started(id, None),
+            ("stop", 0) if known && record.status == 0 => {
+                self.local.stopped.extend(self.local.started.remove_entry(id));
+                self.remember_started(id, None);
+            }
             ("monitor", 7) if known && record.interval_ms == 0 => self.remember_started(id, None),
             // Found running: there is no better knowledge of what it was started with.
             ("monitor", 0 | 8) if !known && record.interval_ms == 0 => {

@@ -213,3 +213,12 @@ fn a_monitor_that_ends_after_a_refresh_does_not_stand_in_for_the_probe() {
     one.ends(0);
     assert!(!one.node.has_history_of("a"));
 }
+
+#[test]
+fn what_was_deleted_is_never_stopped_without_parameters() {
+    let mut one = started("address=old");
+    for _ in 0..2 {
+        one.plan(vec![action(1, "stop", "a", "")]);
+        assert_eq!(value(&one.ends(0), "address"), Some("old"));
+    }
+}
