@@ -140,10 +140,13 @@ fn what_is_ordered_after_a_clone_awaits_the_instance_that_is_being_started() {
         source.replace("</clone>", "</clone><group id='g'>").replace("</resources>", "</group></resources>");
     let line = vip_starts(&in_group.replace("then=\"vip\"", "then='g'"), true);
     assert!(line.contains("db:1_start_0 on n2"), "{line}");
-    let sets = "><resource_set id='a' sequential='false' require-all='false'><resource_ref id='all'/></resource_set>\
+    let sets = "><resource_set id='a' sequential='false' require-all='false'><resource_ref id='db'/></resource_set>\
                 <resource_set id='z'><resource_ref id='vip'/></resource_set></rsc_order>";
+    // Of a clone such a set awaits only that it begins to start, with crm_simulate too.
+    let source = source.replace("<clone id=\"all\">", "").replace("</clone>", "");
+    let source = source.replace(&entry("db", "start", 0, 0), &entry("db", "monitor", 7, 0));
     let line = vip_starts(&source.replace("first=\"all\" then=\"vip\"/>", sets), true);
-    assert!(line.contains("db:1_start_0 on n2"), "{line}");
+    assert!(line.contains("db_start_0 on n2"), "{line}");
 }
 
 /// Rhapsody speaks to no remote and guest nodes yet: they must not keep the rest from running.

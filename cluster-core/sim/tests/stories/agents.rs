@@ -140,8 +140,10 @@ fn what_has_failed_is_tried_again_when_its_failure_timeout_ends() {
             standby(world, 1, false);
         });
         let report = run(seed, plan, true);
-        let is_back = |(at, node): &(f64, &str)| *node == "n2" && (15.0..19.0).contains(at);
-        must(&report, seen(&report, "EXEC start shy").iter().any(is_back), "it is back in time")
+        let there = |words| seen(&report, words).into_iter().filter(|(_, node)| *node == "n2");
+        let failed = there("shy_start_0 on n2: rc 1").next().map_or(f64::MAX, |(at, _)| at);
+        let is_back = there("EXEC start shy").any(|(at, _)| (4.0..7.5).contains(&(at - failed)));
+        must(&report, is_back, "it is back in time")
     }
     hold(world, Bug::SleepsThroughExpiry);
 }
