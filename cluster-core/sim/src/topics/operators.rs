@@ -52,6 +52,7 @@ pub(super) fn clear(world: &mut World, what: &'static str) {
         world.later(1000, move |world| clear(world, what));
         return;
     }
+    let mut is_left = false;
     for m in 0..world.plan.nodes {
         let id = format!("id=\"n{}-attributes-{what}\"", m + 1);
         let known = |m: &crate::machine::Machine| {
@@ -60,6 +61,11 @@ pub(super) fn clear(world: &mut World, what: &'static str) {
         };
         if world.machines.iter().any(known) {
             world.insist(Arc::new(move |cib| set(cib, m, what, false)));
+            is_left = true;
         }
+    }
+    // Without fencing, what one of a split pair has acknowledged may lose.
+    if is_left {
+        world.later(20_000, move |world| clear(world, what));
     }
 }

@@ -66,7 +66,8 @@ impl World {
             return;
         }
         let until = if only_process { &mut machine.process_paused_until } else { &mut machine.paused_until };
-        *until = now + ms;
+        // A freeze that ended early would set the clocks back later.
+        *until = (now + ms).max(*until);
         self.tally.count(if only_process { Fault::ProcessPause } else { Fault::Pause });
         self.checks.paused(m, now);
         self.checks.hurt(Some(m), now + ms + 2000);
