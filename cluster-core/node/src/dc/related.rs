@@ -18,6 +18,9 @@ pub(super) struct Related {
     families: BTreeMap<String, usize>,
     /// What was under way when the plan began, with its transition key, by family.
     earlier: BTreeMap<usize, Vec<(FlightKey, String)>>,
+    /// Likewise, of resources that are not configured any more. One may have a new name, and a probe by that name
+    /// would not find what is only half started.
+    removed: Vec<(FlightKey, String)>,
 }
 
 impl Node {
@@ -31,13 +34,11 @@ impl Node {
             related.families = families(&self.replica.held.cib);
         }
         for (key, flight) in flights {
-            if let Some(family) = related.families.get(base(&flight.resource)) {
-                related
-                    .earlier
-                    .entry(*family)
-                    .or_default()
-                    .push((key.clone(), flight.transition_key.clone()));
-            }
+            let earlier = match related.families.get(base(&flight.resource)) {
+                Some(family) => related.earlier.entry(*family).or_default(),
+                None => &mut related.removed,
+            };
+            earlier.push((key.clone(), flight.transition_key.clone()));
         }
         related
     }
@@ -49,8 +50,12 @@ impl Node {
         let flies = |(key, order): &(_, String)| {
             dc.flights.get(key).is_some_and(|flight| flight.transition_key == *order)
         };
-        earlier.into_iter().flatten().any(flies)
-            && !matches!(action.task.as_str(), "monitor" | "cancel")
+        let awaited = match action.task.as_str() {
+            "monitor" if action.interval_ms() == 0 => Some(&dc.related.removed),
+            "monitor" | "cancel" => None,
+            _ => earlier,
+        };
+        awaited.into_iter().flatten().any(flies)
             && !dc.flights.contains_key(&(node, flight_key(&action.task, &action.key)))
     }
 }
@@ -106,5 +111,17 @@ mod tests {
             one.ended(slow.id, OpStatus::Done, 0);
             assert_eq!(one.ends(0).resource.id, id);
         }
+    }
+
+    #[test]
+    fn what_is_renamed_while_it_starts_is_looked_for_afterwards() {
+        let mut one = One::new("<resources><primitive id='new' class='lsb' type='x'/></resources>");
+        one.plan(vec![action(1, "start", "old", "")]);
+        let slow = one.executes.pop().unwrap();
+        one.plan(vec![action(1, "monitor", "new", "")]);
+        assert!(one.executes.is_empty());
+        one.ended(slow.id, OpStatus::Done, 0);
+        one.plan(vec![action(1, "monitor", "new", "")]);
+        assert_eq!(one.ends(0).resource.id, "new");
     }
 }
