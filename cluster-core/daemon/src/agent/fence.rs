@@ -34,7 +34,7 @@ fn is_ours(name: &str) -> bool {
 /// The call for a request.
 pub fn request(places: &Places, request: &FenceRequest) -> Result<Command, String> {
     if request.action == "metadata" {
-        return metadata(places, request);
+        return metadata(places, &request.agent, request.timeout_ms);
     }
     let mut params = request.params.clone();
     params.retain(|name, _| !is_ours(name));
@@ -46,15 +46,22 @@ pub fn request(places: &Places, request: &FenceRequest) -> Result<Command, Strin
 }
 
 /// The call that makes the agent describe itself.
-fn metadata(places: &Places, request: &FenceRequest) -> Result<Command, String> {
-    let (program, before) = program(places, &request.agent)?;
+pub fn metadata(places: &Places, agent: &str, timeout_ms: u64) -> Result<Command, String> {
+    let (program, before) = program(places, agent)?;
     let mut command = Command::new(program);
     places.surroundings.give(&mut command);
     command.args = before;
     command.args.extend(["-o".to_owned(), "metadata".to_owned()]);
-    command.timeout_ms = request.timeout_ms;
+    // Many a hand-written agent reads nothing else.
+    command.stdin = Some("action=metadata\n".to_owned());
+    command.timeout_ms = timeout_ms;
     command.stdout_bytes_max = 1 << 20;
     Ok(command)
+}
+
+/// Whether this is how a fence agent answers [`metadata`]. A mistake within them is no reason not to fence.
+pub fn is_metadata(finished: &Finished) -> bool {
+    finished.stdout.contains("<resource-agent")
 }
 
 /// What the exit means.

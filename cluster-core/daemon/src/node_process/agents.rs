@@ -4,6 +4,7 @@ use crate::agent::{self, Places, Plan, Reading, described, fence};
 use crate::clock;
 use crate::executor::protocol::{Known, OperationResult, Run};
 use rhapsody_agents_run::exec::End;
+use rhapsody_agents_run::installed::is_own;
 use rhapsody_node::{
     Executed, FenceRequest, FenceResult, Input, OpStatus, Operation, agent_name, needs_agent,
 };
@@ -28,6 +29,8 @@ pub struct Agents {
     /// Stonith resources that were started on this node in this boot.
     devices: BTreeSet<String>,
     devices_changed: bool,
+    /// Programs that have shown by their metadata that they are fence agents.
+    fence_agents: BTreeSet<String>,
 }
 
 enum Running {
@@ -36,8 +39,13 @@ enum Running {
         cancelled: bool,
         again: Option<Box<Again>>,
     },
-    /// The machine's number for it.
-    Fence(u64),
+    /// The machine's number for it, and the agent.
+    Fence(u64, String),
+    /// What a program says about itself that is to be run as a fence agent then.
+    Vetting {
+        agent: String,
+        then: Box<Run>,
+    },
     /// What a resource agent says about itself.
     Description(Box<ActionResource>),
 }
@@ -83,6 +91,7 @@ impl Agents {
             released: Vec::new(),
             devices: devices.split(',').filter(|name| !name.is_empty()).map(str::to_owned).collect(),
             devices_changed: false,
+            fence_agents: BTreeSet::new(),
         }
     }
 
@@ -144,7 +153,37 @@ impl Agents {
         };
         let again = tag.device.is_some().then(|| Box::new(Again::of(operation, &run)));
         self.running.insert(operation.id, Running::Operation { tag, cancelled: false, again });
+        if resource.class == "stonith" { self.vet(&resource.agent, run) } else { Begun::Run(Box::new(run)) }
+    }
+
+    /// No program is given an action or a parameter before it has described itself as a fence agent. One that has
+    /// not is asked each time: it may have been mended.
+    fn vet(&mut self, agent: &str, mut run: Run) -> Begun {
+        if !is_own(agent)
+            && !self.fence_agents.contains(agent)
+            && let Ok(command) = fence::metadata(&self.places, agent, run.command.timeout_ms)
+        {
+            // To ask a device does no harm, however late; to fence does.
+            run.start_before_mono_ms.take_if(|_| run.id < FENCE_NUMBERS);
+            self.next_fence += 1;
+            self.running
+                .insert(self.next_fence, Running::Vetting { agent: agent.to_owned(), then: Box::new(run) });
+            let label = format!("metadata of {agent}");
+            run = Run { id: self.next_fence, tag: String::new(), label, command, start_before_mono_ms: None };
+        }
         Begun::Run(Box::new(run))
+    }
+
+    fn vetted(&mut self, agent: String, then: Run, result: &OperationResult) -> (Option<Input>, Option<Run>) {
+        if fence::is_metadata(&result.finished) {
+            self.fence_agents.insert(agent);
+            return (None, Some(then));
+        }
+        let mut result = result.clone();
+        if matches!(result.finished.end, End::Exited(_)) {
+            result.finished.end = End::Missing(format!("{agent} is no fence agent: it tells no metadata"));
+        }
+        self.finished(then.id, &result)
     }
 
     /// The machine wants this operation to end early; an answer if nothing runs just now.
@@ -173,9 +212,9 @@ impl Agents {
         let whom = request.target.as_deref().unwrap_or("itself");
         let label = format!("{} of {} for {whom}", request.action, request.device);
         let start_before_mono_ms = Some(request.exec_before_ms).filter(|at| *at > 0);
-        self.running.insert(self.next_fence, Running::Fence(id));
-        let id = self.next_fence;
-        Begun::Run(Box::new(Run { id, tag: String::new(), label, command, start_before_mono_ms }))
+        self.running.insert(self.next_fence, Running::Fence(id, request.agent.clone()));
+        let run = Run { id: self.next_fence, tag: String::new(), label, command, start_before_mono_ms };
+        if request.action == "metadata" { Begun::Run(Box::new(run)) } else { self.vet(&request.agent, run) }
     }
 
     /// When a device is to be asked again.
@@ -272,7 +311,11 @@ impl Agents {
                 }
                 (Some(Input::Executed(executed)), None)
             }
-            Some(Running::Fence(id)) => {
+            Some(Running::Vetting { agent, then }) => self.vetted(agent, *then, result),
+            Some(Running::Fence(id, agent)) => {
+                if fence::is_metadata(&result.finished) {
+                    self.fence_agents.insert(agent);
+                }
                 (Some(Input::Fenced { id, result: fence::read(&result.finished) }), None)
             }
             Some(Running::Description(resource)) => (Some(self.described(&resource, result)), None),

@@ -175,3 +175,28 @@ fn a_result_waits_until_its_agent_has_described_itself() {
     let reload = run(agents.execute(&operation(3, "ocf", "reload-agent", 0)));
     assert_eq!(reload.command.args.last().map(String::as_str), Some("reload"));
 }
+
+#[test]
+fn a_program_without_metadata_is_no_fence_agent() {
+    let folder = std::env::temp_dir().join(format!("rhapsody-vetting-{}", std::process::id()));
+    rhapsody_host::files::write_volatile(&folder.join("fence_x"), b"", 0o755).unwrap();
+    let mut agents = agents();
+    agents.places.fence_folders.push(folder.clone());
+    let off = FenceRequest { agent: "fence_x".into(), ..request("off") };
+    let mut start = operation(1, "stonith", "start", 0);
+    start.resource.agent = "fence_x".into();
+
+    let asked = run(agents.fence(&off));
+    assert_eq!(asked.command.stdin.as_deref(), Some("action=metadata\n"));
+    let end = agents.finished(asked.id, &result(End::Exited(0), "usage"));
+    assert!(matches!(end, (Some(Input::Fenced { id: 5, result: FenceResult::NotRun { .. } }), None)));
+    let asked = run(agents.execute(&start));
+    let end = agents.finished(asked.id, &result(End::Exited(0), "usage"));
+    assert!(matches!(end, (Some(Input::Executed(Executed { id: 1, rc: 5, .. })), None)));
+
+    let asked = run(agents.execute(&start));
+    let end = agents.finished(asked.id, &result(End::Exited(0), "<resource-agent/>"));
+    assert!(matches!(end, (None, Some(Run { id: 1, start_before_mono_ms: None, .. }))));
+    assert_eq!(run(agents.fence(&off)).label, "off of f for n2");
+    std::fs::remove_dir_all(folder).unwrap();
+}
