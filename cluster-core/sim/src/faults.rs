@@ -1,5 +1,6 @@
 //! How the first kinds of faults begin and end.
 
+use crate::checks::Checks;
 use crate::plan::Planned;
 use crate::tally::Fault;
 use crate::world::{Event, FenceMode, World};
@@ -229,4 +230,16 @@ pub fn end_all(world: &mut World) {
         }
     }
     world.say(0, || "---- no more faults".to_owned());
+}
+
+/// Amid other faults nobody can say what a stop came of. So each world is judged by S8 at its end, with whatever
+/// its nodes have come to remember.
+pub fn last_crash(world: &mut World) {
+    let m = world.rng.below(world.plan.nodes as u64) as usize;
+    let executor_too = world.rng.percent(30);
+    world.say(m, || "---- the last crash".to_owned());
+    Checks::last_crash(world);
+    world.kill_process(m, executor_too);
+    let (back, boot) = (world.rng.between(10, 100), world.machines[m].boot);
+    world.after(back, Event::StartProcess { m, boot });
 }

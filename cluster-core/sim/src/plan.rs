@@ -36,6 +36,8 @@ pub struct Plan {
     pub reloads: bool,
     /// Beats travel as bytes. To write and read them takes longer than all else, so most worlds do without.
     pub writes_beats: bool,
+    /// When all has settled a process crashes, which nothing may come of (S8).
+    pub ends_with_a_crash: bool,
     /// Who listens gets all that the nodes send.
     pub listener: Option<Sender<Sent>>,
 }
@@ -112,7 +114,7 @@ impl Plan {
 
     /// As it was drawn when there were only so many.
     pub fn with_topics(seed: u64, topics: usize) -> Plan {
-        let mut plan = Plan::first(seed);
+        let mut plan = Plan { ends_with_a_crash: true, ..Plan::first(seed) };
         crate::topics::draw(&mut plan, seed, topics);
         plan
     }
@@ -207,6 +209,7 @@ impl Plan {
             constraints: String::new(),
             reloads: false,
             writes_beats: seed % 11 == 0,
+            ends_with_a_crash: false,
             listener: None,
         }
     }

@@ -69,10 +69,14 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         }
         if world.end_of_faults
             && world.checks.calm_for(world.now) >= CALM_MS
+            && world.insisting == 0
             && Checks::settled(&world).is_ok()
         {
-            Checks::finally(&mut world);
-            break;
+            if !std::mem::take(&mut world.plan.ends_with_a_crash) {
+                Checks::finally(&mut world);
+                break;
+            }
+            crate::faults::last_crash(&mut world);
         }
         if world.now > LAST_MS + SETTLE_MS {
             let why =

@@ -34,7 +34,7 @@ impl Checks {
             Self::fail(world, format!("S13: {what}, where the cluster has stopped it"));
         }
         let acts = rises || operation.task == "stop";
-        if acts && Self::undisturbed(world, world.now) {
+        if acts && (world.checks.crashed_last || Self::undisturbed(world, world.now)) {
             Self::fail(world, format!("S8: {what} because of the crash of a process"));
         }
     }

@@ -32,27 +32,33 @@ impl Checks {
             return;
         }
         let Some(process) = &world.machines[m].process else { return };
-        let options = rhapsody_scheduler::Options {
-            now: i64::try_from(world.clock(m).wall_ms / 1000).unwrap_or(i64::MAX),
-            ..rhapsody_scheduler::Options::default()
-        };
-        let plan = rhapsody_scheduler::schedule(&process.node.to_plan_for().write(), &options).transition;
-        // Who is away for an upgrade is asked for nothing.
-        let members = process.node.belief().view.map(|view| view.members).unwrap_or_default();
-        let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
-        let work = plan.actions.iter().filter(|action| {
-            // A monitor that has failed in maintenance is cancelled by every plan. And every plan tells agents
-            // of a stop or start that is blocked, as crm_simulate does.
-            action.kind != ActionKind::Pseudo
-                && !matches!(action.task.as_str(), "cancel" | "notify")
-                && (action.task == "stonith" || action.node.as_deref().is_some_and(is_member))
-        });
-        let work: Vec<String> =
-            work.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect();
+        let work = work(world, m);
         if !work.is_empty() && !takes_two_plans(&process.node.cib()) && !runs_twice(world) {
             Self::fail(world, format!("L2: n{} rests, and there is to do: {}", m + 1, work.join(", ")));
         }
     }
+}
+
+/// What the scheduler would have this machine order now.
+pub(super) fn work(world: &World, m: usize) -> Vec<String> {
+    let Some(process) = &world.machines[m].process else { return Vec::new() };
+    let options = rhapsody_scheduler::Options {
+        now: i64::try_from(world.clock(m).wall_ms / 1000).unwrap_or(i64::MAX),
+        ..rhapsody_scheduler::Options::default()
+    };
+    let plan = rhapsody_scheduler::schedule(&process.node.to_plan_for().write(), &options).transition;
+    // Who is away for an upgrade is asked for nothing.
+    let members = process.node.belief().view.map(|view| view.members).unwrap_or_default();
+    let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
+    let work = plan.actions.iter().filter(|action| {
+        // A monitor that has failed in maintenance is cancelled by every plan. And every plan tells agents
+        // of a stop or start that is blocked, as crm_simulate does.
+        action.kind != ActionKind::Pseudo
+            && !matches!(action.task.as_str(), "cancel" | "notify")
+            && (action.task == "stonith" || action.node.as_deref().is_some_and(is_member))
+    });
+
+    work.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect()
 }
 
 /// After a split without fencing. While one copy is in maintenance, each plan restarts what is ordered after it.

@@ -36,6 +36,8 @@ pub struct Checks {
     pub spared: BTreeSet<usize>,
     /// Process crashes that nothing else disturbs: machine, from, to.
     crashes: Vec<(usize, u64, u64)>,
+    /// The one at the end of the world has happened, and nothing was left to do before it.
+    pub crashed_last: bool,
     faults: Vec<(u64, u64)>,
     /// (view where there may be two, version) -> digest, of quorate nodes.
     digests: BTreeMap<(ViewId, (u64, u64)), String>,
@@ -82,6 +84,7 @@ impl Checks {
             unaware_at: vec![None; n],
             spared: BTreeSet::new(),
             crashes: Vec::new(),
+            crashed_last: false,
             faults: Vec::new(),
             digests: BTreeMap::new(),
             token_ms: plan.token_ms,
@@ -196,6 +199,11 @@ impl Checks {
         }
     }
 
+    pub fn last_crash(world: &mut World) {
+        world.checks.crashed_last = world.coordinator().is_some_and(|m| idle::work(world, m).is_empty());
+        world.checks.calm_since = None;
+    }
+
     /// S8: the crash alone, with nothing else wrong near it, stops and starts nothing.
     fn undisturbed(world: &World, now: u64) -> bool {
         let checks = &world.checks;
@@ -243,7 +251,9 @@ impl Checks {
         if Self::undisturbed(world, world.now) {
             world.checks.undisturbed += 1;
         }
-        let calm = Self::settled(world).is_ok();
+        let mut running = world.machines.iter().flat_map(|machine| machine.running.values());
+        let is_failing = running.any(|running| running.rc.is_some());
+        let calm = !is_failing && Self::settled(world).is_ok();
         let now = world.now;
         let since = &mut world.checks.calm_since;
         if calm {

@@ -53,7 +53,9 @@ impl World {
     pub fn insist(&mut self, edit: Edit) {
         let quorate = |m: &usize| self.machines[*m].process.as_ref().is_some_and(|p| p.node.is_quorate());
         let asked = (0..self.plan.nodes).find(quorate).and_then(|m| self.change(m, &*edit));
+        self.insisting += 1;
         self.later(2000, move |world| {
+            world.insisting -= 1;
             if !asked.is_some_and(|marker| world.checks.acknowledged.contains(&marker)) {
                 world.insist(edit);
             }
@@ -83,6 +85,9 @@ impl World {
 
     /// The administrator after the faults: forget failures, so that everything may run again.
     pub(super) fn tidy(&mut self) {
+        if self.checks.crashed_last {
+            return;
+        }
         let request = Request::Cleanup {
             resource: None,
             node: None,

@@ -141,6 +141,8 @@ pub struct World {
     /// Changes under way: request id -> marker.
     asked: BTreeMap<(usize, u64), String>,
     next_request: u64,
+    /// How many do not know yet that their change is made.
+    pub insisting: usize,
 }
 
 const WALL_START_MS: u64 = 1_790_000_000_000;
@@ -171,6 +173,7 @@ impl World {
             queue: Queue::default(),
             asked: BTreeMap::new(),
             next_request: 1,
+            insisting: 0,
             plan,
         }
     }
