@@ -17,7 +17,11 @@ fn main() {
     let mut sizes = std::env::args().skip(1).filter_map(|word| word.parse().ok());
     let (nodes, resources) = (sizes.next().unwrap_or(16), sizes.next().unwrap_or(300));
     // With none, the loss of one node moves most resources of the others, too.
-    let stickiness = sizes.next().unwrap_or(1);
+    measure(nodes, resources, sizes.next().unwrap_or(1));
+}
+
+/// Of the new view and of the recovery: simulated milliseconds, and bytes sent.
+fn measure(nodes: usize, resources: usize, stickiness: usize) -> [(u64, u64); 2] {
     let mut plan = Plan { nodes, fencing: true, policy: "stop", token_ms: 1000, ..Plan::first(1) };
     plan.resources = (1..=resources).map(|number| format!("r{number}")).collect();
     plan.properties.push(("stonith-action", "off".to_owned()));
@@ -51,13 +55,13 @@ fn main() {
             now.is_some_and(|now| now.counter > old && now.counter == view(world))
         })
     });
-    tell(&mut world, &mut since, "from the loss of the coordinator to a new view");
+    let new_view = tell(&mut world, &mut since, "from the loss of the coordinator to a new view");
     run(&mut world, VIEW_MS, 10, is_idle);
-    tell(&mut world, &mut since, "from there until all runs again");
+    [new_view, tell(&mut world, &mut since, "from there until all runs again")]
 }
 
 /// What has happened since this time and this count of bytes.
-fn tell(world: &mut World, since: &mut (u64, u64), what: &str) {
+fn tell(world: &mut World, since: &mut (u64, u64), what: &str) -> (u64, u64) {
     let (time, bytes) = std::mem::replace(since, (world.now, world.sent_bytes));
     println!(
         "{what}: {} ms, {:.2} MB sent, the longest step of a node {:.1} ms",
@@ -65,6 +69,7 @@ fn tell(world: &mut World, since: &mut (u64, u64), what: &str) {
         (world.sent_bytes - bytes) as f64 / 1e6,
         world.longest_step.replace(Duration::ZERO).unwrap_or_default().as_secs_f64() * 1e3
     );
+    (world.now - time, world.sent_bytes - bytes)
 }
 
 fn view(world: &World) -> u64 {
@@ -83,4 +88,12 @@ fn run(world: &mut World, for_ms: u64, look_ms: u64, over: impl Fn(&World) -> bo
         }
     }
     println!("not within {} s: {:?}", for_ms / 1000, Checks::settled(world).err());
+}
+
+/// The whole status from each member would be 33 MB. To switch on 32 nodes with 1000 resources takes minutes.
+#[test]
+fn a_large_cluster_has_a_new_view_in_time_and_says_little() {
+    let [(view_ms, view_bytes), (recovery_ms, recovery_bytes)] = measure(16, 300, 1);
+    assert!(view_ms <= 1100 && recovery_ms < VIEW_MS);
+    assert!(view_bytes + recovery_bytes < 2_000_000);
 }
