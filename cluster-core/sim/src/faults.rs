@@ -238,7 +238,7 @@ pub fn last_crash(world: &mut World) {
     let m = world.rng.below(world.plan.nodes as u64) as usize;
     let executor_too = world.rng.percent(30);
     world.say(m, || "---- the last crash".to_owned());
-    Checks::last_crash(world);
+    Checks::last_crash(world, m);
     world.kill_process(m, executor_too);
     let (back, boot) = (world.rng.between(10, 100), world.machines[m].boot);
     world.after(back, Event::StartProcess { m, boot });

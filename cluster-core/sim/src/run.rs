@@ -29,6 +29,8 @@ pub struct Failure {
 const SETTLE_MS: u64 = 120_000;
 /// And stay so.
 const CALM_MS: u64 = 1_000;
+/// By then the checks have seen what the last fault has begun.
+const NOTICED_MS: u64 = 200;
 
 /// Runs one world. With `log` the readable log of a failure is kept (slower).
 pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
@@ -67,7 +69,7 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         if !world.checks.violations.is_empty() {
             break;
         }
-        if world.end_of_faults
+        if world.now > LAST_MS + NOTICED_MS
             && world.checks.calm_for(world.now) >= CALM_MS
             && world.insisting == 0
             && Checks::settled(&world).is_ok()

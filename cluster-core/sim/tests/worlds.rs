@@ -150,6 +150,8 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (117276, 19, "a failed reload erased that an instance was promoted"),
         (303138, 19, "a short pause ended a freeze, and the simulated clock went back"),
         (326991, 19, "the last repair was made in the half of a pair that lost"),
+        (401567, 19, "the checks did not know that a crash calls off a blocked shutdown"),
+        (402670, 19, "the checks overlooked a monitor that hung at the last crash"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {
         let report = run(seed, Plan::with_topics(seed, topics), false);

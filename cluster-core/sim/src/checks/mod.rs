@@ -199,8 +199,14 @@ impl Checks {
         }
     }
 
-    pub fn last_crash(world: &mut World) {
-        world.checks.crashed_last = world.coordinator().is_some_and(|m| idle::work(world, m).is_empty());
+    pub fn last_crash(world: &mut World, m: usize) {
+        // A shutdown that is blocked is called off by the crash, and resources may come back.
+        let leaves = world.machines[m].process.as_ref().is_some_and(|process| {
+            let cib = process.node.cib();
+            cib.descendants(cib.root()).any(|e| cib.attr(e, "name") == Some("shutdown"))
+        });
+        world.checks.crashed_last =
+            !leaves && world.coordinator().is_some_and(|m| idle::work(world, m).is_empty());
         world.checks.calm_since = None;
     }
 
