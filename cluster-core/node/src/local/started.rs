@@ -17,11 +17,17 @@ use std::collections::BTreeMap;
 pub(crate) struct Started {
     pub resource: ActionResource,
     pub params: BTreeMap<String, String>,
+    /// How often the agent has answered them with an error since it last found the resource.
+    #[serde(skip)]
+    errors: u8,
 }
 
 pub(crate) const KEY: &str = "kept/started/";
 /// What a monitor may take that no configuration says anything about.
 const LOOK_MS: u64 = 20_000;
+/// After so many errors, as of a start and the stop after it, a probe gets what is configured. Otherwise no
+/// correction and no cleanup would help a resource whose parameters the agent does not take.
+const ERRORS_MAX: u8 = 2;
 
 /// What the cluster says about the call, not what the resource is configured with.
 fn is_meta(name: &str) -> bool {
@@ -34,6 +40,7 @@ impl Started {
         Started {
             resource: intent.resource.clone(),
             params: own.map(|(name, value)| (name.clone(), value.clone())).collect(),
+            errors: 0,
         }
     }
 
@@ -58,6 +65,7 @@ impl Node {
     pub(crate) fn remember_or_give_started(&mut self, job: &mut Job) {
         let id = job.intent.resource.id.clone();
         let known = self.local.started.get(&id);
+        let is_bare = job.intent.params.keys().all(|name| is_meta(name));
         match job.intent.task.as_str() {
             _ if job.purpose != Purpose::Ordered => {}
             "migrate_from" if known.is_some() && self.local.part.arrives_from(&id).is_some() => {
@@ -69,7 +77,6 @@ impl Node {
             task if is_reload(task) => self.remember_started(&id, Some(Started::by(&job.intent))),
             "stop" if !self.has_bug(Bug::StopsWithTheNew) => {
                 // A node without quorum and its next coordinator may each stop what was deleted.
-                let is_bare = job.intent.params.keys().all(|name| is_meta(name));
                 let before =
                     self.local.stopped.get(&id).filter(|s| is_bare && s.is_same_agent(&job.intent.resource));
                 if let Some(started) = known.or(before) {
@@ -77,13 +84,17 @@ impl Node {
                 }
             }
             // Of what was deleted there is nothing else to give; an agent would not find it.
-            "demote" if job.intent.params.keys().all(|name| is_meta(name)) => {
+            "demote" if is_bare => {
                 if let Some(started) = known {
                     started.give(job);
                 }
             }
             "monitor" if job.intent.interval_ms == 0 => {
-                if let Some(started) = known.filter(|s| s.is_same_agent(&job.intent.resource)) {
+                if let Some(started) = known.filter(|s| {
+                    s.is_same_agent(&job.intent.resource)
+                        && (s.errors < ERRORS_MAX
+                            || !crate::cleanup::is_configured(&self.replica.held.cib, &id))
+                }) {
                     started.give(job);
                     // The history says what it runs with; the scheduler sees that this is not what is asked.
                     job.intent.digest = crate::dc::fire::digest_of(&job.intent.params, 0);
@@ -146,6 +157,7 @@ impl Node {
         let record = &outcome.record;
         let id = &outcome.resource.id;
         let known = self.local.started.contains_key(id);
+        let is_in_doubt = self.local.started.get(id).is_none_or(|started| started.errors > 0);
         match (record.task.as_str(), record.rc) {
             ("stop", 0) if known && record.status == 0 => {
                 self.local.stopped.extend(self.local.started.remove_entry(id));
@@ -153,8 +165,11 @@ impl Node {
             }
             ("monitor", 7) if known && record.interval_ms == 0 => self.remember_started(id, None),
             // Found running: there is no better knowledge of what it was started with.
-            ("monitor", 0 | 8) if !known && record.interval_ms == 0 => {
+            ("monitor", 0 | 8) if is_in_doubt && record.interval_ms == 0 => {
                 self.remember_started(id, Some(Started::by(&job.intent)));
+            }
+            ("start" | "stop" | "monitor", 1..=6) if record.interval_ms == 0 && record.status == 0 => {
+                self.local.started.entry(id.clone()).and_modify(|s| s.errors = s.errors.saturating_add(1));
             }
             _ => {}
         }

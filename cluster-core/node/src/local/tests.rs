@@ -50,6 +50,22 @@ fn a_stop_that_failed_is_repeated_with_the_same() {
 }
 
 #[test]
+fn parameters_that_the_agent_does_not_take_can_be_corrected() {
+    let probed_with = |ends: &[(&str, i32)]| {
+        let mut one = One::new(CONFIGURATION);
+        for (task, rc) in ends {
+            one.plan(vec![action(1, task, "a", "address=old")]);
+            one.ends(*rc);
+        }
+        one.plan(vec![action(1, "monitor", "a", "address=new")]);
+        one.ends(7).params["address"].clone()
+    };
+    assert_eq!(probed_with(&[("start", 6), ("stop", 6)]), "new");
+    assert_eq!(probed_with(&[("start", 0), ("stop", 1), ("monitor", 1)]), "new");
+    assert_eq!(probed_with(&[("start", 0), ("stop", 1), ("monitor", 0), ("stop", 1)]), "old");
+}
+
+#[test]
 fn who_forgets_the_history_looks_for_what_was_started() {
     let mut one = started("address=old");
     let request = Request::Refresh { resource: Some("a".into()), node: None, strict: false };
