@@ -20,6 +20,9 @@ pub(crate) struct Started {
     /// How often the agent has answered them with an error since it last found the resource.
     #[serde(skip)]
     errors: u8,
+    /// The last word of the agent was that it has started it.
+    #[serde(skip)]
+    is_fresh: bool,
 }
 
 pub(crate) const KEY: &str = "kept/started/";
@@ -41,6 +44,7 @@ impl Started {
             resource: intent.resource.clone(),
             params: own.map(|(name, value)| (name.clone(), value.clone())).collect(),
             errors: 0,
+            is_fresh: false,
         }
     }
 
@@ -52,6 +56,12 @@ impl Started {
         intent.resource.class.clone_from(&self.resource.class);
         intent.resource.provider.clone_from(&self.resource.provider);
         intent.resource.agent.clone_from(&self.resource.agent);
+    }
+
+    /// The history says so, too: the scheduler sees what has changed since.
+    fn give_and_tell(&self, job: &mut Job) {
+        self.give(job);
+        job.intent.digest = crate::dc::fire::digest_of(&job.intent.params, 0);
     }
 
     fn is_same_agent(&self, resource: &ActionResource) -> bool {
@@ -68,10 +78,13 @@ impl Node {
         let is_bare = job.intent.params.keys().all(|name| is_meta(name));
         match job.intent.task.as_str() {
             _ if job.purpose != Purpose::Ordered => {}
+            // Two coordinators have each ordered it. With other parameters the second would start a second one.
+            "start" if known.is_some_and(|started| started.is_fresh) => {
+                known.inspect(|started| started.give_and_tell(job));
+            }
             "migrate_from" if known.is_some() && self.local.part.arrives_from(&id).is_some() => {
-                // What arrives is what was sent. The history says so, and the scheduler sees what has changed since.
-                known.inspect(|started| started.give(job));
-                job.intent.digest = crate::dc::fire::digest_of(&job.intent.params, 0);
+                // What arrives is what was sent.
+                known.inspect(|started| started.give_and_tell(job));
             }
             "start" | "migrate_from" => self.remember_started(&id, Some(Started::by(&job.intent))),
             task if is_reload(task) => self.remember_started(&id, Some(Started::by(&job.intent))),
@@ -95,9 +108,7 @@ impl Node {
                         && (s.errors < ERRORS_MAX
                             || !crate::cleanup::is_configured(&self.replica.held.cib, &id))
                 }) {
-                    started.give(job);
-                    // The history says what it runs with; the scheduler sees that this is not what is asked.
-                    job.intent.digest = crate::dc::fire::digest_of(&job.intent.params, 0);
+                    started.give_and_tell(job);
                 }
             }
             _ => {}
@@ -110,8 +121,8 @@ impl Node {
         let changes_role = matches!(job.intent.task.as_str(), "promote" | "demote");
         let started = self.local.started.get(&job.intent.resource.id).filter(|_| changes_role)?;
         let mut job = job.clone();
-        started.give(&mut job);
-        Some(Intent { digest: crate::dc::fire::digest_of(&job.intent.params, 0), ..job.intent })
+        started.give_and_tell(&mut job);
+        Some(job.intent)
     }
 
     /// Another node sends it here with this `migrate_to`.
@@ -158,6 +169,9 @@ impl Node {
         let id = &outcome.resource.id;
         let known = self.local.started.contains_key(id);
         let is_in_doubt = self.local.started.get(id).is_none_or(|started| started.errors > 0);
+        if let Some(started) = self.local.started.get_mut(id) {
+            started.is_fresh = record.task == "start" && record.rc == 0;
+        }
         match (record.task.as_str(), record.rc) {
             ("stop", 0) if known && record.status == 0 => {
                 self.local.stopped.extend(self.local.started.remove_entry(id));
