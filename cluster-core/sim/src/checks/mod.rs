@@ -27,6 +27,8 @@ pub struct Checks {
     views: Vec<ViewId>,
     /// In this boot the machine has been in a view with all nodes, or with one that had.
     has_waited: Vec<bool>,
+    /// The last such view with its lives: that one may be gone before another member has installed it.
+    waited_in: Option<(ViewId, BTreeMap<u32, u64>)>,
     /// Stood still for longer than token and has not been in a new view since.
     late: Vec<bool>,
     paused_at: Vec<Option<u64>>,
@@ -79,6 +81,7 @@ impl Checks {
             has_lied: false,
             views: vec![ViewId::default(); n],
             has_waited: vec![false; n],
+            waited_in: None,
             late: vec![false; n],
             paused_at: vec![None; n],
             unaware_at: vec![None; n],

@@ -37,7 +37,9 @@ impl Checks {
                 checks.lied.retain(|m, since| life(m).is_none_or(|life| life <= *since));
             }
             let all = process.node.corosync().nodes.iter().all(|peer| view.members.contains_key(&peer.id));
-            if all || view.members.keys().any(|id| checks.has_waited[*id as usize - 1]) {
+            let has_waited = view.members.keys().any(|id| checks.has_waited[*id as usize - 1]);
+            if all || has_waited || checks.waited_in == Some((view.id, view.members.clone())) {
+                checks.waited_in = Some((view.id, view.members.clone()));
                 checks.has_waited[m] = true;
             }
         }
