@@ -53,6 +53,11 @@ fn a_planned_reboot_moves_services_first_and_fences_nobody() {
         );
     }
     c.ok("client", "ping -c1 -w30 10.77.0.100");
+
+    // Nobody is left there to stop a unit, and systemd would wait 90 s for the core.
+    let holder = c.started_elsewhere("n2", "work", "n2");
+    c.on(&holder, "systemctl reboot --force");
+    c.see("n2", "it is taken over", 45, |v| v.running("work") == ["n2"]);
 }
 
 #[test]

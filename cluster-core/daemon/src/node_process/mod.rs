@@ -358,6 +358,11 @@ impl Shell {
             Happened::Heard(Heard::Connectivity(found)) => self.handle(Input::Connectivity(found)),
             Happened::Heard(Heard::Datagram { from, bytes }) => self.handle(Input::Datagram { from, bytes }),
             Happened::Executor(ToNode::Finished { id, result }) => self.finished(id, &result),
+            // Its services are being killed, and no unit can be stopped: the others must not wait for that.
+            Happened::Signal(libc::SIGTERM) if systemd::is_gone() => {
+                log::warning("this machine goes down by force: there is no leaving in order");
+                Some(1)
+            }
             Happened::Executor(ToNode::Terminate) | Happened::Signal(libc::SIGTERM | libc::SIGINT) => {
                 self.leave_in_order()
             }

@@ -16,3 +16,9 @@ pub fn ready() {
 pub fn status(text: &str) {
     let _ = sd_notify::notify(&[sd_notify::NotifyState::Status(text)]);
 }
+
+/// Systemd has given way to the program that ends all processes and the machine, as by `reboot --force`.
+pub fn is_gone() -> bool {
+    // The kernel keeps 15 characters of "systemd-shutdown".
+    std::fs::read_to_string("/proc/1/comm").is_ok_and(|name| name.trim() == "systemd-shutdow")
+}
