@@ -13,6 +13,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::net::IpAddr;
 use std::os::fd::{AsRawFd, BorrowedFd};
+use std::os::unix::fs::OpenOptionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -226,7 +227,8 @@ fn news(events: &Socket, plan: &Plan) -> News {
 
 /// Our file, locked for as long as we live; None when another sender has it.
 fn claim(path: &Path) -> io::Result<Option<File>> {
-    let mut file = OpenOptions::new().create(true).truncate(false).write(true).read(true).open(path)?;
+    // Whoever may read it may lock it.
+    let mut file = OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(path)?;
     if flock(&file, FlockOperation::NonBlockingLockExclusive).is_err() {
         return Ok(None);
     }

@@ -116,7 +116,8 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
         connect_by: None,
         restart_at: Some(Instant::now()),
         restart_delay: Duration::ZERO,
-        greeted_once: false,
+        // The port of a node process that has just been killed is free in a moment.
+        greeted_once: options.successor,
         operations: BTreeMap::new(),
         remembered: BTreeMap::new(),
         terminate: false,
