@@ -4,7 +4,7 @@
 use crate::app::App;
 use crate::{cluster_files, corosync};
 use std::collections::{BTreeSet, HashMap};
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -25,10 +25,11 @@ pub enum Who {
     User(u32),
 }
 
-/// A host has a whole IPv6 network of addresses to come from.
+/// A host has a whole IPv6 network of addresses to come from, and a local user all of 127.0.0.0/8.
 pub fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & !((1 << 64) - 1)).into(),
+        address if address.is_loopback() => Ipv4Addr::LOCALHOST.into(),
         address => address,
     }
 }
@@ -140,6 +141,7 @@ mod tests {
         assert_eq!(host("2001:db8::1"), host("2001:db8::2:3"));
         assert_ne!(host("2001:db8:0:1::1"), host("2001:db8::1"));
         assert_eq!(host("::ffff:192.0.2.1"), host("192.0.2.1"));
+        assert_eq!(host("127.0.1.1"), host("127.3.2.1"));
         let mut kept: Vec<Place> =
             (0..9).map_while(|n| places.take(host(&format!("2001:db8::{n}")), 3, 5)).collect();
         assert_eq!(kept.len(), 3, "one host with many addresses");
