@@ -30,8 +30,14 @@ fn of_account(user: &str, groups: &[String], shadow: &str) -> Option<String> {
 fn in_shadow(line: &str, today: u64) -> Option<String> {
     let fields: Vec<&str> = line.split(':').collect();
     let password = fields.get(1).filter(|password| !password.starts_with(['!', '*']))?;
-    let expires: Option<u64> = fields.get(7).and_then(|day| day.parse().ok());
-    expires.is_none_or(|day| today < day).then(|| fingerprint(password.as_bytes()))
+    let days = |field: usize| fields.get(field)?.parse::<u32>().ok().map(u64::from);
+    // shadow(5): the last change, how long a password holds, and how long it can be changed after that.
+    let inactive = || Some(days(2).filter(|day| *day > 0)? + days(4)? + days(6)? + 1);
+    [days(7), inactive()]
+        .into_iter()
+        .flatten()
+        .all(|day| today < day)
+        .then(|| fingerprint(password.as_bytes()))
 }
 
 #[cfg(test)]
@@ -56,6 +62,7 @@ mod tests {
         let before = of("joe:$y$a:19000:0:99999:7:::").unwrap();
         assert_eq!(of("joe:$y$a:19001:0:99999:7::20001:"), Some(before.clone()));
         assert_ne!(of("joe:$y$b:19000:0:99999:7:::"), Some(before));
+        assert!(of("joe:$y$a:19990:0:5:7:5::").is_some() && of("joe:$y$a:19990:0:5:7:4::").is_none());
         for line in
             ["joe:!$y$a:19000:0:99999:7:::", "joe:*:1::::::", "joe:$y$a:19000:0:99999:7::20000:", "joe"]
         {
