@@ -68,7 +68,7 @@ commands! {
     CLUSTER_CONFIG_WRITE "rhapsody.cluster.config_write" Full alone: Nothing => ();
     CLUSTER_AUTHKEY "rhapsody.cluster.authkey" Superuser alone: files::Authkey => ();
 
-    BOOTH_CONFIG_OF "rhapsody.booth.config_of" Read: files::BoothOf => Option<String>;
+    BOOTH_CONFIG_OF "rhapsody.booth.config_of" Full: files::BoothOf => Option<String>;
     BOOTH_PULL "rhapsody.booth.pull" Full: files::BoothOf => ();
     BOOTH_SYNC "rhapsody.booth.sync" Full alone: files::BoothSync => ();
 
