@@ -121,6 +121,8 @@ fn the_history_says_what_a_reload_can_change_and_what_is_secret() {
     };
     one.give(Input::Agent(agent));
     let mut start = |params: &str| {
+        one.plan(vec![action(1, "stop", "a", params)]);
+        one.ends(0);
         one.plan(vec![action(1, "start", "a", params)]);
         one.ends(0);
         one.history("a_last_0").unwrap()

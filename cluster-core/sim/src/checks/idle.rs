@@ -69,8 +69,10 @@ fn runs_twice(world: &World) -> bool {
         && all.any(|id| !is_clone(id) && copies(id) > 1)
 }
 
-/// The scheduler has more to say after its own transition. Who failed to be promoted is passed over by one plan
-/// only. And a history keeps the last failure and the last operation: where that is a demote, the restart between
+/// The scheduler has more to say after its own transition. Who failed to be promoted, or to be reloaded as such,
+/// is passed over by one plan only.
+///
+/// And a history keeps the last failure and the last operation: where that is a demote, the restart between
 /// the two is not seen, and the next plan has another one.
 fn takes_two_plans(cib: &Cib) -> bool {
     cib.descendants(cib.root()).filter(|e| cib.name(*e) == "lrm_resource").any(|history| {
@@ -79,6 +81,8 @@ fn takes_two_plans(cib: &Cib) -> bool {
                 cib.children(history).find(|op| cib.attr(*op, "id").is_some_and(|id| id.ends_with(slot)));
             cib.attr(op?, "operation")
         };
-        task("_last_failure_0").is_some_and(|failed| failed == "promote" || task("_last_0") == Some("demote"))
+        task("_last_failure_0").is_some_and(|failed| {
+            matches!(failed, "promote" | "reload-agent") || task("_last_0") == Some("demote")
+        })
     })
 }

@@ -55,7 +55,7 @@ pub struct Checks {
     reconfigured_at: u64,
     /// Without quorum nothing is started (freeze goes on with what its partition had).
     no_starts: bool,
-    calm_since: Option<u64>,
+    pub calm_since: Option<u64>,
     /// Since when two parts without a common member believe in their quorum.
     split_since: Option<u64>,
     /// When something last went wrong with the machine, or with the whole network.

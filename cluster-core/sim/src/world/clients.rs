@@ -88,6 +88,7 @@ impl World {
         if self.checks.crashed_last {
             return;
         }
+        self.checks.calm_since = None;
         let request = Request::Cleanup {
             resource: None,
             node: None,
