@@ -44,8 +44,13 @@ impl Node {
         // The others may have had a view without this node that it knows nothing of.
         let has_gap = was.zip(self.view()).is_some_and(|(was, view)| view.id.counter > was.id.counter + 1);
         let (mut coming, mut unsure) = (Vec::new(), BTreeSet::new());
+        // A source that has booted meanwhile does not know what it has sent.
+        let mut has_forgotten = false;
         for (id, part) in self.replica.status.parts.iter().filter(|(id, _)| **id != node) {
             let was_apart = was.is_none_or(|was| !was.members.contains_key(id));
+            let had_no_quorum = was.is_some_and(|was| !was.quorum.quorate);
+            let was_unheard = if was_apart { had_no_quorum } else { has_gap };
+            has_forgotten |= was_unheard && part.member && part.resources.is_empty();
             if !was_apart && !has_gap && self.membership.at_rest.contains(id) {
                 continue;
             }
@@ -66,7 +71,11 @@ impl Node {
             self.say_arriving(&resource, Some(source));
         }
         // What is held for stopped here is looked for once more.
-        let own = &self.local.part;
+        let (own, cib) = (&self.local.part, &self.replica.held.cib);
+        let may_migrate = |e| cib.attr(e, "name") == Some("allow-migrate");
+        if has_forgotten && cib.descendants(cib.root()).any(may_migrate) {
+            unsure.extend(own.resources.keys().cloned());
+        }
         let is_stopped = |h: &Shared<History>| {
             let last = h.ops.values().max_by_key(|op| (op.is_pending(), op.call_id));
             last.is_some_and(|op| matches!((op.task.as_str(), op.rc), ("stop", 0) | ("monitor", 7)))
