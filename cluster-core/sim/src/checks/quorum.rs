@@ -21,7 +21,11 @@ impl Checks {
             }
             // By a new corosync.conf it takes a majority of the old one too, and with `wait_for_all` all.
             let needs_more = view.quorum.waiting && (view.corosync > 1 || world.plan.quorum.waits_for_all());
+            let me = world.machines[m].id;
+            let is_listed =
+                world.machines.iter().all(|other| other.corosync.nodes.iter().any(|peer| peer.id == me));
             let majority = !needs_more
+                && is_listed
                 && !world.plan.quorum.last_man_standing
                 && Self::is_majority(world, m, &Self::healthy(world));
             if majority && !view.quorum.quorate && Self::healthy(world).contains(&m) {
