@@ -157,6 +157,8 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (528035, 19, "the checks took the work of a cleanup for that of the last crash"),
         (514704, 19, "the target of a migration had slept through the order, and the source had booted"),
         (604648, 19, "the checks expected a quorum of a node that had been taken out"),
+        (605279, 19, "the checks expected a quorum of a node that had been taken out"),
+        (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {
         let report = run(seed, Plan::with_topics(seed, topics), false);

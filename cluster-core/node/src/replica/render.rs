@@ -51,6 +51,11 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, part: &Part, halves: H
         attributes.insert("maintenance".to_owned(), "true".to_owned());
         attributes.insert(AWAY.to_owned(), "true".to_owned());
     }
+    // Lost before it was let go. The scheduler would fence it only for what its history shows, and a refresh may
+    // have erased that.
+    if !there && part.expected {
+        attributes.remove("shutdown");
+    }
     let e = cib.append(status, "node_state");
     for (key, value) in [
         ("id", unknown.as_str()),
