@@ -24,7 +24,7 @@ programs:
 	$(CARGO) build -q --workspace --bins
 
 demo: ## boots three nodes on this machine, crashes one, shows the failover
-	@echo "Building takes about two minutes the first time, the demo itself half a minute."
+	@echo "Building takes two to six minutes the first time, the demo itself half a minute."
 	@tests/setup/packages --demo
 	$(CARGO) build --workspace --bins
 	@tests/demo $(BIN)
