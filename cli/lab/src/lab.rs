@@ -303,7 +303,9 @@ impl Lab {
         }
         // All nodes at once and before anything that takes time: none shall act on the death of another.
         let nodes = |state: &State| state.nodes.values().filter_map(|n| n.init).collect::<Vec<_>>();
-        State::load(&dir).iter().flat_map(nodes).for_each(|init| init.signal(Signal::KILL));
+        let inits: Vec<Process> = State::load(&dir).iter().flat_map(nodes).collect();
+        inits.iter().for_each(|init| init.signal(Signal::KILL));
+        inits.into_iter().flat_map(process::visitors).for_each(|visitor| visitor.signal(Signal::KILL));
         // Before the lock: one who holds it may be waiting for something that must die now.
         kill_all(process::working_for(dir.path(), &["__supervise", "__machine"]))?;
         let _lock = lock(&dir)?;

@@ -118,7 +118,8 @@ pub fn pause(dir: &Dir, node: &str, paused: bool) -> Result<()> {
     }
     state.save(dir)?;
     net::apply_rules(&state)?;
-    for process in in_namespace("pid", &namespace) {
+    // nsenter stops with the process that it waits for.
+    for process in in_namespace("pid", &namespace).into_iter().chain(process::visitors(init)) {
         process.signal(Signal::CONT);
     }
     Ok(())

@@ -184,6 +184,28 @@ fn cables_partitions_and_pauses() {
 }
 
 #[test]
+fn a_command_in_a_paused_node_ends_with_the_pause_or_the_lab() {
+    let Some(lab) = lab("a_command_in_a_paused_node_ends_with_the_pause_or_the_lab", 2) else {
+        return;
+    };
+    let [mut resumed, mut paused] = ["n1", "n2"].map(|node| {
+        let mut command = lab.command(node).unwrap();
+        command.args(["sh", "-c", "touch /run/here; cat"]).stdin(std::process::Stdio::piped());
+        let visitor = command.spawn().unwrap();
+        until("the command", || lab.path(node, "/run/here").unwrap().exists());
+        lab.pause(node).unwrap();
+        let stat = format!("/proc/{}/stat", visitor.id());
+        until("its stop", || std::fs::read_to_string(&stat).unwrap().contains(") T "));
+        visitor
+    });
+    resumed.stdin = None;
+    lab.resume("n1").unwrap();
+    until("the end of the command", || resumed.try_wait().unwrap().is_some());
+    Lab::down(lab.name()).unwrap();
+    until("the end with the lab", || paused.try_wait().unwrap().is_some());
+}
+
+#[test]
 fn the_fence_device_switches_nodes() {
     let Some(lab) = lab("the_fence_device_switches_nodes", 2) else {
         return;
