@@ -84,6 +84,10 @@ async fn a_lost_race_is_run_again_and_a_refusal_is_told() {
     let answer = push(section.clone()).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer}");
     assert!(core.cib().contains("<tags/>"));
+    // Also who finds nothing to change looks again after a change that was under way.
+    core.state.lock().unwrap().stale = 1;
+    assert_eq!(push(section.clone()).await["task_finish_type"], "SUCCESS");
+    assert_eq!(core.state.lock().unwrap().stale, 0);
     core.state.lock().unwrap().stale = 100;
     let answer = push(json!({"cib": "<acls/>", "scope": "acls"})).await;
     assert_eq!(codes(&answer), ["CIB_CHANGED_MEANWHILE"], "it gives up");

@@ -151,9 +151,13 @@ impl Store {
                     self.request(request)?;
                 }
             }
-            let Some(delta) = patch::diff(&old, &new) else {
-                return if self.is_file() { Ok(result) } else { must_know(&old).map(|()| result) };
-            };
+            let delta = patch::diff(&old, &new).unwrap_or_default();
+            // That there is nothing to change is known only from this node's copy, so the coordinator is asked even
+            // then. Not for an agent: without quorum it would fail to stop its resource.
+            let is_empty = delta.is_empty();
+            if is_empty && (self.is_file() || std::env::var_os("OCF_RESOURCE_INSTANCE").is_some()) {
+                return Ok(result);
+            }
             match self {
                 Store::File(path) => {
                     let who = Who { user: user.as_deref().unwrap_or_default(), groups: &groups };
@@ -177,6 +181,10 @@ impl Store {
                         Ok(_) => {
                             warn_of_policy(&old, &new);
                             return Ok(result);
+                        }
+                        Err(ClientError::Core(CoreError::Invalid { .. })) if is_empty => return Ok(result),
+                        Err(ClientError::Core(CoreError::NoQuorum)) if is_empty => {
+                            return Err(Problem::new(Exit::Quorum, messages::no_quorum_to_be_sure().message));
                         }
                         // Somebody was faster: make the change from what is there now.
                         Err(ClientError::Core(CoreError::Stale { .. })) => {}
@@ -249,17 +257,6 @@ impl Store {
             Store::File(path) => Err(odd(format!("{} is no cluster", path.display()))),
         }
     }
-}
-
-/// That there is nothing to change is known from this node's copy, and without quorum the others may have another.
-/// An agent is not told so: it would fail to stop its resource.
-fn must_know(cib: &Cib) -> Result<(), Problem> {
-    let is_cut_off = cib.has_attr(cib.root(), "dc-uuid") && cib.attr(cib.root(), "have-quorum") == Some("0");
-    let is_agent = std::env::var_os("OCF_RESOURCE_INSTANCE").is_some();
-    if is_cut_off && !is_agent && cib.property("no-quorum-policy") != Some("ignore") {
-        return Err(Problem::new(Exit::Quorum, messages::no_quorum_to_be_sure().message));
-    }
-    Ok(())
 }
 
 fn warn_of_policy(old: &Cib, new: &Cib) {

@@ -52,6 +52,9 @@ pub enum Request {
     /// Only its version: cheap, so that callers can keep what they made of a snapshot.
     Version,
     /// Change the configuration: a patchset (format 2) made from `base`.
+    ///
+    /// The empty text is for who has found nothing to change in `base`. It waits behind the changes under way and is
+    /// refused as they would be; else the answer is `Done` (of an older coordinator: `Invalid`).
     Apply {
         patch: String,
         base: ConfigVersion,

@@ -159,10 +159,11 @@ impl Node {
                 pending.deadline = pending.deadline.min(until);
                 continue;
             }
-            let repeatable = !matches!(
-                pending.request,
-                Request::Apply { .. } | Request::Fence { .. } | Request::ConfirmFenced { .. }
-            );
+            let repeatable = match &pending.request {
+                Request::Apply { patch, .. } => patch.is_empty(),
+                Request::Fence { .. } | Request::ConfirmFenced { .. } => false,
+                _ => true,
+            };
             ids.push((id, pending.sent_to.is_some(), repeatable));
         }
         for (id, was_sent, repeatable) in ids {

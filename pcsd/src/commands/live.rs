@@ -47,15 +47,15 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
         let (new, outcome) = operate(ctx, name, params.clone(), old.clone()).await?;
         let Outcome { done, changed, reports, result } = outcome;
         let awaited = Awaited::of(name, &params, &old, &new);
-        if done && changed && !dry_run && !apply(ctx, &old, new, force, attempt < ATTEMPTS_MAX).await? {
-            continue;
+        if done && !dry_run && (changed || access(name) != Some(Access::Needs(Permission::Read))) {
+            let new = if changed { new } else { old.clone() };
+            if !apply(ctx, &old, new, force, attempt < ATTEMPTS_MAX).await? {
+                continue;
+            }
         }
         reports.into_iter().for_each(|report| ctx.report(report));
         if !done {
             return Err(Stop);
-        }
-        if !changed && !dry_run && !force && access(name) != Some(Access::Needs(Permission::Read)) {
-            must_know(ctx, &old).await?;
         }
         if !dry_run && wait != Wait::No {
             wait::idle(ctx, wait).await?;
@@ -64,17 +64,6 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
         return Ok(result);
     }
     Err(Stop)
-}
-
-/// That there is nothing to do is known from the CIB of this node: in a part of the cluster without
-/// quorum the others may have changed theirs.
-async fn must_know(ctx: &Ctx, cib: &Cib) -> Result<(), Stop> {
-    let ignored = cib.property("no-quorum-policy") == Some("ignore");
-    let quorum = ctx.app.engine.quorum().await.map_err(|error| cluster::refused(ctx, &error))?;
-    if quorum.quorate || ignored {
-        return Ok(());
-    }
-    Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")))
 }
 
 /// The operation itself, where it may take its time: it may have to ask agents for their metadata.
@@ -93,30 +82,40 @@ pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut cib: Cib) -> Resu
     running.await.map_err(|_| ctx.stop(messages::internal_error()))
 }
 
-/// Gives `new` to the cluster. False: the CIB has moved on since `old`, and `may_retry`.
-pub async fn apply(ctx: &Ctx, old: &Cib, mut new: Cib, force: bool, may_retry: bool) -> Result<bool, Stop> {
+/// From `old` to `new`, with a higher version; empty if they are the same.
+fn patch(old: &Cib, mut new: Cib) -> String {
     let from = old.version();
     let mut to = new.version();
     if (to.admin_epoch, to.epoch) <= (from.admin_epoch, from.epoch) {
         // Compared at equal versions, so that nothing but a real change moves the epoch.
         new.set_version(from);
         if rhapsody_cib::patch::diff(old, &new).is_none() {
-            return Ok(true);
+            return String::new();
         }
         to = from;
         to.epoch += 1;
         to.num_updates = 0;
         new.set_version(to);
     }
-    let Some(patch) = rhapsody_cib::patch::diff(old, &new) else { return Ok(true) };
+    rhapsody_cib::patch::diff(old, &new).unwrap_or_default()
+}
+
+/// Gives `new` to the cluster. False: the CIB has moved on since `old`, and `may_retry`.
+///
+/// Also when they are the same: that is known only from this node's copy, which a change under way or the part of
+/// the cluster with quorum may be leaving behind.
+pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool) -> Result<bool, Stop> {
+    let (from, patch) = (old.version(), patch(old, new));
+    let is_empty = patch.is_empty();
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
     let groups = if ctx.user.is_superuser() { Vec::new() } else { ctx.user.groups(&ctx.app.paths) };
     let mut change = Change { patch, base, force: false, user: ctx.user.name.clone(), groups };
     let mut answer = ctx.app.engine.apply(change.clone()).await;
-    if force && answer == Err(EngineError::Core(CoreError::NoQuorum)) {
+    let lacks_quorum = answer == Err(EngineError::Core(CoreError::NoQuorum));
+    if force && lacks_quorum {
         change.force = true;
         answer = ctx.app.engine.apply(change).await;
-        if answer.is_ok() {
+        if answer.is_ok() && !is_empty {
             ctx.warning(messages::changed_without_quorum());
         }
     }
@@ -129,6 +128,9 @@ pub async fn apply(ctx: &Ctx, old: &Cib, mut new: Cib, force: bool, may_retry: b
             return Ok(false);
         }
         _ => *turn = None,
+    }
+    if is_empty && lacks_quorum && !force {
+        return Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")));
     }
     answer.map(|_| true).map_err(|error| cluster::refused(ctx, &error))
 }

@@ -189,10 +189,14 @@ impl Engine for Embedded {
     fn apply(&self, change: Change) -> Pending<'_, ConfigVersion> {
         Box::pin(async move {
             let Change { patch, base, force, user, groups } = change;
+            let is_empty = patch.is_empty();
             let request = Request::Apply { patch, base, force, user: Some(user), groups };
-            match self.call(request, APPLY_TIME).await? {
-                Response::Applied { version } => Ok(version),
-                other => Err(unexpected(&other)),
+            match self.call(request, APPLY_TIME).await {
+                Ok(Response::Applied { version }) => Ok(version),
+                Ok(Response::Done) | Err(EngineError::Core(CoreError::Invalid { .. })) if is_empty => {
+                    Ok(base)
+                }
+                other => Err(unexpected(&other?)),
             }
         })
     }

@@ -171,6 +171,9 @@ fn apply(state: &mut State, patch: &str, base: ConfigVersion, force: bool) -> Re
     if state.no_quorum && !force {
         return Response::Error(CoreError::NoQuorum);
     }
+    if patch.is_empty() {
+        return Response::Done;
+    }
     if let Err(error) = rhapsody_cib::patch::apply(&mut state.cib, patch) {
         return Response::Error(CoreError::Invalid { text: error.to_string() });
     }

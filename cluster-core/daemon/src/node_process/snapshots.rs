@@ -93,8 +93,8 @@ impl Snapshots {
     /// Has the ACLs judge a change, if they concern who wants it. What is permitted comes back as
     /// [`Happened::Permitted`].
     pub fn judge(&self, machine: &Node, asker: Asker, request: Request) -> Option<Request> {
-        let Request::Apply { user: Some(user), .. } = &request else { return Some(request) };
-        if !acl::concern(machine.configuration(), user) {
+        let Request::Apply { user: Some(user), patch, .. } = &request else { return Some(request) };
+        if patch.is_empty() || !acl::concern(machine.configuration(), user) {
             return Some(request);
         }
         let _ = self.to_worker.send(Job::Judge {

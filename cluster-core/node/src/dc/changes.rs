@@ -144,6 +144,12 @@ impl Node {
         let Some(view) = self.view().map(|v| v.id) else {
             return Err(CoreError::NotReady { text: "no view is installed; try again".to_owned() });
         };
+        if let Some(origin) = wanted.origin.filter(|_| wanted.patch.is_empty()) {
+            let refusal =
+                self.duel_forbids(&held.cib).map(|text| Response::Error(CoreError::Refused { text }));
+            self.answer(origin, refusal.unwrap_or(Response::Done));
+            return Ok(());
+        }
         if let Some(cib) = checked {
             self.prepare_change(&wanted, cib, view);
             return Ok(());

@@ -1,6 +1,7 @@
 //! Two nodes, each of which has quorum without the other.
 
 use crate::*;
+use rhapsody_api::core::{ConfigVersion, Request};
 
 #[test]
 fn of_two_nodes_that_lose_each_other_one_survives() {
@@ -35,6 +36,25 @@ fn what_a_pair_acknowledges_no_fencing_takes_away() {
         if report.acknowledged > 5 { Ok(()) } else { Err(format!("{} changes", report.acknowledged)) }
     }
     hold(world, Bug::AcknowledgesInDuels);
+}
+
+/// `disable` waits for the end of the duel, and `enable` finds the resource enabled meanwhile.
+#[test]
+fn who_finds_nothing_to_change_waits_behind_a_change_under_way() {
+    let mut plan = quiet(1, 2, Rack::default(), None);
+    cut_off(&mut plan, 8000, 8000);
+    plan.act(8100, "changes", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
+    for at in [6000, 8200] {
+        plan.act(at, "nothing to change", |world| {
+            let Some(m) = world.coordinator() else { return };
+            let (admin_epoch, epoch) = world.machines[m].process.as_ref().unwrap().node.belief().config;
+            let (patch, base) = (String::new(), ConfigVersion { admin_epoch, epoch });
+            world.request(m, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
+        });
+    }
+    let report = run(1, plan, true);
+    let answers = ["is answered: Done", "is answered: Error(Stale"].map(|words| seen(&report, words).len());
+    must(&report, answers == [1, 1], "true at first, then overtaken").unwrap();
 }
 
 /// A silent partner looks like a slow disk, and with a long token it is missed later than such a disk is given up.
