@@ -22,6 +22,8 @@ pub enum Bug {
     NobodyWaits,
     /// Of two nodes each acknowledges changes while it is open which of them will be fenced.
     AcknowledgesInDuels,
+    /// A failure that only a dead coordinator was told of is not counted.
+    LosesFailCounts,
     /// Whoever was not seen yet is fenced at once, though it may be on its way.
     FencesWhoBoots,
     /// The first quorate view after a partition fences all who are not in it yet.

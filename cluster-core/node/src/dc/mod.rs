@@ -44,7 +44,7 @@ pub(crate) struct Dc {
     own: BTreeSet<u64>,
     /// Operations that were ordered and have not ended, by node and operation key.
     flights: BTreeMap<(NodeId, String), Flight>,
-    start_failure_is_fatal: bool,
+    pub start_failure_is_fatal: Option<bool>,
     /// What the present transition may not start: see [`freeze`].
     frozen: BTreeSet<String>,
     /// What is under way although the present transition does not have it: see [`unplanned`].

@@ -166,36 +166,6 @@ impl Node {
         self.touch_plan();
     }
 
-    /// fail-count and last-failure, as Pacemaker's controller writes them.
-    fn count_failure(&mut self, outcome: &Outcome) {
-        let record = &outcome.record;
-        let counts = record.interval_ms > 0
-            || matches!(record.task.as_str(), "start" | "stop" | "promote" | "demote")
-            || self.has_bug(Bug::CountsFailedMigrations);
-        if !counts || !outcome.recorded || record.status == 1 {
-            return;
-        }
-        let what = format!("{}#{}_{}", outcome.resource.id, record.task, record.interval_ms);
-        let name = format!("fail-count-{what}");
-        let node = outcome.node;
-        let fatal = match record.task.as_str() {
-            "stop" => true,
-            "start" => self.dc.as_ref().is_some_and(|dc| dc.start_failure_is_fatal),
-            _ => false,
-        };
-        let before = self.replica.status.parts.get(&node).and_then(|p| p.attributes.get(&name));
-        let value = match before.map(String::as_str) {
-            _ if fatal => "INFINITY".to_owned(),
-            Some("INFINITY") => "INFINITY".to_owned(),
-            Some(n) => (n.parse::<u64>().unwrap_or(0) + 1).to_string(),
-            None => "1".to_owned(),
-        };
-        self.order(Entry::Attribute { node, name, value: Some(value) });
-        // Not when it began: one that hangs for longer than its `failure-timeout` would never count.
-        let value = Some(self.wall_s().to_string());
-        self.order(Entry::Attribute { node, name: format!("last-failure-{what}"), value });
-    }
-
     /// A node that does not answer for longer than the operation may take.
     pub(crate) fn overdue_flights(&mut self) {
         let now = self.now.mono_ms;

@@ -169,7 +169,7 @@ impl Node {
         });
         let regular = (recheck > 0).then_some(now + recheck);
         dc.recheck_at = [at, regular].into_iter().flatten().min();
-        dc.start_failure_is_fatal = transition.start_failure_is_fatal;
+        dc.start_failure_is_fatal = Some(transition.start_failure_is_fatal);
         if transition.actions.is_empty() {
             return;
         }

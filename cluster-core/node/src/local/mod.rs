@@ -21,6 +21,8 @@ use std::collections::{BTreeMap, VecDeque};
 #[derive(Default)]
 pub(crate) struct Local {
     pub part: Part,
+    /// Attributes that the coordinator is yet to set for failures here.
+    pub uncounted: BTreeMap<String, String>,
     pub next_operation: OperationId,
     /// Last `call-id` given.
     pub call_id: u32,
@@ -244,6 +246,7 @@ impl Node {
             record_outcome(&mut self.local.part, &outcome);
             // In this order: a process that dies between the two must not give the number again.
             self.remember_call_id();
+            self.keep_count_ready(&outcome);
             self.remember_history(&outcome.resource.id);
             self.settle_arrival(&outcome);
         }

@@ -54,6 +54,11 @@ impl Node {
 
     pub(crate) fn set_local_attribute(&mut self, name: &str, value: Option<&str>) {
         self.local.part.set_attribute(name, value);
+        self.local.uncounted.remove(name);
+        self.remember_attribute(name, value);
+    }
+
+    pub(crate) fn remember_attribute(&mut self, name: &str, value: Option<&str>) {
         let value = value.map(|v| v.as_bytes().to_vec());
         self.put(Output::Remember { key: format!("attribute/{name}"), value });
     }

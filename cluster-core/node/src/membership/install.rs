@@ -28,6 +28,7 @@ impl Node {
 
     /// `known`: the configuration that the receiver has already.
     pub(crate) fn flush_state(&mut self, into: ViewId, known: Option<&Stamp>) -> FlushState {
+        self.count_the_uncounted();
         let (part, others) = self.shown(into);
         // The same, and shared with the status from here on: nothing has to be compared twice.
         self.local.part.facts = part.facts.clone();

@@ -163,6 +163,36 @@ fn a_reloadable_parameter_restarts_nothing() {
     hold(world, Bug::NeverReloads);
 }
 
+/// Before it is missed, while the next view is agreed upon, or afterwards.
+#[test]
+fn a_failure_counts_once_also_when_the_coordinator_is_dead() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.act(8000 + 450 * seed, "the coordinator dies, and a monitor fails", |world| {
+            let dc = world.coordinator().unwrap();
+            let runs = |m: &usize| *m != dc && world.machines[*m].active.iter().any(|id| id.starts_with('r'));
+            let m = (0..3).find(runs).unwrap();
+            world.power_off(dc, "crash");
+            world.agent_faults.push((m, rhapsody_sim::tally::Fault::AgentFailed));
+            world.later(7000, move |world| {
+                let cib = world.machines[m].process.as_ref().unwrap().node.cib();
+                let is_count =
+                    |e: &Element| cib.attr(*e, "name").is_some_and(|name| name.starts_with("fail-count"));
+                for count in cib.descendants(cib.root()).filter(is_count) {
+                    world.say(m, || format!("COUNTED {}", cib.attr(count, "value").unwrap()));
+                }
+            });
+        });
+        let report = run(seed, plan, true);
+        must(
+            &report,
+            seen(&report, "COUNTED").len() == 1 && seen(&report, "COUNTED 2").is_empty(),
+            "counted once",
+        )
+    }
+    hold(world, Bug::LosesFailCounts);
+}
+
 /// One in four fails.
 #[test]
 fn a_failed_migration_raises_no_fail_count() {
