@@ -230,10 +230,10 @@ impl Node {
     }
 
     pub(crate) fn take_answer(&mut self, request: u64, response: &str) {
-        if let Ok(response) = Response::from_json(response) {
-            if self.clients.pending.remove(&request).is_some() {
-                self.put(Output::Reply { id: request, response });
-            }
+        if let Ok(response) = Response::from_json(response)
+            && self.clients.pending.remove(&request).is_some()
+        {
+            self.put(Output::Reply { id: request, response });
         }
     }
 

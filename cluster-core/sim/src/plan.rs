@@ -124,7 +124,7 @@ impl Plan {
     pub fn first(seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
         let nodes = *rng.pick(&[2, 2, 3, 3, 5]);
-        let fencing = seed % 2 == 0;
+        let fencing = seed.is_multiple_of(2);
         let two_node = nodes == 2 && rng.percent(70);
         // A two_node pair without fencing and without waiting is two clusters; with either it is one.
         let wait_for_all = if two_node && fencing && rng.percent(20) {
@@ -208,7 +208,7 @@ impl Plan {
             more_resources: String::new(),
             constraints: String::new(),
             reloads: false,
-            writes_beats: seed % 11 == 0,
+            writes_beats: seed.is_multiple_of(11),
             ends_with_a_crash: false,
             listener: None,
         }

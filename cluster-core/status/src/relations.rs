@@ -105,7 +105,7 @@ impl Relations {
             for line in lines {
                 let (sign, colon) = match depth {
                     0 => ("", ":"),
-                    _ if depth % 2 == 0 => ("* ", ":"),
+                    _ if depth.is_multiple_of(2) => ("* ", ":"),
                     _ => ("* ", ""),
                 };
                 *text += &format!("{}{sign}{}{colon}\n", "  ".repeat(depth), line.text);

@@ -61,10 +61,10 @@ impl Node {
 
     /// A plan that is being made does not know this, but the transition that runs caused it.
     fn touch_plan(&mut self) {
-        if let Some(dc) = &mut self.dc {
-            if dc.requested.is_some() {
-                dc.generation += 1;
-            }
+        if let Some(dc) = &mut self.dc
+            && dc.requested.is_some()
+        {
+            dc.generation += 1;
         }
     }
 

@@ -112,10 +112,10 @@ impl Node {
     }
 
     fn pretend_fenced(&mut self, action: &Action) {
-        if self.has_bug(Bug::StartsBeforeFenced) {
-            if let Some(runner) = self.dc.as_mut().and_then(|dc| dc.runner.as_mut()) {
-                runner.confirm(action.id);
-            }
+        if self.has_bug(Bug::StartsBeforeFenced)
+            && let Some(runner) = self.dc.as_mut().and_then(|dc| dc.runner.as_mut())
+        {
+            runner.confirm(action.id);
         }
     }
 

@@ -85,10 +85,10 @@ pub(crate) fn record_outcome(part: &mut Part, outcome: &Outcome) {
     let record = &outcome.record;
     if outcome.failed && record.interval_ms > 0 {
         let name = slot(&record.task, record.interval_ms);
-        if let Some(history) = part.resources.get_mut(&outcome.resource.id) {
-            if history.ops.get(&name).is_some_and(OpRecord::is_pending) {
-                history.ops.remove(&name);
-            }
+        if let Some(history) = part.resources.get_mut(&outcome.resource.id)
+            && history.ops.get(&name).is_some_and(OpRecord::is_pending)
+        {
+            history.ops.remove(&name);
         }
         let history = part
             .resources

@@ -119,10 +119,10 @@ impl Node {
                     let key = (recurring.intent.resource.id.clone(), recurring.intent.key.clone());
                     self.local.recurring.insert(key, recurring);
                 }
-            } else if key.starts_with("job/") {
-                if let Some(job) = kept::read::<Job>(value) {
-                    jobs.push(job);
-                }
+            } else if key.starts_with("job/")
+                && let Some(job) = kept::read::<Job>(value)
+            {
+                jobs.push(job);
             }
         }
         jobs.sort_by_key(|j| j.id);

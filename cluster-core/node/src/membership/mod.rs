@@ -401,11 +401,12 @@ impl Node {
         }
         self.net.rows.remove(&from);
         self.target_changes();
-        if let Some(part) = self.replica.status.parts.get_mut(&from) {
-            if part.incarnation <= incarnation && !part.away {
-                part.expected = false;
-                part.attributes.clear();
-            }
+        if let Some(part) = self.replica.status.parts.get_mut(&from)
+            && part.incarnation <= incarnation
+            && !part.away
+        {
+            part.expected = false;
+            part.attributes.clear();
         }
         if self.is_member(from) {
             let text = format!("{} left", self.name(from));

@@ -32,14 +32,15 @@ impl Node {
                 self.expect_arrival(intent);
             }
             Entry::Outcome(outcome) => {
-                if let Some(part) = self.replica.status.parts.get_mut(&outcome.node) {
-                    if part.incarnation == outcome.incarnation && !part.fenced {
-                        part.change(touched, |part| {
-                            if outcome.recorded {
-                                crate::local::record_outcome(part, outcome);
-                            }
-                        });
-                    }
+                if let Some(part) = self.replica.status.parts.get_mut(&outcome.node)
+                    && part.incarnation == outcome.incarnation
+                    && !part.fenced
+                {
+                    part.change(touched, |part| {
+                        if outcome.recorded {
+                            crate::local::record_outcome(part, outcome);
+                        }
+                    });
                 }
                 if outcome.node == me {
                     self.forget_what_crossed(outcome);

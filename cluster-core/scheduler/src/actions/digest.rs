@@ -204,8 +204,8 @@ impl Plan<'_> {
                 self.schedule_cancel(rsc, node, entry);
             } else if entry.interval_ms > 0
                 || matches!(entry.task.as_str(), "monitor" | "start" | "promote" | "migrate_from")
-// Otherwise an instance that was demoted last would never be restarted for its parameters.
-|| (self.beside_starts && entry.task == "demote")
+                // Otherwise an instance that was demoted last would never be restarted for its parameters.
+                || (self.beside_starts && entry.task == "demote")
             {
                 self.check_counted(rsc, node, entry);
             }

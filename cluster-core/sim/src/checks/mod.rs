@@ -245,10 +245,10 @@ impl Checks {
             Self::quorum_is_real(world, m);
         }
         Self::one_quorum(world);
-        if world.now % 200 != 0 {
+        if !world.now.is_multiple_of(200) {
             return;
         }
-        if world.now % 1000 == 0 {
+        if world.now.is_multiple_of(1000) {
             for m in 0..world.plan.nodes {
                 Self::key_tells_changes(world, m);
             }
