@@ -1,10 +1,11 @@
 //! Which programs run for the machine, and what their ends mean to it.
 
+mod vetting;
+
 use crate::agent::{self, Places, Plan, Reading, described, fence};
 use crate::clock;
 use crate::executor::protocol::{Known, OperationResult, Run};
 use rhapsody_agents_run::exec::End;
-use rhapsody_agents_run::installed::is_own;
 use rhapsody_node::{
     Executed, FenceRequest, FenceResult, Input, OpStatus, Operation, agent_name, needs_agent,
 };
@@ -154,36 +155,6 @@ impl Agents {
         let again = tag.device.is_some().then(|| Box::new(Again::of(operation, &run)));
         self.running.insert(operation.id, Running::Operation { tag, cancelled: false, again });
         if resource.class == "stonith" { self.vet(&resource.agent, run) } else { Begun::Run(Box::new(run)) }
-    }
-
-    /// No program is given an action or a parameter before it has described itself as a fence agent. One that has
-    /// not is asked each time: it may have been mended.
-    fn vet(&mut self, agent: &str, mut run: Run) -> Begun {
-        if !is_own(agent)
-            && !self.fence_agents.contains(agent)
-            && let Ok(command) = fence::metadata(&self.places, agent, run.command.timeout_ms)
-        {
-            // To ask a device does no harm, however late; to fence does.
-            run.start_before_mono_ms.take_if(|_| run.id < FENCE_NUMBERS);
-            self.next_fence += 1;
-            self.running
-                .insert(self.next_fence, Running::Vetting { agent: agent.to_owned(), then: Box::new(run) });
-            let label = format!("metadata of {agent}");
-            run = Run { id: self.next_fence, tag: String::new(), label, command, start_before_mono_ms: None };
-        }
-        Begun::Run(Box::new(run))
-    }
-
-    fn vetted(&mut self, agent: String, then: Run, result: &OperationResult) -> (Option<Input>, Option<Run>) {
-        if fence::is_metadata(&result.finished) {
-            self.fence_agents.insert(agent);
-            return (None, Some(then));
-        }
-        let mut result = result.clone();
-        if matches!(result.finished.end, End::Exited(_)) {
-            result.finished.end = End::Missing(format!("{agent} is no fence agent: it tells no metadata"));
-        }
-        self.finished(then.id, &result)
     }
 
     /// The machine wants this operation to end early; an answer if nothing runs just now.
@@ -383,5 +354,4 @@ fn answered(id: u64, status: OpStatus, rc: i32, exit_reason: String) -> Begun {
 }
 
 #[cfg(test)]
-#[path = "agents_tests.rs"]
 mod tests;
