@@ -21,6 +21,7 @@ const OWN_FENCE_AGENTS: &[&str] = &["fence_rhapsody_lab"];
 /// By the names that cluster-glue had for them: they work, and nobody is offered them.
 const OLD_FENCE_AGENTS: &[&str] = &["external/ipmi", "external/stonith-helper", "meatware"];
 const METADATA_TIMEOUT_MS: u64 = 20_000;
+const METADATA_BYTES_MAX: usize = 1 << 20;
 const VALIDATE_TIMEOUT_MS: u64 = 20_000;
 
 #[derive(Debug, Clone)]
@@ -106,16 +107,16 @@ impl Installed {
         self.ask(name, &program, words)
     }
 
-    fn ask(&self, name: &AgentName, program: &Path, mut words: Vec<String>) -> Result<String, String> {
+    fn ask(&self, name: &AgentName, program: &Path, words: Vec<String>) -> Result<String, String> {
         let mut command = Command::new(program).timeout_ms(METADATA_TIMEOUT_MS);
+        command.args = words;
         if name.is_stonith() {
-            words.extend(["-o".to_owned(), "metadata".to_owned()]);
+            ask_fence_agent(&mut command);
         } else {
-            words.push("meta-data".to_owned());
+            command.args.push("meta-data".to_owned());
+            command.stdout_bytes_max = METADATA_BYTES_MAX;
             command = ocf_environment(command, name, &self.ocf_root);
         }
-        command.args = words;
-        command.stdout_bytes_max = 1 << 20;
         let finished = exec::run(&command);
         match finished.end {
             End::Exited(0) => Ok(finished.stdout),
@@ -305,6 +306,14 @@ fn service_metadata(name: &AgentName) -> Metadata {
         actions,
         ocf_1_1: false,
     }
+}
+
+/// Makes the call of a fence agent one for its metadata.
+pub fn ask_fence_agent(command: &mut Command) {
+    command.args.extend(["-o".to_owned(), "metadata".to_owned()]);
+    // Many a hand-written agent reads nothing else.
+    command.stdin = Some("action=metadata\n".to_owned());
+    command.stdout_bytes_max = METADATA_BYTES_MAX;
 }
 
 /// Whether `rhapsody-agent` is this fence agent.

@@ -51,11 +51,8 @@ pub fn metadata(places: &Places, agent: &str, timeout_ms: u64) -> Result<Command
     let mut command = Command::new(program);
     places.surroundings.give(&mut command);
     command.args = before;
-    command.args.extend(["-o".to_owned(), "metadata".to_owned()]);
-    // Many a hand-written agent reads nothing else.
-    command.stdin = Some("action=metadata\n".to_owned());
     command.timeout_ms = timeout_ms;
-    command.stdout_bytes_max = 1 << 20;
+    rhapsody_agents_run::installed::ask_fence_agent(&mut command);
     Ok(command)
 }
 
