@@ -70,9 +70,8 @@ fn units_are_the_clusters_while_it_runs_them() {
     for node in NODES {
         service(&c, node, "work", "ExecStart=/bin/sleep infinity\nRestart=always\n");
     }
-    service(&c, "n2", "work", "ExecStart=/bin/false\nRestart=always\nRestartSec=5\n");
+    service(&c, "n2", "work", "ExecStart=/bin/sh -c \"sleep 0.5; false\"\nRestart=always\nRestartSec=5\n");
     c.ok("n1", "rhapsody resource create work systemd:work op monitor interval=1s --disabled");
-    c.ok("n1", "rhapsody resource meta work migration-threshold=2");
     c.ok("n1", "rhapsody constraint location work prefers n2=10");
     c.ok("n1", "rhapsody resource enable work");
     // What cannot live on n2 moves, and n2's systemd does not start it behind our back.

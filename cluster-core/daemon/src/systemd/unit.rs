@@ -35,6 +35,9 @@ const MANAGER: Object = Object {
 };
 /// Between two looks at a unit that is on its way, at first and at most.
 const LOOK: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(100));
+/// A unit that has failed here counts as started again when it has lived so long. One that crashes soon after each
+/// start would else be started here for ever; a failed start moves it.
+const PROBATION: Duration = Duration::from_secs(2);
 /// Where nobody ends it when its time is over, it ends by itself.
 const GRACE: Duration = Duration::from_secs(10);
 
@@ -116,12 +119,19 @@ impl Systemd {
     fn start(&mut self, unit: &str) -> Result<End, End> {
         write_drop_in(unit)?;
         let outdated = self.is_outdated(unit)?;
+        let had_failed = self.state(unit)?.active == "failed";
         // How often it may be started is the cluster's to say; systemd counts as well.
         let _ = self.manager("ResetFailedUnit", &[unit])?;
         self.job("StartUnit", unit)?;
-        let state = self.settled(unit)?;
+        let mut state = self.settled(unit)?;
         if outdated {
             read_units_again();
+        }
+        let now = Instant::now();
+        let proven = now + PROBATION.min(self.give_up.saturating_duration_since(now) / 2);
+        while had_failed && state.active == "active" && Instant::now() < proven {
+            sleep(LOOK.1);
+            state = self.settled(unit)?;
         }
         Ok(match judge(unit, &state) {
             (rc::NOT_RUNNING, why) if why.is_empty() => (rc::GENERIC, self.why_not_started(unit)?),
