@@ -11,7 +11,7 @@ use rhapsody_ops::{Call, table};
 
 /// `read xpath //resources deny id x ...`
 fn permissions(words: &[String]) -> Result<Vec<PermissionInfo>, Failure> {
-    if words.len() % 3 != 0 {
+    if !words.len().is_multiple_of(3) {
         return Err(usage());
     }
     Ok(words

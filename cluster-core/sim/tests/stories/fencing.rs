@@ -91,7 +91,7 @@ fn a_device_that_one_member_reaches_fences_for_all() {
 fn who_is_switched_on_later_is_not_fenced() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default(), bug);
-        let (late, waits) = (2000 + 300 * seed, seed % 4 != 0);
+        let (late, waits) = (2000 + 300 * seed, !seed.is_multiple_of(4));
         plan.power_on = vec![0, 40, late];
         if !waits {
             plan.properties.push(("dc-deadtime", "1s".to_owned()));
@@ -155,7 +155,7 @@ fn who_lives_although_it_was_fenced_stops_by_itself() {
         plan.constraints = "<rsc_location id=\"l\" rsc=\"r9\" node=\"n3\" score=\"50\"/>".to_owned();
         plan.faults = vec![Planned { at: 7500, lasts: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
         cut_off(&mut plan, 8000 + seed, 5000);
-        if seed % 2 == 0 {
+        if seed.is_multiple_of(2) {
             // A new process there is no new life of what runs.
             plan.faults.push(Planned {
                 at: 11_000,
