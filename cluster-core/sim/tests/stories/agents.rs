@@ -168,7 +168,7 @@ fn a_reloadable_parameter_restarts_nothing() {
 fn a_failure_counts_once_also_when_the_coordinator_is_dead() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default(), bug);
-        plan.act(8000 + 450 * seed, "the coordinator dies, and a monitor fails", |world| {
+        plan.act(10_000 + 120 * seed, "the coordinator dies, and a monitor fails", |world| {
             let dc = world.coordinator().unwrap();
             let runs = |m: &usize| *m != dc && world.machines[*m].active.iter().any(|id| id.starts_with('r'));
             let m = (0..3).find(runs).unwrap();
