@@ -72,11 +72,19 @@ impl Node {
         }
         let others = self.view().map(|view| view.ids()).unwrap_or_default();
         let others: BTreeSet<NodeId> = others.into_iter().filter(|id| *id != self.me()).collect();
-        if self.quorate() && !others.is_empty() && !quorum::judge(&self.config, &self.quorum, &others).quorate
-        {
-            let text = "without this node the others have no quorum and would stop what they run; \
-                        bring more nodes up first"
-                .to_owned();
+        let is_needed = self.quorate()
+            && !others.is_empty()
+            && !quorum::judge(&self.config, &self.quorum, &others).quorate;
+        let refusal = match self.rival().map(|id| self.name(id)) {
+            Some(name) => Some(format!(
+                "{name} is lost and not fenced, and would not wait for this node; try again when it is fenced or back"
+            )),
+            None if is_needed => Some(
+                "without this node the others have no quorum and would stop what they run; bring more nodes up first".to_owned(),
+            ),
+            None => None,
+        };
+        if let Some(text) = refusal {
             self.put(Output::Reply { id: request, response: Response::Error(CoreError::Refused { text }) });
             return;
         }
@@ -124,7 +132,7 @@ impl Node {
 
     fn let_go(&mut self) {
         // The partner goes on, and fences nobody who is away: before it is seen again nothing here is up to date.
-        if self.is_whole_pair() && !self.has_bug(Bug::ReturnsWithItsQuorum) {
+        if (self.is_whole_pair() || self.rival().is_some()) && !self.has_bug(Bug::ReturnsWithItsQuorum) {
             self.quorum.waited = false;
             self.remember_boot();
         }
@@ -133,9 +141,9 @@ impl Node {
             "this node leaves its resources running",
             json!({"node": self.name(self.me())}),
         );
-        let me = self.me();
-        let peers = self.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| *id != me);
-        for peer in peers.collect::<Vec<_>>() {
+        // Who has not agreed would take this for the word of a node that has stopped everything.
+        let (me, members) = (self.me(), self.view().map(|view| view.ids()).unwrap_or_default());
+        for peer in members.into_iter().filter(|id| *id != me) {
             self.send(peer, &Message::Leave);
         }
         self.answer_detaching(&Response::Done);

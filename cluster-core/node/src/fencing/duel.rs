@@ -17,7 +17,7 @@ impl Node {
     }
 
     /// The other one of a pair, if it is to be fenced and may go on by itself until it is.
-    fn rival(&self) -> Option<NodeId> {
+    pub(crate) fn rival(&self) -> Option<NodeId> {
         let (view, other) = (self.membership.view.as_ref()?, self.partner()?);
         let acts =
             || view.quorum.quorate || self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
