@@ -68,7 +68,8 @@ impl Node {
         if self.view().is_none() {
             return Err("no view is installed".to_owned());
         }
-        if self.membership.quorum_lost {
+        let has_waited = job.queued_at < self.membership.installed_at;
+        if self.membership.quorum_lost || (has_waited && !self.may_decide()) {
             return Err("quorum was lost".to_owned());
         }
         Ok(())
