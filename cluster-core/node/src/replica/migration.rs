@@ -48,7 +48,7 @@ impl Node {
         let mut has_forgotten = false;
         for (id, part) in self.replica.status.parts.iter().filter(|(id, _)| **id != node) {
             let was_apart = was.is_none_or(|was| !was.members.contains_key(id));
-            let had_no_quorum = was.is_some_and(|was| !was.quorum.quorate);
+            let had_no_quorum = was.is_none_or(|was| !was.quorum.quorate);
             let was_unheard = if was_apart { had_no_quorum } else { has_gap };
             has_forgotten |= was_unheard && part.member && part.resources.is_empty();
             if !was_apart && !has_gap && self.membership.at_rest.contains(id) {
