@@ -95,6 +95,8 @@ impl Node {
             if key == "boot" {
                 if let Some(boot) = kept::read::<Boot>(value) {
                     self.quorum = boot.quorum;
+                    // Its configuration has gone since: alone it would put an empty one in force.
+                    self.quorum.waited &= self.replica.held.stamp.version() != (0, 0);
                     self.membership.promised = self.membership.promised.max(boot.promised);
                 }
             } else if key == "call-id" {
