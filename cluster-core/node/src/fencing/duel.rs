@@ -31,14 +31,27 @@ impl Node {
     /// Why this is not to be the next configuration: the duel has had its time and is still open. What may mend
     /// the fencing is taken all the same, or it would stay open.
     pub(crate) fn duel_forbids(&self, next: &Cib) -> Option<String> {
+        let text = self.open_duel().or_else(|| self.unseen_partner())?;
+        (fencing_of(next) == fencing_of(&self.replica.held.cib)).then_some(text)
+    }
+
+    fn open_duel(&self) -> Option<String> {
         let name = self.name(self.rival().filter(|rival| self.quorum.met.contains(rival))?);
-        (fencing_of(next) == fencing_of(&self.replica.held.cib)).then(|| {
-            format!(
-                "{name} is lost and not fenced: it may be taking changes too, and those of one of the two would be \
-                 lost. Mend the fencing (changes of that are taken), or if it is down for certain say so with \
-                 'rhapsody stonith confirm {name}'"
-            )
-        })
+        Some(format!(
+            "{name} is lost and not fenced: it may be taking changes too, and those of one of the two would be \
+             lost. Mend the fencing (changes of that are taken), or if it is down for certain say so with \
+             'rhapsody stonith confirm {name}'"
+        ))
+    }
+
+    /// With `no-quorum-policy=ignore` the loser of a duel that boots into the split acts, and wins the next one.
+    fn unseen_partner(&self) -> Option<String> {
+        let acts_early = self.view()?.quorum.waiting && self.may_decide() && self.replica.fences();
+        let name = self.name(self.partner().filter(|id| acts_early && !self.is_member(*id))?);
+        Some(format!(
+            "this node has not seen {name} since its start: what was changed there meanwhile would be lost. Bring \
+             it back, or go on without it by 'rhapsody quorum unblock'"
+        ))
     }
 }
 

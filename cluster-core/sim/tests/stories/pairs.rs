@@ -57,6 +57,20 @@ fn who_finds_nothing_to_change_waits_behind_a_change_under_way() {
     must(&report, answers == [1, 1], "true at first, then overtaken").unwrap();
 }
 
+#[test]
+fn the_loser_that_ignores_quorum_and_boots_into_the_split_takes_no_change() {
+    let mut plan = Plan { policy: "ignore", ..quiet(1, 2, Rack::default(), None) };
+    plan.properties.push(("dc-deadtime", "2s".to_owned()));
+    cut_off(&mut plan, 6000, 20_000);
+    for at in (9000..25_000).step_by(500) {
+        plan.act(at, "changes on both sides", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
+    }
+    let report = run(1, plan, true);
+    let is_safe = report.acknowledged > 0 && seen(&report, "lost against").is_empty();
+    must(&report, is_safe && fenced(&report).len() > 1, "each is fenced in turn, and no change is lost")
+        .unwrap();
+}
+
 /// A silent partner looks like a slow disk, and with a long token it is missed later than such a disk is given up.
 #[test]
 fn a_pair_with_a_long_token_acknowledges_nothing_that_dies_with_the_loser() {
