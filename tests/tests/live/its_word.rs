@@ -54,7 +54,7 @@ fn nothing_is_left_of_what_is_changed_or_deleted_and_alerts_tell_of_it() {
     c.write(
         "n1",
         "/var/lib/told.sh",
-        "#!/bin/sh\nprintf '%s %s, ' $CRM_alert_task $CRM_alert_rsc >> /run/told\n",
+        "#!/bin/sh\nsleep 0.2\nprintf '%s %s, ' $CRM_alert_task $CRM_alert_rsc >> /run/told\n",
     );
     c.ok("n1", "chmod 755 /var/lib/told.sh && install -m 666 /dev/null /run/told && mkdir /run/state");
     c.ok("n1", "rhapsody property set stonith-enabled=false && rhapsody alert create path=/var/lib/told.sh");
@@ -77,4 +77,9 @@ fn nothing_is_left_of_what_is_changed_or_deleted_and_alerts_tell_of_it() {
         "logs are not for everybody"
     );
     c.shows("n1", "rhapsody log", &["root"]);
+    c.ok(
+        "n1",
+        "rhapsody resource create last ocf:heartbeat:Dummy --wait=30 && rhapsody cluster stop --force",
+    );
+    c.shows("n1", "cat /run/told", &["stop last"]);
 }

@@ -221,6 +221,11 @@ impl Alerts {
         runs
     }
 
+    /// How many run or wait.
+    pub fn open(&self) -> usize {
+        self.queues.values().map(|queue| queue.running + queue.waiting.len()).sum()
+    }
+
     /// When to look for the next.
     pub fn deadline(&self) -> Option<u64> {
         let waiting =

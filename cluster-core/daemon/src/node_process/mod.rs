@@ -9,6 +9,7 @@ mod changes;
 mod corosync_conf;
 mod executor_link;
 mod found;
+mod last_alerts;
 mod link_watch;
 mod requests;
 mod setup;
@@ -509,6 +510,7 @@ impl Shell {
     fn end(&mut self, leave: Option<bool>) {
         self.links.stop();
         if let Some(detach) = leave {
+            self.deliver_last_alerts();
             self.executor.leave(detach);
         }
         self.clients.flush();
