@@ -164,6 +164,8 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (814894, 19, "a start waited behind a slow stop, and ran in the next view, without quorum"),
         (822231, 19, "the target of a migration had no node process, and the source was restarted"),
         (822112, 19, "one of a pair lost its configuration, kept its quorum, and won with an empty one"),
+        (830927, 19, "the checker's own error: who is back from an upgrade waits for all"),
+        (840829, 19, "the checker's own error: it counted a view by the next corosync.conf"),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {

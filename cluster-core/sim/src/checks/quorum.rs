@@ -26,6 +26,7 @@ impl Checks {
                 world.machines.iter().all(|other| other.corosync.nodes.iter().any(|peer| peer.id == me));
             let majority = !needs_more
                 && is_listed
+                && process.node.corosync().version == view.corosync
                 && !world.plan.quorum.last_man_standing
                 && Self::is_majority(world, m, &Self::healthy(world));
             if majority && !view.quorum.quorate && Self::healthy(world).contains(&m) {
