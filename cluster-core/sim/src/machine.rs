@@ -94,8 +94,8 @@ impl Disk {
         if write < self.written {
             return;
         }
+        self.take_back(write, &document);
         self.written = write;
-        self.take_back(&document);
         let same = self.stored.as_ref().is_some_and(|stored| stored.xml == document.xml);
         let before = self.stored.replace(document);
         if !same {
@@ -105,9 +105,10 @@ impl Disk {
     }
 
     /// A version above the one that is to be written was withdrawn. To remove it needs no room.
-    pub fn take_back(&mut self, next: &Document) {
+    pub fn take_back(&mut self, write: (u64, u64), next: &Document) {
         let version = |document: &Document| (document.admin_epoch, document.epoch);
-        if self.stored.as_ref().is_some_and(|stored| version(stored) > version(next)) {
+        if write >= self.written && self.stored.as_ref().is_some_and(|stored| version(stored) > version(next))
+        {
             self.stored = self.older.take();
         }
     }

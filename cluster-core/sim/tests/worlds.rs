@@ -163,7 +163,7 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (816698, 19, "one of a pair detached as the link failed, and came back with its quorum"),
         (814894, 19, "a start waited behind a slow stop, and ran in the next view, without quorum"),
         (822231, 19, "the target of a migration had no node process, and the source was restarted"),
-        (822112, 19, "one of a pair lost its configuration, kept its quorum, and won with an empty one"),
+        (822112, 19, "the simulation's own error: the late refusal of an earlier write removed later ones"),
         (830927, 19, "the checker's own error: who is back from an upgrade waits for all"),
         (840829, 19, "the checker's own error: it counted a view by the next corosync.conf"),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),

@@ -266,7 +266,7 @@ impl World {
             machine.disk.put((life, seq), document);
             Ok(())
         } else {
-            machine.disk.take_back(&document);
+            machine.disk.take_back((life, seq), &document);
             Err("no space left on device".to_owned())
         };
         if machine.life == life {

@@ -71,6 +71,19 @@ fn the_loser_that_ignores_quorum_and_boots_into_the_split_takes_no_change() {
         .unwrap();
 }
 
+#[test]
+fn one_whose_files_were_deleted_does_not_go_on_alone_with_an_empty_configuration() {
+    let mut plan = quiet(1, 2, Rack::default(), None);
+    plan.act(6000, "change", |world| drop(world.change(0, |_| {})));
+    plan.act(8000, "one dies, and the other starts without its files", |world| {
+        world.power_off(0, "crash");
+        world.machines[1].disk.stored = None;
+        restart(world, 1);
+    });
+    let report = run(1, plan, true);
+    must(&report, seen(&report, "lost against").is_empty(), "the configuration stays").unwrap();
+}
+
 /// A silent partner looks like a slow disk, and with a long token it is missed later than such a disk is given up.
 #[test]
 fn a_pair_with_a_long_token_acknowledges_nothing_that_dies_with_the_loser() {
