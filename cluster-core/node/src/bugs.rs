@@ -109,6 +109,8 @@ pub enum Bug {
     PendingIsOldest,
     /// A new process takes what is on its disk for the configuration, although that was refused.
     ForgetsWithdrawals,
+    /// A new process does not know what the resources were started with.
+    ForgetsWhatWasStarted,
 }
 
 impl Bug {

@@ -232,8 +232,7 @@ pub fn end_all(world: &mut World) {
     world.say(0, || "---- no more faults".to_owned());
 }
 
-/// Amid other faults nobody can say what a stop came of. So each world is judged by S8 at its end, with whatever
-/// its nodes have come to remember.
+/// Each world ends with a crash that nothing else is near, so that any stop or start comes of it (S8).
 pub fn last_crash(world: &mut World) {
     let m = world.rng.below(world.plan.nodes as u64) as usize;
     let executor_too = world.rng.percent(30);

@@ -3,7 +3,7 @@
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::format::{SPEAKS, Versions};
 use rhapsody_node::replica::picture::Picture;
-use rhapsody_node::{Document, Executed, Heartbeat, Node, NodeId, Operation, OperationId};
+use rhapsody_node::{Document, Executed, Heartbeat, Node, NodeId, Operation, OperationId, Tended};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub struct Machine {
@@ -23,6 +23,8 @@ pub struct Machine {
     pub process: Option<Process>,
     /// It dies when it has said so many words about the next result.
     pub dies_after: Option<usize>,
+    /// What the last process did for its resources when it died; in mid-sentence also before that sentence.
+    pub tended: Vec<BTreeMap<String, Tended>>,
     /// Counts node processes.
     pub life: u64,
     /// The operator wants the cluster to run here.
@@ -145,6 +147,7 @@ impl Machine {
             wall_skew: 0,
             process: None,
             dies_after: None,
+            tended: Vec::new(),
             life: 0,
             enabled: true,
             disk: Disk { stored: Some(document), ..Disk::default() },

@@ -370,7 +370,12 @@ mod bugs {
 
     #[test]
     fn the_ghost_of_a_monitor_is_noticed() {
-        must_notice(Bug::KeepsMonitors, "S13", 3);
+        must_notice(Bug::KeepsMonitors, "S8: a crash", 3);
+    }
+
+    #[test]
+    fn a_crash_that_loses_something_amid_other_faults_is_noticed() {
+        must_notice(Bug::ForgetsWhatWasStarted, "S8: a crash", 1);
     }
 
     #[test]

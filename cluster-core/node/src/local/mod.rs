@@ -10,6 +10,7 @@ pub mod recover;
 pub mod recurring;
 pub(crate) mod started;
 pub(crate) mod stopping_alone;
+pub(crate) mod tended;
 
 use crate::replica::apply::pending_record;
 use crate::replica::entry::{Entry, Intent, Outcome};

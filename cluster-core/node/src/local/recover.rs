@@ -112,7 +112,8 @@ impl Node {
                     self.local.part.resources.insert(resource.to_owned(), history.into());
                 }
             } else if let Some(resource) = key.strip_prefix(super::started::KEY) {
-                if let Some(started) = kept::read(value) {
+                if let Some(started) = kept::read(value).filter(|_| !self.has_bug(Bug::ForgetsWhatWasStarted))
+                {
                     self.local.started.insert(resource.to_owned(), started);
                 }
             } else if key.starts_with("recurring/") {

@@ -2,6 +2,7 @@
 
 mod agents;
 mod configuration;
+mod crashes;
 mod idle;
 mod quorum;
 mod settled;

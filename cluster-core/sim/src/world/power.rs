@@ -1,6 +1,7 @@
 //! Power, and the life of the node process.
 
 use super::{Event, World};
+use crate::checks::Checks;
 use crate::machine::Process;
 use crate::tally::Fault;
 use rhapsody_node::{Agent, Config, Heartbeat, Input, Node, OpStatus, OperationId, Start};
@@ -35,6 +36,7 @@ impl World {
         machine.life += 1;
         machine.boot += 1;
         machine.remembered.clear();
+        machine.tended.clear();
         machine.running.clear();
         machine.unreported.clear();
         machine.highest_operation = 0;
@@ -90,9 +92,8 @@ impl World {
 
     pub fn kill_process(&mut self, m: usize, executor_too: bool) {
         let machine = &mut self.machines[m];
-        if machine.process.take().is_none() {
-            return;
-        }
+        let Some(process) = machine.process.take() else { return };
+        machine.tended.push(process.node.tended());
         machine.life += 1;
         if executor_too {
             for running in machine.running.values_mut() {
@@ -141,6 +142,7 @@ impl World {
         let waiting: Vec<OperationId> = machine.unreported.iter().map(|e| e.id).collect();
         self.say(m, || format!("node process starts, incarnation {}", config.incarnation));
         self.drive(m, Input::Start(Box::new(start)));
+        Checks::goes_on(self, m);
         if self.plan.reloads {
             let fixed = Some(vec!["state".to_owned(), "value".to_owned()]);
             self.drive(

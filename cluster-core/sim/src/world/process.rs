@@ -116,9 +116,10 @@ impl World {
             return self.later(awake - self.now + 1, move |world| world.drive(m, input));
         }
         let now = self.clock(m);
+        let dies_after = self.machines[m].dies_after.filter(|_| matches!(input, Input::Executed(_)));
         let Some(process) = &mut self.machines[m].process else { return };
         self.checks.view_before = process.node.view_id().map_or(0, |v| v.counter);
-        let is_result = matches!(input, Input::Executed(_));
+        let tended = dies_after.map(|_| process.node.tended());
         let began = self.longest_step.map(|_| processor_time());
         process.node.handle(now, input);
         process.deadline = process.node.deadline().unwrap_or(u64::MAX);
@@ -128,12 +129,13 @@ impl World {
             outputs.push(output);
         }
         Checks::look(self, m);
-        let words = self.machines[m].dies_after.filter(|words| is_result && *words < outputs.len());
+        let words = dies_after.filter(|words| *words < outputs.len());
         for output in outputs.into_iter().take(words.unwrap_or(usize::MAX)) {
             self.output(m, output);
         }
         if words.is_some() {
             self.machines[m].dies_after = None;
+            self.machines[m].tended.extend(tended);
             self.kill_process(m, false);
             let boot = self.machines[m].boot;
             self.after(50, Event::StartProcess { m, boot });
