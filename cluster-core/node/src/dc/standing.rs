@@ -29,7 +29,9 @@ impl Node {
         let (expected, needed) = (verdict.expected, verdict.quorum);
         if let Some(view) = &mut self.membership.view {
             view.quorum = verdict;
+            self.replica.disk.beside.gave_up_in = view.id;
         }
+        self.persist_newest();
         self.remember_boot();
         let text = format!("the lost nodes do not count any longer: {expected} votes are expected");
         self.event("quorum", text, json!({"expected": expected, "needed": needed}));

@@ -124,7 +124,9 @@ impl Node {
     fn compose(&self, view: ViewId, members: &Members, states: &BTreeMap<NodeId, FlushState>) -> Install {
         let ids: BTreeSet<NodeId> = members.keys().copied().collect();
         let known = states.values().map(|s| (s.last_view, &s.quorum));
-        let memory = quorum::together(known, self.config.corosync.version);
+        let mut memory = quorum::together(known, self.config.corosync.version);
+        // One has booted since, and the others are those who were given up: the last man may stand elsewhere.
+        memory.waited &= states.values().all(|s| s.beside.gave_up_in <= memory.latest);
         let doubtful = self.doubtful(states);
         let verdict = self.judge_members(&memory, &ids, &doubtful);
         let mut status = merge::status(view, states);

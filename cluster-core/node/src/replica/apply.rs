@@ -139,6 +139,7 @@ impl Node {
                 self.quorum.waited = true;
                 self.quorum.before.clear();
                 self.replica.disk.beside.lost = false;
+                self.replica.disk.beside.gave_up_in = Default::default();
                 self.break_view("nobody waits for all nodes any longer".to_owned());
             }
             Entry::Persisting { node, ok } => {

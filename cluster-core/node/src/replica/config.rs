@@ -108,6 +108,9 @@ pub struct Beside {
     pub corosync: Option<CorosyncConf>,
     /// No view with a higher number was promised before this is written anew.
     pub views: u64,
+    /// last_man_standing: the latest view in which lost nodes were given up. Who they were is known in memory only.
+    #[serde(skip_serializing_if = "crate::format::is_default")]
+    pub gave_up_in: ViewId,
 }
 
 /// What the node keeps beside the XML on disk.

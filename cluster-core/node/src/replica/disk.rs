@@ -54,6 +54,7 @@ impl Beside {
             || self.holders != stored.holders
             || version(self) != version(stored)
             || self.views > stored.views
+            || self.gave_up_in != stored.gave_up_in
     }
 }
 
