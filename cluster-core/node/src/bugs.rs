@@ -111,6 +111,8 @@ pub enum Bug {
     ForgetsWithdrawals,
     /// A new process does not know what the resources were started with.
     ForgetsWhatWasStarted,
+    /// A node that nobody has seen since the others booted is taken out without being fenced.
+    DropsTheUnseen,
 }
 
 impl Bug {

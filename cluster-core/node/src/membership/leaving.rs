@@ -34,18 +34,27 @@ impl Node {
         if let Some(id) = view.members.keys().find(|id| leaves(id)) {
             return Some(stays(id, true));
         }
-        let mut parts = self.replica.status.parts.iter();
-        let found =
-            parts.find(|(id, part)| leaves(id) && self.is_lost(part)).filter(|_| self.replica.fences());
-        found.map(|(id, _)| stays(id, false))
+        self.unfenced(leaves).map(|id| stays(&id, false))
+    }
+
+    /// One of `these` that is not here, may run something, and has to be fenced.
+    fn unfenced(&self, these: impl Fn(&NodeId) -> bool) -> Option<NodeId> {
+        let (cib, parts) = (&self.replica.held.cib, &self.replica.status.parts);
+        let fences_unseen = self.replica.is_on(&["startup-fencing"]) && !self.has_bug(Bug::DropsTheUnseen);
+        let unseen = Part { expected: true, ..Part::default() };
+        let is_lost = |id: &NodeId| match parts.get(id) {
+            Some(part) => !part.member && self.is_lost(part),
+            // Since all who are here have booted.
+            None => fences_unseen && self.is_lost(&unseen),
+        };
+        let mut all = parts.keys().copied().chain(listed(cib));
+        all.find(|id| these(id) && is_lost(id)).filter(|_| self.replica.fences())
     }
 
     /// Why this is not to be the next configuration. Nobody would fence a node that it does not list.
     pub(crate) fn drops_the_lost(&self, next: &Cib) -> Option<String> {
-        let is_dropped = |id: NodeId| lists(&self.replica.held.cib, id) && !lists(next, id);
-        let mut absent =
-            self.replica.status.parts.iter().filter(|(_, part)| !part.member && self.replica.fences());
-        let name = self.name(*absent.find(|(id, part)| is_dropped(**id) && self.is_lost(part))?.0);
+        let is_dropped = |id: &NodeId| lists(&self.replica.held.cib, *id) && !lists(next, *id);
+        let name = self.name(self.unfenced(is_dropped)?);
         Some(format!(
             "{name} was lost with resources and is not fenced, so it stays among the nodes; if it is down for certain, \
              say so with 'rhapsody stonith confirm {name}'"
@@ -84,6 +93,10 @@ impl Node {
 }
 
 fn lists(cib: &Cib, id: NodeId) -> bool {
-    let id = id.to_string();
-    cib.nodes().is_some_and(|nodes| cib.children_named(nodes, "node").any(|e| cib.attr(e, "id") == Some(&id)))
+    listed(cib).any(|listed| listed == id)
+}
+
+fn listed(cib: &Cib) -> impl Iterator<Item = NodeId> {
+    let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
+    nodes.filter_map(|e| cib.attr(e, "id")?.parse().ok())
 }

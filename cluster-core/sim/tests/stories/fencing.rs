@@ -353,3 +353,26 @@ fn the_end_of_a_reboot_does_not_undo_a_later_off() {
         kept(&run(seed, plan, true)).unwrap();
     }
 }
+
+#[test]
+fn a_node_that_nobody_has_seen_since_a_boot_is_not_taken_out_unfenced() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.add_resource("far", ("priority", "0"), "n3");
+        cut_off(&mut plan, 8000, 15_000);
+        plan.act(8100, "the others boot", |world| {
+            for m in 0..2 {
+                world.power_off(m, "crash");
+                world.after(500, Event::Boot { m });
+            }
+        });
+        plan.act(13_000, "n3 is taken out", |world| {
+            world.change(0, |cib| {
+                let last = cib.nodes().and_then(|nodes| cib.children(nodes).last());
+                last.into_iter().for_each(|n3| cib.remove(n3));
+            });
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::DropsTheUnseen);
+}
