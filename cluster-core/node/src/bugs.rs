@@ -113,6 +113,8 @@ pub enum Bug {
     ForgetsWhatWasStarted,
     /// A node that nobody has seen since the others booted is taken out without being fenced.
     DropsTheUnseen,
+    /// What a level has switched off before it failed stays off when its target is back.
+    LeavesHalfOff,
 }
 
 impl Bug {

@@ -155,10 +155,18 @@ impl Node {
     /// The owner of a reboot by several devices has not lived to see its end: it was the target, most likely.
     pub(super) fn switch_on_again(&mut self, call: &Call) {
         if !call.then_on.is_empty() && !self.has_bug(Bug::LeavesTheOwnerOff) {
-            let (wanted, course) =
-                (Wanted::new(&call.target, Word::Reboot), Course::of_courtesies(&call.then_on));
-            self.fencing.acts.push(Act::new(wanted, call.life, course, self.now.mono_ms));
+            self.begin_courtesies(&call.target, call.life, &call.then_on);
         }
+    }
+
+    /// These devices are to switch it on; nobody waits for that.
+    pub(super) fn begin_courtesies(&mut self, target: &str, life: Incarnation, devices: &[String]) {
+        let (wanted, course) = (Wanted::new(target, Word::Reboot), Course::of_courtesies(devices));
+        self.fencing.acts.push(Act::new(wanted, life, course, self.now.mono_ms));
+    }
+
+    pub(super) fn acts_on(&self, target: &str) -> bool {
+        self.fencing.acts.iter().any(|act| act.target == target)
     }
 
     /// Whatever can go on goes on.
@@ -315,6 +323,8 @@ impl Node {
                 if act.course.done() {
                     self.tell_success(self.fencing.acts[i].number, from);
                     self.act_decided(i, &asked.call.device);
+                } else if act.lost {
+                    self.note_half_way(&asked.call);
                 }
             }
             End::Failed(why) => act.course.failed(from, why),

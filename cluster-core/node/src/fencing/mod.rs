@@ -18,6 +18,7 @@ mod calls;
 mod course;
 mod devices;
 mod duel;
+mod half_way;
 mod levels;
 mod panic;
 mod race;
@@ -31,7 +32,7 @@ use calls::Calls;
 use rhapsody_api::core::FenceEvent;
 use rhapsody_cib::duration;
 use rhapsody_transition::Action;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use wire::{End, Word};
 
 /// The attribute that says when a node was let in.
@@ -56,6 +57,8 @@ pub(crate) struct Fencing {
     over: BTreeMap<NodeId, Incarnation>,
     /// By target.
     failures: BTreeMap<String, Failures>,
+    /// By target: devices that have switched off for a level that did not come to its end.
+    half_off: BTreeMap<String, BTreeSet<String>>,
     /// This node itself is held for fenced.
     condemned: Option<alive::Condemned>,
 }
@@ -147,6 +150,7 @@ impl Node {
         }
         let target = self.name(node);
         self.fencing.failures.remove(&target);
+        self.fencing.half_off.remove(&target);
         self.end_acts_on(&target, incarnation);
         self.keep_that_partner_is_down();
     }
@@ -184,6 +188,7 @@ impl Node {
         // Calls end acts, acts make calls; devices and members are finite.
         for _ in 0..1000 {
             self.advance_acts();
+            self.tick_half_way();
             self.advance_calls();
             let ended = std::mem::take(&mut self.fencing.ended);
             if ended.is_empty() {

@@ -376,3 +376,19 @@ fn a_node_that_nobody_has_seen_since_a_boot_is_not_taken_out_unfenced() {
     }
     hold(world, Bug::DropsTheUnseen);
 }
+
+#[test]
+fn what_a_failed_level_has_switched_off_is_on_again_when_the_node_is_back() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut rack = Rack::two_switches();
+        rack.devices[0].unfences = seed.is_multiple_of(2);
+        rack.devices[1].broken = true;
+        let mut plan = quiet(seed, 3, rack, bug);
+        cut_off(&mut plan, 8000, 3000 + 50 * seed);
+        let report = run(seed, plan, true);
+        let last = |words| seen(&report, words).last().map(|(at, _)| *at);
+        let off = last("FENCE n3 off by switch-a");
+        must(&report, off.is_some() && last("FENCE n3 on by switch-a") > off, "it is on again")
+    }
+    hold(world, Bug::LeavesHalfOff);
+}
