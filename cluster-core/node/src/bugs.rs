@@ -115,6 +115,8 @@ pub enum Bug {
     DropsTheUnseen,
     /// What a level has switched off before it failed stays off when its target is back.
     LeavesHalfOff,
+    /// What was changed while it migrated is watched as if it had the new parameters.
+    WatchesWithTheNew,
 }
 
 impl Bug {

@@ -1,7 +1,7 @@
 //! What an applied entry means for the coordinator's plans.
 
 use super::Flight;
-use super::fire::{GRACE_MS, flight_key};
+use super::fire::{GRACE_MS, digest_of, flight_key};
 use crate::fencing::word_of;
 use crate::replica::entry::{Entry, Outcome};
 use crate::replica::migration::ARRIVING;
@@ -125,6 +125,12 @@ impl Node {
                     && a.router_node.as_ref().or(a.node.as_ref()) == names.get(&outcome.node)
             })
         });
+        // What has arrived runs with what it was sent with: the monitor that follows would ask for something else.
+        let is_other = matches!(record.task.as_str(), "start" | "migrate_from")
+            && !self.config.has_bug(Bug::WatchesWithTheNew)
+            && flying
+                .and_then(|id| dc.runner.as_ref()?.action(id))
+                .is_some_and(|action| digest_of(&action.params, 0) != record.digest);
         if let (Some(id), Some(runner)) = (flying, dc.runner.as_mut()) {
             if outcome.failed {
                 runner.fail(id);
@@ -135,6 +141,8 @@ impl Node {
         if outcome.failed {
             self.count_failure(outcome);
             self.abort_transition(&format!("{} failed on {}", record.key, self.name(outcome.node)));
+        } else if is_other {
+            self.abort_transition(&format!("{} runs with earlier parameters", outcome.resource.id));
         } else if flying.is_none() {
             self.abort_transition(&format!("{} ended on {}", record.key, self.name(outcome.node)));
         } else {

@@ -7,7 +7,7 @@ use crate::machine::Machine;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::{Event, World};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, nvpair};
 use rhapsody_node::Operation;
 
 pub const TOPIC: Topic = Topic { acts: &["migrate", "the source of a migration dies"], draw, repair: |_| {} };
@@ -60,6 +60,15 @@ pub fn prefer(cib: &mut Cib, m: usize) {
     }
 }
 
+/// Asked for by another one, it is not found.
+pub fn give_another_value(cib: &mut Cib) {
+    let guest = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(GUEST));
+    if let Some(guest) = guest {
+        let block = nvpair::new_block(cib, guest, "instance_attributes", "guest-i");
+        nvpair::set(cib, block, "value", "another");
+    }
+}
+
 // ---- what the agent does
 
 fn target(world: &World, operation: &Operation) -> Option<usize> {
@@ -75,6 +84,8 @@ pub fn begins(world: &mut World, m: usize, operation: &Operation) -> u64 {
     if let Some(to) = to {
         world.machines[to].active.insert(GUEST.to_owned());
         world.machines[to].stopped.remove(GUEST);
+        let value = world.machines[m].values.get(GUEST).cloned();
+        world.machines[to].values.extend(value.map(|value| (GUEST.to_owned(), value)));
     }
     *world.rng.pick(&[30, 300, 1500])
 }

@@ -207,6 +207,19 @@ fn a_failed_migration_raises_no_fail_count() {
 }
 
 #[test]
+fn what_is_changed_while_it_migrates_does_not_fail() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        migration::add_guest(&mut plan);
+        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
+        plan.act(8030 + 5 * seed, "update", |world| drop(world.change(1, migration::give_another_value)));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
+    }
+    hold(world, Bug::WatchesWithTheNew);
+}
+
+#[test]
 fn without_quorum_each_policy_does_what_it_says() {
     for (policy, want) in
         [("stop", [1, 1, 0]), ("demote", [1, 0, 0]), ("freeze", [0, 0, 0]), ("ignore", [0, 0, 1])]
