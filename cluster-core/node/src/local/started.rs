@@ -17,6 +17,9 @@ use std::collections::BTreeMap;
 pub(crate) struct Started {
     pub resource: ActionResource,
     pub params: BTreeMap<String, String>,
+    /// Which instance of a unique clone it is: what the call said of [`INSTANCE`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    instance: BTreeMap<String, String>,
     /// How often the agent has answered them with an error since it last found the resource.
     #[serde(skip)]
     errors: u8,
@@ -32,6 +35,14 @@ const LOOK_MS: u64 = 20_000;
 /// correction and no cleanup would help a resource whose parameters the agent does not take.
 const ERRORS_MAX: u8 = 2;
 
+const UNIQUE: &str = "CRM_meta_globally_unique";
+/// Agents make the address or the state file of a unique instance of these.
+const INSTANCE: [&str; 4] = [UNIQUE, "CRM_meta_clone", "CRM_meta_clone_max", "CRM_meta_clone_node_max"];
+
+fn is_unique(intent: &Intent) -> bool {
+    intent.params.get(UNIQUE).is_some_and(|unique| unique == "true")
+}
+
 /// What the cluster says about the call, not what the resource is configured with.
 fn is_meta(name: &str) -> bool {
     name.starts_with("CRM_meta_") || name == "crm_feature_set"
@@ -40,8 +51,11 @@ fn is_meta(name: &str) -> bool {
 impl Started {
     fn by(intent: &Intent) -> Started {
         let own = intent.params.iter().filter(|(name, _)| !is_meta(name));
+        let instance =
+            intent.params.iter().filter(|(name, _)| is_unique(intent) && INSTANCE.contains(&name.as_str()));
         Started {
             resource: intent.resource.clone(),
+            instance: instance.map(|(name, value)| (name.clone(), value.clone())).collect(),
             params: own.map(|(name, value)| (name.clone(), value.clone())).collect(),
             errors: 0,
             is_fresh: false,
@@ -53,6 +67,9 @@ impl Started {
         let intent = &mut job.intent;
         intent.params.retain(|name, _| is_meta(name));
         intent.params.extend(self.params.clone());
+        if !is_unique(intent) {
+            intent.params.extend(self.instance.clone());
+        }
         intent.resource.class.clone_from(&self.resource.class);
         intent.resource.provider.clone_from(&self.resource.provider);
         intent.resource.agent.clone_from(&self.resource.agent);

@@ -240,3 +240,15 @@ fn what_was_deleted_is_never_stopped_without_parameters() {
         assert_eq!(value(&one.ends(0), "address"), Some("old"));
     }
 }
+
+#[test]
+fn a_unique_instance_is_stopped_as_the_one_that_it_was() {
+    // There are fewer now, or they are anonymous.
+    for now in ["", "CRM_meta_globally_unique=false CRM_meta_clone=0"] {
+        let mut one = started("CRM_meta_globally_unique=true CRM_meta_clone=3").crash(&[]);
+        one.plan(vec![action(1, "stop", "a", now)]);
+        let stop = one.ends(0);
+        assert_eq!(value(&stop, "CRM_meta_globally_unique"), Some("true"));
+        assert_eq!(value(&stop, "CRM_meta_clone"), Some("3"));
+    }
+}
