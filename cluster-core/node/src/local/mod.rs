@@ -54,6 +54,9 @@ pub(crate) struct Job {
     pub queued_at: u64,
     pub queued_wall_s: i64,
     pub executed: bool,
+    /// Of a probe: what is asked next if the agent refuses what the resource was started with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub instead: Option<Box<Intent>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -138,16 +141,19 @@ impl Node {
             queued_at: self.now.mono_ms,
             queued_wall_s: self.wall_s(),
             executed: false,
+            instead: None,
         }
     }
 
     pub(crate) fn take_executed(&mut self, executed: Executed) {
-        let Some(job) = self.local.running.remove(&executed.id) else { return };
+        let Some(mut job) = self.local.running.remove(&executed.id) else { return };
         if self.has_bug(Bug::ForgetsJobsFirst) {
             self.forget_job(executed.id);
         }
         let what = job.intent.clone();
+        let goes_on = self.probes_instead(&mut job, &executed);
         match job.purpose {
+            _ if goes_on => {}
             Purpose::Ordered if executed.status == OpStatus::Lost => self.look_for(job),
             Purpose::Look => self.looked(job, &executed),
             Purpose::Repeat => self.repeated(&job, &executed),

@@ -7,7 +7,7 @@
 use super::{Job, Purpose};
 use crate::replica::entry::{Intent, Outcome};
 use crate::replica::status::is_reload;
-use crate::{Bug, Node, Output};
+use crate::{Bug, Executed, Node, OpStatus, Output};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -31,8 +31,8 @@ pub(crate) struct Started {
 pub(crate) const KEY: &str = "kept/started/";
 /// What a monitor may take that no configuration says anything about.
 const LOOK_MS: u64 = 20_000;
-/// After so many errors, as of a start and the stop after it, a probe gets what is configured. Otherwise no
-/// correction and no cleanup would help a resource whose parameters the agent does not take.
+/// After so many errors, as of a start and the stop after it, a probe that fails too is made again with what is
+/// configured. Otherwise no correction and no cleanup would help a resource whose parameters the agent does not take.
 const ERRORS_MAX: u8 = 2;
 
 const UNIQUE: &str = "CRM_meta_globally_unique";
@@ -120,16 +120,35 @@ impl Node {
                 }
             }
             "monitor" if job.intent.interval_ms == 0 => {
-                if let Some(started) = known.filter(|s| {
-                    s.is_same_agent(&job.intent.resource)
-                        && (s.errors < ERRORS_MAX
-                            || !crate::cleanup::is_configured(&self.replica.held.cib, &id))
-                }) {
+                if let Some(started) = known {
+                    let is_in_doubt =
+                        started.errors >= ERRORS_MAX || !started.is_same_agent(&job.intent.resource);
+                    let configured = job.intent.clone();
                     started.give_and_tell(job);
+                    let is_other = (&configured.params, &configured.resource)
+                        != (&job.intent.params, &job.intent.resource);
+                    if is_in_doubt && is_other && crate::cleanup::is_configured(&self.replica.held.cib, &id) {
+                        job.instead = Some(Box::new(configured));
+                    }
                 }
             }
             _ => {}
         }
+    }
+
+    /// A probe has had what the resource was started with for the last time. If the agent has not understood it,
+    /// that is given up, and the same order is carried out with what is configured: true then.
+    pub(super) fn probes_instead(&mut self, job: &mut Job, executed: &Executed) -> bool {
+        let is_refused = match executed.status {
+            OpStatus::Done => matches!(executed.rc, 1..=6),
+            status => status == OpStatus::NotInstalled,
+        };
+        let Some(intent) = job.instead.take().filter(|_| is_refused) else { return false };
+        self.remember_started(&intent.resource.id, None);
+        let again = self.new_job(*intent, Purpose::Ordered, job.before.take());
+        self.remember_job(&again);
+        self.local.queues.entry(again.intent.resource.id.clone()).or_default().push_front(again);
+        true
     }
 
     /// For the history of a change of role. It is called with what is configured, and the resource goes on with what it

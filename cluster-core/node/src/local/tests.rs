@@ -58,7 +58,9 @@ fn parameters_that_the_agent_does_not_take_can_be_corrected() {
             one.ends(*rc);
         }
         one.plan(vec![action(1, "monitor", "a", "address=new")]);
-        one.ends(7).params["address"].clone()
+        assert_eq!(one.ends(6).params["address"], "old");
+        let again = one.executes.pop();
+        again.map_or_else(|| "old".to_owned(), |probe| probe.params["address"].clone())
     };
     assert_eq!(probed_with(&[("start", 6), ("stop", 6)]), "new");
     assert_eq!(probed_with(&[("start", 0), ("stop", 1), ("monitor", 1)]), "new");
@@ -250,5 +252,17 @@ fn a_unique_instance_is_stopped_as_the_one_that_it_was() {
         let stop = one.ends(0);
         assert_eq!(value(&stop, "CRM_meta_globally_unique"), Some("true"));
         assert_eq!(value(&stop, "CRM_meta_clone"), Some("3"));
+    }
+}
+
+#[test]
+fn what_another_agent_has_started_is_looked_for_by_that() {
+    for (rc, then) in [(0, None), (5, Some("Other"))] {
+        let mut one = started("");
+        let mut probe = action(1, "monitor", "a", "");
+        probe.resource.as_mut().unwrap().agent = "Other".into();
+        one.plan(vec![probe]);
+        assert_eq!(one.ends(rc).resource.agent, "Dummy");
+        assert_eq!(one.executes.last().map(|probe| probe.resource.agent.as_str()), then);
     }
 }
