@@ -3,7 +3,7 @@
 
 use crate::Cib;
 use rhapsody_xml::{Document, Element};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 
 /// What stands in place of a secret.
@@ -116,6 +116,12 @@ pub fn scrub(mut text: String, secrets: &BTreeSet<String>) -> String {
         }
     }
     text
+}
+
+/// What an agent has said, without the secrets among the parameters that it was given.
+pub fn scrub_given(text: String, params: &BTreeMap<String, String>) -> String {
+    let secrets = params.iter().filter_map(|(name, value)| Some(hidden(name, value)?.1));
+    if text.is_empty() { text } else { scrub(text, &secrets.collect()) }
 }
 
 /// Whether `shown` is what those see of a value who may only read, and is not all of it.

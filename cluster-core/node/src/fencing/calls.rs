@@ -238,6 +238,8 @@ impl Node {
             (Question::Tell, FenceResult::NotRun { reason }) => End::Cannot(reason),
             (Question::Tell, FenceResult::Failed { rc, reason }) => {
                 let word = one.call.word.as_str();
+                let params = known.as_ref().map(|d| d.params.clone()).unwrap_or_default();
+                let reason = rhapsody_cib::secrets::scrub_given(reason, &params);
                 let (tries, whole) =
                     known.map_or((1, default), |d| (d.tries(word), d.timeout_ms(word, default)));
                 // As Pacemaker: not when most of the time is used up.

@@ -136,3 +136,13 @@ fn a_device_is_told_as_often_as_it_says() {
     }
     assert!(told(&one).is_empty() && one.replies.len() == 1);
 }
+
+#[test]
+fn the_password_that_a_device_tells_goes_no_further() {
+    let params = [("pcmk_host_check", "none"), ("pcmk_off_retries", "1"), ("passwd", "tiger")];
+    let mut one = with_device(&params, &["on", "off", "reboot"]);
+    fence(&mut one, FenceAction::Off);
+    answer(&mut one, FenceResult::Failed { rc: 1, reason: "no login with tiger".to_owned() });
+    let replies = format!("{:?}", one.replies);
+    assert!(replies.contains("no login with ****"), "{replies}");
+}

@@ -16,6 +16,7 @@ use crate::replica::apply::pending_record;
 use crate::replica::entry::{Entry, Intent, Outcome};
 use crate::replica::status::{OpRecord, Part, slot};
 use crate::{Bug, Config, Executed, Node, OpStatus, OperationId};
+use rhapsody_cib::secrets;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -232,7 +233,8 @@ impl Node {
             restart,
             secure,
             migration: intent.migration(),
-            exit_reason: executed.exit_reason.clone(),
+            // Here, for it goes into status, journals and reports, and outlives the password.
+            exit_reason: secrets::scrub_given(executed.exit_reason.clone(), &intent.params),
             shutdown_lock: intent.shutdown_lock(),
             previous: None,
         };

@@ -1,5 +1,5 @@
 use crate::testing::{One, action};
-use crate::{Agent, Input, OpStatus, Operation};
+use crate::{Agent, Executed, Input, OpStatus, Operation};
 use rhapsody_api::core::{Request, Response};
 
 const CONFIGURATION: &str =
@@ -265,4 +265,20 @@ fn what_another_agent_has_started_is_looked_for_by_that() {
         assert_eq!(one.ends(rc).resource.agent, "Dummy");
         assert_eq!(one.executes.last().map(|probe| probe.resource.agent.as_str()), then);
     }
+}
+
+#[test]
+fn the_password_that_an_agent_tells_is_in_no_history() {
+    let mut one = One::new(CONFIGURATION);
+    one.plan(vec![action(1, "start", "a", "password=tiger")]);
+    let (id, exit_reason) = (one.executes[0].id, "cannot log in with tiger".to_owned());
+    one.give(Input::Executed(Executed {
+        id,
+        status: OpStatus::Done,
+        rc: 1,
+        exit_reason,
+        exec_ms: 1,
+        queue_ms: 0,
+    }));
+    assert_eq!(one.history("a_last_0").unwrap()["exit-reason"], "cannot log in with ****");
 }
