@@ -5,6 +5,7 @@ use crate::auth::User;
 use crate::http;
 use crate::known_hosts::{Destination, Host};
 use base64::Engine as _;
+use indexmap::IndexSet;
 use rhapsody_api::task::{TaskFinish, TaskResult};
 use rhapsody_api::{Message, messages};
 use rhapsody_ops::Call;
@@ -330,25 +331,25 @@ pub async fn ask_all(app: &Arc<App>, names: &[String], what: &Ask) -> Answers<St
     each(app, names, |_| what.clone()).await
 }
 
-/// A request of its own to each of many hosts, all at once; answers in the order of `names`.
+/// A request of its own to each of many hosts, all at once; answers in the order of `names`. A host that is named
+/// again and again is asked once: else whoever may read could have all our descriptors.
 pub async fn each(app: &Arc<App>, names: &[String], what: impl Fn(&str) -> Ask) -> Answers<String> {
+    let names: IndexSet<&String> = names.iter().collect();
     let known = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
     let running: Vec<_> = names
         .iter()
         .map(|name| {
-            let (app, name, host) = (app.clone(), name.clone(), known.get(name).cloned());
-            let what = what(&name);
-            tokio::spawn(async move {
-                match host {
-                    Some(host) => ask(&app, &name, &host, &what).await,
-                    None => Err(PeerError::Unknown(name)),
-                }
-            })
+            let host = known.get(*name)?.clone();
+            let (app, name, what) = (app.clone(), (*name).clone(), what(name));
+            Some(tokio::spawn(async move { ask(&app, &name, &host, &what).await }))
         })
         .collect();
     let mut answers = Vec::with_capacity(running.len());
-    for (name, task) in names.iter().zip(running) {
-        let answer = task.await.unwrap_or_else(|_| Err(PeerError::Refused("internal error".into())));
+    for (name, task) in names.into_iter().zip(running) {
+        let answer = match task {
+            Some(task) => task.await.unwrap_or_else(|_| Err(PeerError::Refused("internal error".into()))),
+            None => Err(PeerError::Unknown(name.clone())),
+        };
         answers.push((name.clone(), answer));
     }
     answers

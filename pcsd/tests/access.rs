@@ -258,6 +258,19 @@ async fn no_request_fills_the_memory() {
 }
 
 #[tokio::test]
+async fn a_host_that_is_named_again_and_again_is_asked_once() {
+    let (one, two) = (Pcsd::start("again-1"), Pcsd::start("again-2"));
+    let token = one.token().await;
+    let dest = json!([{"addr": "127.0.0.1", "port": two.port}]);
+    let host = json!({"username": "hacluster", "password": PASSWORD, "dest_list": dest});
+    one.run_command(&token, "auth.auth_hosts", json!({"hosts": {"two": host}})).await;
+    let before = peak(&one);
+    let answer = one.run_command(&token, "rhapsody.pcsd.status", json!({"nodes": vec!["two"; 9000]})).await;
+    assert_eq!(answer["result"], json!({"two": "Online"}));
+    assert!(peak(&one) < before + 10, "{before} MB, then {}", peak(&one));
+}
+
+#[tokio::test]
 async fn failed_tasks_make_room() {
     let (pcsd, _core) = with_users("tasks", &[("joe", "read")]).await;
     let joe = pcsd.login("joe", "joe").await;
