@@ -90,12 +90,19 @@ fn units_are_the_clusters_while_it_runs_them() {
     assert_eq!((view.running("work"), view.failed_actions), (vec![holder.clone()], failures));
 
     // One that ran before it became a resource is the cluster's, too.
-    service(&c, "n1", "early", "ExecStart=/bin/sleep infinity\nRestart=always\n");
+    service(
+        &c,
+        "n1",
+        "early",
+        "ExecStart=/bin/sleep infinity\nRestart=always\n[Unit]\nAfter=multi-user.target\n",
+    );
     c.ok(
         "n1",
         "systemctl start early && rhapsody resource create early systemd:early meta resource-stickiness=100",
     );
     c.shows("n1", "systemctl show -p Restart -p ActiveState early", &["Restart=no", "=active"]);
+    // It is ordered before the core now; were the core before that target, a shutdown would have a cycle.
+    c.ok("n1", "! systemctl show -P After multi-user.target | grep rhapsody-core");
     c.ok("n1", "rhapsody resource delete early");
 
     // One that is killed comes back by the cluster; one whose core is stopped goes with it.
