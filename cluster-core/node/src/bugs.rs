@@ -117,6 +117,8 @@ pub enum Bug {
     LeavesHalfOff,
     /// What was changed while it migrated is watched as if it had the new parameters.
     WatchesWithTheNew,
+    /// One of a pair that notices the split late, or has to try again, fences when the other does.
+    StrikesOutOfTurn,
 }
 
 impl Bug {

@@ -208,6 +208,14 @@ impl Node {
                 now + crate::heartbeat::interval_ms(self.config.corosync.token_ms);
             return true;
         }
+        let act = &self.fencing.acts[i];
+        if act.only_planned() && act.word.ends_a_life() && !act.course.half_way && !act.course.decided {
+            let turn = self.race_turn(&act.target, now);
+            if turn > now {
+                self.fencing.acts[i].not_before = turn;
+                return true;
+            }
+        }
         // Every round takes a device away or returns.
         for _ in 0..1000 {
             let Some(step) = self.fencing.acts[i].course.next() else { return false };

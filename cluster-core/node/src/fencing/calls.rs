@@ -213,6 +213,8 @@ impl Node {
         let default = self.fencing_timeout_ms();
         let device = self.fencing.calls.uses.get(i).map(|u| u.call.device.clone()).unwrap_or_default();
         let known = devices::device(&self.replica.held.cib, &device, self.wall_s());
+        let again =
+            self.fencing.calls.uses.get(i).map_or(now, |u| self.race_turn(&u.call.target, now + AGAIN_MS));
         let calls = &mut self.fencing.calls;
         let Some(one) = calls.uses.get_mut(i) else { return };
         let Some(run) = one.running.take() else { return };
@@ -244,7 +246,7 @@ impl Node {
                     known.map_or((1, default), |d| (d.tries(word), d.timeout_ms(word, default)));
                 // As Pacemaker: not when most of the time is used up.
                 if one.tries < tries && now - one.began < whole * 7 / 10 {
-                    one.not_before = now + AGAIN_MS;
+                    one.not_before = again;
                     return;
                 }
                 let said = if reason.is_empty() { reason } else { format!(": {reason}") };

@@ -59,6 +59,8 @@ pub(crate) struct Fencing {
     failures: BTreeMap<String, Failures>,
     /// By target: devices that have switched off for a level that did not come to its end.
     half_off: BTreeMap<String, BTreeSet<String>>,
+    /// Of a pair, while the two are apart.
+    race_unit_ms: Option<u64>,
     /// This node itself is held for fenced.
     condemned: Option<alive::Condemned>,
 }
@@ -157,6 +159,7 @@ impl Node {
 
     pub(crate) fn fencing_view_began(&mut self) {
         self.know_agents();
+        self.fix_race_unit();
         self.tell_again();
         self.ask_again_in_view();
         let status = &self.replica.status;

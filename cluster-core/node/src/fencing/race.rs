@@ -5,12 +5,18 @@
 //! higher number always waits one unit, and the other one none or two, by what it has to lose: these
 //! are never the same. Delays of devices take the place of all this; with `priority-fencing-delay` the
 //! priorities say who has more to lose.
+//!
+//! Units count from the moment in which the first direction of the link has failed, which both know. And a blow that
+//! comes late, or again, waits for the next turn of its node: even units for the lower number, odd ones for the other.
 
 use super::devices;
+use crate::heartbeat::{interval_ms, suspect_after_ms};
 use crate::{Bug, Node, NodeId};
 
-/// What the first blow may take beside the device: noticing the loss, planning, starting an agent.
-const UNIT_MS: u64 = 1_000;
+/// What a blow may take beside what the device takes to answer: starting an agent, cutting the power.
+const BLOW_MS: u64 = 1_000;
+/// It may begin so late in its unit, and a beat later: a view and a plan come first.
+const LATE_MS: u64 = 200;
 
 /// Without `dc-deadtime`.
 const DEADTIME_MS: u64 = 20_000;
@@ -37,33 +43,75 @@ impl Node {
         until.saturating_sub(self.now.mono_ms)
     }
 
-    /// `by_priority`: what the scheduler has this node wait, because the other one runs what matters more.
-    pub(crate) fn race_wait_ms(&self, target: &str, by_priority: u64) -> u64 {
+    /// The target, if it may be fencing this node just now, and no delays of devices keep the two apart.
+    fn racer(&self, target: &str) -> Option<NodeId> {
         let cib = &self.replica.held.cib;
         // Otherwise at most one of them has quorum.
         let race = self.config.corosync.quorum.two_node || cib.property("no-quorum-policy") == Some("ignore");
         let rival =
             self.partner().filter(|id| race && self.id_of(target) == Some(*id) && !self.is_member(*id));
         let has_own_delays = || devices::devices(cib, self.wall_s()).iter().any(|d| d.has_delay());
-        let Some(rival) = rival.filter(|_| !has_own_delays() && !self.has_bug(Bug::NobodyWaits)) else {
-            return by_priority;
-        };
+        rival.filter(|_| !has_own_delays() && !self.has_bug(Bug::NobodyWaits))
+    }
+
+    /// `by_priority`: what the scheduler has this node wait, because the other one runs what matters more.
+    pub(crate) fn race_wait_ms(&self, target: &str, by_priority: u64) -> u64 {
+        let Some(rival) = self.racer(target) else { return by_priority };
         let (me, unit) = (self.me(), self.race_unit_ms());
         if by_priority > 0 {
             return by_priority.max(2 * unit);
         }
         // With equal priorities the scheduler has neither of them wait.
-        let delay = cib.property("priority-fencing-delay").and_then(rhapsody_cib::duration::parse_ms);
-        unit * turns(me < rival, delay.is_some_and(|ms| ms > 0) || self.burden(me) >= self.burden(rival))
+        let delay = self.replica.held.cib.property("priority-fencing-delay");
+        let by_priorities = delay.and_then(rhapsody_cib::duration::parse_ms).is_some_and(|ms| ms > 0);
+        let turns = turns(me < rival, by_priorities || self.burden(me) >= self.burden(rival));
+        (self.race_began(rival) + unit * turns).saturating_sub(self.now.mono_ms)
+    }
+
+    /// When a blow that is ready `at` may begin.
+    pub(super) fn race_turn(&self, target: &str, at: u64) -> u64 {
+        let Some(rival) = self.racer(target).filter(|_| !self.has_bug(Bug::StrikesOutOfTurn)) else {
+            return at;
+        };
+        let unit = self.race_unit_ms();
+        let first = self.race_began(rival) + if self.me() < rival { 0 } else { unit };
+        match at.checked_sub(first).map(|since| since % (2 * unit)) {
+            None => first,
+            Some(late) if late <= self.race_late_ms() => at,
+            Some(late) => at - late + 2 * unit,
+        }
+    }
+
+    /// When the first of the two has missed the other.
+    fn race_began(&self, rival: NodeId) -> u64 {
+        let token_ms = self.config.corosync.token_ms;
+        let echo = self.net.last_echo.get(&rival).map(|at| at + interval_ms(token_ms));
+        match self.net.last_heard.get(&rival).copied().zip(echo) {
+            Some((heard, echo)) => heard.min(echo) + suspect_after_ms(token_ms),
+            None => self.membership.installed_at,
+        }
+    }
+
+    fn race_late_ms(&self) -> u64 {
+        LATE_MS + interval_ms(self.config.corosync.token_ms)
+    }
+
+    /// A view begins. What is started after the split only one of the two knows of: the unit stays what it was.
+    pub(super) fn fix_race_unit(&mut self) {
+        let is_apart = self.partner().is_some_and(|id| !self.is_member(id));
+        self.fencing.race_unit_ms = is_apart.then(|| self.race_unit_ms());
     }
 
     /// The device has acted for the other node when this time is over: a start asks it something, too.
     fn race_unit_ms(&self) -> u64 {
+        if let Some(unit) = self.fencing.race_unit_ms {
+            return unit;
+        }
         let parts = self.replica.status.parts.values();
         let devices = parts.flat_map(|part| part.resources.values()).filter(|h| h.class == "stonith");
         let starts =
             devices.filter_map(|h| h.ops.get("last_0")).filter(|op| op.task == "start" && op.rc == 0);
-        UNIT_MS + 2 * starts.map(|op| op.exec_ms).max().unwrap_or(0)
+        self.race_late_ms() + BLOW_MS + 2 * starts.map(|op| op.exec_ms).max().unwrap_or(0)
     }
 
     /// How many resources are active there.

@@ -77,6 +77,8 @@ pub struct Connectivity {
     pub rows: BTreeMap<NodeId, Arc<Row>>,
     /// When each peer was last heard directly, monotonic.
     pub last_heard: BTreeMap<NodeId, u64>,
+    /// When each peer last showed that it had heard another beat of this node; with few peers only.
+    pub last_echo: BTreeMap<NodeId, u64>,
     /// The longest time this machine did not run since the last report; 0 if it was on time.
     pub late_ms: u64,
 }
@@ -106,6 +108,8 @@ pub struct Heartbeat {
 #[derive(Debug, Default)]
 struct PeerState {
     last_heard: Option<u64>,
+    /// The latest of our beats that it has passed on, and when we heard that.
+    echo: Option<(u64, u64)>,
     /// Not counted as heard before this: a link that was lost must hold for a while.
     trusted_from: u64,
     heard: bool,
@@ -219,6 +223,13 @@ impl Heartbeat {
             if id != self.id && id != from && self.peers.contains_key(&id) {
                 self.learn(now_ms, id, sequence, row);
             }
+            if id == self.id
+                && row.beacon.incarnation == self.own.beacon.incarnation
+                && let Some(peer) = self.peers.get_mut(&from)
+                && peer.echo.is_none_or(|(known, _)| known < sequence)
+            {
+                peer.echo = Some((sequence, now_ms));
+            }
         }
         self.heard(now_ms, from);
     }
@@ -305,7 +316,8 @@ impl Heartbeat {
         let late_ms = std::mem::take(&mut self.late_ms);
         self.reported = Some(rows.clone());
         let last_heard = self.peers.iter().filter_map(|(id, p)| p.last_heard.map(|at| (*id, at))).collect();
-        Some(Connectivity { rows, last_heard, late_ms })
+        let last_echo = self.peers.iter().filter_map(|(id, p)| Some((*id, p.echo?.1))).collect();
+        Some(Connectivity { rows, last_heard, last_echo, late_ms })
     }
 
     fn learn(&mut self, now_ms: u64, id: NodeId, sequence: u64, row: &Arc<Row>) {

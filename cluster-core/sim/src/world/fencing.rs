@@ -31,7 +31,7 @@ impl World {
         let device = self.plan.rack.device(&request.device).cloned().unwrap_or_default();
         let (delay, result, works) = match self.fence_mode {
             _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed("no route"), false),
-            FenceMode::Works => (self.rng.between(20, 300), ok(""), true),
+            FenceMode::Works => (self.rng.between(20, 300) + device.slow_ms, ok(""), true),
             FenceMode::Slow => {
                 self.tally.count(Fault::FenceSlow);
                 (self.rng.between(1500, 3000), ok(""), true)

@@ -24,6 +24,8 @@ pub struct Device {
     pub disabled: bool,
     /// It answers so long after it has done its work.
     pub late_ms: u64,
+    /// It does its work so much later.
+    pub slow_ms: u64,
     /// It answers its monitor, and fails when it is needed.
     pub broken: bool,
     /// `pcmk_*`.

@@ -20,6 +20,25 @@ fn of_two_nodes_that_lose_each_other_one_survives() {
     (SEEDS + 1..=100).for_each(|seed| world(seed, None).unwrap());
 }
 
+#[test]
+fn one_survives_also_where_the_link_fails_by_halves_or_the_device_is_busy() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::one(|device| device.slow_ms = 500), bug);
+        let (at, deaf) = (8000 + 13 * seed, seed as usize % 2);
+        if seed.is_multiple_of(5) {
+            plan.faults = vec![Planned { at, lasts: 1400, fault: Fault::FenceFailed, machine: 0, other: 0 }];
+            cut_off(&mut plan, at, 9000);
+        } else {
+            plan.act(at, "one is deaf", move |world| world.network.link(1 - deaf, deaf).cut = true);
+            cut_off(&mut plan, at + seed * 37 % 3000, 9000);
+        }
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() == 1, "one is fenced")
+    }
+    hold(world, Bug::StrikesOutOfTurn);
+    (SEEDS + 1..=200).for_each(|seed| world(seed, None).unwrap());
+}
+
 /// Operators work on both halves. Only the one that goes on may tell them that it is done.
 #[test]
 fn what_a_pair_acknowledges_no_fencing_takes_away() {
@@ -151,7 +170,7 @@ fn delays_and_priorities_say_who_survives() {
         if let Some(node) = priority {
             plan.add_resource("precious", ("priority", "10"), node);
         }
-        cut_off(&mut plan, 8000 + 13 * seed, 8000);
+        cut_off(&mut plan, 8000 + 13 * seed, 10_000);
         let report = run(seed, plan, true);
         must(&report, fenced(&report) == [loser], &format!("{loser} alone is fenced"))
     }
