@@ -119,6 +119,8 @@ pub enum Bug {
     WatchesWithTheNew,
     /// One of a pair that notices the split late, or has to try again, fences when the other does.
     StrikesOutOfTurn,
+    /// A refresh erases the history on the target of a migration that is under way.
+    RefreshesTheTarget,
 }
 
 impl Bug {

@@ -69,7 +69,7 @@ impl Node {
                     let rest = name.strip_prefix("fail-count-").and_then(|r| r.rsplit_once('#'));
                     rest.is_some_and(|(r, op)| base(r) == base(rsc) && operation.is_none_or(|o| o == op))
                 });
-                if wanted.all || failed {
+                if (wanted.all || failed) && !self.is_migrating_to(*id, rsc, |source| !is_meant(&source)) {
                     forget.push((*id, rsc.clone()));
                 }
             }

@@ -119,6 +119,26 @@ impl Node {
         })
     }
 
+    /// A migration to this node is under way, or has left a source that `remembers`. Without a history of the target
+    /// the scheduler takes the resource for one that is still at the source; the second half says what is there.
+    pub(crate) fn is_migrating_to(
+        &self,
+        node: NodeId,
+        resource: &str,
+        remembers: impl Fn(NodeId) -> bool,
+    ) -> bool {
+        let parts = &self.replica.status.parts;
+        let arrives = || parts.get(&node).is_some_and(|part| part.arrives_from(resource).is_some());
+        let comes = |(id, part): (&NodeId, &Part)| {
+            let to = part.resources.get(resource).and_then(|history| history.departure());
+            let to =
+                to.filter(|to| to.migration.as_ref().is_some_and(|(_, there)| *there == self.name(node)));
+            part.member
+                && to.is_some_and(|to| to.is_pending() || (!to.has_failed() && remembers(*id) && arrives()))
+        };
+        !self.has_bug(Bug::RefreshesTheTarget) && parts.iter().any(comes)
+    }
+
     fn say_arriving(&mut self, resource: &str, source: Option<String>) {
         let name = format!("{ARRIVING}{resource}");
         self.set_local_attribute(&name, source.as_deref());

@@ -220,6 +220,23 @@ fn what_is_changed_while_it_migrates_does_not_fail() {
 }
 
 #[test]
+fn what_is_refreshed_while_it_migrates_does_not_fail() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        migration::add_guest(&mut plan);
+        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
+        plan.act(8030 + 5 * seed, "refresh, and back", move |world| {
+            let node = seed.is_multiple_of(2).then(|| "n2".to_owned());
+            world.request(0, Request::Refresh { resource: Some("guest".to_owned()), node, strict: false });
+            world.change(0, |cib| migration::prefer(cib, 0));
+        });
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
+    }
+    hold(world, Bug::RefreshesTheTarget);
+}
+
+#[test]
 fn without_quorum_each_policy_does_what_it_says() {
     for (policy, want) in
         [("stop", [1, 1, 0]), ("demote", [1, 0, 0]), ("freeze", [0, 0, 0]), ("ignore", [0, 0, 1])]
