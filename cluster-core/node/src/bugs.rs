@@ -121,6 +121,8 @@ pub enum Bug {
     StrikesOutOfTurn,
     /// A refresh erases the history on the target of a migration that is under way.
     RefreshesTheTarget,
+    /// A node that has booted makes a quorum with those whom `last_man_standing` has given up.
+    ForgetsTheLastMan,
 }
 
 impl Bug {

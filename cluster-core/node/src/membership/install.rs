@@ -126,7 +126,8 @@ impl Node {
         let known = states.values().map(|s| (s.last_view, &s.quorum));
         let mut memory = quorum::together(known, self.config.corosync.version);
         // One has booted since, and the others are those who were given up: the last man may stand elsewhere.
-        memory.waited &= states.values().all(|s| s.beside.gave_up_in <= memory.latest);
+        memory.waited &= states.values().all(|s| s.beside.gave_up_in <= memory.latest)
+            || self.has_bug(Bug::ForgetsTheLastMan);
         let doubtful = self.doubtful(states);
         let verdict = self.judge_members(&memory, &ids, &doubtful);
         let mut status = merge::status(view, states);

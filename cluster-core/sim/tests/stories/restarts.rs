@@ -103,3 +103,29 @@ fn a_refused_change_stays_refused_where_a_process_dies_before_its_disk_knows() {
     }
     hold(world, Bug::ForgetsWithdrawals);
 }
+
+#[test]
+fn who_has_booted_makes_no_quorum_with_those_whom_the_last_man_gave_up() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, fencing: false, ..quiet(seed, 3) };
+        plan.quorum = QuorumConfig {
+            last_man_standing: true,
+            last_man_standing_window_ms: 1000,
+            wait_for_all: Some(true),
+            auto_tie_breaker: true,
+            ..QuorumConfig::default()
+        };
+        plan.act(8000, "n3 is given up", |world| world.isolate(2));
+        plan.act(12_000, "n2 boots, and hears n3 alone", |world| {
+            world.power_off(1, "crash");
+            world.network.heal();
+            world.isolate(0);
+            world.after(2000, Event::Boot { m: 1 });
+        });
+        let report = run(seed, plan, true);
+        let is_beside = |(at, node): &(f64, &str)| *node == "n2" && (12.0..20.0).contains(at);
+        let quorate = seen(&report, "quorum: quorum").iter().any(is_beside);
+        must(&report, !quorate, "n1 alone has quorum")
+    }
+    hold(world, Bug::ForgetsTheLastMan);
+}
