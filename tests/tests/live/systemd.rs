@@ -68,10 +68,10 @@ fn units_are_the_clusters_while_it_runs_them() {
     let c = boot("units");
     c.ok("n1", "rhapsody property set stonith-enabled=false");
     for node in NODES {
-        service(&c, node, "work", "ExecStart=/bin/sleep infinity\nRestart=always\n");
+        service(&c, node, "work", "ExecStart=/bin/sleep infinity\nExecReload=/bin/sleep 7\nRestart=always\n");
     }
     service(&c, "n2", "work", "ExecStart=/bin/sh -c \"sleep 0.5; false\"\nRestart=always\nRestartSec=5\n");
-    c.ok("n1", "rhapsody resource create work systemd:work op monitor interval=1s --disabled");
+    c.ok("n1", "rhapsody resource create work systemd:work op monitor interval=1s timeout=5s --disabled");
     c.ok("n1", "rhapsody constraint location work prefers n2=10");
     c.ok("n1", "rhapsody resource enable work");
     // What cannot live on n2 moves, and n2's systemd does not start it behind our back.
@@ -85,6 +85,8 @@ fn units_are_the_clusters_while_it_runs_them() {
     for _ in 0..6 {
         c.ok(&holder, "systemctl daemon-reexec; systemctl restart dbus; systemctl daemon-reload");
     }
+    // Nor is a reload a failure, be it longer than a monitor may take.
+    c.ok(&holder, "systemctl reload work");
     assert_eq!(c.ok(&holder, "systemctl show -P MainPID work"), pid, "it was started again");
     let view = c.view("n1").expect("status");
     assert_eq!((view.running("work"), view.failed_actions), (vec![holder.clone()], failures));

@@ -69,7 +69,7 @@ pub fn run(action: &str, name: &str, limit: Duration) -> i32 {
         "probe" => systemd.probe(&unit),
         "start" => systemd.start(&unit),
         "stop" => systemd.stop(&unit),
-        "reload" => systemd.job("ReloadUnit", &unit).and_then(|()| systemd.monitor(&unit)),
+        "reload" => systemd.reload(&unit),
         other => Err((rc::UNIMPLEMENTED, format!("a unit has no action '{other}'"))),
     };
     let (code, why) = done.unwrap_or_else(|end| end);
@@ -90,8 +90,15 @@ pub fn full_name(name: &str) -> String {
 
 impl Systemd {
     fn monitor(&mut self, unit: &str) -> Result<End, End> {
-        let state = self.settled(unit)?;
+        let state = self.state(unit)?;
+        // It serves meanwhile, however long that takes.
+        let state = if state.active == "reloading" { state } else { self.settled(unit)? };
         Ok(judge(unit, &state))
+    }
+
+    fn reload(&mut self, unit: &str) -> Result<End, End> {
+        self.job("ReloadUnit", unit)?;
+        Ok(judge(unit, &self.settled(unit)?))
     }
 
     /// Is it there? If not, systemd may have it back: who was killed while it stopped the unit has left the
