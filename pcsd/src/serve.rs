@@ -28,6 +28,8 @@ const HEAD_BYTES_MAX: usize = 64 << 10;
 const HEADERS_MAX: usize = 100;
 /// Who may not write only asks questions, which are short.
 const QUESTION_BYTES_MAX: usize = 64 << 10;
+/// Its [`weight`]: many of them wait at a time.
+const QUESTION_WEIGHT_MAX: usize = 128 << 10;
 /// A long request that takes longer than this makes room for the next.
 const ROOM_TIME: Duration = Duration::from_secs(60);
 /// After SIGTERM, requests in flight may go on for this long.
@@ -363,7 +365,7 @@ async fn admit(
         }
         Err(_) => return Err(error(408, "The request body took too long")),
     };
-    if is_intricate(&body) {
+    if is_intricate(&body) || (bytes_max <= QUESTION_BYTES_MAX && weight(&body) > QUESTION_WEIGHT_MAX) {
         return Err(error(413, "The request has too many parts for its length"));
     }
     let content_type = head.headers.get(header::CONTENT_TYPE);
@@ -389,6 +391,11 @@ pub fn kib(bytes: usize) -> u32 {
 /// Each element, attribute and value takes more memory than its text: a request of nothing but the
 /// smallest of them would take fifty times its length. No CIB is like that.
 fn is_intricate(body: &[u8]) -> bool {
+    weight(body) > (2 << 20) + body.len() / 2 * 7
+}
+
+/// About the bytes that its parts take in memory.
+fn weight(body: &[u8]) -> usize {
     let (mut weight, mut in_text, mut escaped) = (0, false, false);
     for byte in body {
         weight += match (in_text, byte) {
@@ -402,7 +409,7 @@ fn is_intricate(body: &[u8]) -> bool {
         in_text ^= *byte == b'"' && !escaped;
         escaped = *byte == b'\\' && !escaped;
     }
-    weight > (2 << 20) + body.len() / 2 * 7
+    weight
 }
 
 /// The headers that every answer carries.

@@ -254,6 +254,12 @@ async fn no_request_fills_the_memory() {
         answers.push(answer.await.unwrap());
     }
     assert_eq!(answers, [200, 413, 200, 413, 200, 413]);
+    // Each wrong name is an error, and those of a task are kept.
+    let ids = |count| json!({"resource_or_tag_ids": vec!["x"; count], "strict": false});
+    let task =
+        |count| json!({"command_name": "resource.disable_simulate", "params": ids(count), "options": {}});
+    assert_eq!(post(&joe, &task(15_000).to_string()).await, 413);
+    assert_eq!(codes(&pcsd.run_command(&joe, "resource.disable_simulate", ids(3000)).await).len(), 100);
     assert!(peak(&pcsd) < 150, "{} MB", peak(&pcsd));
 }
 

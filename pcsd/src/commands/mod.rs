@@ -39,13 +39,20 @@ use serde_json::Value;
 use std::sync::{Arc, Mutex};
 use tokio::sync::OwnedMutexGuard;
 
+/// A command has failed with the first. Each takes a thousand times the memory of the word that has caused it.
+const ERRORS_MAX: usize = 100;
+
 /// Reports of a running command, readable while it runs.
 #[derive(Clone, Default)]
 pub struct Sink(Arc<Mutex<Vec<Report>>>, Arc<Mutex<Option<Arc<str>>>>);
 
 impl Sink {
     pub fn push(&self, report: Report) {
-        self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).push(report);
+        let mut reports = self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let is_full = || reports.iter().filter(|report| report.is_error()).count() >= ERRORS_MAX;
+        if !(report.is_error() && is_full()) {
+            reports.push(report);
+        }
     }
 
     /// The result as JSON text that is kept ready: sent as it is, instead of the command's value.
