@@ -84,6 +84,8 @@ async fn passwords_are_for_those_who_may_write() {
         ["NOT_AUTHORIZED"]
     );
     assert_eq!(pcsd.run_command(&ann, "rhapsody.core.request", change).await["task_finish_type"], "SUCCESS");
+    let note = rhapsody_api::core::Request::Note { user: "ann".into(), text: "a cleanup of all".into() };
+    assert!(core.state.lock().unwrap().asked.contains(&note));
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 //! Requests of the low-level tools (`cibadmin`, `crm_attribute`, ...) of users who are not root: the
 //! core speaks to root alone, so they come through here, where it is known who may what.
 
-use super::{Ctx, Done, cib, cluster};
+use super::{Ctx, Done, audit, cib, cluster};
 use crate::engine::EngineError;
 use crate::permissions::{Access, Permission};
 use rhapsody_api::core::{CoreError, Request, Response};
@@ -33,6 +33,21 @@ fn needs(request: &Request) -> Option<Permission> {
         | Request::Fence { .. }
         | Request::CleanFenceHistory { .. }
         | Request::ConfirmFenced { .. } => Permission::Write,
+        _ => return None,
+    })
+}
+
+/// For the journal, of what changes something beside the configuration. Without values: they may be secrets.
+fn deed(request: &Request) -> Option<String> {
+    let of = |name: &Option<String>| name.clone().unwrap_or_else(|| "all".to_owned());
+    Some(match request {
+        Request::Cleanup { resource, .. } => format!("a cleanup of {}", of(resource)),
+        Request::Refresh { resource, .. } => format!("a refresh of {}", of(resource)),
+        Request::SetAttribute { name, .. } => format!("a change of the attribute {name}"),
+        Request::SetTicket { ticket, .. } => format!("a change of the ticket {ticket}"),
+        Request::Fence { node, .. } => format!("a fence action on {node}"),
+        Request::CleanFenceHistory { node } => format!("a cleanup of the fencing history of {}", of(node)),
+        Request::ConfirmFenced { node } => format!("a confirmation that {node} is down"),
         _ => return None,
     })
 }
@@ -74,7 +89,13 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
         | Request::ConfirmFenced { .. } => cluster::check_acls(ctx).await?,
         _ => {}
     }
-    match ctx.app.engine.request(request, TIME).await {
+    let note =
+        deed(&request).map(|deed| audit::note(&ctx.app, &ctx.user, &deed, Access::Needs(Permission::Write)));
+    let answer = ctx.app.engine.request(request, TIME).await;
+    if let Some(note) = note {
+        note.write(answer.is_ok()).await;
+    }
+    match answer {
         Ok(response) => Ok(response),
         Err(EngineError::Core(error @ CoreError::Denied { .. })) => {
             Err(cluster::refused(ctx, &EngineError::Core(error)))
