@@ -218,6 +218,10 @@ async fn no_password_goes_to_another_certificate() {
     let text = refused["reports"][0]["message"]["message"].as_str().unwrap();
     let fingerprints =
         text.split_whitespace().filter(|word| word.len() == 64).collect::<std::collections::BTreeSet<_>>();
+    let dest = json!([{"addr": "127.0.0.1", "port": two.port}]);
+    let alias =
+        json!({"hosts": {"alias": {"username": "hacluster", "password": PASSWORD, "dest_list": dest}}});
+    assert_eq!(codes(&one.run_command(&token, "auth.auth_hosts", alias).await), ["HOST_CERTIFICATE_CHANGED"]);
     assert_eq!((fingerprints.len(), logins()), (2, before), "{text}");
     assert_eq!(auth(json!(["FORCE"])).await["task_finish_type"], "SUCCESS");
 }

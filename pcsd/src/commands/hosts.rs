@@ -30,7 +30,7 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
         .hosts
         .into_iter()
         .map(|(name, credentials)| {
-            let pin = known.get(&name).and_then(|host| host.cert_sha256.clone());
+            let pin = pin_of(&known, &name, &credentials);
             let task = tokio::spawn(log_in(name.clone(), credentials, pin, time));
             (name, task)
         })
@@ -56,6 +56,16 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
     }
     spread(ctx, file).await;
     Ok(())
+}
+
+/// The certificate that this host has shown before, be it under another name at the same address.
+fn pin_of(known: &BTreeMap<String, Host>, name: &str, credentials: &Credentials) -> Option<String> {
+    let asked = Host { dest_list: credentials.dest_list.clone(), token: String::new(), cert_sha256: None };
+    let asked = asked.destinations(name);
+    let is_same = |(other, host): &(&String, &Host)| {
+        other.eq_ignore_ascii_case(name) || host.destinations(other).iter().any(|at| asked.contains(at))
+    };
+    known.get(name).or_else(|| Some(known.iter().find(is_same)?.1))?.cert_sha256.clone()
 }
 
 fn add(ctx: &Ctx, added: BTreeMap<String, Host>) -> Result<HostsFile, Stop> {
