@@ -123,6 +123,8 @@ pub enum Bug {
     RefreshesTheTarget,
     /// A node that has booted makes a quorum with those whom `last_man_standing` has given up.
     ForgetsTheLastMan,
+    /// A node whose lives are numbered from further back stays in one that the others take for past.
+    StaysInThePast,
 }
 
 impl Bug {

@@ -146,6 +146,8 @@ pub enum Exit {
     Detached,
     /// Start again at once as a new incarnation, resources untouched.
     Restart { reason: String },
+    /// Likewise, with an incarnation above this one, which the others know of this node.
+    Outlive(crate::Incarnation),
 }
 
 /// A configuration as it is on disk.

@@ -27,6 +27,8 @@ pub struct Machine {
     pub tended: Vec<BTreeMap<String, Tended>>,
     /// Counts node processes.
     pub life: u64,
+    /// Of the last one, as a file says: the next is above it, and no earlier than the clock.
+    pub incarnation: u64,
     /// The operator wants the cluster to run here.
     pub enabled: bool,
     pub disk: Disk,
@@ -149,6 +151,7 @@ impl Machine {
             dies_after: None,
             tended: Vec::new(),
             life: 0,
+            incarnation: 0,
             enabled: true,
             disk: Disk { stored: Some(document), ..Disk::default() },
             speaks: SPEAKS,

@@ -497,6 +497,10 @@ impl Shell {
                 self.end(Some(true));
                 Some(0)
             }
+            Exit::Outlive(life) => {
+                self.executor.remember(format!("{OWN}incarnation"), Some(life.to_string()));
+                self.exit(Exit::Restart { reason: "the others know a later life of this node".to_owned() })
+            }
             Exit::Restart { reason } => {
                 log::warning(format!("the node process starts again: {reason}"));
                 self.end(None);

@@ -61,6 +61,9 @@ pub struct Beacon {
     /// It is in no view, and nothing of the cluster's runs there.
     #[serde(rename = "e", default, skip_serializing_if = "format::is_default")]
     pub empty: bool,
+    /// Nodes that beat in an earlier life than it knows of them, with that later one.
+    #[serde(rename = "o", default, skip_serializing_if = "format::is_default")]
+    pub later_lives: BTreeMap<NodeId, Incarnation>,
 }
 
 /// One row of the matrix: a node and whom it hears.
@@ -79,6 +82,8 @@ pub struct Connectivity {
     pub last_heard: BTreeMap<NodeId, u64>,
     /// When each peer last showed that it had heard another beat of this node; with few peers only.
     pub last_echo: BTreeMap<NodeId, u64>,
+    /// Peers whose last beat was of an earlier life than has been heard, with that later one.
+    pub later_lives: BTreeMap<NodeId, Incarnation>,
     /// The longest time this machine did not run since the last report; 0 if it was on time.
     pub late_ms: u64,
 }
@@ -103,6 +108,8 @@ pub struct Heartbeat {
     dirty: bool,
     /// Rows of others, with the number of the beat that they came from and when they changed here.
     rows: BTreeMap<NodeId, HeardRow>,
+    /// See [`Connectivity::later_lives`].
+    later_lives: BTreeMap<NodeId, Incarnation>,
 }
 
 #[derive(Debug, Default)]
@@ -169,6 +176,7 @@ impl Heartbeat {
             reported: None,
             dirty: true,
             rows: BTreeMap::new(),
+            later_lives: BTreeMap::new(),
         }
     }
 
@@ -186,6 +194,7 @@ impl Heartbeat {
         let listed = |id: &NodeId| corosync.nodes.iter().any(|peer| peer.id == *id);
         self.peers.retain(|id, _| listed(id));
         self.rows.retain(|id, _| listed(id));
+        self.later_lives.retain(|id, _| listed(id));
         Arc::make_mut(&mut self.own).hears.retain(listed);
         for peer in corosync.nodes.iter().filter(|peer| peer.id != self.id) {
             self.peers.entry(peer.id).or_default();
@@ -215,7 +224,12 @@ impl Heartbeat {
         }
         self.notice_time(now_ms);
         let known = self.rows.get(&from).map_or(0, |r| r.row.beacon.incarnation);
-        if beat.row.beacon.incarnation < known {
+        let is_past = beat.row.beacon.incarnation < known;
+        let was = if is_past { self.later_lives.insert(from, known) } else { self.later_lives.remove(&from) };
+        if was.is_some() != is_past {
+            (self.reported, self.dirty) = (None, true);
+        }
+        if is_past {
             return;
         }
         self.learn(now_ms, from, beat.sequence, &beat.row);
@@ -317,7 +331,7 @@ impl Heartbeat {
         self.reported = Some(rows.clone());
         let last_heard = self.peers.iter().filter_map(|(id, p)| p.last_heard.map(|at| (*id, at))).collect();
         let last_echo = self.peers.iter().filter_map(|(id, p)| Some((*id, p.echo?.1))).collect();
-        Some(Connectivity { rows, last_heard, last_echo, late_ms })
+        Some(Connectivity { rows, last_heard, last_echo, later_lives: self.later_lives.clone(), late_ms })
     }
 
     fn learn(&mut self, now_ms: u64, id: NodeId, sequence: u64, row: &Arc<Row>) {

@@ -10,6 +10,7 @@ pub mod corosync_conf;
 pub mod exchange;
 pub mod install;
 mod leaving;
+mod lives;
 mod proposal;
 mod target;
 mod versions;
@@ -161,6 +162,7 @@ impl Node {
             counted: self.membership.quorate_since > 0,
             speaks: self.config.speaks,
             empty: self.is_empty(),
+            later_lives: self.later_lives(),
         }
     }
 
@@ -179,6 +181,7 @@ impl Node {
             self.membership.matrix_changed = self.now.mono_ms;
         }
         self.net = net;
+        self.outlive_what_is_known();
         self.notice_foreigners();
         self.target_changes();
         let heard = self.heard();

@@ -112,11 +112,12 @@ impl World {
             return;
         }
         machine.life += 1;
+        machine.incarnation = machine.incarnation.max(self.now) + 1;
         self.checks.spared.remove(&m);
         let config = Config {
             id: machine.id,
             cluster_name: "sim".to_owned(),
-            incarnation: self.now + 1,
+            incarnation: machine.incarnation,
             corosync: machine.corosync.clone(),
             version: "sim".to_owned(),
             have_watchdog: false,

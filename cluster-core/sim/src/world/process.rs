@@ -238,6 +238,10 @@ impl World {
                 let (boot, upgrade) = (self.machines[m].boot, self.rng.between(200, 8000));
                 self.after(upgrade, Event::StartProcess { m, boot });
             }
+            Output::Exit(Exit::Outlive(life)) => {
+                self.machines[m].incarnation = life;
+                self.output(m, Output::Exit(Exit::Restart { reason: "a later life is known".to_owned() }));
+            }
             Output::Exit(Exit::Restart { reason }) => {
                 self.say(m, || format!("restarts itself: {reason}"));
                 self.kill_process(m, false);

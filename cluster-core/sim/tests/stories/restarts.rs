@@ -129,3 +129,25 @@ fn who_has_booted_makes_no_quorum_with_those_whom_the_last_man_gave_up() {
     }
     hold(world, Bug::ForgetsTheLastMan);
 }
+
+#[test]
+fn a_machine_that_numbers_its_lives_from_further_back_joins() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, fencing: seed.is_multiple_of(2), ..quiet(seed, 3) };
+        plan.act(6000, "a start with a clock that is ahead", |world| {
+            world.machines[2].incarnation = 3_600_000;
+            restart(world, 2);
+        });
+        plan.act(10_000, "it is installed anew", |world| {
+            world.power_off(2, "crash");
+            world.machines[2].incarnation = 0;
+            world.after(6000, Event::Boot { m: 2 });
+        });
+        // Then that life is known from the status alone.
+        for m in 0..seed as usize % 3 {
+            plan.act(13_000 + 1500 * m as u64, "restart", move |world| restart(world, m));
+        }
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::StaysInThePast);
+}
