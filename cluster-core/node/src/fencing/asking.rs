@@ -24,12 +24,15 @@ impl Node {
         let target = self.id_of(&act.target);
         let device = devices::device(cib, &step.device, self.wall_s())?;
         let own_first = step.word == Word::On && device.unfences;
+        // A node that stood still would do it between the two `off` with which the others fence it.
+        let not_itself =
+            step.courtesy || (step.word == Word::On && !device.unfences && act.course.takes_several());
         view.members
             .keys()
             .copied()
             .filter(|id| act.course.may_ask(&step.device, *id))
             .filter(|id| !bans::is_banned(cib, &step.device, &self.name(*id), self.wall_s()))
-            .filter(|id| !(step.courtesy && Some(*id) == target))
+            .filter(|id| !(not_itself && Some(*id) == target))
             .filter(|id| *id == self.me() || !self.has_bug(Bug::OnlyTheCoordinatorActs))
             .min_by_key(|id| {
                 let own = Some(*id) == target;
