@@ -248,3 +248,22 @@ async fn who_was_started_since_is_not_stopped() {
     assert!(tokio::time::timeout(std::time::Duration::from_secs(2), stopping).await.is_err());
     assert!(was_asked());
 }
+
+#[tokio::test]
+async fn a_start_does_not_overtake_a_stop() {
+    // This core stays, and does not show that it leaves.
+    let (pcsd, core, token) = with_core("overtake").await;
+    let was_asked = || core.state.lock().unwrap().asked.iter().any(|asked| matches!(asked, Request::Stop));
+    let starting = async {
+        while !was_asked() {
+            tokio::task::yield_now().await;
+        }
+        pcsd.post(&token, "/remote/cluster_start", &[]).await
+    };
+    tokio::select! {
+        answer = pcsd.post(&token, "/remote/cluster_stop", &[]) => panic!("the stop has ended: {answer:?}"),
+        early = tokio::time::timeout(std::time::Duration::from_secs(2), starting) => {
+            assert!(early.is_err() && was_asked(), "{early:?}");
+        }
+    }
+}

@@ -39,6 +39,9 @@ pub struct Embedded {
     without_version: AtomicBool,
     /// For streams of events, which have connections of their own.
     streams: tokio::sync::Semaphore,
+    /// Stops share it, a start has it alone: one that finds a core which has not heard of its stop yet would
+    /// take it for started.
+    turn: tokio::sync::RwLock<()>,
 }
 
 impl Embedded {
@@ -51,6 +54,7 @@ impl Embedded {
             checked: tokio::sync::Mutex::new((0, Ok(None))),
             without_version: AtomicBool::new(false),
             streams: tokio::sync::Semaphore::new(STREAMS_MAX),
+            turn: tokio::sync::RwLock::default(),
         }
     }
 
@@ -256,6 +260,7 @@ impl Engine for Embedded {
 
     fn start(&self) -> Pending<'_, ()> {
         Box::pin(async move {
+            let _turn = self.turn.write().await;
             // Whoever asked hears why it failed; it is not tried again behind his back.
             let started = self.try_start().await;
             if started.is_err() {
@@ -270,6 +275,7 @@ impl Engine for Embedded {
 
     fn stop(&self) -> Pending<'_, ()> {
         Box::pin(async move {
+            let _turn = self.turn.read().await;
             self.core.stopping();
             // Also one that systemd is about to start again after a crash.
             if let Some(unit) = self.core.unit() {
