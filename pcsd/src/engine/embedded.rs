@@ -121,7 +121,11 @@ impl Embedded {
         let unit = self.core.unit().filter(|_| !self.core.is_running());
         if let Some(unit) = unit {
             self.core.check_set_up().map_err(failed)?;
-            unit.start().await.map_err(EngineError::Failed)?;
+            if let Err(error) = unit.start().await {
+                // systemctl only says where to look.
+                let why = if error.contains("journalctl") { unit.why_ended().await } else { None };
+                return Err(EngineError::Failed(why.unwrap_or(error)));
+            }
         } else {
             let core = self.core.clone();
             tokio::task::spawn_blocking(move || core.start())
