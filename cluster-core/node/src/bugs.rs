@@ -119,12 +119,12 @@ pub enum Bug {
     WatchesWithTheNew,
     /// One of a pair that notices the split late, or has to try again, fences when the other does.
     StrikesOutOfTurn,
-    /// A refresh erases the history on the target of a migration that is under way.
-    RefreshesTheTarget,
     /// A node that has booted makes a quorum with those whom `last_man_standing` has given up.
     ForgetsTheLastMan,
     /// A node whose lives are numbered from further back stays in one that the others take for past.
     StaysInThePast,
+    /// Between the halves of a migration a refresh erases what is known of the target, and monitors are started.
+    WatchesBothHalves,
 }
 
 impl Bug {

@@ -184,6 +184,13 @@ impl Node {
             self.runner_do(|r| r.confirm(id));
             return;
         }
+        let watched =
+            action.resource.as_ref().filter(|_| action.task == "monitor" && action.interval_ms() > 0);
+        if watched.is_some_and(|resource| self.is_between_halves(node, &resource.id)) {
+            // As when it was unmanaged meanwhile: a monitor would find a failure at both ends.
+            self.runner_do(|r| r.confirm(id));
+            return;
+        }
         let incarnation = self.view().and_then(|v| v.members.get(&node).copied());
         let (Some(incarnation), Some(resource)) = (incarnation, action.resource.clone()) else {
             self.runner_do(|r| r.fail(id));

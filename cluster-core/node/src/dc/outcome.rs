@@ -147,6 +147,14 @@ impl Node {
             self.abort_transition(&format!("{} ended on {}", record.key, self.name(outcome.node)));
         } else {
             self.touch_plan();
+            // While its target was not probed a migration has told the scheduler nothing.
+            let mut nodes = self.replica.status.parts.keys();
+            if record.task == "monitor"
+                && record.interval_ms == 0
+                && nodes.any(|node| self.is_between_halves(*node, &outcome.resource.id))
+            {
+                self.plan_again();
+            }
             // The history of what was deleted goes with the next plan, if this one has not seen to it.
             if record.task == "stop"
                 && !crate::cleanup::is_configured(&self.replica.held.cib, &outcome.resource.id)

@@ -136,7 +136,16 @@ impl Node {
             part.member
                 && to.is_some_and(|to| to.is_pending() || (!to.has_failed() && remembers(*id) && arrives()))
         };
-        !self.has_bug(Bug::RefreshesTheTarget) && parts.iter().any(comes)
+        !self.has_bug(Bug::WatchesBothHalves) && parts.iter().any(comes)
+    }
+
+    /// It has left this node, or is on its way to it, and nothing was done with it there since.
+    pub(crate) fn is_between_halves(&self, node: NodeId, resource: &str) -> bool {
+        let part = self.replica.status.parts.get(&node).filter(|_| !self.has_bug(Bug::WatchesBothHalves));
+        part.is_some_and(|part| {
+            let to = part.resources.get(resource).and_then(|history| history.departure());
+            part.arrives_from(resource).is_some() || to.is_some_and(|to| !to.has_failed())
+        })
     }
 
     fn say_arriving(&mut self, resource: &str, source: Option<String>) {

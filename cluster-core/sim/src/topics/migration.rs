@@ -69,6 +69,11 @@ pub fn give_another_value(cib: &mut Cib) {
     }
 }
 
+pub fn manage(cib: &mut Cib, value: &str) {
+    let meta = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some("guest-a"));
+    meta.into_iter().for_each(|meta| nvpair::set(cib, meta, "is-managed", value));
+}
+
 // ---- what the agent does
 
 fn target(world: &World, operation: &Operation) -> Option<usize> {

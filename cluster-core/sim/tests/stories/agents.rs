@@ -233,7 +233,22 @@ fn what_is_refreshed_while_it_migrates_does_not_fail() {
         let report = run(seed, plan, true);
         must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
     }
-    hold(world, Bug::RefreshesTheTarget);
+    hold(world, Bug::WatchesBothHalves);
+}
+
+#[test]
+fn what_is_unmanaged_while_it_migrates_does_not_fail() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        migration::add_guest(&mut plan);
+        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
+        for (at, value) in [(8030 + 5 * seed, "false"), (10_500, "true")] {
+            plan.act(at, "manage", move |world| drop(world.change(1, |cib| migration::manage(cib, value))));
+        }
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
+    }
+    hold(world, Bug::WatchesBothHalves);
 }
 
 #[test]
