@@ -125,6 +125,8 @@ pub enum Bug {
     StaysInThePast,
     /// Between the halves of a migration a refresh erases what is known of the target, and monitors are started.
     WatchesBothHalves,
+    /// A coordinator that hands over does not know any more which change it has taken back.
+    ForgetsWhatItTookBack,
 }
 
 impl Bug {

@@ -22,8 +22,6 @@ pub(crate) struct Changes {
     /// of a large one: these are two steps of the node.
     checked: Option<Cib>,
     preparing: Option<Preparing>,
-    /// The last one, if it was taken back.
-    pub withdrawn: Option<Stamp>,
 }
 
 /// A change that somebody wants.
@@ -188,8 +186,8 @@ impl Node {
         self.replica.staged = Some(next);
         let since = self.now.mono_ms;
         let force = wanted.force || !self.quorate();
+        self.replica.taken_back = None;
         if let Some(dc) = &mut self.dc {
-            dc.changes.withdrawn = None;
             dc.changes.preparing = Some(Preparing {
                 stamp: stamp.clone(),
                 origin: wanted.origin,
@@ -321,7 +319,9 @@ impl Node {
             self.next_change();
         } else if all_that_can || hopeless {
             let Some(p) = dc.changes.preparing.take() else { return };
-            dc.changes.withdrawn = Some(p.stamp.clone()).filter(|_| !p.committed);
+            if !p.committed {
+                self.replica.taken_back = Some(p.stamp.clone());
+            }
             // The disks of the others may only not have been heard of yet.
             let at_fault = |id: &NodeId| match p.refused.is_empty() {
                 true => !p.stored.contains(id),

@@ -53,7 +53,11 @@ impl Node {
             lineage: newest.lineage.clone(),
             xml: known.is_none_or(|k| *k != newest.stamp).then(|| newest.cib.to_xml()),
             at_rest,
-            withdrawn: self.dc.as_ref().and_then(|dc| dc.changes.withdrawn.clone()),
+            withdrawn: self
+                .replica
+                .taken_back
+                .clone()
+                .filter(|_| self.dc.is_some() || !self.has_bug(Bug::ForgetsWhatItTookBack)),
             part,
             others,
             shutting_down: self.local.part.attributes.contains_key("shutdown"),

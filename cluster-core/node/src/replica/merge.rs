@@ -58,11 +58,11 @@ pub fn winner(rule: Rule, states: &BTreeMap<NodeId, FlushState>) -> Option<NodeI
     heir.or(Some(first))
 }
 
-/// It has missed that its change was taken back, and no later view has put that in force.
+/// It has missed that its change was taken back, and no later quorate view has put that in force.
 fn is_withdrawn(state: &FlushState, states: &BTreeMap<NodeId, FlushState>) -> bool {
     let stamp = &state.stamp;
     let takes_back = |s: &FlushState| s.withdrawn.as_ref() == Some(stamp) && s.stamp != *stamp;
-    state.last_view.max(state.beside.since) <= stamp.made_in && states.values().any(takes_back)
+    state.beside.since <= stamp.made_in && states.values().any(takes_back)
 }
 
 /// Members that have lost something: their disks say so, or they have nothing although the others

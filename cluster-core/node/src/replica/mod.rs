@@ -29,6 +29,8 @@ pub(crate) struct Replica {
     /// num_updates.
     pub updates: u64,
     pub disk: Disk,
+    /// The last change that this node has ordered, if it took that back. Who has missed that may come many views later.
+    pub taken_back: Option<config::Stamp>,
 }
 
 impl Replica {
@@ -50,6 +52,7 @@ impl Replica {
             status: Status::default(),
             updates: 0,
             disk: Disk::default(),
+            taken_back: None,
         }
     }
 }

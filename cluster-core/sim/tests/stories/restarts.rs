@@ -151,3 +151,20 @@ fn a_machine_that_numbers_its_lives_from_further_back_joins() {
     }
     hold(world, Bug::StaysInThePast);
 }
+
+#[test]
+fn a_refused_change_stays_refused_where_the_next_view_is_missed_too() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, fencing: false, ..quiet(seed, 3) };
+        plan.act(8000, "a change that the coordinator's disk refuses", |world| {
+            let Some(dc) = world.coordinator() else { return };
+            world.machines[dc].disk.refuses_until = 10_000;
+            let marker = world.change(dc, |_| {});
+            world.checks.gone.extend(marker);
+            world.later(1, move |world| world.isolate((dc + 1) % 3));
+        });
+        plan.act(12_000, "heal", |world| world.network.heal());
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::ForgetsWhatItTookBack);
+}
