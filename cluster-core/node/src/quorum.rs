@@ -21,6 +21,9 @@ pub struct Memory {
     pub latest: ViewId,
     /// Its members: only they can hold the tie breaker.
     pub last_quorate: BTreeSet<NodeId>,
+    /// Later views that this node has promised and not seen, with their tie breakers: others may have installed them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unseen: Vec<(ViewId, NodeId)>,
     /// Who was in a view with this node, or with one that was, in this boot.
     pub met: BTreeSet<NodeId>,
     /// last_man_standing: whose votes still count; empty: everybody's. A number would not do: of four
@@ -128,7 +131,8 @@ impl Count {
         let tie = options.auto_tie_breaker
             && !two_node
             && here * 2 == voters
-            && tie_breaker(options, memory).is_some_and(|node| members.contains(&node));
+            && tie_breaker(options, &memory.last_quorate).is_some_and(|node| members.contains(&node))
+            && memory.unseen.iter().all(|(_, node)| members.contains(node));
         let quorum = if two_node {
             1
         } else if tie {
@@ -165,12 +169,25 @@ fn waits(config: &Config) -> bool {
 
 /// The node that decides an even split: of the last quorate view, as votequorum does, so that two
 /// halves that never met do not both go on.
-fn tie_breaker(options: &QuorumConfig, memory: &Memory) -> Option<NodeId> {
+fn tie_breaker(options: &QuorumConfig, last_quorate: &BTreeSet<NodeId>) -> Option<NodeId> {
     match &options.auto_tie_breaker_node {
-        TieBreaker::Lowest => memory.last_quorate.first().copied(),
-        TieBreaker::Highest => memory.last_quorate.last().copied(),
-        TieBreaker::List(list) => list.iter().copied().find(|n| memory.last_quorate.contains(n)),
+        TieBreaker::Lowest => last_quorate.first().copied(),
+        TieBreaker::Highest => last_quorate.last().copied(),
+        TieBreaker::List(list) => list.iter().copied().find(|n| last_quorate.contains(n)),
     }
+}
+
+/// What to remember when a view of these members is promised; `None`: the same as before.
+pub fn promise(config: &Config, memory: &Memory, view: ViewId, members: &BTreeSet<NodeId>) -> Option<Memory> {
+    let options = &config.corosync.quorum;
+    let node = tie_breaker(options, members).filter(|_| options.auto_tie_breaker)?;
+    if tie_breaker(options, &memory.last_quorate) == Some(node) || !judge(config, memory, members).quorate {
+        return None;
+    }
+    let mut next = memory.clone();
+    next.unseen.retain(|(_, other)| *other != node);
+    next.unseen.push((view, node));
+    Some(next)
 }
 
 /// What members that form a view know together; `last`: the view that each comes from. They will
@@ -185,6 +202,7 @@ pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosyn
             memory.corosync == corosync && memory.latest != ViewId::default() && memory.before.is_empty();
         all.waited |= memory.waited;
         all.met.extend(&memory.met);
+        all.unseen.extend(&memory.unseen);
         // Of different orders the later view's counts.
         if last >= last_order {
             (last_order, all.ordered) = (last, memory.ordered);
@@ -198,6 +216,9 @@ pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosyn
         all.corosync = all.corosync.max(memory.corosync);
         before.extend(memory.before.iter().map(|old| (old.version, old)));
     }
+    all.unseen.retain(|(view, _)| *view > all.latest);
+    all.unseen.sort_by_key(|(view, node)| (*node, std::cmp::Reverse(*view)));
+    all.unseen.dedup_by_key(|(_, node)| *node);
     if !is_counted_by {
         all.before = before.into_values().cloned().collect();
     }
@@ -222,6 +243,7 @@ pub fn remember(
     if verdict.quorate {
         next.latest = view;
         next.last_quorate.clone_from(members);
+        next.unseen.clear();
         next.corosync = corosync;
         next.before.clear();
         if !next.standing.is_empty() {

@@ -169,6 +169,11 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (1006116, 19, "a node that was given up and one that had booted were a quorum beside the last man"),
         (1002115, 19, "a stop and a probe had failed, and the next probe did not ask for the old address"),
         (380, 19, "a node that had stood still switched itself on between the two switches that fenced it"),
+        (
+            1102909,
+            19,
+            "the tie breaker went over to another node in a view that one of its two members never saw",
+        ),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {

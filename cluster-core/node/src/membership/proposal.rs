@@ -3,7 +3,7 @@
 use super::view::ViewId;
 use super::{Members, Phase};
 use crate::wire::{FlushState, Message, Proposal};
-use crate::{Bug, Node, NodeId};
+use crate::{Bug, Node, NodeId, quorum};
 use std::collections::BTreeMap;
 
 impl Node {
@@ -56,6 +56,11 @@ impl Node {
         let mut state = Box::new(self.flush_state(view, Some(&config)));
         let shown = Box::new(state.shown(self.me()));
         state.shorten(&known, self.me());
+        if let Some(next) = quorum::promise(&self.config, &self.quorum, view, &members.into_keys().collect())
+        {
+            self.quorum = next;
+            self.remember_boot();
+        }
         self.send(from, &Message::Flush { view, state });
         let deadline = self.now.mono_ms + self.config.corosync.token_ms;
         self.membership.phase = Phase::Flushed { view, proposer: from, deadline, shown };
