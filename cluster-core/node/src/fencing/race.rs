@@ -88,6 +88,10 @@ impl Node {
         let echo = self.net.last_echo.get(&rival).map(|at| at + interval_ms(token_ms));
         match self.net.last_heard.get(&rival).copied().zip(echo) {
             Some((heard, echo)) => heard.min(echo) + suspect_after_ms(token_ms),
+            // This process has begun since: the other has its first turns alone, be it in the same plight.
+            None if self.quorum.met.contains(&rival) => {
+                self.membership.installed_at + self.race_unit_ms() * if self.me() < rival { 4 } else { 8 }
+            }
             None => self.membership.installed_at,
         }
     }

@@ -39,6 +39,23 @@ fn one_survives_also_where_the_link_fails_by_halves_or_the_device_is_busy() {
     (SEEDS + 1..=200).for_each(|seed| world(seed, None).unwrap());
 }
 
+#[test]
+fn one_survives_also_where_a_process_crashes_in_the_split() {
+    for seed in 1..=120 {
+        let mut plan = quiet(seed, 2, Rack::one(|device| device.slow_ms = 500), None);
+        for name in ["one", "two", "three"] {
+            plan.add_resource(name, ("priority", "0"), ["n1", "n2"][seed as usize % 2]);
+        }
+        cut_off(&mut plan, 8000, 16_000);
+        for m in [&[0][..], &[1], &[0, 1]][seed as usize % 3] {
+            plan.act(8000 + seed * 17, "restart", |world| restart(world, *m));
+        }
+        let report = run(seed, plan, true);
+        // A new process does not know that the last one has fenced, and does it again.
+        must(&report, fenced(&report).windows(2).all(|two| two[0] == two[1]), "one survives").unwrap();
+    }
+}
+
 /// Operators work on both halves. Only the one that goes on may tell them that it is done.
 #[test]
 fn what_a_pair_acknowledges_no_fencing_takes_away() {
