@@ -155,6 +155,10 @@ impl Node {
             {
                 self.plan_again();
             }
+            // The plan that stops the source of a migration has no reload for its target.
+            if record.task == "stop" && self.has_migrated_from(outcome.node, &outcome.resource.id) {
+                self.plan_again();
+            }
             // The history of what was deleted goes with the next plan, if this one has not seen to it.
             if record.task == "stop"
                 && !crate::cleanup::is_configured(&self.replica.held.cib, &outcome.resource.id)

@@ -148,6 +148,12 @@ impl Node {
         })
     }
 
+    /// At any time that the history of this node knows of.
+    pub(crate) fn has_migrated_from(&self, node: NodeId, resource: &str) -> bool {
+        let history = self.replica.status.parts.get(&node).and_then(|part| part.resources.get(resource));
+        history.is_some_and(|history| history.ops.contains_key(TO))
+    }
+
     fn say_arriving(&mut self, resource: &str, source: Option<String>) {
         let name = format!("{ARRIVING}{resource}");
         self.set_local_attribute(&name, source.as_deref());

@@ -60,12 +60,12 @@ pub fn prefer(cib: &mut Cib, m: usize) {
     }
 }
 
-/// Asked for by another one, it is not found.
-pub fn give_another_value(cib: &mut Cib) {
+/// Asked for by another `value`, it is not found.
+pub fn give_another(cib: &mut Cib, parameter: &str) {
     let guest = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(GUEST));
     if let Some(guest) = guest {
         let block = nvpair::new_block(cib, guest, "instance_attributes", "guest-i");
-        nvpair::set(cib, block, "value", "another");
+        nvpair::set(cib, block, parameter, "another");
     }
 }
 

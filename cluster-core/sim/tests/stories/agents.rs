@@ -212,7 +212,11 @@ fn what_is_changed_while_it_migrates_does_not_fail() {
         let mut plan = quiet(seed, 3, Rack::default(), bug);
         migration::add_guest(&mut plan);
         plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
-        plan.act(8030 + 5 * seed, "update", |world| drop(world.change(1, migration::give_another_value)));
+        plan.reloads = true;
+        let parameter = ["value", "reloadable"][seed as usize % 2];
+        plan.act(8030 + 5 * seed, "update", move |world| {
+            drop(world.change(1, |cib| migration::give_another(cib, parameter)))
+        });
         let report = run(seed, plan, true);
         must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
     }
