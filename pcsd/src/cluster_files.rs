@@ -176,7 +176,8 @@ pub fn remove_all(app: &App) -> anyhow::Result<()> {
             remove_tree(&entry.path())?;
         }
     }
-    Ok(())
+    // What the core keeps for its next start, as tickets, would count in the next cluster.
+    remove_tree(&app.paths.run().join("executor"))
 }
 
 fn entries_of(folder: &Path) -> anyhow::Result<Vec<std::fs::DirEntry>> {

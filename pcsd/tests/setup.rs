@@ -65,8 +65,11 @@ async fn three_hosts_become_a_cluster_once() {
         assert!(read(host, "var/lib/rhapsody/enabled").is_none(), "not asked for this time");
     }
 
+    let kept = hosts[0].root.join("run/rhapsody/executor/remember");
+    std::fs::create_dir_all(&kept).unwrap();
     let answer =
         hosts[1].run_command(&hosts[1].token().await, "rhapsody.cluster.destroy", json!({"all": true})).await;
+    assert!(!kept.exists());
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");
     for host in &hosts {
         assert!([CONF, KEYS[0], KEYS[1]].iter().all(|path| read(host, path).is_none()));
