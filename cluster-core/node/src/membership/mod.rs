@@ -409,7 +409,7 @@ impl Node {
             && !part.away
         {
             part.expected = false;
-            part.attributes.clear();
+            part.forget_attributes();
         }
         if self.is_member(from) {
             let text = format!("{} left", self.name(from));

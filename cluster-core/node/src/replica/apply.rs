@@ -114,7 +114,7 @@ impl Node {
             Entry::Left { node, incarnation } => {
                 let part = self.replica.status.parts.entry(*node).or_default();
                 if part.incarnation <= *incarnation {
-                    part.change(touched, |part| part.attributes.clear());
+                    part.change(touched, |part| part.forget_attributes());
                     (part.expected, part.away) = (false, false);
                 }
             }

@@ -162,6 +162,11 @@ impl Node {
 }
 
 impl Part {
+    /// It has left in order. What has arrived there in maintenance was not stopped.
+    pub(crate) fn forget_attributes(&mut self) {
+        self.attributes.retain(|name, _| name.starts_with(ARRIVING));
+    }
+
     pub(crate) fn arrives_from(&self, resource: &str) -> Option<&str> {
         let mut own = self.attributes.iter().take_while(|(name, _)| name.as_str() < "$");
         own.find(|(name, _)| name.strip_prefix(ARRIVING) == Some(resource)).map(|(_, source)| source.as_str())
@@ -213,7 +218,9 @@ impl<'a> Halves<'a> {
         }
         let Some(source) = arrives_from else { return shown };
         let ops = &mut shown.to_mut().ops;
-        if let Some(to) = self.departure(resource, source, node) {
+        // The scheduler looks for no half on a node that has left.
+        let has_left = !(part.member || part.away || part.expected);
+        if let Some(to) = self.departure(resource, source, node).filter(|_| !has_left) {
             // All that is known here is from before, whatever the two clocks say.
             ops.values_mut().for_each(|op| no_later_than(op, to.last_rc_change));
         } else {

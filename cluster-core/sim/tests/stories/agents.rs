@@ -256,6 +256,21 @@ fn what_is_unmanaged_while_it_migrates_does_not_fail() {
 }
 
 #[test]
+fn what_has_arrived_at_a_node_that_leaves_in_maintenance_starts_nowhere_else() {
+    for seed in 1..=SEEDS {
+        let mut plan = quiet(seed, 3, Rack::default(), None);
+        migration::add_guest(&mut plan);
+        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
+        plan.act(8030 + 5 * seed, "maintenance", |world| {
+            world.change(0, |cib| attribute(cib, 1, "maintenance", true));
+        });
+        plan.act(10_500, "stop", |world| _ = world.request(1, Request::Stop));
+        plan.act(18_000, "start", |world| rhapsody_sim::faults::start_again(world, 1));
+        kept(&run(seed, plan, true)).unwrap();
+    }
+}
+
+#[test]
 fn without_quorum_each_policy_does_what_it_says() {
     for (policy, want) in
         [("stop", [1, 1, 0]), ("demote", [1, 0, 0]), ("freeze", [0, 0, 0]), ("ignore", [0, 0, 1])]
