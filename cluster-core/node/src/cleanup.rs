@@ -4,7 +4,7 @@ use crate::replica::entry::Entry;
 use crate::requests::Origin;
 use crate::{Cib, Node, NodeId};
 use rhapsody_api::core::{CoreError, Response};
-use rhapsody_cib::Element;
+use rhapsody_cib::{Element, boolean, nvpair};
 use std::collections::BTreeSet;
 
 /// What is to be forgotten.
@@ -96,6 +96,20 @@ pub(crate) fn is_configured(cib: &Cib, history: &str) -> bool {
     // Most are found without a list of all.
     let mut top = cib.resources().into_iter().flat_map(|all| cib.children_named(all, "primitive"));
     top.any(|e| cib.attr(e, "id") == Some(history)) || Meant::all(cib).takes(history)
+}
+
+/// Whether a plan would look for this instance of a unique clone (`web:3`).
+pub(crate) fn has_instance(cib: &Cib, history: &str) -> bool {
+    let Some((id, number)) = history.split_once(':') else { return true };
+    let mut clones = cib.resources().into_iter().flat_map(|all| cib.children(all));
+    let clone = clones.find(|e| cib.descendants(*e).any(|inner| cib.attr(inner, "id") == Some(id)));
+    let meta = |name| nvpair::value(cib, clone?, "meta_attributes", name);
+    let count = |name| meta(name)?.parse::<usize>().ok();
+    let is_unique =
+        meta("globally-unique").and_then(boolean::parse).unwrap_or(count("clone-node-max") > Some(1));
+    let most =
+        count("clone-max").unwrap_or_else(|| cib.nodes().map_or(0, |nodes| cib.children(nodes).count()));
+    is_unique && number.parse().is_ok_and(|number: usize| number < most)
 }
 
 /// The histories that the name of a resource stands for.

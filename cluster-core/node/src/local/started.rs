@@ -173,10 +173,12 @@ impl Node {
             local.queues.contains_key(id) || local.running.values().any(|job| job.intent.resource.id == id)
         };
         let local = &self.local;
-        let unknown = local.started.iter().filter(|(id, _)| {
+        let unknown = local.started.iter().filter(|(id, started)| {
+            let cib = &self.replica.held.cib;
+            let is_surplus = || !started.instance.is_empty() && !crate::cleanup::has_instance(cib, id);
             !local.part.resources.contains_key(*id)
                 && !busy(local, id)
-                && !crate::cleanup::is_configured(&self.replica.held.cib, id)
+                && (!crate::cleanup::is_configured(cib, id) || is_surplus())
         });
         let unknown: Vec<ActionResource> = unknown.map(|(_, started)| started.resource.clone()).collect();
         for resource in unknown {

@@ -282,3 +282,19 @@ fn the_password_that_an_agent_tells_is_in_no_history() {
     }));
     assert_eq!(one.history("a_last_0").unwrap()["exit-reason"], "cannot log in with ****");
 }
+
+#[test]
+fn an_instance_that_its_clone_has_no_more_is_looked_for_after_a_refresh() {
+    for (instance, looks) in [("a:1", false), ("a:2", true)] {
+        let mut one = One::new(
+            "<resources><clone id='c'><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/>\
+             <meta_attributes id='m'><nvpair id='u' name='globally-unique' value='true'/>\
+             <nvpair id='x' name='clone-max' value='2'/></meta_attributes></clone></resources>",
+        );
+        one.plan(vec![action(1, "start", instance, "CRM_meta_globally_unique=true")]);
+        one.ends(0);
+        let request = Request::Refresh { resource: None, node: None, strict: false };
+        one.give(Input::Request { id: 1, request });
+        assert_eq!(!one.executes.is_empty(), looks, "{instance}");
+    }
+}
