@@ -37,6 +37,18 @@ pub async fn stop(app: &App) -> Result<(), String> {
     Ok(())
 }
 
+/// Before it is removed from a cluster that goes on: only now is it certain what was not stopped.
+pub async fn stop_all(app: &App) -> Result<(), String> {
+    stop(app).await?;
+    if app.core.has_left_something() {
+        let text = "resources that are unmanaged or in maintenance were not stopped on this node, and the other \
+                    nodes would run them once more; it is stopped and not removed: start it and have them managed, \
+                    or use --force";
+        return Err(text.to_owned());
+    }
+    Ok(())
+}
+
 /// Stops the cluster here and removes everything that makes this host a node of it.
 pub async fn destroy(app: &App) -> Result<(), String> {
     return_to_what_was_left(app).await?;

@@ -13,6 +13,11 @@ use std::time::Duration;
 const RELOAD_TIME: Duration = Duration::from_secs(40);
 
 pub async fn destroy(call: Call) -> Reply {
+    if call.form().get("stop_all").is_some()
+        && let Err(error) = local_node::stop_all(&call.app).await
+    {
+        return Reply::refused(error);
+    }
     match local_node::destroy(&call.app).await {
         Ok(()) => Reply::text("Successfully destroyed cluster"),
         Err(error) => Reply::refused(error),

@@ -173,7 +173,8 @@ pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
     if !leaving.is_empty() {
         ctx.report(Report::info(messages::cluster_destroy_started(&leaving)));
     }
-    let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(DESTROY_TIME);
+    let form: &[_] = if params.force_flags.force() { &[] } else { &[("stop_all", "1")] };
+    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, form).within(DESTROY_TIME);
     if !lifecycle::everywhere(ctx, &leaving, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
     }
