@@ -174,6 +174,11 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
             19,
             "the tie breaker went over to another node in a view that one of its two members never saw",
         ),
+        (
+            1400238,
+            19,
+            "the checker's own error: a node that is held for fenced changes its history to stop again",
+        ),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {

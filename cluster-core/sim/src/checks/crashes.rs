@@ -13,7 +13,9 @@ impl Checks {
     pub fn goes_on(world: &mut World, m: usize) {
         let machine = &mut world.machines[m];
         let before = std::mem::take(&mut machine.tended);
-        let Some(process) = machine.process.as_ref().filter(|_| !before.is_empty()) else { return };
+        // Who is held for fenced pretends that a stop has not failed, to try it again; its next process does so anew.
+        let is_judged = !before.is_empty() && !world.checks.lied.contains_key(&m);
+        let Some(process) = machine.process.as_ref().filter(|_| is_judged) else { return };
         let (now, nothing) = (process.node.tended(), Tended::default());
         let ids: BTreeSet<&String> = before.iter().chain([&now]).flat_map(|all| all.keys()).collect();
         for id in ids {
