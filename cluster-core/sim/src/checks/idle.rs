@@ -17,9 +17,11 @@ impl Checks {
 
     /// L2: for what a coordinator at rest knows, the scheduler has no plan.
     pub fn rests_with_reason(world: &mut World, m: usize) {
-        let idle = world.machines[m].process.as_ref().is_some_and(|process| {
+        let machine = &world.machines[m];
+        let is_awake = world.now >= machine.paused_until.max(machine.process_paused_until);
+        let idle = machine.process.as_ref().is_some_and(|process| {
             let belief = process.node.belief();
-            belief.idle && belief.quorate
+            is_awake && belief.idle && belief.quorate
         });
         let now = world.now;
         let since = &mut world.checks.idle_since[m];
