@@ -195,6 +195,21 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
             19,
             "the checker's own error: a node that is held for fenced changes its history to stop again",
         ),
+        (
+            1419356,
+            19,
+            "the checker's own error: a node that is held for fenced changes its history to stop again",
+        ),
+        (
+            1422588,
+            19,
+            "the checker's own error: a node that is held for fenced changes its history to stop again",
+        ),
+        (
+            1446032,
+            19,
+            "the checker's own error: a node that is held for fenced changes its history to stop again",
+        ),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {
