@@ -127,6 +127,10 @@ pub enum Bug {
     WatchesBothHalves,
     /// A coordinator that hands over does not know any more which change it has taken back.
     ForgetsWhatItTookBack,
+    /// A new process takes what is on its disk for the configuration, although a view has begun without it.
+    ForgetsWhatAViewDropped,
+    /// A node that has booted helps a former holder of the tie breaker to a quorum.
+    ForgetsThatTheTieMoved,
 }
 
 impl Bug {

@@ -177,11 +177,16 @@ fn tie_breaker(options: &QuorumConfig, last_quorate: &BTreeSet<NodeId>) -> Optio
     }
 }
 
+/// Whether a quorate view of these members gives the tie to another node than the last one did.
+pub fn moves_tie(options: &QuorumConfig, memory: &Memory, members: &BTreeSet<NodeId>) -> bool {
+    options.auto_tie_breaker && tie_breaker(options, members) != tie_breaker(options, &memory.last_quorate)
+}
+
 /// What to remember when a view of these members is promised; `None`: the same as before.
 pub fn promise(config: &Config, memory: &Memory, view: ViewId, members: &BTreeSet<NodeId>) -> Option<Memory> {
     let options = &config.corosync.quorum;
-    let node = tie_breaker(options, members).filter(|_| options.auto_tie_breaker)?;
-    if tie_breaker(options, &memory.last_quorate) == Some(node) || !judge(config, memory, members).quorate {
+    let node = tie_breaker(options, members)?;
+    if !moves_tie(options, memory, members) || !judge(config, memory, members).quorate {
         return None;
     }
     let mut next = memory.clone();

@@ -210,6 +210,7 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
             19,
             "the checker's own error: a node that is held for fenced changes its history to stop again",
         ),
+        (1412187, 19, "a view began without a change, which a slow disk gave to the next process"),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {
@@ -410,6 +411,17 @@ mod bugs {
     #[test]
     fn a_last_man_who_does_not_stand_is_noticed() {
         must_notice(Bug::NeverCountsAnew, "last_man_standing", 81);
+    }
+
+    #[test]
+    fn a_tie_that_has_moved_unknown_is_noticed() {
+        must_notice(Bug::ForgetsThatTheTieMoved, "S2: two parts", 325);
+    }
+
+    #[test]
+    fn a_dropped_change_that_comes_back_from_a_slow_disk_is_noticed() {
+        let (seed, bug) = (1412187, Some(Bug::ForgetsWhatAViewDropped));
+        assert!(run(seed, Plan { bug, ..Plan::with_topics(seed, 19) }, false).failure.is_some());
     }
 
     #[test]

@@ -132,6 +132,12 @@ impl Node {
         // One has booted since, and the others are those who were given up: the last man may stand elsewhere.
         memory.waited &= states.values().all(|s| s.beside.gave_up_in <= memory.latest)
             || self.has_bug(Bug::ForgetsTheLastMan);
+        // Likewise, and the tie has moved since all that the others remember.
+        if states.values().any(|s| s.beside.tie_moved_in > memory.latest)
+            && !self.has_bug(Bug::ForgetsThatTheTieMoved)
+        {
+            memory.last_quorate.clear();
+        }
         let doubtful = self.doubtful(states);
         let verdict = self.judge_members(&memory, &ids, &doubtful);
         let mut status = merge::status(view, states);
@@ -199,7 +205,7 @@ impl Node {
         let me = self.me();
         let view = install.view;
         let beside = self.replica.disk.beside.clone();
-        self.remember_view(&view, install.since, install.doubtful.contains(&me));
+        self.remember_view(&view, &install.quorum, install.since, install.doubtful.contains(&me));
         if !self.adopt_configuration(&install.stamp, install.lineage, install.xml, held, &install.losers) {
             // What it has is not from this view.
             self.replica.disk.beside = beside;
@@ -272,13 +278,16 @@ impl Node {
     }
 
     /// What is written with the configuration of this view.
-    fn remember_view(&mut self, view: &View, since: ViewId, doubtful: bool) {
+    fn remember_view(&mut self, view: &View, before: &quorum::Memory, since: ViewId, doubtful: bool) {
         let corosync = crate::config::CorosyncConf { text: String::new(), ..self.config.corosync.clone() };
         let beside = &mut self.replica.disk.beside;
         beside.lost |= doubtful;
         beside.since = since;
         if view.quorum.quorate {
             beside.since = view.id;
+            if quorum::moves_tie(&corosync.quorum, before, &view.ids()) {
+                beside.tie_moved_in = view.id;
+            }
             beside.holders.extend(view.members.keys());
             beside.holders.retain(|id| corosync.nodes.iter().any(|peer| peer.id == *id));
             beside.corosync = Some(corosync);
@@ -337,6 +346,7 @@ impl Node {
             let fields = json!({"node": self.name(*id), "epoch": loser.epoch, "digest": loser.digest});
             self.event("config_conflict", text, fields);
         }
+        let dropped = self.replica.staged.as_ref().map(|s| s.stamp.clone()).filter(|staged| staged != stamp);
         let next = if mine == *stamp {
             self.replica.staged.take().filter(|s| s.stamp == *stamp)
         } else if let Some(held) = held {
@@ -358,6 +368,9 @@ impl Node {
         self.replica.staged = None;
         if let Some(next) = next {
             self.replica.held = next;
+        }
+        if let Some(dropped) = dropped.filter(|_| !self.has_bug(Bug::ForgetsWhatAViewDropped)) {
+            self.keep_withdrawal(&dropped);
         }
         self.persist_newest();
         true

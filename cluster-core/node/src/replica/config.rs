@@ -111,6 +111,9 @@ pub struct Beside {
     /// last_man_standing: the latest view in which lost nodes were given up. Who they were is known in memory only.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub gave_up_in: ViewId,
+    /// auto_tie_breaker: the latest view in which the tie went to another node. To which is known in memory only.
+    #[serde(skip_serializing_if = "crate::format::is_default")]
+    pub tie_moved_in: ViewId,
 }
 
 /// What the node keeps beside the XML on disk.

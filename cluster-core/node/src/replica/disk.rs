@@ -19,6 +19,8 @@ const RETRY_MS: u64 = 5000;
 const UNSTORED: &str = "unstored";
 /// And what was taken back, with what is in force: a process may die before its disk has taken it back too.
 const WITHDRAWN: &str = "withdrawn";
+/// So many are kept: the last ones, and the first, with which a disk that hangs is still busy.
+const WITHDRAWN_MAX: usize = 32;
 
 #[derive(Default)]
 pub(crate) struct Disk {
@@ -34,8 +36,8 @@ pub(crate) struct Disk {
     retry_at: Option<u64>,
     /// What is kept as [`UNSTORED`].
     unstored: Option<Stamp>,
-    /// And as [`WITHDRAWN`].
-    withdrawn: Option<Stamp>,
+    /// And as [`WITHDRAWN`]: a slow disk may be behind by several.
+    withdrawn: Vec<Stamp>,
 }
 
 struct Writing {
@@ -55,13 +57,14 @@ impl Beside {
             || version(self) != version(stored)
             || self.views > stored.views
             || self.gave_up_in != stored.gave_up_in
+            || self.tie_moved_in != stored.tie_moved_in
     }
 }
 
 impl Node {
     pub(crate) fn load(&mut self, start: &Start) {
         self.load_stored(start);
-        self.load_withdrawal(start);
+        self.load_withdrawals(start);
         let document = start.remembered.get(UNSTORED).and_then(|bytes| kept::read::<Document>(bytes));
         let Some(Ok((held, beside))) = document.as_ref().map(Held::load) else { return };
         self.replica.disk.unstored = Some(held.stamp.clone());
@@ -71,18 +74,31 @@ impl Node {
         }
     }
 
-    fn load_withdrawal(&mut self, start: &Start) {
-        let kept = start.remembered.get(WITHDRAWN).and_then(|bytes| kept::read::<(Stamp, Document)>(bytes));
-        let Some((stamp, before)) = kept.filter(|_| !self.has_bug(Bug::ForgetsWithdrawals)) else { return };
-        if let Some((held, _)) = Held::load(&before).ok().filter(|_| stamp == self.replica.held.stamp) {
+    fn load_withdrawals(&mut self, start: &Start) {
+        let kept =
+            start.remembered.get(WITHDRAWN).and_then(|bytes| kept::read::<(Vec<Stamp>, Document)>(bytes));
+        let Some((stamps, before)) = kept.filter(|_| !self.has_bug(Bug::ForgetsWithdrawals)) else { return };
+        if let Some((held, _)) =
+            Held::load(&before).ok().filter(|_| stamps.contains(&self.replica.held.stamp))
+        {
             self.replica.held = held;
         }
-        self.replica.disk.withdrawn = Some(stamp);
+        self.replica.disk.withdrawn = stamps;
     }
 
-    pub(super) fn keep_withdrawal(&mut self, stamp: &Stamp) {
-        self.replica.disk.withdrawn = Some(stamp.clone());
-        let value = Some(kept::write(&(stamp, self.replica.held.document(&self.replica.disk.beside))));
+    pub(crate) fn keep_withdrawal(&mut self, stamp: &Stamp) {
+        let withdrawn = &mut self.replica.disk.withdrawn;
+        if withdrawn.len() >= WITHDRAWN_MAX {
+            withdrawn.remove(1);
+        }
+        withdrawn.push(stamp.clone());
+        self.keep_withdrawals();
+    }
+
+    fn keep_withdrawals(&mut self) {
+        let (held, disk) = (&self.replica.held, &self.replica.disk);
+        let value = (!disk.withdrawn.is_empty())
+            .then(|| kept::write(&(&disk.withdrawn, held.document(&disk.beside))));
         self.put(Output::Remember { key: WITHDRAWN.to_owned(), value });
     }
 
@@ -122,14 +138,11 @@ impl Node {
     pub(crate) fn persist_newest(&mut self) {
         let stamp = self.newest().stamp.clone();
         // It is wanted after all, or long past.
-        if self
-            .replica
-            .disk
-            .withdrawn
-            .take_if(|old| *old == stamp || old.version() < stamp.version())
-            .is_some()
-        {
-            self.put(Output::Remember { key: WITHDRAWN.to_owned(), value: None });
+        let withdrawn = &mut self.replica.disk.withdrawn;
+        let before = withdrawn.len();
+        withdrawn.retain(|old| *old != stamp && old.version() >= stamp.version());
+        if withdrawn.len() < before {
+            self.keep_withdrawals();
         }
         let promised = self.membership.promised.counter;
         let disk = &mut self.replica.disk;

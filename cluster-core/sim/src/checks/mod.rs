@@ -49,7 +49,7 @@ pub struct Checks {
     waits: bool,
     two_node: bool,
     ignore: bool,
-    /// last_man_standing: a few nodes may be quorate.
+    /// last_man_standing, auto_tie_breaker: less than a majority may be quorate.
     shrinks: bool,
     /// Quorum was given to a part that may know less than the rest, by order of an operator.
     by_order: bool,
@@ -96,7 +96,7 @@ impl Checks {
             waits: plan.quorum.waits_for_all(),
             two_node: plan.quorum.two_node,
             ignore: plan.policy == "ignore",
-            shrinks: plan.quorum.last_man_standing,
+            shrinks: plan.quorum.last_man_standing || plan.quorum.auto_tie_breaker,
             by_order: false,
             reconfigured_at: 0,
             no_starts: !matches!(plan.policy, "ignore" | "freeze"),

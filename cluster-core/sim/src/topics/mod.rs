@@ -22,6 +22,7 @@ pub mod parameters;
 mod racks;
 pub mod resources;
 mod slow_agents;
+pub mod ties;
 mod upgrades;
 mod votes;
 
@@ -62,6 +63,7 @@ const ALL: &[(&str, Topic)] = &[
     ("cleanups", cleanups::TOPIC),
     ("votes", votes::TOPIC),
     ("parameters", parameters::TOPIC),
+    ("ties", ties::TOPIC),
 ];
 
 /// The first so many.

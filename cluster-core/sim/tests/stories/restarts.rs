@@ -131,6 +131,25 @@ fn who_has_booted_makes_no_quorum_with_those_whom_the_last_man_gave_up() {
 }
 
 #[test]
+fn who_has_booted_gives_the_tie_to_no_former_holder() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, fencing: false, ..quiet(seed, 4) };
+        plan.quorum = QuorumConfig { auto_tie_breaker: true, ..QuorumConfig::default() };
+        plan.act(8000, "the tie goes from n1 to n2", |world| world.isolate(0));
+        plan.act(12_000, "n4 boots, and hears n1 alone", |world| {
+            world.power_off(3, "crash");
+            rhapsody_sim::topics::ties::halves(world, [0, 3]);
+            world.after(2000, Event::Boot { m: 3 });
+        });
+        let report = run(seed, plan, true);
+        let is_beside = |(at, node): &(f64, &str)| *node == "n4" && (12.0..20.0).contains(at);
+        let quorate = seen(&report, "quorum: quorum").iter().any(is_beside);
+        must(&report, !quorate, "n2 and n3 alone have quorum")
+    }
+    hold(world, Bug::ForgetsThatTheTieMoved);
+}
+
+#[test]
 fn a_machine_that_numbers_its_lives_from_further_back_joins() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = Plan { bug, fencing: seed.is_multiple_of(2), ..quiet(seed, 3) };

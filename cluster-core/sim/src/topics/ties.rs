@@ -1,0 +1,43 @@
+//! `auto_tie_breaker` by itself: an even number of nodes that falls into halves, amid all other faults.
+
+use super::Topic;
+use crate::plan::Plan;
+use crate::rng::Rng;
+use crate::world::{Event, World};
+use rhapsody_node::config::TieBreaker;
+
+pub const TOPIC: Topic =
+    Topic { acts: &["the holder of the tie is cut off", "other halves"], draw, repair: |_| {} };
+
+fn draw(plan: &mut Plan, rng: &mut Rng) {
+    let has_rules = plan.quorum.two_node || plan.quorum.last_man_standing || plan.policy == "ignore";
+    if plan.faults.is_empty() || plan.nodes > 3 || has_rules || !rng.percent(15) {
+        return;
+    }
+    plan.quorum.auto_tie_breaker = true;
+    let (rule, holder) = rng.pick(&[(TieBreaker::Lowest, 0), (TieBreaker::Highest, 3)]).clone();
+    plan.quorum.auto_tie_breaker_node = rule;
+    if plan.nodes == 2 {
+        return;
+    }
+    plan.nodes = 4;
+    plan.power_on.push(0);
+    let (second, boots) = (1 + rng.below(2) as usize, rng.percent(70));
+    let at = rng.between(7000, 12_000);
+    plan.act(at, "the holder of the tie is cut off", move |world| world.isolate(holder));
+    plan.act(at + plan.token_ms + rng.below(3000), "other halves", move |world| {
+        if boots {
+            world.power_off(second, "crash");
+            world.after(300, Event::Boot { m: second });
+        }
+        halves(world, [holder, second]);
+        world.later(5000, |world| world.network.heal());
+    });
+}
+
+/// These two hear only each other, and so do the other two.
+pub fn halves(world: &mut World, half: [usize; 2]) {
+    for (one, other) in (0..4).flat_map(|one| (0..4).map(move |other| (one, other))) {
+        world.network.link(one, other).cut = half.contains(&one) != half.contains(&other);
+    }
+}
