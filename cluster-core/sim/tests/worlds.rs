@@ -211,6 +211,7 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
             "the checker's own error: a node that is held for fenced changes its history to stop again",
         ),
         (1412187, 19, "a view began without a change, which a slow disk gave to the next process"),
+        (2023608, 20, "a node left in order after a refresh, while its probe was held back"),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {

@@ -76,6 +76,11 @@ impl Action {
         self.meta("interval").and_then(|v| v.parse().ok()).unwrap_or(0)
     }
 
+    /// A monitor that runs once, to find out whether the resource is active.
+    pub fn is_probe(&self) -> bool {
+        self.task == "monitor" && self.interval_ms() == 0
+    }
+
     /// The timeout in milliseconds, where the action has one.
     pub fn timeout_ms(&self) -> Option<u64> {
         self.meta("timeout").and_then(|v| v.parse().ok())

@@ -21,6 +21,7 @@ impl Basis {
     pub fn prepare(&self, mut transition: Transition) -> Box<Runner> {
         names::of_instances(&mut transition, |action| self.node(action).map(|(_, part)| part));
         hold::promotions(&mut transition);
+        hold::shutdowns(&mut transition);
         if !self.flights.is_empty() {
             hold::stops(&mut transition, |action| self.is_under_way(action));
             hold::announce_once(&mut transition, |action| self.is_under_way(action));

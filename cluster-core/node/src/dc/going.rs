@@ -19,8 +19,7 @@ impl Node {
     fn knows_all_of(&self, node: NodeId) -> bool {
         let Some(dc) = &self.dc else { return false };
         let finds_out = |action: &Action| {
-            let is_probe = action.task == "monitor" && action.interval_ms() == 0;
-            (is_probe || matches!(action.task.as_str(), "migrate_from" | "stop"))
+            (action.is_probe() || matches!(action.task.as_str(), "migrate_from" | "stop"))
                 && self.action_node(action) == Some(node)
         };
         let is_planned = match &dc.runner {

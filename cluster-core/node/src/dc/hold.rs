@@ -64,6 +64,23 @@ pub(super) fn promotions(transition: &mut Transition) {
     }
 }
 
+/// The scheduler has a node leave after its stops, but plans none of what a refresh has forgotten: the probes must
+/// tell first. Not those that await an unfencing: a node that cannot be let in could never leave.
+pub(super) fn shutdowns(transition: &mut Transition) {
+    let actions = &mut transition.actions;
+    for at in 0..actions.len() {
+        let there = || actions.iter().filter(|a| a.node == actions[at].node);
+        if actions[at].task != "do_shutdown" || !there().any(Action::is_probe) {
+            continue;
+        }
+        let first = there().filter(|a| matches!(a.task.as_str(), "do_shutdown" | "stonith")).map(|a| a.id);
+        let later = reached(&followers(actions), first);
+        let probes: Vec<ActionId> =
+            there().filter(|a| a.is_probe() && !later.contains(&a.id)).map(|a| a.id).collect();
+        actions[at].inputs.extend(probes);
+    }
+}
+
 /// What is under way was announced to the agents when it began. Told again, the one that does it would hear it
 /// when it is over, and the plan would never come to tell them how it has ended.
 pub(super) fn announce_once(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {

@@ -168,6 +168,23 @@ fn who_leaves_has_ended_what_it_does_also_when_that_was_to_be_forgotten() {
     assert!(dismissed(&one));
 }
 
+#[test]
+fn who_leaves_is_probed_first_unless_that_awaits_its_unfencing() {
+    for (first, on, waits) in [("notify", "n2", true), ("stonith", "n1", false)] {
+        let mut first = action(1, first, "b", "");
+        first.node = Some(on.to_owned());
+        let mut probe = action(2, "monitor", "a", "");
+        probe.inputs = vec![first.id];
+        let mut leave = action(3, "do_shutdown", "a", "");
+        (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
+        let id = probe.id;
+        let mut transition =
+            rhapsody_transition::Transition { actions: vec![first, probe, leave], ..Default::default() };
+        super::hold::shutdowns(&mut transition);
+        assert_eq!(transition.actions[2].inputs.contains(&id), waits);
+    }
+}
+
 /// An operator who stops it and thinks better of it.
 #[test]
 fn what_is_being_stopped_is_not_watched() {

@@ -3,6 +3,7 @@
 use super::Topic;
 use crate::plan::Plan;
 use crate::rng::Rng;
+use crate::tally::Fault;
 use crate::world::{Event, World};
 use rhapsody_node::config::TieBreaker;
 
@@ -23,6 +24,10 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     plan.nodes = 4;
     plan.power_on.push(0);
     let (second, boots) = (1 + rng.below(2) as usize, rng.percent(70));
+    if boots {
+        // Who boots knows only from its disk that the tie has moved (docs/compatibility.md).
+        plan.faults.retain(|planned| !matches!(planned.fault, Fault::DiskRefused | Fault::DiskSlow));
+    }
     let at = rng.between(7000, 12_000);
     plan.act(at, "the holder of the tie is cut off", move |world| world.isolate(holder));
     plan.act(at + plan.token_ms + rng.below(3000), "other halves", move |world| {
