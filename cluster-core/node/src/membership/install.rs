@@ -219,7 +219,7 @@ impl Node {
         m.next_number = 1;
         m.broken = None;
         m.quorum_lost = false;
-        m.overslept = false;
+        let overslept = std::mem::take(&mut m.overslept);
         m.stored = install.stored;
         m.at_rest = install.at_rest;
         m.needed_since = None;
@@ -267,7 +267,7 @@ impl Node {
         }
         self.tell_stored_meanwhile();
         self.resend_own_part();
-        self.catch_up_on_arrivals(was.as_ref());
+        self.catch_up_on_arrivals(was.as_ref(), overslept);
         self.tell_capacity();
         self.clients_view_began();
         self.fencing_view_began();

@@ -39,13 +39,14 @@ impl Node {
     }
 
     /// A view begins: this node may have missed an order while it was down or cut off.
-    pub(crate) fn catch_up_on_arrivals(&mut self, was: Option<&View>) {
+    pub(crate) fn catch_up_on_arrivals(&mut self, was: Option<&View>, overslept: bool) {
         let (node, name) = (self.me(), self.name(self.me()));
         // The others may have had a view without this node that it knows nothing of.
         let has_gap = was.zip(self.view()).is_some_and(|(was, view)| view.id.counter > was.id.counter + 1);
         let (mut coming, mut unsure) = (Vec::new(), BTreeSet::new());
         // A source that has booted meanwhile does not know what it has sent.
-        let mut has_forgotten = false;
+        // Nor does anybody know what a coordinator has ordered that went while this node stood still.
+        let mut has_forgotten = overslept && was.is_some_and(|was| !self.is_member(was.dc));
         for (id, part) in self.replica.status.parts.iter().filter(|(id, _)| **id != node) {
             let was_apart = was.is_none_or(|was| !was.members.contains_key(id));
             let had_no_quorum = was.is_none_or(|was| !was.quorum.quorate);
