@@ -70,7 +70,14 @@ pub fn votes(config: &Config) -> BTreeMap<NodeId, u32> {
 pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Verdict {
     let options = &config.corosync.quorum;
     let count = Count::of(&config.corosync, memory, members);
-    let agreed = memory.before.iter().all(|old| Count::of(old, memory, members).enough);
+    let agreed = memory.before.iter().all(|old| {
+        let by_old = Count::of(old, memory, members);
+        // New nodes know nothing: they do not stand in for those whom the old file waits for.
+        let has_new = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
+        let waits =
+            has_new && old.quorum.waits_for_all() && !memory.waited && by_old.total < by_old.configured;
+        by_old.enough && !waits
+    });
     let unseen = waits(config) && !memory.waited && count.total < count.configured;
     let waiting = unseen || (count.enough && !agreed);
     let quorate = count.enough && !waiting;

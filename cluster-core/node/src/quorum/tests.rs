@@ -149,6 +149,15 @@ fn a_new_corosync_conf_counts_when_a_quorum_of_the_old_one_has_it() {
 }
 
 #[test]
+fn a_new_node_does_not_stand_in_for_the_partner_that_is_awaited() {
+    let booted = Memory { before: vec![config("2 two_node").corosync], ..Memory::default() };
+    let grown = config("3");
+    assert!(judge(&grown, &booted, &[2, 3].into()).waiting, "n1 may have changed something alone");
+    assert!(judge(&grown, &booted, &[1, 2].into()).quorate);
+    assert!(judge(&grown, &Memory { waited: true, ..booted }, &[1, 3].into()).quorate);
+}
+
+#[test]
 fn a_file_may_expect_more_than_it_lists() {
     for (text, can) in [("1 ev=3", false), ("2 ev=3", true), ("2 two_node", true), ("3", true)] {
         assert_eq!(can_be_had(&config(text).corosync), can, "{text}");
