@@ -36,7 +36,13 @@ impl Node {
         // cluster would start it elsewhere, too, and fence nobody.
         let mut here: BTreeSet<NodeId> = self.view().map(|view| view.ids()).unwrap_or_default();
         here.retain(|id| self.replica.status.parts.get(id).is_none_or(|part| !part.away));
-        if let Some(id) = only.filter(|id| !here.contains(id)) {
+        // But what it has stopped as it left is refreshed to end a shutdown lock.
+        let is_locked = |id: &NodeId| {
+            let part = self.replica.status.parts.get(id).filter(|part| !part.expected && !part.away);
+            let mut locks = part.iter().flat_map(|part| part.resources.values());
+            wanted.all && wanted.resource.is_some() && locks.any(|history| history.shutdown_lock.is_some())
+        };
+        if let Some(id) = only.filter(|id| !here.contains(id) && !is_locked(id)) {
             let text = format!(
                 "{} is not online, and what may still run there must not be forgotten; try again when it is back",
                 self.name(id)
@@ -69,7 +75,11 @@ impl Node {
                     let rest = name.strip_prefix("fail-count-").and_then(|r| r.rsplit_once('#'));
                     rest.is_some_and(|(r, op)| base(r) == base(rsc) && operation.is_none_or(|o| o == op))
                 });
-                if (wanted.all || failed) && !self.is_migrating_to(*id, rsc, |source| !is_meant(&source)) {
+                let is_safe = here.contains(id) || history.shutdown_lock.is_some();
+                if (wanted.all || failed)
+                    && is_safe
+                    && !self.is_migrating_to(*id, rsc, |source| !is_meant(&source))
+                {
                     forget.push((*id, rsc.clone()));
                 }
             }

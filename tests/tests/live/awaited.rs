@@ -60,6 +60,13 @@ fn a_node_that_is_shut_down_keeps_its_resource(c: &Cluster) {
     c.see("n1", "a is kept for n3", 10, |v| v.running("a").is_empty());
     c.ok("n3", "rhapsody cluster start --wait=30");
     c.see("n1", "a is back on n3", 20, |v| v.running("a") == ["n3"]);
+    // a refresh ends the lock
+    c.ok("n3", "rhapsody cluster stop");
+    c.see("n1", "n3 has left", 20, |v| !v.all_online(3) && v.running("a").is_empty());
+    c.ok("n1", "rhapsody resource refresh g node=n3");
+    c.see("n1", "a is free", 20, |v| v.running("a").len() == 1);
+    c.ok("n3", "rhapsody cluster start --wait=30");
+    c.ok("n1", "rhapsody resource move-with-constraint g n3 --wait=20 && rhapsody resource clear g");
     // with the lock off, it goes elsewhere
     c.ok("n1", "rhapsody property set shutdown-lock=false");
     c.ok("n3", "rhapsody cluster stop");
