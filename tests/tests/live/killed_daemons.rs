@@ -65,6 +65,9 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
     let other = c.other_than(&[&holder]);
     c.ok(&other, &format!("rhapsody node maintenance {holder}"));
     c.refused(&other, &format!("rhapsody cluster node remove {holder}"), &["'slow'", "in maintenance"]);
+    c.ok(&holder, "rhapsody cluster stop --force");
+    let delete = format!("rhapsody tools cibadmin --delete --xpath '//nodes/node[@uname=\"{holder}\"]'");
+    c.refused(&other, &delete, &["was left running"]);
     // Also where the others have booted since, and know nothing of it.
     c.ok(&other, "rhapsody cluster stop --all");
     c.refused(&other, &format!("rhapsody cluster node remove {holder}"), &["in maintenance", "--force"]);

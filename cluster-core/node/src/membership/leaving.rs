@@ -54,6 +54,22 @@ impl Node {
     /// Why this is not to be the next configuration. Nobody would fence a node that it does not list.
     pub(crate) fn drops_the_lost(&self, next: &Cib) -> Option<String> {
         let is_dropped = |id: &NodeId| lists(&self.replica.held.cib, *id) && !lists(next, *id);
+        // Who was taken out of corosync.conf with it, was by force.
+        let mut left = self.replica.status.parts.iter().filter(|(id, part)| {
+            !(part.member || part.expected || part.fenced)
+                && self.config.peer(**id).is_some()
+                && is_dropped(id)
+        });
+        let runs_on = left.find_map(|(id, part)| {
+            let (resource, _) = part.resources.iter().find(|(_, history)| history.shows_active())?;
+            Some((self.name(*id), resource))
+        });
+        if let Some((name, resource)) = runs_on {
+            return Some(format!(
+                "{resource} was left running on {name}, and the other nodes would run it once more; start the cluster \
+                 there, or stop it by hand and say so with 'rhapsody stonith confirm {name}'"
+            ));
+        }
         let name = self.name(self.unfenced(is_dropped)?);
         Some(format!(
             "{name} was lost with resources and is not fenced, so it stays among the nodes; if it is down for certain, \
