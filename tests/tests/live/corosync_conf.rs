@@ -101,7 +101,11 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
     assert!(figure(&c, "n1", "Flags").contains("WaitForAll"));
     c.ok("n1", "rhapsody cluster config update totem token=700");
     c.ok("n3", "rhapsody cluster link add n1=192.168.9.1 n2=192.168.9.2 n3=192.168.9.3 options linknumber=2");
+    // That one carries nothing.
+    c.refused("n1", "rhapsody cluster link remove 0", &["no working link"]);
     c.ok("n1", "rhapsody cluster link remove 2");
+    c.refused("n1", "rhapsody cluster link update 0 options mcastport=5555", &["no working link"]);
+    c.refused("n1", "rhapsody quorum device add model net host=10.77.0.1 algorithm=lms", &["not built"]);
     // The only way to a node leads nowhere: it would be lost, and fenced.
     c.refused("n1", "rhapsody cluster link update 0 n3=192.168.8.3", &["n3", "does not have the address"]);
     assert!(conf(&c).contains("config_version: 4"));
@@ -116,6 +120,12 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
         assert_eq!(journal.matches("\"taken\":true").count(), 4, "{node}: {journal}");
         assert!(!journal.contains("\"code\":\"peer_suspected\""), "{node}: {journal}");
     }
+
+    c.ok("n2", "cp /etc/corosync/corosync.conf /run/all.conf");
+    c.ok("n2", "sed -z -i 's/node {[^}]*name: n3[^}]*}//' /etc/corosync/corosync.conf");
+    c.refused("n2", "rhapsody cluster sync corosync", &["does not list 'n3'"]);
+    c.ok("n2", "cp /run/all.conf /etc/corosync/corosync.conf");
+    assert!(conf(&c).contains("name: n3"));
 
     // A file that somebody changed by hand is no newer one; sending it to all makes it one.
     c.ok("n2", "sed -i 's/token: 700/token: 800/' /etc/corosync/corosync.conf");
@@ -212,4 +222,8 @@ fn nodes_come_and_go_while_the_cluster_runs() {
     c.refused("n1", "rhapsody cluster node remove n3", &["n3", "--skip-offline"]);
     c.ok("n1", "rhapsody cluster node remove n3 --skip-offline");
     c.see("n2", "two nodes are all", 30, |view| view.all_online(2));
+
+    // Only the one that runs has what was changed since.
+    c.ok("n2", "rhapsody cluster stop --force");
+    c.refused("n1", "rhapsody cluster node remove n1", &["runs only on 'n1'", "--force"]);
 }

@@ -261,6 +261,12 @@ pub fn corosync_node_address_count_mismatch(counts: &[(&str, usize)]) -> Message
 
 // The quorum device.
 
+pub fn qdevice_not_built() -> Message {
+    let text = "Quorum devices are not built yet: its votes would never come, and the loss of a node could stop the \
+                cluster. Add a third node instead";
+    Message::new("QDEVICE_NOT_BUILT", text)
+}
+
 pub fn qdevice_already_defined() -> Message {
     Message::new("QDEVICE_ALREADY_DEFINED", "quorum device is already defined")
 }
@@ -352,6 +358,15 @@ pub fn corosync_config_distribution_failed() -> Message {
 /// left the cluster before.
 pub fn corosync_config_distribution_failed_given_back(destroyed: &[String], left: &[String]) -> Message {
     given_back("COROSYNC_CONFIG_DISTRIBUTION_FAILED", destroyed, left)
+}
+
+pub fn corosync_config_leaves_out_members(nodes: &[impl AsRef<str>]) -> Message {
+    let text = format!(
+        "corosync.conf does not list {}, where the cluster runs; stop it there first, or put the file right and use \
+         'rhapsody cluster node remove'",
+        quoted(nodes)
+    );
+    Message::new("COROSYNC_CONFIG_LEAVES_OUT_MEMBERS", text).with("node_list", list(nodes))
 }
 
 pub fn corosync_config_reloaded() -> Message {

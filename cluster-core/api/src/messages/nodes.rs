@@ -105,6 +105,15 @@ pub fn node_to_remove_runs_unmanaged(node: &str, resources: &[impl AsRef<str>]) 
         .with("resource_ids", list(resources))
 }
 
+pub fn nodes_to_remove_run_alone(nodes: &[impl AsRef<str>]) -> Message {
+    let text = format!(
+        "The cluster runs only on {}: what was changed since the other nodes were stopped would be lost. \
+         Start one of those first",
+        quoted(nodes)
+    );
+    Message::new("NODES_TO_REMOVE_RUN_ALONE", text).with("node_list", list(nodes))
+}
+
 pub fn nodes_to_remove_unreachable(nodes: &[impl AsRef<str>]) -> Message {
     let text = format!(
         "Removed node(s) {} could not be reached and subsequently deconfigured. \

@@ -44,7 +44,30 @@ impl Shell {
         if !stops.is_empty() {
             bail!("a running cluster cannot change {}; stop it on all nodes first", stops.join(", "));
         }
+        if let Some(node) = self.would_lose(&next) {
+            bail!(
+                "no working link to {node} would stay as it is, and a node would be lost; add another link first \
+                 ('rhapsody cluster link add'), or stop the cluster"
+            );
+        }
         Ok(next.corosync())
+    }
+
+    /// A peer that is heard only by links which the new file changes: who takes the file first could not tell him.
+    fn would_lose(&self, next: &Setup) -> Option<String> {
+        let stays = |peer: NodeId, link: usize| {
+            let ends = |setup: &Setup| {
+                let address = |id| setup.written.get(&id)?.get(link)?.clone();
+                (address(self.setup.id), address(peer), setup.ports.get(link).copied())
+            };
+            ends(next) == ends(&self.setup)
+        };
+        let links = self.links.state().up;
+        let lost = next.corosync().nodes.into_iter().find(|peer| {
+            let Some(up) = links.get(&peer.id).filter(|up| up.contains(&true)) else { return false };
+            !(0..up.len()).any(|link| up[link] && stays(peer.id, link))
+        });
+        lost.map(|peer| peer.name)
     }
 
     /// It is in force: beat and link by it, and have it at the next start.

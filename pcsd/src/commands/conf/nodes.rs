@@ -157,7 +157,15 @@ pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
     let nodes = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
     let (leaving, staying): (Vec<String>, Vec<String>) =
         nodes.reached.into_iter().partition(|name| gone.contains(name));
-    let running: Vec<String> = nodes.running.into_iter().filter(|name| !gone.contains(name)).collect();
+    let (ending, running): (Vec<String>, Vec<String>) =
+        nodes.running.into_iter().partition(|name| gone.contains(name));
+    if running.is_empty() && !ending.is_empty() && !staying.is_empty() {
+        let forced = params.force_flags.force();
+        ctx.report(Report::unless_forced(forced, messages::nodes_to_remove_run_alone(&ending)));
+        if !forced {
+            return Err(Stop);
+        }
+    }
     if !running.is_empty() && !params.force_flags.force() {
         lifecycle::quorum_check(ctx, gone).await?;
     }
@@ -256,6 +264,7 @@ pub async fn clear(ctx: &Ctx, params: ClearNode) -> Done {
             return Err(Stop);
         }
     }
+    stops_all(ctx, std::slice::from_ref(name), params.force_flags.force()).await?;
     let forget = table::CLUSTER_NODE_FORGET;
     let request = node_forget::Request { node_list: vec![params.node_name] };
     live::run(ctx, forget.name, forget.params(&request)).await.map(drop)

@@ -34,6 +34,9 @@ pub fn names(conf: &Conf) -> Vec<String> {
 
 /// Sends `after` to all nodes of `before`.
 pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -> Result<(), Stop> {
+    if after.settings().quorum.device.is_some() && before.settings().quorum.device.is_none() {
+        return Err(ctx.fail(Report::error(messages::qdevice_not_built())));
+    }
     let nodes = ask_nodes(ctx, &names(before), skip_offline).await?;
     check_running(ctx, before, &after, &nodes.running)?;
     check_addresses(ctx, before, &after, &nodes.running).await?;

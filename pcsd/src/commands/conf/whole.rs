@@ -16,7 +16,15 @@ const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
 /// This node's file for all of them, whatever they have; those that run take it.
 pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let conf = super::read(ctx)?;
-    let nodes = push::ask_nodes(ctx, &push::names(&conf), params.force_flags.skip_offline()).await?;
+    let names = push::names(&conf);
+    // The cluster would refuse it; but from the disks it would come with the next process, and they would be fenced.
+    let members = ctx.app.engine.members().await.map(|all| all.members).unwrap_or_default();
+    let left_out = members.iter().filter(|member| member.online && !names.contains(&member.name));
+    let left_out: Vec<&String> = left_out.map(|member| &member.name).collect();
+    if !left_out.is_empty() {
+        return Err(ctx.fail(Report::error(messages::corosync_config_leaves_out_members(&left_out))));
+    }
+    let nodes = push::ask_nodes(ctx, &names, params.force_flags.skip_offline()).await?;
     let after = push::newest(ctx, conf, &nodes.reached).await?;
     push::send(ctx, &nodes.reached, None, &after, params.force_flags.skip_offline()).await?;
     push::reload(ctx, &nodes.running).await?;
