@@ -161,6 +161,6 @@ pub fn set(cib: &mut Cib, place: &Place, set: Option<&str>, name: &str, value: &
             block
         }
     };
-    nvpair::set(cib, block, name, value);
+    nvpair::add(cib, block, &name.replace([':', '#'], "."), name, value);
     Ok(())
 }

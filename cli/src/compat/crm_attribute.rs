@@ -144,15 +144,12 @@ fn done(wish: &Wish, words: &[String]) -> Outcome {
 fn promoted_resource(args: &Args) -> Result<String, Problem> {
     let given = args.value("promotion").filter(|resource| !resource.is_empty()).map(str::to_owned);
     let resource = given.or_else(|| std::env::var("OCF_RESOURCE_INSTANCE").ok()).filter(|r| !r.is_empty());
-    let resource = resource.ok_or_else(|| {
+    // With its number, which only instances of a unique clone have: each has a score of its own.
+    resource.ok_or_else(|| {
         Problem::usage(
             "-p/--promotion must be called from an OCF resource agent or with a resource ID specified",
         )
-    })?;
-    // The score belongs to all instances of an anonymous clone: without the number.
-    let (base, number) = resource.rsplit_once(':').unwrap_or((&resource, ""));
-    let is_number = !number.is_empty() && number.bytes().all(|b| b.is_ascii_digit());
-    Ok(if is_number { base.to_owned() } else { resource })
+    })
 }
 
 fn name(args: &Args) -> Result<Option<String>, Problem> {
