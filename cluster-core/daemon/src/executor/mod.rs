@@ -9,12 +9,12 @@ mod follow;
 mod link;
 pub mod lock;
 pub mod protocol;
+mod remembered;
 mod supervised;
 
 use crate::node_process::EXIT_CANNOT_START;
 use crate::{log, sys};
 use anyhow::Context;
-use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use link::Link;
 use lock::Lock;
 use protocol::{Known, OperationResult, Run, ToExecutor, ToNode};
@@ -73,7 +73,7 @@ struct Executor {
     restart_delay: Duration,
     greeted_once: bool,
     operations: BTreeMap<u64, Supervised>,
-    remembered: BTreeMap<String, String>,
+    remembered: remembered::Remembered,
     terminate: bool,
     leaving: Option<Leaving>,
     reaped: HashMap<u32, WaitStatus>,
@@ -108,6 +108,7 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
     listener.set_nonblocking(true)?;
     let mut executor = Executor {
         program: std::env::current_exe().context("cannot find my own program")?,
+        remembered: remembered::Remembered::load(folder.join("remember")),
         folder,
         listener,
         signals,
@@ -119,7 +120,6 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
         // The port of a node process that has just been killed is free in a moment.
         greeted_once: options.successor,
         operations: BTreeMap::new(),
-        remembered: BTreeMap::new(),
         terminate: false,
         leaving: None,
         reaped: HashMap::new(),
@@ -135,14 +135,6 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
 impl Executor {
     /// Takes over what an earlier executor of this boot left.
     fn adopt(&mut self) {
-        for entry in fs::read_dir(self.folder.join("remember")).into_iter().flatten().flatten() {
-            let name = entry.file_name();
-            let key = BASE64_URL_SAFE_NO_PAD.decode(name.as_encoded_bytes()).ok();
-            let key = key.and_then(|key| String::from_utf8(key).ok());
-            if let (Some(key), Ok(value)) = (key, fs::read_to_string(entry.path())) {
-                self.remembered.insert(key, value);
-            }
-        }
         for operation in Supervised::adopt_all(&self.folder) {
             log::info(format!(
                 "adopted {}{}",
@@ -341,7 +333,7 @@ impl Executor {
                     log::warning(format!("process {pid} speaks as node process"));
                 }
                 let operations = self.operations.values().map(known).collect();
-                let remembered = self.remembered.clone();
+                let remembered = self.remembered.values.clone();
                 self.tell(&ToNode::Hello { remembered, operations });
                 if self.terminate {
                     self.tell(&ToNode::Terminate);
@@ -361,7 +353,7 @@ impl Executor {
                     operation.cancel(GRACE);
                 }
             }
-            ToExecutor::Remember { key, value } => self.remember(key, value),
+            ToExecutor::Remember { key, value } => self.remembered.set(key, value),
             ToExecutor::Leave { detach } => {
                 self.leaving = Some(Leaving { detach, give_up: Instant::now() + GRACE });
             }
@@ -406,25 +398,6 @@ impl Executor {
         }
     }
 
-    /// In memory, and in /run for a successor; a full /run costs the second only.
-    fn remember(&mut self, key: String, value: Option<String>) {
-        let folder = self.folder.join("remember");
-        // Any key is a file name in this alphabet.
-        let path = folder.join(BASE64_URL_SAFE_NO_PAD.encode(&key));
-        let kept = match &value {
-            Some(value) => files::private_folder(&folder)
-                .and_then(|()| files::write_volatile(&path, value.as_bytes(), 0o600)),
-            None => fs::remove_file(&path),
-        };
-        if let (Err(error), true) = (kept, value.is_some()) {
-            log::warning(format!("cannot write {}: {error}", path.display()));
-        }
-        match value {
-            Some(value) => self.remembered.insert(key, value),
-            None => self.remembered.remove(&key),
-        };
-    }
-
     /// After an orderly leave only what is about resources that go on is left for a next life; after
     /// `detach` everything is.
     fn clean(&mut self, detach: bool) {
@@ -436,9 +409,7 @@ impl Executor {
             operation.cancel(Duration::ZERO);
             operation.forget();
         }
-        for key in self.remembered.keys().filter(|key| !key.starts_with(rhapsody_node::KEPT)) {
-            let _ = fs::remove_file(self.folder.join("remember").join(BASE64_URL_SAFE_NO_PAD.encode(key)));
-        }
+        self.remembered.leave_only(rhapsody_node::KEPT);
     }
 
     fn reap(&mut self) {

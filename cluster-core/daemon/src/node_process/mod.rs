@@ -177,7 +177,10 @@ impl Shell {
         // Before the executor takes us for somebody who works and only needs another try.
         links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
         let pid_file = paths.run().join("node.pid");
-        files::write_volatile(&pid_file, format!("{}\n", Process::current()).as_bytes(), 0o600)
+        let pid = format!("{}\n", Process::current());
+        // A full /run has room where the last one stood; to give up would get the node fenced.
+        files::write_volatile(&pid_file, pid.as_bytes(), 0o600)
+            .or_else(|_| std::fs::write(&pid_file, &pid))
             .with_context(|| format!("cannot write {}", pid_file.display()))?;
         let (to_loop, happened) = sync_channel(HAPPENED_MAX);
         let (mut executor, greeting) =
