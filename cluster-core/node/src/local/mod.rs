@@ -55,9 +55,12 @@ pub(crate) struct Job {
     pub queued_at: u64,
     pub queued_wall_s: i64,
     pub executed: bool,
-    /// Of a probe: what is asked next if the agent refuses what the resource was started with.
+    /// Of a probe: what is asked next if what the resource was started with does not find it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instead: Option<Box<Intent>>,
+    /// Of that next one: how the first has ended, if with an error.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refused: Option<Box<started::Refused>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -143,15 +146,17 @@ impl Node {
             queued_wall_s: self.wall_s(),
             executed: false,
             instead: None,
+            refused: None,
         }
     }
 
-    pub(crate) fn take_executed(&mut self, executed: Executed) {
+    pub(crate) fn take_executed(&mut self, mut executed: Executed) {
         let Some(mut job) = self.local.running.remove(&executed.id) else { return };
         if self.has_bug(Bug::ForgetsJobsFirst) {
             self.forget_job(executed.id);
         }
         let what = job.intent.clone();
+        self.settle_refusal(&mut job, &mut executed);
         let goes_on = self.probes_instead(&mut job, &executed);
         match job.purpose {
             _ if goes_on => {}

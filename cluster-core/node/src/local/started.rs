@@ -28,10 +28,18 @@ pub(crate) struct Started {
     is_fresh: bool,
 }
 
+/// The error of a probe with what the resource was started with.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Refused {
+    intent: Intent,
+    rc: i32,
+    exit_reason: String,
+}
+
 pub(crate) const KEY: &str = "kept/started/";
 /// What a monitor may take that no configuration says anything about.
 const LOOK_MS: u64 = 20_000;
-/// After so many errors, as of a start and the stop after it, a probe that fails too is made again with what is
+/// After so many errors, as of a start and the stop after it, a probe that fails too gives way to one with what is
 /// configured. Otherwise no correction and no cleanup would help a resource whose parameters the agent does not take.
 const ERRORS_MAX: u8 = 2;
 
@@ -94,7 +102,7 @@ impl Node {
         let known = self.local.started.get(&id);
         let is_bare = job.intent.params.keys().all(|name| is_meta(name));
         match job.intent.task.as_str() {
-            _ if job.purpose != Purpose::Ordered => {}
+            _ if job.purpose != Purpose::Ordered || job.refused.is_some() => {}
             // Two coordinators have each ordered it. With other parameters the second would start a second one.
             "start" if known.is_some_and(|started| started.is_fresh) => {
                 known.inspect(|started| started.give_and_tell(job));
@@ -121,13 +129,15 @@ impl Node {
             }
             "monitor" if job.intent.interval_ms == 0 => {
                 if let Some(started) = known {
-                    let is_in_doubt =
-                        started.errors >= ERRORS_MAX || !started.is_same_agent(&job.intent.resource);
                     let configured = job.intent.clone();
                     started.give_and_tell(job);
                     let is_other = (&configured.params, &configured.resource)
                         != (&job.intent.params, &job.intent.resource);
-                    if is_in_doubt && is_other && crate::cleanup::is_configured(&self.replica.held.cib, &id) {
+                    let cib = &self.replica.held.cib;
+                    if is_other
+                        && crate::cleanup::is_configured(cib, &id)
+                        && crate::cleanup::has_instance(cib, &id)
+                    {
                         job.instead = Some(Box::new(configured));
                     }
                 }
@@ -136,19 +146,41 @@ impl Node {
         }
     }
 
-    /// A probe has had what the resource was started with for the last time. If the agent has not understood it,
-    /// that is given up, and the same order is carried out with what is configured: true then.
+    /// A probe with what the resource was started with has not found it: the same order is carried out with what is
+    /// configured, for hands may have changed the service to that. True then.
     pub(super) fn probes_instead(&mut self, job: &mut Job, executed: &Executed) -> bool {
-        let is_refused = match executed.status {
-            OpStatus::Done => matches!(executed.rc, 1..=6),
-            status => status == OpStatus::NotInstalled,
+        let Some(intent) = job.instead.take() else { return false };
+        let Some(started) = self.local.started.get(&intent.resource.id) else { return false };
+        let is_given_up = started.errors >= ERRORS_MAX || !started.is_same_agent(&intent.resource);
+        let refused = match (executed.status, executed.rc) {
+            (OpStatus::Done, 7) => None,
+            (OpStatus::Done, 1..=6) | (OpStatus::NotInstalled, _) if is_given_up => None,
+            (OpStatus::Done, rc @ 1..=6) => {
+                let exit_reason = executed.exit_reason.clone();
+                Some(Box::new(Refused { intent: job.intent.clone(), rc, exit_reason }))
+            }
+            _ => return false,
         };
-        let Some(intent) = job.instead.take().filter(|_| is_refused) else { return false };
-        self.remember_started(&intent.resource.id, None);
-        let again = self.new_job(*intent, Purpose::Ordered, job.before.take());
+        if refused.is_none() {
+            self.remember_started(&intent.resource.id, None);
+        }
+        let again = Job { refused, ..self.new_job(*intent, Purpose::Ordered, job.before.take()) };
         self.remember_job(&again);
         self.local.queues.entry(again.intent.resource.id.clone()).or_default().push_front(again);
         true
+    }
+
+    /// The second probe after an error counts only if it finds the resource: the old one may run still.
+    pub(super) fn settle_refusal(&mut self, job: &mut Job, executed: &mut Executed) {
+        let Some(refused) = job.refused.take().filter(|_| executed.status != OpStatus::NotExecuted) else {
+            return;
+        };
+        if executed.status == OpStatus::Done && matches!(executed.rc, 0 | 8) {
+            self.remember_started(&job.intent.resource.id, None);
+        } else {
+            (executed.status, executed.rc) = (OpStatus::Done, refused.rc);
+            (job.intent, executed.exit_reason) = (refused.intent, refused.exit_reason);
+        }
     }
 
     /// For the history of a change of role. It is called with what is configured, and the resource goes on with what it

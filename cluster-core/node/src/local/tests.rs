@@ -59,12 +59,25 @@ fn parameters_that_the_agent_does_not_take_can_be_corrected() {
         }
         one.plan(vec![action(1, "monitor", "a", "address=new")]);
         assert_eq!(one.ends(6).params["address"], "old");
-        let again = one.executes.pop();
-        again.map_or_else(|| "old".to_owned(), |probe| probe.params["address"].clone())
+        assert_eq!(one.ends(7).params["address"], "new");
+        if one.history("a_last_0").unwrap()["rc-code"] == "7" { "new" } else { "old" }
     };
     assert_eq!(probed_with(&[("start", 6), ("stop", 6)]), "new");
     assert_eq!(probed_with(&[("start", 0), ("stop", 1), ("monitor", 1)]), "new");
     assert_eq!(probed_with(&[("start", 0), ("stop", 1), ("monitor", 0), ("stop", 1)]), "old");
+}
+
+/// In maintenance: another address, or another password.
+#[test]
+fn what_hands_have_changed_is_found_with_the_new_parameters() {
+    for (old, new, stopped_with) in [(7, 0, "new"), (1, 0, "new"), (1, 7, "old")] {
+        let mut one = started("address=old");
+        one.plan(vec![action(1, "monitor", "a", "address=new")]);
+        assert_eq!(value(&one.ends(old), "address"), Some("old"));
+        assert_eq!(value(&one.ends(new), "address"), Some("new"));
+        one.plan(vec![action(1, "stop", "a", "address=newer")]);
+        assert_eq!(value(&one.ends(0), "address"), Some(stopped_with), "after {old} and {new}");
+    }
 }
 
 #[test]
