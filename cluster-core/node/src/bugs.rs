@@ -131,6 +131,8 @@ pub enum Bug {
     ForgetsWhatAViewDropped,
     /// A node that has booted helps a former holder of the tie breaker to a quorum.
     ForgetsThatTheTieMoved,
+    /// Of two that were fenced and come back together, the one that is heard later is fenced again.
+    FencesWhoComesSecond,
 }
 
 impl Bug {

@@ -249,7 +249,7 @@ impl Node {
         let Some(id) = self.id_of(&act.target).filter(|_| act.lost && act.only_planned()) else {
             return false;
         };
-        let heals = now < self.membership.quorate_since + token_ms;
+        let heals = now < self.membership.quorate_since.max(self.membership.told_of_others_at) + token_ms;
         let is_heard = self.heard().contains(&id) && !self.is_fenced_life(id);
         !self.has_bug(Bug::FencesWhoComes) && (heals || (is_heard && now < act.since + 2 * token_ms))
     }

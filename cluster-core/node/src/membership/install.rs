@@ -4,6 +4,7 @@ use super::view::{View, ViewId};
 use super::{Members, Phase};
 use crate::replica::config::{Held, Stamp};
 use crate::replica::merge;
+use crate::replica::status::Part;
 use crate::wire::{FlushState, Install, Message};
 use crate::{Bug, Incarnation, Node, NodeId, Output, quorum};
 use serde_json::json;
@@ -236,6 +237,13 @@ impl Node {
 
         let corosync = self.config.corosync.version;
         self.quorum = quorum::remember(&install.quorum, &view.quorum, view.id, &view.ids(), corosync);
+        let known = &self.replica.status.parts;
+        let is_news = |(id, part): (&NodeId, &Part)| {
+            !part.member && known.get(id).is_some_and(|known| known.incarnation < part.incarnation)
+        };
+        if install.status.parts.iter().any(is_news) && !self.has_bug(Bug::FencesWhoComesSecond) {
+            self.membership.told_of_others_at = now;
+        }
         self.replica.status = install.status;
         // The view may know of shutdown locks from before this life.
         if let Some(known) = self.replica.status.parts.get(&me) {

@@ -76,6 +76,8 @@ pub(crate) struct Membership {
     pub installed_at: u64,
     /// When the last view with a quorum followed one without.
     pub quorate_since: u64,
+    /// When a member last told of a life of an absent node that was not known here: that one is on its way, too.
+    pub told_of_others_at: u64,
     /// They beat but do not answer: not asked again before this.
     excluded: BTreeMap<NodeId, (u64, Incarnation)>,
     /// Those of them who have neither left nor been fenced: a view that they agree on ends it.

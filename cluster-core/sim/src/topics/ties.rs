@@ -31,7 +31,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     let at = rng.between(7000, 12_000);
     plan.act(at, "the holder of the tie is cut off", move |world| world.isolate(holder));
     plan.act(at + plan.token_ms + rng.below(3000), "other halves", move |world| {
-        if boots {
+        if boots && world.machines[second].disk.pending == 0 {
             world.power_off(second, "crash");
             world.after(300, Event::Boot { m: second });
         }

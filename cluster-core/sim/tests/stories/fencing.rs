@@ -233,6 +233,28 @@ fn maintenance_ends_with_the_node() {
 }
 
 #[test]
+fn a_minority_that_comes_back_is_not_fenced_again() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 5, Rack::default(), bug);
+        let cut = |world: &mut World, minority: std::ops::Range<usize>| {
+            for (one, other) in minority.flat_map(|one| (0..3).map(move |other| (one, other))) {
+                world.network.link(one, other).cut = true;
+                world.network.link(other, one).cut = true;
+            }
+        };
+        plan.act(8000, "two are cut off", move |world| cut(world, 3..5));
+        plan.act(20_000 + seed, "one is heard before the other", move |world| {
+            world.network.heal();
+            cut(world, 4..5);
+            world.later(500, |world| world.network.heal());
+        });
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() == 2, "each is fenced once")
+    }
+    hold(world, Bug::FencesWhoComesSecond);
+}
+
+#[test]
 fn halves_that_meet_again_fence_nobody() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = quiet(seed, 6, Rack::default(), bug);
