@@ -71,12 +71,11 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
     let options = &config.corosync.quorum;
     let count = Count::of(&config.corosync, memory, members);
     let agreed = memory.before.iter().all(|old| {
-        let by_old = Count::of(old, memory, members);
         // New nodes know nothing: they do not stand in for those whom the old file waits for.
         let has_new = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
-        let waits =
-            has_new && old.quorum.waits_for_all() && !memory.waited && by_old.total < by_old.configured;
-        by_old.enough && !waits
+        let lacks = old.nodes.iter().any(|peer| !members.contains(&peer.id));
+        let waits = has_new && lacks && old.quorum.waits_for_all() && !memory.waited;
+        Count::of(old, memory, members).enough && !waits
     });
     let unseen = waits(config) && !memory.waited && count.total < count.configured;
     let waiting = unseen || (count.enough && !agreed);

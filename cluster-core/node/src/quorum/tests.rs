@@ -155,6 +155,11 @@ fn a_new_node_does_not_stand_in_for_the_partner_that_is_awaited() {
     assert!(judge(&grown, &booted, &[2, 3].into()).waiting, "n1 may have changed something alone");
     assert!(judge(&grown, &booted, &[1, 2].into()).quorate);
     assert!(judge(&grown, &Memory { waited: true, ..booted }, &[1, 3].into()).quorate);
+    // Nodes that find each other begin with a list of one.
+    let mut alone = config("1 two_node").corosync;
+    alone.quorum.expected_votes = 2;
+    let found = Memory { before: vec![alone], ..Memory::default() };
+    assert!(judge(&config("2 two_node"), &found, &[1, 2].into()).quorate);
 }
 
 #[test]
