@@ -213,6 +213,7 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (1412187, 19, "a view began without a change, which a slow disk gave to the next process"),
         (2023608, 20, "a node left in order after a refresh, while its probe was held back"),
         (2044364, 20, "the target of a migration had slept through the order, and the source had left"),
+        (3006641, 20, "without fencing: the target of a migration had missed the order, and the source died"),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {

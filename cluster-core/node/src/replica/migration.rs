@@ -61,6 +61,10 @@ impl Node {
                     Some((source, target)) if *target == name && self.sends(part, to) => {
                         coming.push((resource.clone(), source.clone()));
                     }
+                    // The source was lost at it, and without fencing nobody waits for its end.
+                    Some((_, target)) if *target == name && to.is_pending() && part.expected => {
+                        unsure.insert(resource.clone());
+                    }
                     Some((_, target)) if part.member && (was_apart || (has_gap && *target == name)) => {
                         unsure.insert(resource.clone());
                     }
