@@ -133,6 +133,14 @@ pub enum Bug {
     ForgetsThatTheTieMoved,
     /// Of two that were fenced and come back together, the one that is heard later is fenced again.
     FencesWhoComesSecond,
+    /// A node that stops resources for want of quorum takes a late order to watch one.
+    WatchesWithoutQuorum,
+    /// A migration begins before its target has heard of it.
+    MigratesUnexpected,
+    /// A node that has caught up while there was no quorum never votes again.
+    StaysInDoubt,
+    /// The tie breaker counts in new hands before the disks have it.
+    MovesTheTieAtOnce,
 }
 
 impl Bug {

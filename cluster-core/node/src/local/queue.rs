@@ -1,7 +1,7 @@
 //! One operation of a resource at a time, and the last check before it runs.
 
 use super::{Job, Purpose};
-use crate::{Executed, Node, OpStatus, Operation, Output};
+use crate::{Bug, Node, Operation, Output};
 
 impl Node {
     pub(crate) fn enqueue(&mut self, job: Job) {
@@ -31,24 +31,30 @@ impl Node {
                 continue;
             }
             if let Err(why) = self.may_execute(&job) {
-                let id = job.id;
-                let executed = Executed {
-                    id: job.id,
-                    status: OpStatus::NotExecuted,
-                    rc: 1,
-                    exit_reason: why,
-                    exec_ms: 0,
-                    queue_ms: 0,
-                };
-                match job.purpose {
-                    Purpose::Ordered => self.finish(&job, &executed),
-                    Purpose::Repeat => self.repeated(&job, &executed),
-                    Purpose::Look => self.looked(job, &executed),
-                }
-                self.forget_job(id);
+                self.undo(&job, &why);
+                self.forget_job(job.id);
                 continue;
             }
+            if self.awaits_target(&job) {
+                return self.local.queues.entry(key).or_default().push_front(job);
+            }
             self.execute(job);
+        }
+    }
+
+    /// Orders that wait, and are `vain` by now, are answered as not executed.
+    pub(super) fn give_up_waiting(&mut self, why: &str, vain: impl Fn(&Node, &Job) -> bool) {
+        let waiting = self.local.queues.values().flatten();
+        let jobs: Vec<Job> = waiting.filter(|job| vain(self, job)).cloned().collect();
+        for job in &jobs {
+            if let Some(queue) = self.local.queues.get_mut(&job.intent.resource.id) {
+                queue.retain(|other| other.id != job.id);
+            }
+            self.undo(job, why);
+            self.forget_job(job.id);
+        }
+        for job in jobs {
+            self.run_queue(job.intent.resource.id);
         }
     }
 
@@ -57,6 +63,11 @@ impl Node {
     fn may_execute(&self, job: &Job) -> Result<(), String> {
         if job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered && !self.is_asked_for(job) {
             return Err("the role that it was to watch has ended while it waited".to_owned());
+        }
+        let begins_watch = job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered;
+        if begins_watch && self.local.stopping_alone.is_some() && !self.has_bug(Bug::WatchesWithoutQuorum) {
+            // The coordinator does not know what this node stops by itself.
+            return Err("quorum was lost".to_owned());
         }
         let rises = matches!(job.intent.task.as_str(), "start" | "promote" | "migrate_from" | "migrate_to");
         if !rises || job.purpose != Purpose::Ordered {

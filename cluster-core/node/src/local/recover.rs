@@ -9,7 +9,6 @@ use crate::replica::status::{History, Part, slot};
 use crate::{Bug, Executed, Node, NodeId, OpStatus, OperationId, Output, Start};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use std::collections::VecDeque;
 
 /// Remembered under `boot`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -264,6 +263,7 @@ impl Node {
     /// A view began: what still waits was ordered in an earlier one.
     pub(crate) fn local_view_began(&mut self, was: Option<&View>) {
         self.local.stopping_alone = None;
+        self.give_up_waiting("its target has not heard of the migration", Node::awaits_target);
         self.drop_vain_notifications(was);
         self.look_for_removed();
     }
@@ -288,27 +288,9 @@ impl Node {
         };
         let running: Vec<_> =
             self.local.running.iter().filter(|(_, job)| is_vain(job)).map(|(id, _)| *id).collect();
-        let mut waiting = VecDeque::new();
-        for queue in self.local.queues.values_mut() {
-            let (vain, others) = std::mem::take(queue).into_iter().partition(is_vain);
-            *queue = others;
-            waiting.extend::<VecDeque<Job>>(vain);
-        }
         for id in running {
             self.put(Output::Cancel(id));
         }
-        for job in waiting {
-            let exit_reason = "it is about a node that is gone".to_owned();
-            let executed = Executed {
-                id: job.id,
-                status: OpStatus::NotExecuted,
-                rc: 1,
-                exit_reason,
-                exec_ms: 0,
-                queue_ms: 0,
-            };
-            self.finish(&job, &executed);
-            self.forget_job(job.id);
-        }
+        self.give_up_waiting("it is about a node that is gone", |_, job| is_vain(job));
     }
 }

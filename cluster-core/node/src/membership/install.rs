@@ -220,7 +220,7 @@ impl Node {
         m.next_number = 1;
         m.broken = None;
         m.quorum_lost = false;
-        let overslept = std::mem::take(&mut m.overslept);
+        m.overslept = false;
         m.stored = install.stored;
         m.at_rest = install.at_rest;
         m.needed_since = None;
@@ -274,8 +274,11 @@ impl Node {
             self.take_submission(from, id, submission);
         }
         self.tell_stored_meanwhile();
+        if !self.has_bug(Bug::StaysInDoubt) {
+            self.end_doubt();
+        }
         self.resend_own_part();
-        self.catch_up_on_arrivals(was.as_ref(), overslept);
+        self.catch_up_on_arrivals();
         self.tell_capacity();
         self.clients_view_began();
         self.fencing_view_began();

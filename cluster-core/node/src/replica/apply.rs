@@ -68,6 +68,9 @@ impl Node {
                 if *node == me && !name.starts_with(ARRIVING) {
                     self.set_local_attribute(name, value.as_deref());
                 }
+                if let Some(resource) = name.strip_prefix(ARRIVING) {
+                    self.run_queue(resource.to_owned());
+                }
             }
             Entry::Ticket { ticket, values } => {
                 self.replica.status.tickets.set(ticket, values.as_ref(), touched);

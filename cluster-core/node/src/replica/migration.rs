@@ -3,17 +3,16 @@
 //! The scheduler pairs the halves by the names of the nodes and by their clocks, to the second. Left to itself it
 //! pairs halves of different migrations, and restarts a healthy resource with every plan; and where the source is
 //! fenced or has moved on it forgets that something has arrived at the target, which then runs twice. So the
-//! target says itself that something may be there, with an attribute, and the scheduler is shown only the halves
-//! that still tell something.
+//! target says itself that something may be there, with an attribute, before the source begins; and the scheduler
+//! is shown only the halves that still tell something.
 
 use super::entry::{Entry, Intent, Outcome};
 use super::render::Reader;
-use super::shared::Shared;
 use super::status::{History, OpRecord, Part, Status};
-use crate::membership::view::View;
+use crate::local::{Job, Purpose};
 use crate::{Bug, Node, NodeId};
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// With the name of a resource: from the order of its `migrate_to` until an agent here has dealt with it.
 /// The value is the source.
@@ -38,57 +37,32 @@ impl Node {
         }
     }
 
-    /// A view begins: this node may have missed an order while it was down or cut off.
-    pub(crate) fn catch_up_on_arrivals(&mut self, was: Option<&View>, overslept: bool) {
-        let (node, name) = (self.me(), self.name(self.me()));
-        // The others may have had a view without this node that it knows nothing of.
-        let has_gap = was.zip(self.view()).is_some_and(|(was, view)| view.id.counter > was.id.counter + 1);
-        let (mut coming, mut unsure) = (Vec::new(), BTreeSet::new());
-        // A source that has booted meanwhile does not know what it has sent.
-        // Nor does anybody know what a coordinator has ordered that went while this node stood still.
-        let mut has_forgotten = overslept && was.is_some_and(|was| !self.is_member(was.dc));
-        for (id, part) in self.replica.status.parts.iter().filter(|(id, _)| **id != node) {
-            let was_apart = was.is_none_or(|was| !was.members.contains_key(id));
-            let had_no_quorum = was.is_none_or(|was| !was.quorum.quorate);
-            let was_unheard = if was_apart { had_no_quorum } else { has_gap };
-            has_forgotten |= was_unheard && part.member && part.resources.is_empty();
-            if !was_apart && !has_gap && self.membership.at_rest.contains(id) {
-                continue;
-            }
-            for (resource, history) in &part.resources {
-                let Some(to) = history.ops.get(TO) else { continue };
-                match &to.migration {
-                    Some((source, target)) if *target == name && self.sends(part, to) => {
-                        coming.push((resource.clone(), source.clone()));
-                    }
-                    // The source was lost at it, and without fencing nobody waits for its end.
-                    Some((_, target)) if *target == name && to.is_pending() && part.expected => {
-                        unsure.insert(resource.clone());
-                    }
-                    Some((_, target)) if part.member && (was_apart || (has_gap && *target == name)) => {
-                        unsure.insert(resource.clone());
-                    }
-                    _ => {}
-                }
+    /// A `migrate_to` whose target has not said yet that it expects something. It does not begin before: an order
+    /// may reach the source alone, and nobody would know of what arrives.
+    pub(crate) fn awaits_target(&self, job: &Job) -> bool {
+        let intent = &job.intent;
+        let is_sent = intent.task == "migrate_to" && job.purpose == Purpose::Ordered;
+        let target = intent.migration().filter(|_| is_sent).and_then(|(_, target)| self.id_of(&target));
+        let part = target.and_then(|id| self.replica.status.parts.get(&id));
+        part.is_some_and(|part| part.arrives_from(&intent.resource.id).is_none())
+            && !self.has_bug(Bug::ForgetsArrivals)
+            && !self.has_bug(Bug::MigratesUnexpected)
+    }
+
+    /// A view begins: the note may have gone with a boot, or with a stop out of the source's sight.
+    pub(crate) fn catch_up_on_arrivals(&mut self) {
+        let (me, name) = (self.me(), self.name(self.me()));
+        let mut coming = Vec::new();
+        let busy = |id: &NodeId| *id != me && !self.membership.at_rest.contains(id);
+        for (_, part) in self.replica.status.parts.iter().filter(|(id, _)| busy(id)) {
+            for (resource, to) in part.pending().filter(|(_, to)| to.task == "migrate_to") {
+                let here =
+                    to.migration.as_ref().filter(|(_, target)| *target == name && self.sends(part, to));
+                coming.extend(here.map(|(source, _)| (resource.to_owned(), source.clone())));
             }
         }
         for (resource, source) in coming {
             self.say_arriving(&resource, Some(source));
-        }
-        // What is held for stopped here is looked for once more.
-        let (own, cib) = (&self.local.part, &self.replica.held.cib);
-        let may_migrate = |e| cib.attr(e, "name") == Some("allow-migrate");
-        if has_forgotten && cib.descendants(cib.root()).any(may_migrate) {
-            unsure.extend(own.resources.keys().cloned());
-        }
-        let is_stopped = |h: &Shared<History>| {
-            let last = h.ops.values().max_by_key(|op| (op.is_pending(), op.call_id));
-            last.is_some_and(|op| matches!((op.task.as_str(), op.rc), ("stop", 0) | ("monitor", 7)))
-                && !h.ops.contains_key("last_failure_0")
-        };
-        unsure.retain(|id| own.arrives_from(id).is_none() && own.resources.get(id).is_some_and(is_stopped));
-        for resource in unsure {
-            self.submit(Entry::Forget { node, resource, slot: None, transition_key: None });
         }
     }
 

@@ -374,3 +374,52 @@ fn a_stop_that_hangs_for_longer_than_its_failure_timeout_has_failed() {
     let report = run(1, plan, true);
     must(&report, fenced(&report) == ["n2"], "n2 is fenced").unwrap();
 }
+
+#[test]
+fn no_migration_begins_before_its_target_has_heard_of_it() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        migration::add_guest(&mut plan);
+        plan.act(8000, "migrate to a node that hears nothing for a while", |world| {
+            [0, 2].into_iter().for_each(|from| world.network.link(from, 1).loss_percent = 100);
+            world.change(0, |cib| migration::prefer(cib, 1));
+            world.later(500, |world| world.network.heal());
+        });
+        let report = run(seed, plan, true);
+        let begins = after(&report, 8.0, "EXEC migrate_to");
+        must(&report, begins.first().is_some_and(|at| *at >= 8.5), "it begins when the target hears again")
+    }
+    hold(world, Bug::MigratesUnexpected);
+}
+
+#[test]
+fn what_a_node_has_stopped_for_want_of_quorum_is_not_watched_by_a_late_order() {
+    fn delay_when_it_starts(world: &mut World) {
+        if world.machines[4].running.values().any(|run| run.operation.task == "start") {
+            for (from, to, delay_ms) in [(0, 3, 1200), (0, 4, 1200), (3, 4, 200), (4, 3, 200)] {
+                world.network.link(from, to).delay_ms = delay_ms;
+            }
+            world.checks.hurt(None, world.now + 3000);
+            world.later(3000, |world| world.network.heal());
+        } else if world.now < 14_000 {
+            world.later(1, delay_when_it_starts);
+        }
+    }
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { policy: "stop", fencing: false, ..quiet(seed, 5, Rack::default(), bug) };
+        migration::add_guest(&mut plan);
+        plan.more_resources = plan.more_resources.replace("allow-migrate", "unread");
+        plan.act(6000, "two of five are down", |world| {
+            for m in [1, 2] {
+                world.power_off(m, "crash");
+                world.after(12_000, Event::Boot { m });
+            }
+        });
+        plan.act(12_000, "a move, and the coordinator is heard late", |world| {
+            world.change(0, |cib| migration::prefer(cib, 4));
+            delay_when_it_starts(world);
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::WatchesWithoutQuorum);
+}
