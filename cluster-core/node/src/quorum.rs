@@ -24,6 +24,10 @@ pub struct Memory {
     /// Later views that this node has promised and not seen, with their tie breakers: others may have installed them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unseen: Vec<(ViewId, NodeId)>,
+    /// The tie breaker was taken from a node that is away, and not all disks here have that. A member that boots
+    /// could make a half with that node: so no half of these is quorate yet.
+    #[serde(skip_serializing_if = "crate::format::is_default")]
+    pub tie_unnoted: bool,
     /// Who was in a view with this node, or with one that was, in this boot.
     pub met: BTreeSet<NodeId>,
     /// last_man_standing: whose votes still count; empty: everybody's. A number would not do: of four
@@ -137,6 +141,7 @@ impl Count {
         let tie = options.auto_tie_breaker
             && !two_node
             && here * 2 == voters
+            && !memory.tie_unnoted
             && tie_breaker(options, &memory.last_quorate).is_some_and(|node| members.contains(&node))
             && memory.unseen.iter().all(|(_, node)| members.contains(node));
         let quorum = if two_node {
@@ -188,6 +193,14 @@ pub fn moves_tie(options: &QuorumConfig, memory: &Memory, members: &BTreeSet<Nod
     options.auto_tie_breaker && tie_breaker(options, members) != tie_breaker(options, &memory.last_quorate)
 }
 
+/// Whether a node outside of a quorate view of these members may believe that it holds the tie breaker.
+pub fn leaves_holder_out(corosync: &CorosyncConf, memory: &Memory, members: &BTreeSet<NodeId>) -> bool {
+    let holder = tie_breaker(&corosync.quorum, &memory.last_quorate);
+    corosync.quorum.auto_tie_breaker
+        && corosync.nodes.iter().any(|peer| !members.contains(&peer.id))
+        && (memory.tie_unnoted || holder.is_none_or(|holder| !members.contains(&holder)))
+}
+
 /// What to remember when a view of these members is promised; `None`: the same as before.
 pub fn promise(config: &Config, memory: &Memory, view: ViewId, members: &BTreeSet<NodeId>) -> Option<Memory> {
     let options = &config.corosync.quorum;
@@ -220,6 +233,7 @@ pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosyn
         }
         // A later quorate view shares a member with each before it, so that it is known here.
         if memory.latest >= all.latest {
+            all.tie_unnoted = memory.tie_unnoted && (memory.latest > all.latest || all.tie_unnoted);
             all.latest = memory.latest;
             all.last_quorate.clone_from(&memory.last_quorate);
             all.standing.clone_from(&memory.standing);

@@ -422,9 +422,8 @@ mod bugs {
     }
 
     #[test]
-    fn a_dropped_change_that_comes_back_from_a_slow_disk_is_noticed() {
-        let (seed, bug) = (1412187, Some(Bug::ForgetsWhatAViewDropped));
-        assert!(run(seed, Plan { bug, ..Plan::with_topics(seed, 19) }, false).failure.is_some());
+    fn a_tie_that_moves_before_the_disks_know_is_noticed() {
+        must_notice(Bug::MovesTheTieAtOnce, "S2: two parts", 2789);
     }
 
     #[test]

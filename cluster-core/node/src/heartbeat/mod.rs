@@ -64,6 +64,9 @@ pub struct Beacon {
     /// Nodes that beat in an earlier life than it knows of them, with that later one.
     #[serde(rename = "o", default, skip_serializing_if = "format::is_default")]
     pub later_lives: BTreeMap<NodeId, Incarnation>,
+    /// Its disk does not have yet that the tie breaker has moved.
+    #[serde(rename = "n", default, skip_serializing_if = "format::is_default")]
+    pub owes_note: bool,
 }
 
 /// One row of the matrix: a node and whom it hears.

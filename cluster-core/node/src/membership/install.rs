@@ -237,6 +237,10 @@ impl Node {
 
         let corosync = self.config.corosync.version;
         self.quorum = quorum::remember(&install.quorum, &view.quorum, view.id, &view.ids(), corosync);
+        if view.quorum.quorate && !self.has_bug(Bug::MovesTheTieAtOnce) {
+            self.quorum.tie_unnoted =
+                quorum::leaves_holder_out(&self.config.corosync, &install.quorum, &view.ids());
+        }
         let known = &self.replica.status.parts;
         let is_news = |(id, part): (&NodeId, &Part)| {
             !part.member && known.get(id).is_some_and(|known| known.incarnation < part.incarnation)
@@ -296,7 +300,7 @@ impl Node {
         beside.since = since;
         if view.quorum.quorate {
             beside.since = view.id;
-            if quorum::moves_tie(&corosync.quorum, before, &view.ids()) {
+            if quorum::moves_tie(&corosync.quorum, before, &view.ids()) || before.tie_unnoted {
                 beside.tie_moved_in = view.id;
             }
             beside.holders.extend(view.members.keys());

@@ -165,6 +165,7 @@ impl Node {
             speaks: self.config.speaks,
             empty: self.is_empty(),
             later_lives: self.later_lives(),
+            owes_note: self.owes_note_of_tie(),
         }
     }
 
@@ -303,6 +304,22 @@ impl Node {
         }
     }
 
+    /// Each member says with its beats when its disk has that the tie breaker has moved.
+    fn see_tie_noted(&mut self) {
+        let Some(view) = self.view().filter(|view| self.quorum.tie_unnoted && view.quorum.quorate) else {
+            return;
+        };
+        let own = self.beacon_now();
+        let has_noted = |id: &NodeId| {
+            let beacon = if *id == self.me() { Some(&own) } else { self.net.rows.get(id).map(|r| &r.beacon) };
+            beacon.is_some_and(|beacon| beacon.view == own.view && !beacon.owes_note)
+        };
+        if view.members.keys().all(has_noted) {
+            self.quorum.tie_unnoted = false;
+            self.remember_boot();
+        }
+    }
+
     pub(crate) fn tick_membership(&mut self) {
         let now = self.now.mono_ms;
         if self.is_condemned() {
@@ -312,6 +329,7 @@ impl Node {
             return self.stay_out();
         }
         self.tell_the_fenced();
+        self.see_tie_noted();
         let until = self.membership.target_until;
         if self.membership.target_stale || now >= until || self.membership.target.is_empty() {
             self.retarget();

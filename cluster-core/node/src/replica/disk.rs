@@ -180,10 +180,7 @@ impl Node {
                     self.show_disk();
                 }
                 self.tell_stored(stamp, true);
-                if self.quorate() {
-                    // What a quorum has is on this disk again, and with the next write that says so.
-                    self.replica.disk.beside.lost = false;
-                }
+                self.end_doubt();
                 // It may have been withdrawn while it was on its way.
                 self.persist_newest();
             }
@@ -202,6 +199,22 @@ impl Node {
             }
         }
         self.disk_changed();
+    }
+
+    /// What a quorum has is on this disk again, and with the next write that says so.
+    pub(crate) fn end_doubt(&mut self) {
+        let disk = &self.replica.disk;
+        let has_it =
+            [&self.replica.held, self.newest()].iter().any(|h| disk.stored.as_ref() == Some(&h.stamp));
+        if disk.beside.lost && has_it && self.quorate() {
+            self.replica.disk.beside.lost = false;
+            self.persist_newest();
+        }
+    }
+
+    /// The latest view in which the tie breaker has moved is not on this disk yet.
+    pub(crate) fn owes_note_of_tie(&self) -> bool {
+        self.replica.disk.beside.tie_moved_in != self.replica.disk.beside_stored.tie_moved_in
     }
 
     /// To whoever looks at the status of the cluster.

@@ -3,7 +3,6 @@
 use super::Topic;
 use crate::plan::Plan;
 use crate::rng::Rng;
-use crate::tally::Fault;
 use crate::world::{Event, World};
 use rhapsody_node::config::TieBreaker;
 
@@ -24,14 +23,17 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     plan.nodes = 4;
     plan.power_on.push(0);
     let (second, boots) = (1 + rng.below(2) as usize, rng.percent(70));
-    if boots {
-        // Who boots knows only from its disk that the tie has moved (docs/compatibility.md).
-        plan.faults.retain(|planned| !matches!(planned.fault, Fault::DiskRefused | Fault::DiskSlow));
-    }
     let at = rng.between(7000, 12_000);
-    plan.act(at, "the holder of the tie is cut off", move |world| world.isolate(holder));
-    plan.act(at + plan.token_ms + rng.below(3000), "other halves", move |world| {
-        if boots && world.machines[second].disk.pending == 0 {
+    let later = plan.token_ms + rng.below(3000);
+    let slow_ms = *rng.pick(&[0, 0, 1500]);
+    plan.act(at, "the holder of the tie is cut off", move |world| {
+        // Who boots knows only from its disk that the tie has moved.
+        let disk = &mut world.machines[second].disk;
+        disk.slow_until = disk.slow_until.max(world.now + slow_ms);
+        world.isolate(holder);
+    });
+    plan.act(at + later, "other halves", move |world| {
+        if boots {
             world.power_off(second, "crash");
             world.after(300, Event::Boot { m: second });
         }

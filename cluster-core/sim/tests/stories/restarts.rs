@@ -187,3 +187,49 @@ fn a_refused_change_stays_refused_where_the_next_view_is_missed_too() {
     }
     hold(world, Bug::ForgetsWhatItTookBack);
 }
+
+#[test]
+fn a_change_that_a_view_has_dropped_does_not_come_back_from_a_slow_disk() {
+    fn restart_when_stored(world: &mut World, marker: String) {
+        if world.machines[1].disk.has(&marker) {
+            restart(world, 1);
+        } else if world.now < 14_000 {
+            world.later(20, move |world| restart_when_stored(world, marker));
+        }
+    }
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, ..quiet(seed, 3) };
+        plan.act(8000, "a new view amid a change", |world| {
+            world.machines[0].disk.slow_until = 8001;
+            world.machines[1].disk.slow_until = 9000;
+            world.machines[2].disk.refuses_until = 8100;
+            let Some(marker) = world.change(0, |_| {}) else { return };
+            world.checks.gone.push(marker.clone());
+            world.later(100, |world| restart(world, 2));
+            restart_when_stored(world, marker);
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::ForgetsWhatAViewDropped);
+}
+
+#[test]
+fn who_has_caught_up_without_quorum_votes_again() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, fencing: false, ..quiet(seed, 3) };
+        plan.act(8000, "n1 boots with a torn file while n2 is down", |world| {
+            (0..2).for_each(|m| world.power_off(m, "crash"));
+            world.machines[0].disk.lost = true;
+            world.after(2000, Event::Boot { m: 0 });
+            world.after(6000, Event::Boot { m: 1 });
+        });
+        plan.act(18_000, "n2 is down again", |world| {
+            world.power_off(1, "crash");
+            world.after(3000, Event::Boot { m: 1 });
+        });
+        let report = run(seed, plan, true);
+        let is_lost = seen(&report, "quorum: no quorum").iter().any(|(at, _)| (18.0..21.0).contains(at));
+        must(&report, !is_lost, "n1 and n3 have quorum")
+    }
+    hold(world, Bug::StaysInDoubt);
+}
