@@ -45,7 +45,11 @@ impl Checks {
         let unsafe_by_order = world.checks.ignore && world.plan.nodes > 2;
         let lied = &world.checks.lied;
         let everywhere = arrangements::is_clone(rsc);
-        if !world.checks.fencing || lied.contains_key(&m) || unsafe_by_order || everywhere {
+        // Who was not fenced after all brings what it knew before: that a node is off which has long been back.
+        let view = world.machines[m].process.as_ref().and_then(|process| process.node.belief().view);
+        let is_misled =
+            view.is_some_and(|view| view.ids().iter().any(|id| lied.contains_key(&(*id as usize - 1))));
+        if !world.checks.fencing || lied.contains_key(&m) || is_misled || unsafe_by_order || everywhere {
             return;
         }
         let others: Vec<usize> = (0..world.plan.nodes)

@@ -14,6 +14,7 @@ impl Checks {
         let belief = process.node.belief();
         // The halves of a pair may each be quorate: there one version has one digest in one view.
         let alone = world.checks.two_node || world.checks.ignore || world.checks.by_order;
+        let alone = alone || world.checks.given_up.contains(&belief.config);
         let view = belief.view.as_ref().filter(|_| alone).map(|view| view.id).unwrap_or_default();
         let known =
             world.checks.digests.entry((view, belief.config)).or_insert_with(|| belief.digest.clone());

@@ -16,6 +16,8 @@ pub struct Checks {
     pub violations: Vec<String>,
     /// Markers of changes that somebody was told are safe.
     pub acknowledged: Vec<String>,
+    /// The highest (admin_epoch, epoch) among them.
+    pub highest_acknowledged: (u64, u64),
     /// Of those that he was told are not made.
     pub refused: BTreeSet<String>,
     /// Of these none may come back: nobody was cut off with them.
@@ -44,6 +46,8 @@ pub struct Checks {
     faults: Vec<(u64, u64)>,
     /// (view where there may be two, version) -> digest, of quorate nodes.
     digests: BTreeMap<(ViewId, (u64, u64)), String>,
+    /// Versions that may have a second digest.
+    given_up: BTreeSet<(u64, u64)>,
     token_ms: u64,
     fencing: bool,
     waits: bool,
@@ -76,6 +80,7 @@ impl Checks {
         Checks {
             violations: Vec::new(),
             acknowledged: Vec::new(),
+            highest_acknowledged: (0, 0),
             refused: BTreeSet::new(),
             gone: Vec::new(),
             lied: BTreeMap::new(),
@@ -91,6 +96,7 @@ impl Checks {
             crashed_last: false,
             faults: Vec::new(),
             digests: BTreeMap::new(),
+            given_up: BTreeSet::new(),
             token_ms: plan.token_ms,
             fencing: plan.fencing,
             waits: plan.quorum.waits_for_all(),
@@ -158,9 +164,10 @@ impl Checks {
         self.views[m] = ViewId::default();
     }
 
-    /// All are without power: a version that is on no disk was never acknowledged, and may be given again.
+    /// A version that is lost with the power and was never acknowledged may be given again.
     pub fn forget_versions_above(&mut self, stored: (u64, u64)) {
-        self.digests.retain(|(_, version), _| *version <= stored);
+        let safe = stored.max(self.highest_acknowledged);
+        self.given_up.extend(self.digests.keys().map(|key| key.1).filter(|version| *version > safe));
     }
 
     pub fn left(&mut self, m: usize) {

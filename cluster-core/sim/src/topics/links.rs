@@ -27,7 +27,9 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 pub fn unplug(world: &mut World, m: usize, lasts: u64) {
     world.network.unplugged = Some((m, false));
     // Three beats are missed, and the next one says so.
-    world.later(4 * interval_ms(world.plan.token_ms), move |world| {
+    let process = world.machines[m].process.as_ref();
+    let token_ms = process.map_or(world.plan.token_ms, |process| process.node.corosync().token_ms);
+    world.later(4 * interval_ms(token_ms), move |world| {
         world.network.unplugged = world.network.unplugged.and(Some((m, true)));
     });
     world.later(lasts, |world| world.network.unplugged = None);

@@ -70,6 +70,8 @@ impl World {
             Response::Applied { version } => {
                 self.say(m, || format!("ACKNOWLEDGED {marker} as {}.{}", version.admin_epoch, version.epoch));
                 self.checks.acknowledged.push(marker);
+                let highest = &mut self.checks.highest_acknowledged;
+                *highest = (version.admin_epoch, version.epoch).max(*highest);
             }
             Response::Error(CoreError::NotDurable { text }) => {
                 self.say(m, || format!("{marker} was refused: {text}"));

@@ -49,6 +49,8 @@ impl World {
         if machine.disk.pending > 0 {
             machine.disk.pending = 0;
             self.tally.count(Fault::DiskForgot);
+            let stored = machine.disk.stored.as_ref().map(|d| (d.admin_epoch, d.epoch));
+            self.checks.forget_versions_above(stored.unwrap_or_default());
         }
         let now = self.now;
         self.checks.hurt(Some(m), now + 3000);
