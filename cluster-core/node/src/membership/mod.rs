@@ -5,6 +5,7 @@
 //! that promises leaves its old view and brings what it has; when all have, the view is installed
 //! with one configuration, one status, one coordinator. Nobody goes back to an earlier view.
 
+mod begin;
 pub mod clique;
 pub mod corosync_conf;
 pub mod exchange;
