@@ -184,11 +184,17 @@ fn error_of(error: &reqwest::Error, time: Duration) -> PeerError {
         PeerError::WrongCertificate
     } else if error.is_connect() && error.is_timeout() {
         PeerError::Unreachable(format!("no answer within {} s", CONNECT_TIME.min(time).as_secs()))
-    } else if error.is_timeout() {
+    } else if error.is_timeout() && !is_from_the_system(error) {
         PeerError::TimedOut(time)
     } else {
         PeerError::Unreachable(rhapsody_tls::cause(error))
     }
+}
+
+/// TCP gives up on a host that acknowledges nothing, long before a long request's time is over.
+fn is_from_the_system(error: &(dyn std::error::Error + 'static)) -> bool {
+    let mut causes = std::iter::successors(Some(error), |error| error.source());
+    causes.any(|cause| cause.downcast_ref::<std::io::Error>().is_some_and(|io| io.raw_os_error().is_some()))
 }
 
 async fn read(mut response: reqwest::Response, time: Duration) -> Result<String, PeerError> {
