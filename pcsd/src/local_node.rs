@@ -3,6 +3,7 @@
 use crate::app::App;
 use crate::cluster_files;
 use crate::engine::EngineError;
+use rhapsody_host::files;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -66,6 +67,14 @@ pub async fn destroy(app: &App) -> Result<(), String> {
         tracing::error!("{error:#}");
         format!("{error:#}")
     })
+}
+
+/// This host joins a cluster that is there: with other such hosts alone it is to have no quorum.
+pub fn note_added(app: &App) -> Result<(), String> {
+    let path = app.paths.added();
+    files::private_folder(&app.paths.cib())
+        .and_then(|()| files::write_whole(&path, b"", 0o600))
+        .map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
 
 /// The answer of `pacemaker_node_status`.

@@ -72,6 +72,10 @@ impl Paths {
     pub fn cib(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/cib")
     }
+    /// An empty file: this host was added to a cluster whose configuration it has yet to get.
+    pub fn added(&self) -> PathBuf {
+        self.cib().join("added")
+    }
     /// The nodes that found each other, where corosync.conf does not list them.
     pub fn found_nodes(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/nodes.conf")

@@ -141,6 +141,8 @@ pub enum Bug {
     StaysInDoubt,
     /// The tie breaker counts in new hands before the disks have it.
     MovesTheTieAtOnce,
+    /// Nodes that were added are a quorum by themselves, with an empty configuration.
+    NewNodesBeginAnew,
 }
 
 impl Bug {

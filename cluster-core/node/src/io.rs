@@ -68,6 +68,8 @@ pub struct Start {
     pub document: Option<Document>,
     /// There was a newer one that cannot be read: this node does not know all that it once knew.
     pub lost: bool,
+    /// It was added to a cluster that has a configuration already; counts while there is no document.
+    pub added: bool,
     /// Everything remembered by the executor in this boot ([`Output::Remember`]). Empty after a boot.
     pub remembered: BTreeMap<String, Vec<u8>>,
     /// Operations that the executor still runs, or has ended but not reported yet (each of these

@@ -99,6 +99,7 @@ impl One {
             running: running.to_vec(),
             next_operation,
             lost: false,
+            added: false,
         };
         one.give(Input::Start(Box::new(start)));
         one.pass(2 * TOKEN_MS);

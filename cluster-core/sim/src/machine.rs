@@ -81,6 +81,8 @@ pub struct Disk {
     pub older: Option<Document>,
     /// The newest file was damaged; the one before is read instead.
     pub lost: bool,
+    /// It was emptied for a cluster to which its machine is added.
+    pub added: bool,
     /// Written but not synced.
     pub pending: usize,
     /// Node process and number of the newest write that is done.

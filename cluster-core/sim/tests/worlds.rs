@@ -222,6 +222,7 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (2213423, 20, "a node lost power before its disk had that the tie had moved"),
         (4001204, 20, "the checker's own error: a node that a device had lied about misled the others"),
         (2789, 20, "the checker's own error: a version that was never acknowledged went with the power"),
+        (4004262, 20, "the checker's own error: it expected a quorum of nodes that had all left"),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {

@@ -18,7 +18,9 @@ pub async fn destroy(call: Call) -> Reply {
     {
         return Reply::refused(error);
     }
-    match local_node::destroy(&call.app).await {
+    let note =
+        |()| if call.form().get("added").is_some() { local_node::note_added(&call.app) } else { Ok(()) };
+    match local_node::destroy(&call.app).await.and_then(note) {
         Ok(()) => Reply::text("Successfully destroyed cluster"),
         Err(error) => Reply::refused(error),
     }

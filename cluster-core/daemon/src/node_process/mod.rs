@@ -187,6 +187,7 @@ impl Shell {
             ExecutorLink::connect(&paths.executor_socket(), &options.args, to_loop.clone())?;
         let searching = found::search(paths, &mut setup, &to_loop)?;
         let (store, found) = Store::open(&paths.cib())?;
+        let added = paths.added().exists();
         let own = |key: &str| greeting.remembered.get(&format!("{OWN}{key}")).map(String::as_str);
         let remembered_incarnation = own("incarnation").and_then(|text| text.parse().ok());
         let incarnation = incarnation::next(&paths.state(), clock::wall_ms(), remembered_incarnation);
@@ -256,19 +257,15 @@ impl Shell {
             shell
                 .own_event("config_damaged", format!("stored configuration was damaged: set aside as {bad}"));
         }
-        shell.begin(found.document, found.lost, greeting, next_operation);
+        let stored =
+            Start { document: found.document, lost: found.lost, added, next_operation, ..Start::default() };
+        shell.begin(stored, greeting);
         systemd::ready();
         Ok(shell)
     }
 
     /// The first input, then the results that waited for us.
-    fn begin(
-        &mut self,
-        document: Option<rhapsody_node::Document>,
-        lost: bool,
-        greeting: Greeting,
-        next_operation: u64,
-    ) {
+    fn begin(&mut self, stored: Start, greeting: Greeting) {
         let mut remembered = greeting.remembered;
         remembered.retain(|key, _| !key.starts_with(OWN));
         let remembered = remembered
@@ -277,7 +274,7 @@ impl Shell {
             .collect();
         Agents::orphans(&greeting.operations).for_each(|id| self.executor.cancel(id));
         let running = self.agents.adopt(&greeting.operations);
-        let start = Start { document, lost, remembered, running, next_operation };
+        let start = Start { remembered, running, ..stored };
         self.handle(Input::Start(Box::new(start)));
         for known in greeting.operations {
             self.finished_already(known);

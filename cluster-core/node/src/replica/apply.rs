@@ -142,6 +142,7 @@ impl Node {
                 self.quorum.waited = true;
                 self.quorum.before.clear();
                 self.replica.disk.beside.lost = false;
+                self.replica.disk.beside.added = false;
                 self.replica.disk.beside.gave_up_in = Default::default();
                 self.break_view("nobody waits for all nodes any longer".to_owned());
             }

@@ -100,6 +100,9 @@ pub struct Beside {
     pub since: ViewId,
     /// Something newer was lost here: no vote before it has come back from the others.
     pub lost: bool,
+    /// This node was added to the cluster and has been in no quorate view yet: such nodes alone know nothing.
+    #[serde(skip_serializing_if = "crate::format::is_default")]
+    pub added: bool,
     /// Every node that was in a quorate view and therefore had it: one that comes with nothing has
     /// lost it.
     pub holders: BTreeSet<NodeId>,

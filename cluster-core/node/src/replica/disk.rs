@@ -53,6 +53,7 @@ impl Beside {
     fn differs(&self, stored: &Beside) -> bool {
         let version = |beside: &Beside| beside.corosync.as_ref().map(|corosync| corosync.version);
         self.lost != stored.lost
+            || self.added != stored.added
             || self.holders != stored.holders
             || version(self) != version(stored)
             || self.views > stored.views
@@ -115,6 +116,7 @@ impl Node {
 
     fn load_stored(&mut self, start: &Start) {
         self.replica.disk.beside.lost = start.lost;
+        self.replica.disk.beside.added = start.added && !self.has_bug(Bug::NewNodesBeginAnew);
         let Some(document) = &start.document else { return };
         match Held::load(document) {
             Ok((held, beside)) => {

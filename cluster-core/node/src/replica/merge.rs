@@ -66,8 +66,11 @@ fn is_withdrawn(state: &FlushState, states: &BTreeMap<NodeId, FlushState>) -> bo
 }
 
 /// Members that have lost something: their disks say so, or they have nothing although the others
-/// know that they had. They do not vote before they have caught up.
+/// know that they had. They do not vote before they have caught up; nor do new nodes that have met no old one.
 pub fn doubtful(states: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
+    if states.values().all(|s| s.beside.added) {
+        return states.keys().copied().collect();
+    }
     let had = |id: &NodeId| states.values().any(|s| s.beside.holders.contains(id));
     let lost = |(id, s): &(&NodeId, &FlushState)| s.beside.lost || (s.stamp.version() == (0, 0) && had(id));
     states.iter().filter(lost).map(|(id, _)| *id).collect()

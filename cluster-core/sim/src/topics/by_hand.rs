@@ -56,11 +56,10 @@ fn must_go_on(world: &mut World, m: usize, once_more: bool) {
     // Other topics take machines away.
     let calm = world.now.saturating_sub(2 * world.plan.token_ms);
     let is_gone = |machine: &Machine| !machine.is_up() || machine.paused_until > calm || machine.boot > 1;
-    let is_cut_off = world
-        .plan
-        .acts
-        .iter()
-        .any(|act| matches!(act.name, "confirm by mistake" | "detach") && act.at < world.now);
+    let is_cut_off = world.plan.acts.iter().any(|act| {
+        matches!(act.name, "confirm by mistake" | "detach" | "two leave one after the other")
+            && act.at < world.now
+    });
     if is_cut_off || (world.plan.acts.len() > 1 && world.machines.iter().any(is_gone)) {
         return;
     }

@@ -104,6 +104,7 @@ fn put_in(world: &mut World, m: usize) {
     }
     world.power_off(m, "destroyed");
     world.machines[m].disk = Disk::default();
+    world.machines[m].disk.added = true;
     // It is started some time later.
     world.after(if world.end_of_faults { 0 } else { 700 }, Event::Boot { m });
     let peer = world.plan.corosync().nodes.swap_remove(m);

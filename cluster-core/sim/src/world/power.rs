@@ -130,6 +130,7 @@ impl World {
         let start = Start {
             document: machine.disk.stored.clone(),
             lost: machine.disk.lost,
+            added: machine.disk.added,
             remembered: machine.remembered.clone(),
             running: machine.running.keys().copied().chain(machine.unreported.iter().map(|e| e.id)).collect(),
             next_operation: machine.highest_operation,

@@ -233,3 +233,24 @@ fn who_has_caught_up_without_quorum_votes_again() {
     }
     hold(world, Bug::StaysInDoubt);
 }
+
+#[test]
+fn nodes_that_were_added_do_not_begin_a_cluster_of_their_own() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, fencing: false, ..quiet(seed, 3) };
+        plan.act(7000, "a change", |world| drop(world.change(0, |_| {})));
+        plan.act(8000, "n2 and n3 are new, and start before n1", |world| {
+            (0..3).for_each(|m| world.power_off(m, "crash"));
+            for m in [1, 2] {
+                world.machines[m].disk = Default::default();
+                world.machines[m].disk.added = true;
+                world.after(1000, Event::Boot { m });
+            }
+            world.after(6000, Event::Boot { m: 0 });
+        });
+        let report = run(seed, plan, true);
+        let is_early = seen(&report, "quorum: quorum").iter().any(|(at, _)| (8.0..14.0).contains(at));
+        must(&report, !is_early, "they wait for n1")
+    }
+    hold(world, Bug::NewNodesBeginAnew);
+}

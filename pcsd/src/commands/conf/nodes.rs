@@ -83,7 +83,7 @@ async fn prepare(
     known: &BTreeMap<String, crate::known_hosts::Host>,
 ) -> Result<(), Stop> {
     ctx.report(Report::info(messages::cluster_destroy_started(new)));
-    let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(DESTROY_TIME);
+    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, &[("added", "1")]).within(DESTROY_TIME);
     if !lifecycle::everywhere(ctx, new, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
     }
