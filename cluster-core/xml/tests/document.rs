@@ -116,6 +116,27 @@ fn paths_select() {
     assert_eq!(ids("//p/@x"), ["1", "3"]);
     assert_eq!(ids("/cib/r/p[last()]"), ["2"]);
     assert_eq!(ids("/nothing"), Vec::<String>::new());
+    for (path, found) in [
+        ("//p[@id='3']/..", &["g"][..]),
+        ("//p[@id='3']/../../p/.", &["1", "2"]),
+        ("//p/parent::*[@id]", &["g"]),
+        ("//p/ancestor::g", &["g"]),
+        ("//p[@id='3']/ancestor-or-self::*[2]", &["g"]),
+        ("/cib/descendant::p[3]", &["3"]),
+        ("/cib/r/child::p[1]/following-sibling::*", &["2", "g"]),
+        ("//g/preceding-sibling::p[1]", &["2"]),
+        ("(//p[@id='2'])", &["2"]),
+        ("//*[starts-with(@id, 'g') or contains(@x,'y')]", &["1", "g", "3"]),
+        ("//*[name()='g']", &["g"]),
+        ("//g[p[@x='y']] | //p[../@id='g']", &["g", "3"]),
+        ("//*[@id and not(.//p) and not(ancestor::g)]", &["1", "2"]),
+    ] {
+        assert_eq!(ids(path), found, "{path}");
+    }
+    for unknown in ["//p/following::p", "//p/attribute::x", "(//p)[1]", "//g[p='x']", "//p[@id>1]", "//p/..."]
+    {
+        assert!(xpath::select(&doc, unknown).is_err(), "{unknown}");
+    }
     for bad in ["", "p", "/cib[", "/cib[@a='1]", "/cib[foo()]", "//p]", "/cib |"] {
         assert!(xpath::select(&doc, bad).is_err(), "{bad}");
     }

@@ -170,7 +170,8 @@ fn find(doc: &Document, path: &str, comment: Option<usize>, deleted: &FxHashSet<
             Some(at)
         }
         None => {
-            let found = xpath::select(doc, path).ok()?;
+            // The loop of a node applies patches, and has no time for more.
+            let found = xpath::Xpath::parse(path).ok().filter(xpath::Xpath::only_descends)?.select(doc);
             found.into_iter().find(|e| !deleted.contains(e))
         }
     }

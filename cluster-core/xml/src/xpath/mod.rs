@@ -1,0 +1,203 @@
+//! The part of XPath 1.0 that patches, ACLs and queries of a CIB use: unions of absolute paths; steps with `//`, `.`,
+//! `..` and all axes of elements but `following` and `preceding`; predicates with positions, `=` and `!=` of attributes,
+//! `name()`, `contains`, `starts-with`, relative paths, `and`, `or` and `not`. A trailing `/@attr` selects the elements
+//! that have it. Everything else is an error: an ACL must not be taken for another one.
+
+mod parse;
+
+use crate::{Document, Element};
+use rustc_hash::FxHashSet;
+use std::iter::successors;
+use thiserror::Error;
+
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("XPath `{path}`: {message} at character {position}")]
+pub struct XpathError {
+    pub path: String,
+    pub position: usize,
+    pub message: &'static str,
+}
+
+/// What an element must fulfil.
+#[derive(Debug, Clone, PartialEq)]
+enum Test {
+    /// The path leads from it to an element that has this, and it fits.
+    Has(Vec<Step>, Value, Option<(Comparison, String)>),
+    Position(usize),
+    Last,
+    All(Vec<Test>),
+    Any(Vec<Test>),
+    Not(Box<Test>),
+}
+
+#[derive(Debug, Clone, PartialEq)]
+enum Value {
+    Name,
+    Attribute(String),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Comparison {
+    Is,
+    IsNot,
+    Contains,
+    StartsWith,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Axis {
+    Child,
+    Itself,
+    Parent,
+    Ancestor,
+    AncestorOrSelf,
+    Descendant,
+    DescendantOrSelf,
+    FollowingSibling,
+    PrecedingSibling,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+struct Step {
+    /// `//` before it.
+    deep: bool,
+    axis: Axis,
+    /// None is `*`.
+    name: Option<String>,
+    tests: Vec<Test>,
+}
+
+/// A parsed expression, for repeated use.
+#[derive(Debug, Clone)]
+pub struct Xpath {
+    paths: Vec<Vec<Step>>,
+    /// See [`Xpath::only_descends`].
+    only_descends: bool,
+}
+
+/// `None` is the document above the root element.
+type Place = Option<Element>;
+
+/// The selected elements in document order.
+pub fn select(doc: &Document, path: &str) -> Result<Vec<Element>, XpathError> {
+    Ok(Xpath::parse(path)?.select(doc))
+}
+
+/// The path by which Pacemaker names an element: `/cib/configuration/resources/primitive[@id='x']`.
+pub fn path_of(doc: &Document, e: Element) -> String {
+    let mut parts = Vec::new();
+    let mut at = Some(e);
+    while let Some(x) = at {
+        parts.push(match doc.attr(x, "id") {
+            Some(id) => format!("{}[@id='{id}']", doc.name(x)),
+            None => doc.name(x).to_owned(),
+        });
+        at = doc.parent(x);
+    }
+    parts.reverse();
+    format!("/{}", parts.join("/"))
+}
+
+impl Xpath {
+    /// It has no axes and no paths in predicates, with which the time may grow with the square of the document.
+    pub fn only_descends(&self) -> bool {
+        self.only_descends
+    }
+
+    pub fn select(&self, doc: &Document) -> Vec<Element> {
+        let found = self.paths.iter().flat_map(|path| follow(doc, None, path)).flatten();
+        let deep_steps = self.paths.iter().flatten().filter(|step| step.deep).count();
+        if self.paths.len() == 1 && deep_steps <= 1 && self.only_descends {
+            return found.collect();
+        }
+        let wanted: FxHashSet<Element> = found.collect();
+        doc.descendants(doc.root()).filter(|e| wanted.contains(e)).collect()
+    }
+}
+
+fn follow(doc: &Document, from: Place, path: &[Step]) -> Vec<Place> {
+    let mut current = vec![from];
+    for step in path {
+        let mut next = Vec::new();
+        for context in current {
+            // `//x[1]` is the first x of each parent: the step is taken from each descendant.
+            for place in along(doc, context, if step.deep { Axis::DescendantOrSelf } else { Axis::Itself }) {
+                next.extend(take_step(doc, place, step));
+            }
+        }
+        if step.deep || step.axis != Axis::Child {
+            // Several contexts reach the same element.
+            let mut seen = FxHashSet::default();
+            next.retain(|place| seen.insert(*place));
+        }
+        current = next;
+    }
+    current
+}
+
+/// The nearest first, as positions count.
+fn along(doc: &Document, from: Place, axis: Axis) -> Vec<Place> {
+    let above = || successors(Some(from), |place| place.map(|e| doc.parent(e)));
+    let below = || {
+        let all = doc.descendants(from.unwrap_or(doc.root())).map(Some);
+        from.is_none().then_some(None).into_iter().chain(all)
+    };
+    match axis {
+        Axis::Child => from.map_or(vec![Some(doc.root())], |e| doc.children(e).map(Some).collect()),
+        Axis::Itself => vec![from],
+        Axis::Parent => above().skip(1).take(1).collect(),
+        Axis::Ancestor => above().skip(1).collect(),
+        Axis::AncestorOrSelf => above().collect(),
+        Axis::Descendant => below().skip(1).collect(),
+        Axis::DescendantOrSelf => below().collect(),
+        Axis::FollowingSibling => successors(from, |e| doc.next_sibling(*e)).skip(1).map(Some).collect(),
+        Axis::PrecedingSibling => successors(from, |e| doc.previous_sibling(*e)).skip(1).map(Some).collect(),
+    }
+}
+
+fn take_step(doc: &Document, from: Place, step: &Step) -> Vec<Place> {
+    let mut found = along(doc, from, step.axis);
+    let is_named = |e: Element| step.name.as_deref().is_none_or(|name| doc.name(e) == name);
+    // Only `.` and `..` lead to the document.
+    let may_be_above = matches!(step.axis, Axis::Itself | Axis::Parent) && step.name.is_none();
+    found.retain(|place| place.map_or(may_be_above, is_named));
+    for test in &step.tests {
+        let (last, mut position) = (found.len(), 0);
+        found.retain(|place| {
+            position += 1;
+            place.is_some_and(|e| holds(doc, e, test, position, last))
+        });
+    }
+    found
+}
+
+fn holds(doc: &Document, e: Element, test: &Test, position: usize, last: usize) -> bool {
+    match test {
+        Test::Has(path, value, wanted) => {
+            let fits = |e| {
+                let value = match value {
+                    Value::Name => Some(doc.name(e)),
+                    Value::Attribute(name) => doc.attr(e, name),
+                };
+                value.is_some_and(|value| wanted.as_ref().is_none_or(|(how, text)| how.holds(value, text)))
+            };
+            if path.is_empty() { fits(e) } else { follow(doc, Some(e), path).into_iter().flatten().any(fits) }
+        }
+        Test::Position(n) => position == *n,
+        Test::Last => position == last,
+        Test::All(tests) => tests.iter().all(|t| holds(doc, e, t, position, last)),
+        Test::Any(tests) => tests.iter().any(|t| holds(doc, e, t, position, last)),
+        Test::Not(test) => !holds(doc, e, test, position, last),
+    }
+}
+
+impl Comparison {
+    fn holds(self, value: &str, text: &str) -> bool {
+        match self {
+            Comparison::Is => value == text,
+            Comparison::IsNot => value != text,
+            Comparison::Contains => value.contains(text),
+            Comparison::StartsWith => value.starts_with(text),
+        }
+    }
+}

@@ -1,0 +1,264 @@
+//! From the text of an XPath to its steps.
+
+use super::{Axis, Comparison, Step, Test, Value, Xpath, XpathError};
+
+const AXES: [(&str, Axis); 9] = [
+    ("child::", Axis::Child),
+    ("self::", Axis::Itself),
+    ("parent::", Axis::Parent),
+    ("ancestor::", Axis::Ancestor),
+    ("ancestor-or-self::", Axis::AncestorOrSelf),
+    ("descendant::", Axis::Descendant),
+    ("descendant-or-self::", Axis::DescendantOrSelf),
+    ("following-sibling::", Axis::FollowingSibling),
+    ("preceding-sibling::", Axis::PrecedingSibling),
+];
+/// Paths in predicates of paths in predicates, and so on: each multiplies the work.
+const PATHS_DEEP_MAX: usize = 2;
+
+impl Xpath {
+    pub fn parse(path: &str) -> Result<Xpath, XpathError> {
+        let mut parser = Parser { path, pos: 0, depth: 0, paths_deep: 0, only_descends: true };
+        let mut paths = vec![parser.absolute_path()?];
+        while parser.eat("|") {
+            paths.push(parser.absolute_path()?);
+        }
+        parser.space();
+        if parser.pos < path.len() {
+            return parser.fail("something unexpected");
+        }
+        Ok(Xpath { paths, only_descends: parser.only_descends })
+    }
+}
+
+struct Parser<'a> {
+    path: &'a str,
+    pos: usize,
+    depth: usize,
+    paths_deep: usize,
+    only_descends: bool,
+}
+
+impl<'a> Parser<'a> {
+    fn fail<T>(&self, message: &'static str) -> Result<T, XpathError> {
+        Err(XpathError { path: self.path.to_owned(), position: self.pos + 1, message })
+    }
+
+    fn rest(&self) -> &'a str {
+        &self.path[self.pos..]
+    }
+
+    fn space(&mut self) {
+        self.pos += self.rest().len() - self.rest().trim_start().len();
+    }
+
+    fn eat(&mut self, token: &str) -> bool {
+        self.space();
+        let found = self.rest().starts_with(token);
+        if found {
+            self.pos += token.len();
+        }
+        found
+    }
+
+    fn expect(&mut self, token: &str, otherwise: &'static str) -> Result<(), XpathError> {
+        if self.eat(token) { Ok(()) } else { self.fail(otherwise) }
+    }
+
+    fn word(&mut self) -> Result<String, XpathError> {
+        self.space();
+        let rest = self.rest();
+        let end = rest
+            .find(|c: char| !(c.is_alphanumeric() || matches!(c, '_' | '-' | '.' | ':')))
+            .unwrap_or(rest.len());
+        let word = &rest[..end];
+        if word.is_empty() || word.starts_with(['-', '.', ':']) || word.ends_with(':') || word.contains("::")
+        {
+            return self.fail("a name is expected");
+        }
+        self.pos += end;
+        Ok(word.to_owned())
+    }
+
+    fn absolute_path(&mut self) -> Result<Vec<Step>, XpathError> {
+        let is_enclosed = self.eat("(");
+        let Some(deep) = self.slashes() else {
+            return self.fail("only absolute paths are known, `/` or `//` is expected");
+        };
+        let (mut steps, attribute) = self.steps(deep)?;
+        if let Some(name) = attribute {
+            let tests = vec![Test::Has(Vec::new(), Value::Attribute(name), None)];
+            match steps.last_mut() {
+                Some(last) => last.tests.extend(tests),
+                None => return self.fail("the document has no attributes"),
+            }
+        }
+        if is_enclosed {
+            self.expect(")", "`)` is expected")?;
+        }
+        Ok(steps)
+    }
+
+    /// Whether it is `//`.
+    fn slashes(&mut self) -> Option<bool> {
+        self.eat("//").then_some(true).or_else(|| self.eat("/").then_some(false))
+    }
+
+    /// And the attribute that they end with.
+    fn steps(&mut self, mut deep: bool) -> Result<(Vec<Step>, Option<String>), XpathError> {
+        let mut steps = Vec::new();
+        loop {
+            if self.eat("@") {
+                if deep {
+                    steps.push(Step {
+                        deep: false,
+                        axis: Axis::DescendantOrSelf,
+                        name: None,
+                        tests: Vec::new(),
+                    });
+                }
+                return Ok((steps, Some(self.word()?)));
+            }
+            steps.push(self.step(deep)?);
+            match self.slashes() {
+                Some(next) => deep = next,
+                None => return Ok((steps, None)),
+            }
+        }
+    }
+
+    fn step(&mut self, deep: bool) -> Result<Step, XpathError> {
+        let (axis, name) = if self.eat("..") {
+            (Axis::Parent, None)
+        } else if self.eat(".") {
+            (Axis::Itself, None)
+        } else {
+            let axis = AXES.iter().find(|(word, _)| self.eat(word)).map_or(Axis::Child, |(_, axis)| *axis);
+            (axis, if self.eat("*") { None } else { Some(self.word()?) })
+        };
+        self.only_descends &= axis == Axis::Child;
+        let mut tests = Vec::new();
+        while self.eat("[") {
+            tests.push(self.any()?);
+            self.expect("]", "`]` is expected")?;
+        }
+        Ok(Step { deep, axis, name, tests })
+    }
+
+    fn any(&mut self) -> Result<Test, XpathError> {
+        let mut tests = vec![self.all()?];
+        while self.keyword("or") {
+            tests.push(self.all()?);
+        }
+        Ok(if tests.len() == 1 { tests.remove(0) } else { Test::Any(tests) })
+    }
+
+    fn all(&mut self) -> Result<Test, XpathError> {
+        let mut tests = vec![self.one()?];
+        while self.keyword("and") {
+            tests.push(self.one()?);
+        }
+        Ok(if tests.len() == 1 { tests.remove(0) } else { Test::All(tests) })
+    }
+
+    fn keyword(&mut self, word: &str) -> bool {
+        self.space();
+        let follows = self.rest().strip_prefix(word);
+        let found =
+            follows.is_some_and(|r| !r.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '-' | '_')));
+        if found {
+            self.pos += word.len();
+        }
+        found
+    }
+
+    fn one(&mut self) -> Result<Test, XpathError> {
+        if self.depth == 32 {
+            return self.fail("nested too deep");
+        }
+        self.depth += 1;
+        let test = self.one_inner();
+        self.depth -= 1;
+        test
+    }
+
+    fn one_inner(&mut self) -> Result<Test, XpathError> {
+        if self.eat("(") {
+            let test = self.any()?;
+            return self.expect(")", "`)` is expected").map(|()| test);
+        }
+        if self.eat("last()") {
+            return Ok(Test::Last);
+        }
+        if self.keyword("not") {
+            self.expect("(", "`(` is expected")?;
+            let test = Test::Not(Box::new(self.any()?));
+            return self.expect(")", "`)` is expected").map(|()| test);
+        }
+        for (function, how) in [("contains(", Comparison::Contains), ("starts-with(", Comparison::StartsWith)]
+        {
+            if self.eat(function) {
+                return self.call(how);
+            }
+        }
+        let has_position = self.eat("position()");
+        if has_position {
+            self.expect("=", "`=` is expected")?;
+        }
+        self.space();
+        if has_position || self.rest().starts_with(|c: char| c.is_ascii_digit()) {
+            return self
+                .word()?
+                .parse()
+                .map(Test::Position)
+                .or_else(|_| self.fail("a whole number is expected"));
+        }
+        let (path, value) = self.value()?;
+        let Some(value) = value else { return Ok(Test::Has(path, Value::Name, None)) };
+        let how =
+            self.eat("!=").then_some(Comparison::IsNot).or_else(|| self.eat("=").then_some(Comparison::Is));
+        let wanted = how.map(|how| self.literal().map(|text| (how, text))).transpose()?;
+        Ok(Test::Has(path, value, wanted))
+    }
+
+    /// The arguments of a function of two texts. Of several elements it would take the first alone.
+    fn call(&mut self, how: Comparison) -> Result<Test, XpathError> {
+        let (path, value) = self.value()?;
+        let Some(value) = value.filter(|_| path.is_empty()) else {
+            return self.fail("an attribute of the element or `name()` is expected");
+        };
+        self.expect(",", "`,` is expected")?;
+        let text = self.literal()?;
+        self.expect(")", "`)` is expected")?;
+        // It is in every text, also in that of an attribute that is not there.
+        Ok(if text.is_empty() { Test::All(Vec::new()) } else { Test::Has(path, value, Some((how, text))) })
+    }
+
+    /// A relative path, and what is looked at where it leads.
+    fn value(&mut self) -> Result<(Vec<Step>, Option<Value>), XpathError> {
+        if self.eat("name()") || self.eat("local-name()") {
+            return Ok((Vec::new(), Some(Value::Name)));
+        }
+        if self.paths_deep == PATHS_DEEP_MAX && !self.rest().starts_with('@') {
+            return self.fail("nested too deep");
+        }
+        self.paths_deep += 1;
+        let (path, attribute) = self.steps(false)?;
+        self.paths_deep -= 1;
+        self.only_descends &= path.is_empty();
+        Ok((path, attribute.map(Value::Attribute)))
+    }
+
+    fn literal(&mut self) -> Result<String, XpathError> {
+        self.space();
+        let rest = self.rest();
+        let Some(quote) = rest.chars().next().filter(|c| matches!(c, '\'' | '"')) else {
+            return self.fail("a quoted text is expected");
+        };
+        let Some(end) = rest[1..].find(quote) else {
+            return self.fail("the text does not end");
+        };
+        self.pos += end + 2;
+        Ok(rest[1..=end].to_owned())
+    }
+}
