@@ -1,13 +1,15 @@
 //! Places for connections. Whoever connects has his share, so that nobody takes those of others: the
-//! nodes of the cluster, root's tools and other people always find one.
+//! nodes of the cluster, root's tools and other people always find one. Users on a node come from its address:
+//! there the oldest connection makes room that has not shown the token of a node.
 
 use crate::app::App;
 use crate::{cluster_files, corosync};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 /// Local connections of root.
 const ROOT_MAX: usize = 512;
@@ -37,6 +39,9 @@ pub fn network(address: IpAddr) -> IpAddr {
 #[derive(Default)]
 pub struct Places {
     taken: Mutex<HashMap<Who, usize>>,
+    last: AtomicU64,
+    /// Connections from the addresses of nodes that may be anybody's, the oldest first.
+    unproven: Mutex<BTreeMap<u64, (Who, Arc<Notify>)>>,
     total: watch::Sender<usize>,
     nodes: Mutex<Option<(Instant, BTreeSet<IpAddr>)>>,
 }
@@ -45,9 +50,29 @@ pub struct Places {
 pub struct Place {
     places: Arc<Places>,
     who: Who,
+    number: u64,
+    /// Ends its connection.
+    pub cut: Arc<Notify>,
+}
+
+impl Place {
+    /// It has shown the token of a node, or is over: nobody takes it away.
+    pub fn keep(&self) {
+        self.places.unproven().remove(&self.number);
+    }
 }
 
 impl Places {
+    fn unproven(&self) -> MutexGuard<'_, BTreeMap<u64, (Who, Arc<Notify>)>> {
+        self.unproven.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
+    }
+
+    fn makes_room(&self, who: Who) -> bool {
+        let mut unproven = self.unproven();
+        let oldest = unproven.iter().find(|(_, (other, _))| *other == who).map(|(number, _)| *number);
+        oldest.and_then(|number| unproven.remove(&number)).map(|(_, cut)| cut.notify_one()).is_some()
+    }
+
     fn taken(&self) -> MutexGuard<'_, HashMap<Who, usize>> {
         self.taken.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
@@ -78,12 +103,16 @@ impl Places {
         };
         let together: usize = taken.iter().filter(|(other, _)| shares(other)).map(|(_, count)| count).sum();
         let own = taken.get(&who).copied().unwrap_or(0);
-        if own >= own_max || together >= together_max {
+        if together >= together_max || (own >= own_max && !self.makes_room(who)) {
             return None;
         }
         taken.insert(who, own + 1);
         self.total.send_modify(|total| *total += 1);
-        Some(Place { places: self.clone(), who })
+        let (number, cut) = (self.last.fetch_add(1, Ordering::Relaxed), Arc::<Notify>::default());
+        if matches!(who, Who::Node(_)) {
+            self.unproven().insert(number, (who, cut.clone()));
+        }
+        Some(Place { places: self.clone(), who, number, cut })
     }
 
     fn is_node(&self, address: IpAddr, app: &App) -> bool {
@@ -106,6 +135,7 @@ impl Places {
 
 impl Drop for Place {
     fn drop(&mut self) {
+        self.keep();
         let mut taken = self.places.taken();
         if let Some(count) = taken.get_mut(&self.who) {
             *count -= 1;
@@ -133,6 +163,18 @@ fn addresses_of_nodes(app: &App) -> BTreeSet<IpAddr> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_user_on_a_node_does_not_keep_that_node_out() {
+        let (places, node) = (Arc::new(Places::default()), Who::Node("192.0.2.1".parse().unwrap()));
+        let [own, users] = [(); 2].map(|()| places.take(node, 2, 5).unwrap());
+        own.keep();
+        let next = places.take(node, 2, 5).unwrap();
+        users.cut.notified().await;
+        drop(users);
+        next.keep();
+        assert!(places.take(node, 2, 5).is_none());
+    }
 
     #[test]
     fn everybody_has_a_share() {

@@ -5,7 +5,7 @@ use crate::app::App;
 use crate::auth::{User, accounts, cookies};
 use crate::http::{Call, Reply};
 use crate::permissions::{Access, Permission};
-use crate::places::Places;
+use crate::places::{Place, Places};
 use crate::routes::{self, Route};
 use anyhow::{Context, anyhow, bail};
 use axum::body::{Body, Bytes};
@@ -164,13 +164,14 @@ async fn accept_tls(
         let (app, stop) = (app.clone(), stop.clone());
         let tls = tokio_rustls::TlsAcceptor::from(app.tls.config());
         tokio::spawn(async move {
-            let _place = place;
             let _ = stream.set_nodelay(true);
             let time = Duration::from_secs(app.settings.limits.header_seconds);
-            let Ok(Ok(stream)) = tokio::time::timeout(time, tls.accept(stream)).await else {
-                return;
+            let stream = tokio::select! {
+                stream = tokio::time::timeout(time, tls.accept(stream)) => stream,
+                _ = place.cut.notified() => return,
             };
-            let peer = Peer { name: address.to_string().into(), user: None };
+            let Ok(Ok(stream)) = stream else { return };
+            let peer = Peer { name: address.to_string().into(), user: None, place: Arc::new(place) };
             connection(app, stream, peer, stop).await;
         });
     }
@@ -195,13 +196,18 @@ async fn accept_local(
         let Some(place) = places.of_user(credentials.uid()) else { continue };
         let (app, stop) = (app.clone(), stop.clone());
         tokio::spawn(async move {
-            let _place = place;
             let user = match credentials.uid() {
                 0 => Some(User::root()),
                 uid => accounts::name_of(uid).map(|name| User::named(&name)),
             };
             let Some(user) = user else { return };
-            connection(app, stream, Peer { name: "unix".into(), user: Some(user) }, stop).await;
+            connection(
+                app,
+                stream,
+                Peer { name: "unix".into(), user: Some(user), place: Arc::new(place) },
+                stop,
+            )
+            .await;
         });
     }
 }
@@ -212,6 +218,7 @@ struct Peer {
     name: Arc<str>,
     /// Known from the local socket; over TLS a token tells.
     user: Option<User>,
+    place: Arc<Place>,
 }
 
 async fn connection<S>(app: Arc<App>, stream: S, peer: Peer, mut stop: watch::Receiver<bool>)
@@ -219,7 +226,7 @@ where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let header_time = Duration::from_secs(app.settings.limits.header_seconds);
-    let cut = Arc::new(Notify::new());
+    let cut = peer.place.cut.clone();
     let of_service = cut.clone();
     let service = service_fn(move |request| {
         let (app, peer, cut) = (app.clone(), peer.clone(), of_service.clone());
@@ -319,7 +326,11 @@ async fn admit(
                     Reply::new(401, crate::http::HTML, r#"{"notauthorized":"true"}"#)
                 });
             };
-            Some(User::named(&owner).acting_as(cookies.user, cookies.groups()))
+            let owner = User::named(&owner);
+            if owner.is_superuser() {
+                peer.place.keep();
+            }
+            Some(owner.acting_as(cookies.user, cookies.groups()))
         }
     };
     let permitted = match &user {

@@ -6,10 +6,15 @@ use crate::permissions::{Access, Permission};
 use rhapsody_rest as rest;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use std::time::Duration;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 /// Questions that are being answered.
 const QUESTIONS_MAX: usize = 2;
+/// Of all users together, for each holds several copies of the CIB. One that takes longer than [`SHARED_TIME`] waits for
+/// something, and makes room.
+const ALL_QUESTIONS_MAX: usize = 2;
+const SHARED_TIME: Duration = Duration::from_secs(2);
 /// Commands that mostly wait, and changes.
 const OTHERS_MAX: usize = 32;
 /// Questions that mostly wait, or are a part of another one of the same user.
@@ -20,13 +25,25 @@ const WAITS: &[&str] = &[
     rest::SBD_LOCAL_CONFIG.name,
 ];
 
-#[derive(Default)]
 pub struct Turns {
     of_user: Mutex<HashMap<(String, bool), Arc<Semaphore>>>,
+    of_all: Arc<Semaphore>,
+}
+
+impl Default for Turns {
+    fn default() -> Turns {
+        Turns { of_user: Mutex::default(), of_all: Arc::new(Semaphore::new(ALL_QUESTIONS_MAX)) }
+    }
+}
+
+/// It lasts until it is dropped.
+pub struct Turn {
+    _own: OwnedSemaphorePermit,
+    _shared: oneshot::Sender<()>,
 }
 
 impl Turns {
-    pub async fn next(&self, user: &User, command: &str, access: Access) -> Option<OwnedSemaphorePermit> {
+    pub async fn next(&self, user: &User, command: &str, access: Access) -> Option<Turn> {
         if user.is_superuser() {
             return None;
         }
@@ -38,14 +55,19 @@ impl Turns {
             let max = if question { QUESTIONS_MAX } else { OTHERS_MAX };
             all.entry((user.name.clone(), question)).or_insert_with(|| Arc::new(Semaphore::new(max))).clone()
         };
-        turns.acquire_owned().await.ok()
+        let own = turns.acquire_owned().await.ok()?;
+        let (shared, over) = oneshot::channel();
+        if question {
+            let room = self.of_all.clone().acquire_owned().await;
+            tokio::spawn(async move { drop((tokio::time::timeout(SHARED_TIME, over).await, room)) });
+        }
+        Some(Turn { _own: own, _shared: shared })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Duration;
 
     #[tokio::test]
     async fn a_user_waits_for_himself_only() {
@@ -57,7 +79,8 @@ mod tests {
         };
         let first = (next("joe").await.unwrap(), next("joe").await.unwrap());
         assert!(first.0.is_some() && next("joe").await.is_err());
-        assert!(next("ann").await.unwrap().is_some());
+        assert!(next("ann").await.is_err(), "there is room for two questions");
+        assert!(turns.next(&User::named("ann"), command, read).await.is_some(), "but not for long");
         assert!(next("hacluster").await.unwrap().is_none());
         drop(first);
         assert!(next("joe").await.is_ok());
