@@ -3,7 +3,7 @@
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::{Store, unexpected};
-use rhapsody_api::core::{Request, Response};
+use rhapsody_api::core::{PRIVATE, Request, Response};
 use rhapsody_cib::Score;
 
 const OPTIONS: &[Opt] = &[
@@ -34,7 +34,7 @@ const OPTIONS: &[Opt] = &[
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
-        say!("Usage: attrd_updater -n NAME [-N NODE] [-d SECONDS] -U VALUE | -B VALUE | -Q [-A] | -D");
+        say!("Usage: attrd_updater -n NAME [-N NODE] [-d SECONDS | -p] -U VALUE | -B VALUE | -Q [-A] | -D");
         return Ok(Exit::Ok);
     }
     if args.has("refresh") {
@@ -54,6 +54,7 @@ pub fn run(words: &[String]) -> Outcome {
                 .ok_or_else(|| Problem::usage(format!("'{text}' is no delay, use for example 5s")))?,
         ),
     };
+    let dampen_ms = args.has("private").then_some(PRIVATE).or(dampen_ms.filter(|_| !args.has("update-both")));
     let mut store = Store::open("attrd_updater")?;
     let local = store.local_node()?;
     let node = args.value("node").map_or(local, str::to_owned);

@@ -107,7 +107,7 @@ pub enum Request {
         node: Option<String>,
         name: String,
         value: Option<String>,
-        /// Collect changes for so long before writing them.
+        /// The CIB gets it when no node's value has changed for so long; with [`PRIVATE`], never.
         #[serde(default)]
         dampen_ms: Option<u64>,
     },
@@ -281,6 +281,9 @@ pub struct QuorumMember {
     pub votes: u32,
     pub local: bool,
 }
+
+/// As the delay of an attribute: it is known to all members, and kept out of the CIB.
+pub const PRIVATE: u64 = u64::MAX;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AttributeValue {

@@ -8,6 +8,7 @@ use crate::fencing::acts::Wanted;
 use crate::fencing::wire::Word;
 use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
+use crate::replica::status::Part;
 use crate::wire::{Message, Submission};
 use crate::{Exit, Incarnation, Node, NodeId, Output};
 use rhapsody_api::core::{
@@ -80,8 +81,11 @@ impl Node {
             Request::Events { .. } | Request::Reload | Request::Note { .. } => {
                 Response::Error(CoreError::Unsupported)
             }
-            Request::SetAttribute { node, name, value, .. } if self.is_alone_with(node.as_deref()) => {
-                self.set_local_attribute(&name, value.as_deref());
+            Request::SetAttribute { node, name, value, dampen_ms } if self.is_alone_with(node.as_deref()) => {
+                for (name, value) in self.local.part.changes(&name, value.as_deref(), dampen_ms.unwrap_or(0))
+                {
+                    self.set_local_attribute(&name, value.as_deref());
+                }
                 Response::Done
             }
             other => {
@@ -268,7 +272,7 @@ impl Node {
                 self.order(Entry::FenceHistoryCleaned { target: node });
                 self.answer(origin, Response::Done);
             }
-            Request::SetAttribute { node, name, value, .. } => {
+            Request::SetAttribute { node, name, value, dampen_ms } => {
                 let target = match &node {
                     Some(name) => self.id_of(name),
                     None => Some(origin.node),
@@ -284,8 +288,9 @@ impl Node {
                     self.answer(origin, Response::Error(CoreError::NoQuorum));
                     return;
                 }
-                let part = self.replica.status.parts.get(&target);
-                if part.and_then(|p| p.attributes.get(&name)) != value.as_ref() {
+                let unknown = Part::default();
+                let part = self.replica.status.parts.get(&target).unwrap_or(&unknown);
+                for (name, value) in part.changes(&name, value.as_deref(), dampen_ms.unwrap_or(0)) {
                     self.order(Entry::Attribute { node: target, name, value });
                 }
                 self.answer(origin, Response::Done);
@@ -411,7 +416,7 @@ impl Node {
             .map(|(id, part)| (self.name(*id), part))
             .filter(|(n, _)| node.is_none_or(|want| want == n))
             .filter_map(|(n, part)| {
-                let value = part.attributes.get(name)?.clone();
+                let value = part.latest(name)?.to_owned();
                 Some(AttributeValue { node: n, name: name.to_owned(), value: Some(value) })
             })
             .collect();

@@ -6,6 +6,7 @@
 
 pub mod basis;
 pub mod changes;
+pub(crate) mod dampening;
 pub mod fire;
 pub mod freeze;
 mod going;
@@ -51,6 +52,8 @@ pub(crate) struct Dc {
     unplanned: Vec<Flight>,
     related: related::Related,
     recheck_at: Option<u64>,
+    /// When the values of attributes that are held back are written, by name.
+    dampened: BTreeMap<String, u64>,
     /// A node that may leave waits for the others until then.
     leave_at: Option<u64>,
     /// Until when nodes that are away are awaited.
@@ -130,6 +133,7 @@ impl Node {
         self.dc = Some(dc);
         self.changes_view_began();
         self.set_tickets_again();
+        self.dampen_the_unknown();
     }
 
     /// The view is left: nothing is ordered any more.
@@ -234,6 +238,7 @@ impl Node {
             return;
         }
         self.tick_changes();
+        self.tick_dampening();
         if self.membership.quorum_lost {
             return;
         }
@@ -304,6 +309,7 @@ impl Node {
             flights,
             waiters,
             dc.recheck_at,
+            dc.dampened.values().copied().min(),
             leave,
             removals,
             self.plan_deadline(),

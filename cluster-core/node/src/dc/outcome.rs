@@ -1,6 +1,7 @@
 //! What an applied entry means for the coordinator's plans.
 
 use super::Flight;
+use super::dampening::HELD;
 use super::fire::{GRACE_MS, digest_of, flight_key};
 use crate::fencing::word_of;
 use crate::replica::entry::{Entry, Outcome};
@@ -32,6 +33,9 @@ impl Node {
             }
             Entry::Attribute { node, name, value } if name.starts_with(ARRIVING) => {
                 self.arrival_told(*node, &name[ARRIVING.len()..], value.is_some());
+            }
+            Entry::Attribute { name, value, .. } if name.starts_with(HELD) => {
+                value.iter().for_each(|held| self.dampen(&name[HELD.len()..], held));
             }
             Entry::Attribute { name, .. } => {
                 self.abort_transition(&format!("attribute {name} was changed"));

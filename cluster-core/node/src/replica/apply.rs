@@ -5,6 +5,7 @@ use super::entry::{Change, Entry};
 use super::migration::ARRIVING;
 use super::status::{OpRecord, PENDING, RC_PENDING};
 use super::tickets;
+use crate::dc::dampening::HELD;
 use crate::{Cib, Node};
 use rhapsody_api::core::FenceState;
 use rhapsody_cib::{Version, patch};
@@ -59,7 +60,7 @@ impl Node {
                 let part = self.replica.status.parts.entry(*node).or_default();
                 let is_news = part.attributes.get(name) != value.as_ref();
                 part.change(touched, |part| part.set_attribute(name, value.as_deref()));
-                if is_news && !name.starts_with(ARRIVING) {
+                if is_news && !name.starts_with(ARRIVING) && !name.starts_with(HELD) {
                     let node = self.name(*node);
                     let text = format!("{name} of {node} is {} now", value.as_deref().unwrap_or("not set"));
                     self.event_of(dc, "attribute", text, json!({"node": node, "name": name, "value": value}));

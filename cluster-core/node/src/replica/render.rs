@@ -47,6 +47,7 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, part: &Part, halves: H
     // Who is away for an upgrade is in maintenance: what runs there is left alone, and runs nowhere else.
     let there = part.member || part.away;
     let mut attributes = part.attributes.clone();
+    attributes.retain(|name, _| !name.starts_with(crate::dc::dampening::HELD));
     if part.away {
         attributes.insert("maintenance".to_owned(), "true".to_owned());
         attributes.insert(AWAY.to_owned(), "true".to_owned());
