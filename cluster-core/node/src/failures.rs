@@ -17,7 +17,9 @@ impl Node {
         let counts = record.interval_ms > 0
             || matches!(record.task.as_str(), "start" | "stop" | "promote" | "demote")
             || self.has_bug(Bug::CountsFailedMigrations);
-        if !outcome.failed || !counts || !outcome.recorded || record.status == 1 {
+        // Degraded: it is shown as a failure, and runs as it should.
+        let runs = record.status == 0 && matches!((record.rc, record.target_rc()), (190, 0) | (191, 0 | 8));
+        if !outcome.failed || runs || !counts || !outcome.recorded || record.status == 1 {
             return Vec::new();
         }
         let what = format!("{}#{}_{}", outcome.resource.id, record.task, record.interval_ms);

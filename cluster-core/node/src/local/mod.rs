@@ -167,6 +167,10 @@ impl Node {
         }
         self.forget_job(executed.id);
         self.run_queue(what.resource.id.clone());
+        if !self.local.part.resources.contains_key(&what.resource.id) {
+            // It may have been deleted while this ran.
+            self.look_for_removed();
+        }
     }
 
     /// Turns an execution into a result, keeps it, and tells the cluster.
@@ -217,8 +221,7 @@ impl Node {
             OpStatus::NotExecuted | OpStatus::Lost => (4, 1),
         };
         let intent = &job.intent;
-        let target: i32 = intent.transition_key.split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0);
-        let failed = status != 0 || rc != target;
+        let failed = status != 0 || rc != intent.target_rc();
         let as_it_runs = self.as_it_runs(job);
         let compared = as_it_runs.as_ref().unwrap_or(intent);
         let (restart, secure) = self.digests(compared);

@@ -3,7 +3,22 @@
 use super::{Job, Purpose};
 use crate::{Bug, Node, Operation, Output};
 
+impl Job {
+    /// When its `start-delay` is over. What is ordered after it waits with it; a recurring operation has its own time.
+    pub(super) fn delayed_until(&self) -> Option<u64> {
+        let waits = self.purpose == Purpose::Ordered && self.intent.interval_ms == 0;
+        Some(self.intent.delay_ms()).filter(|ms| waits && *ms > 0).map(|ms| self.queued_at.saturating_add(ms))
+    }
+}
+
 impl Node {
+    /// The resources whose next operation only waits for a time, with that.
+    pub(super) fn delays(&self) -> impl Iterator<Item = (&String, u64)> {
+        let next =
+            self.local.queues.iter().filter_map(|(id, queue)| Some((id, queue.front()?.delayed_until()?)));
+        next.filter(|(id, _)| !self.busy(id))
+    }
+
     pub(crate) fn enqueue(&mut self, job: Job) {
         self.remember_job(&job);
         self.enqueue_remembered(job);
@@ -35,8 +50,12 @@ impl Node {
                 self.forget_job(job.id);
                 continue;
             }
-            if self.awaits_target(&job) {
+            if job.delayed_until().is_some_and(|at| self.now.mono_ms < at) || self.awaits_target(&job) {
                 return self.local.queues.entry(key).or_default().push_front(job);
+            }
+            if job.purpose == Purpose::Ordered && job.intent.interval_ms > 0 && job.intent.delay_ms() > 0 {
+                self.begin_later(&job);
+                continue;
             }
             self.execute(job);
         }

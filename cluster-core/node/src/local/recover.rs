@@ -117,7 +117,8 @@ impl Node {
                 }
             } else if key.starts_with("recurring/") {
                 if let Some(mut recurring) = kept::read::<Recurring>(value) {
-                    recurring.due = Some(self.now.mono_ms + recurring.intent.interval_ms);
+                    let first = recurring.due.filter(|at| *at > self.now.mono_ms);
+                    recurring.due = first.or(Some(self.now.mono_ms + recurring.intent.interval_ms));
                     let key = (recurring.intent.resource.id.clone(), recurring.intent.key.clone());
                     self.local.recurring.insert(key, recurring);
                 }
@@ -264,6 +265,10 @@ impl Node {
     pub(crate) fn local_view_began(&mut self, was: Option<&View>) {
         self.local.stopping_alone = None;
         self.give_up_waiting("its target has not heard of the migration", Node::awaits_target);
+        // It was planned for other members, and must not hold up what is planned for these.
+        self.give_up_waiting("the members have changed during its start-delay", |node, job| {
+            job.delayed_until().is_some_and(|at| node.now.mono_ms < at) && job.intent.task != "stop"
+        });
         self.drop_vain_notifications(was);
         self.look_for_removed();
     }

@@ -44,9 +44,20 @@ impl Node {
         let key = (intent.resource.id.clone(), intent.key.clone());
         if let Some(recurring) = self.local.recurring.get_mut(&key) {
             recurring.last = Some((outcome.record.status, outcome.record.rc));
-            recurring.due = Some(now + intent.interval_ms);
+            let wait = Some(intent.delay_ms()).filter(|ms| *ms > 0).unwrap_or(intent.interval_ms);
+            recurring.due = Some(now.saturating_add(wait));
             self.remember_recurring(&key);
         }
+    }
+
+    /// A monitor with a `start-delay` counts as begun, and its first run is told if it finds something else. So Pacemaker
+    /// does it where the delay is longer than five minutes: neither a transition nor a stop waits for it.
+    pub(super) fn begin_later(&mut self, job: &Job) {
+        let (id, rc) = (job.id, job.intent.target_rc());
+        let begun =
+            Executed { id, status: OpStatus::Done, rc, exit_reason: String::new(), exec_ms: 0, queue_ms: 0 };
+        self.finish(job, &begun);
+        self.forget_job(id);
     }
 
     /// A further run that had to wait: the monitor may have ended meanwhile.
@@ -118,10 +129,14 @@ impl Node {
             let job = self.new_job(intent, Purpose::Repeat, None);
             self.enqueue(job);
         }
+        let over: Vec<String> =
+            self.delays().filter(|(_, at)| now >= *at).map(|(id, _)| id.clone()).collect();
+        over.into_iter().for_each(|id| self.run_queue(id));
         self.tick_stopping_alone();
     }
 
     pub(crate) fn local_deadline(&self) -> Option<u64> {
-        self.local.recurring.values().filter_map(|r| r.due).min()
+        let delays = self.delays().map(|(_, at)| at).filter(|at| *at > self.now.mono_ms);
+        self.local.recurring.values().filter_map(|r| r.due).chain(delays).min()
     }
 }

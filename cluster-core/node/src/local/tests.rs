@@ -311,3 +311,41 @@ fn an_instance_that_its_clone_has_no_more_is_looked_for_after_a_refresh() {
         assert_eq!(!one.executes.is_empty(), looks, "{instance}");
     }
 }
+
+#[test]
+fn a_monitor_runs_first_when_its_start_delay_is_over_and_holds_up_nothing() {
+    for crashes in [false, true] {
+        let mut one = started("");
+        one.plan(vec![action(1, "monitor 2000", "a", "CRM_meta_start_delay=10000")]);
+        assert!(one.node.belief().idle);
+        if crashes {
+            one = one.crash(&[]);
+        }
+        one.pass(8000);
+        assert!(one.executes.is_empty());
+        one.pass(2000);
+        assert_eq!(one.ends(7).interval_ms, 2000);
+        assert_eq!(one.history("a_last_failure_0").unwrap()["rc-code"], "7");
+    }
+}
+
+#[test]
+fn a_start_waits_for_its_start_delay() {
+    let mut one = One::new(CONFIGURATION);
+    one.plan(vec![action(1, "start", "a", "CRM_meta_start_delay=15000")]);
+    one.pass(14_000);
+    assert!(one.executes.is_empty());
+    assert!(one.node.deadline().is_some_and(|at| at <= one.mono_ms + 1000));
+    one.pass(1000);
+    assert_eq!(one.ends(0).task, "start");
+}
+
+#[test]
+fn a_degraded_resource_has_no_fail_count() {
+    for (rc, count) in [(190, None), (1, Some("1"))] {
+        let mut one = started("");
+        one.plan(vec![action(1, "monitor 2000", "a", "")]);
+        one.ends(rc);
+        assert_eq!(one.node.own_attribute("fail-count-a#monitor_2000"), count);
+    }
+}

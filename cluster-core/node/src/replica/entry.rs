@@ -122,6 +122,16 @@ impl Intent {
         self.params.get("CRM_meta_shutdown_lock").and_then(|since| since.parse().ok())
     }
 
+    /// The exit code that is expected, from the transition key (`action:transition:rc:uuid`).
+    pub fn target_rc(&self) -> i32 {
+        self.transition_key.split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0)
+    }
+
+    /// `start-delay`, or what is left until the next multiple of `interval-origin`.
+    pub fn delay_ms(&self) -> u64 {
+        self.params.get("CRM_meta_start_delay").and_then(|ms| ms.parse().ok()).unwrap_or(0)
+    }
+
     /// From where to where, where this is a part of a live migration.
     pub fn migration(&self) -> Option<(String, String)> {
         let of = |name: &str| self.params.get(name).cloned();
