@@ -204,6 +204,9 @@ impl Node {
     fn commit(&mut self, stamp: &Stamp) {
         let Some(staged) = self.replica.staged.take_if(|s| s.stamp == *stamp) else { return };
         self.replica.held = staged;
+        if self.quorate() {
+            self.replica.disk.beside.committed = Some(stamp.clone());
+        }
         self.replica.updates = 0;
         self.keep_unstored();
         self.look_for_removed();
