@@ -143,6 +143,10 @@ pub enum Bug {
     MovesTheTieAtOnce,
     /// Nodes that were added are a quorum by themselves, with an empty configuration.
     NewNodesBeginAnew,
+    /// No disk says that a node was cut off from its storage.
+    ForgetsWhoWasShutOut,
+    /// One of a pair that is cut off from its storage does the same to the other.
+    StrikesWhenShutOut,
 }
 
 impl Bug {

@@ -12,6 +12,8 @@ pub struct Machine {
     pub powered: bool,
     /// Whether there is electricity at each of its power supplies.
     pub supplies: [bool; 2],
+    /// A device without a power supply has cut it off from its storage.
+    pub shut_out: bool,
     /// Counts power-ons; events of an earlier boot are void.
     pub boot: u64,
     pub booted_at: u64,
@@ -144,6 +146,7 @@ impl Machine {
             name: format!("n{}", index + 1),
             powered: false,
             supplies: [true; 2],
+            shut_out: false,
             boot: 0,
             booted_at: 0,
             paused_until: 0,

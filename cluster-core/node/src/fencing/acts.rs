@@ -4,6 +4,7 @@ use super::asking::Asked;
 use super::course::Course;
 use super::devices;
 use super::levels::levels;
+use super::shut_out::UNFENCED_IN;
 use super::wire::{Call, End, Word};
 use super::{ATTEMPTS, GIVEN_UP_MS, UNFENCED, word_of};
 use crate::replica::entry::Entry;
@@ -325,6 +326,9 @@ impl Node {
             let fields = json!({"node": target, "device": device, "phase": "device", "result": "failed", "reason": why});
             self.event("fence", text, fields);
         }
+        if self.fencing.acts[i].lost {
+            self.note_shut_out_in_vain(&asked.call, &end);
+        }
         let act = &mut self.fencing.acts[i];
         match end {
             End::Done => {
@@ -379,7 +383,10 @@ impl Node {
     /// The scheduler remembers by these that, and with what, a node was let in.
     fn let_in(&mut self, node: NodeId, attributes: Vec<(String, Option<String>)>) {
         let now = Some(self.wall_s().to_string());
-        for (name, value) in [(UNFENCED.to_owned(), now)].into_iter().chain(attributes) {
+        let view = self.membership.view.as_ref().map(|view| view.id.counter.to_string());
+        for (name, value) in
+            [(UNFENCED_IN.to_owned(), view), (UNFENCED.to_owned(), now)].into_iter().chain(attributes)
+        {
             let entry = Entry::Attribute { node, name, value };
             // The transition wants it: it need not be made anew for that.
             if self.is_dc() { self.order_own(entry) } else { self.submit(entry) }

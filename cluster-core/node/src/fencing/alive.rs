@@ -75,7 +75,7 @@ impl Node {
         };
         let held: Vec<(NodeId, Incarnation)> = states
             .iter()
-            .filter(|(id, state)| known(id, state.part.born))
+            .filter(|(id, state)| known(id, state.part.born) || super::shut_out::lives_shut_out(**id, states))
             .map(|(id, state)| (*id, state.part.incarnation))
             .collect();
         for (id, incarnation) in &held {

@@ -38,6 +38,8 @@ struct Use {
     running: Option<Run>,
     /// The device can say how the target is.
     status: bool,
+    /// It was asked whether it has shut this node out.
+    own_status: bool,
     tries: u32,
     began: u64,
     not_before: u64,
@@ -53,6 +55,7 @@ struct Run {
 enum Question {
     List,
     Status,
+    OwnStatus,
     /// The thing itself.
     Tell,
 }
@@ -89,9 +92,18 @@ impl Node {
             Some(same) => same.askers.push(asker),
             None => {
                 let (running, not_before) = (None, self.now.mono_ms);
-                let (status, tries, began) = (false, 0, 0);
+                let (status, own_status, tries, began) = (false, false, 0, 0);
                 let askers = vec![asker];
-                self.fencing.calls.uses.push(Use { call, askers, running, status, tries, began, not_before });
+                self.fencing.calls.uses.push(Use {
+                    call,
+                    askers,
+                    running,
+                    status,
+                    own_status,
+                    tries,
+                    began,
+                    not_before,
+                });
             }
         }
         self.know_agents();
@@ -157,7 +169,15 @@ impl Node {
             return Next::Wait;
         }
         if call.unless_back && self.is_back(&call.target, call.life) {
-            return Next::End(End::NotNow);
+            // A try that has failed may have done something.
+            let failed = || End::Failed(format!("{} failed, and is not tried again", device.id));
+            return Next::End(if one.tries == 0 { End::NotNow } else { failed() });
+        }
+        if call.word.ends_a_life() && self.is_condemned() {
+            return cannot("this node is fenced itself".to_owned());
+        }
+        if agent.tells_status && !one.own_status && self.may_be_shut_out(&device, &call.target) {
+            return Next::Ask(Question::OwnStatus, Box::new(device), agent);
         }
         Next::Ask(Question::Tell, Box::new(device), agent)
     }
@@ -167,13 +187,18 @@ impl Node {
         let id = self.fencing.number(self.config.incarnation);
         let default = self.fencing_timeout_ms();
         let exec_before_ms = now + self.config.corosync.token_ms;
+        let me = self.name(self.me());
         let Some(one) = self.fencing.calls.uses.get_mut(i) else { return };
         let action = match question {
             Question::List => "list",
-            Question::Status => "status",
+            Question::Status | Question::OwnStatus => "status",
             Question::Tell => devices::told(one.call.word, &agent),
         };
-        let target = (question != Question::List).then(|| one.call.target.clone());
+        let target = match question {
+            Question::List => None,
+            Question::OwnStatus => Some(me),
+            Question::Status | Question::Tell => Some(one.call.target.clone()),
+        };
         let mut timeout_ms = device.timeout_ms(action, default);
         if question == Question::Tell {
             if one.tries == 0 {
@@ -232,6 +257,13 @@ impl Node {
             // On, or off: either way the device knows it.
             (Question::Status, FenceResult::Ok { .. } | FenceResult::Failed { rc: 2, .. }) => {
                 one.status = true;
+                return;
+            }
+            (Question::OwnStatus, answer) => {
+                one.own_status = true;
+                if matches!(answer, FenceResult::Failed { rc: 2, .. }) {
+                    self.finds_itself_shut_out(&device);
+                }
                 return;
             }
             (Question::Status, _) => End::Cannot(format!("{device} does not know how it is")),

@@ -1,6 +1,6 @@
 //! A level has failed half way, and its target is back: with one power supply, or without its storage.
 
-use super::wire::Call;
+use super::wire::{Call, End};
 use super::{UNFENCED, devices};
 use crate::replica::entry::Entry;
 use crate::{Bug, Node};
@@ -10,6 +10,19 @@ impl Node {
     pub(super) fn note_half_way(&mut self, call: &Call) {
         if call.word.ends_a_life() && !self.has_bug(Bug::LeavesHalfOff) {
             self.fencing.half_off.entry(call.target.clone()).or_default().insert(call.device.clone());
+        }
+    }
+
+    /// A device that has failed may have shut a lost node out all the same; one that was slow, its next life.
+    pub(super) fn note_shut_out_in_vain(&mut self, call: &Call, end: &End) {
+        let may_have = match end {
+            End::Failed(_) => true,
+            End::Done => self.is_back(&call.target, call.life + 1),
+            _ => false,
+        };
+        let device = devices::device(&self.replica.held.cib, &call.device, self.wall_s());
+        if may_have && device.is_some_and(|device| device.unfences) {
+            self.note_half_way(call);
         }
     }
 

@@ -22,6 +22,7 @@ mod half_way;
 mod levels;
 mod panic;
 mod race;
+mod shut_out;
 mod telling;
 pub mod wire;
 
@@ -152,7 +153,9 @@ impl Node {
         }
         let target = self.name(node);
         self.fencing.failures.remove(&target);
-        self.fencing.half_off.remove(&target);
+        if !self.is_back(&target, incarnation + 1) {
+            self.fencing.half_off.remove(&target);
+        }
         self.end_acts_on(&target, incarnation);
         self.keep_that_partner_is_down();
     }

@@ -10,6 +10,8 @@
 //! comes late, or again, waits for the next turn of its node: even units for the lower number, odd ones for the other.
 
 use super::devices;
+use super::levels::levels;
+use super::wire::Word;
 use crate::heartbeat::{interval_ms, suspect_after_ms};
 use crate::{Bug, Node, NodeId};
 
@@ -50,7 +52,16 @@ impl Node {
         let race = self.config.corosync.quorum.two_node || cib.property("no-quorum-policy") == Some("ignore");
         let rival =
             self.partner().filter(|id| race && self.id_of(target) == Some(*id) && !self.is_member(*id));
-        let has_own_delays = || devices::devices(cib, self.wall_s()).iter().any(|d| d.has_delay());
+        let has_own_delays = || {
+            let all = devices::devices(cib, self.wall_s());
+            // Only that of the first device is waited for.
+            let waits = |node: &str| {
+                let mut members = levels(cib, &all, node, Word::Reboot).into_iter().flatten();
+                let first = members.find_map(|member| all.iter().find(|d| d.id == member.device));
+                first.is_some_and(|device| device.has_delay())
+            };
+            waits(target) || waits(&self.name(self.me()))
+        };
         rival.filter(|_| !has_own_delays() && !self.has_bug(Bug::NobodyWaits))
     }
 

@@ -83,6 +83,7 @@ impl Node {
                 if self.replica.status.fence(*node, *incarnation, touched) {
                     let text = format!("{} is fenced", self.name(*node));
                     self.event("fenced", text, json!({"node": self.name(*node)}));
+                    self.note_shut_out(*node);
                 }
                 self.target_changes();
                 self.fencing_applied(*node, *incarnation);

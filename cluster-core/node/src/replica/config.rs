@@ -6,7 +6,7 @@ use crate::membership::view::ViewId;
 use crate::{Cib, NodeId};
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Which configuration this is.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -120,6 +120,9 @@ pub struct Beside {
     /// auto_tie_breaker: the latest view in which the tie went to another node. To which is known in memory only.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub tie_moved_in: ViewId,
+    /// With devices that unfence: the number of the view in which each node was fenced last.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub shut_out: BTreeMap<NodeId, u64>,
 }
 
 /// What the node keeps beside the XML on disk.

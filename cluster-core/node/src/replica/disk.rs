@@ -57,6 +57,7 @@ impl Beside {
             || self.holders != stored.holders
             || version(self) != version(stored)
             || self.views > stored.views
+            || self.shut_out != stored.shut_out
             || self.gave_up_in != stored.gave_up_in
             || self.tie_moved_in != stored.tie_moved_in
     }

@@ -13,7 +13,7 @@ pub enum FenceMode {
     Lies,
 }
 
-const METADATA: &str = "<resource-agent name=\"fence_sim\"><parameters><parameter name=\"port\"/></parameters><actions><action name=\"on\"/><action name=\"off\"/><action name=\"reboot\"/></actions></resource-agent>";
+const METADATA: &str = "<resource-agent name=\"fence_sim\"><parameters><parameter name=\"port\"/></parameters><actions><action name=\"on\"/><action name=\"off\"/><action name=\"reboot\"/><action name=\"status\"/></actions></resource-agent>";
 
 impl World {
     pub(super) fn fence(&mut self, m: usize, request: FenceRequest) {
@@ -28,6 +28,11 @@ impl World {
             return;
         };
         let victim = self.machines.iter().position(|x| x.name == target);
+        if request.action == "status" {
+            let is_off = victim.is_some_and(|v| self.machines[v].shut_out || !self.machines[v].powered);
+            let result = if is_off { FenceResult::Failed { rc: 2, reason: String::new() } } else { ok("") };
+            return self.after(5, Event::FenceEnd { m, life, id, result });
+        }
         let device = self.plan.rack.device(&request.device).cloned().unwrap_or_default();
         let (delay, result, works) = match self.fence_mode {
             _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed("no route"), false),
@@ -61,6 +66,7 @@ impl World {
             let action = request.action.clone();
             self.later(delay, move |world| world.switch(victim, device.feeds, &action));
         }
+        let result = if device.denies && request.action != "on" { failed("no answer") } else { result };
         // One supply of two is off for a moment, and on again when the device answers.
         let blinks = request.action == "reboot" && device.feeds.len() == 1;
         let delay = delay + device.late_ms + if blinks { 400 } else { 0 };

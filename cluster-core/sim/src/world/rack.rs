@@ -28,6 +28,8 @@ pub struct Device {
     pub slow_ms: u64,
     /// It answers its monitor, and fails when it is needed.
     pub broken: bool,
+    /// It switches off, and says that it has failed.
+    pub denies: bool,
     /// `pcmk_*`.
     pub options: Vec<(&'static str, &'static str)>,
 }
@@ -45,6 +47,15 @@ impl Rack {
         Rack {
             devices: vec![switch("switch-a", &[0]), switch("switch-b", &[1])],
             levels: &["switch-a,switch-b"],
+        }
+    }
+
+    /// A switch before the storage, which every machine can work, also one that is shut out.
+    pub fn storage() -> Rack {
+        let options = vec![("pcmk_reboot_action", "off")];
+        Rack {
+            devices: vec![Device { id: "san", unfences: true, options, ..Device::default() }],
+            levels: &[],
         }
     }
 
@@ -119,6 +130,15 @@ impl Rack {
 impl World {
     /// A device does its work.
     pub(super) fn switch(&mut self, m: usize, feeds: &[usize], action: &str) {
+        if feeds.is_empty() {
+            let (shut_out, now) = (action != "on", self.now);
+            self.machines[m].shut_out = shut_out;
+            if shut_out {
+                // What it still runs does no harm.
+                self.checks.lied_about(m, now);
+            }
+            return self.say(m, || format!("STORAGE {}", if shut_out { "off" } else { "on" }));
+        }
         if action == "on" {
             self.plug(m, feeds);
             return;

@@ -8,6 +8,7 @@ mod fencing;
 mod pairs;
 mod requests;
 mod restarts;
+mod storage;
 
 use rhapsody_api::core::{FenceAction, Request};
 use rhapsody_node::Bug;

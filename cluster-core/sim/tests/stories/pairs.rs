@@ -193,3 +193,18 @@ fn delays_and_priorities_say_who_survives() {
     }
     hold(world, Bug::IgnoresDelays);
 }
+
+#[test]
+fn the_delay_of_a_device_that_is_not_used_takes_the_place_of_none() {
+    for seed in 1..=10 {
+        let mut rack = Rack::default();
+        let mut second = rack.devices[0].clone();
+        (second.id, second.options) = ("second", vec![("pcmk_delay_base", "n1:5s")]);
+        rack.devices[0].slow_ms = 400;
+        rack.devices.push(second);
+        let mut plan = quiet(seed, 2, rack, None);
+        cut_off(&mut plan, 8000, 8000);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() == 1, "one is fenced").unwrap();
+    }
+}

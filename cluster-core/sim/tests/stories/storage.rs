@@ -1,0 +1,61 @@
+//! Devices that cut a node off from its storage, and leave it running.
+
+use crate::*;
+
+/// After the last `off` for n3 there is an `on`, and nothing starts there between the two.
+fn is_let_in_again(report: &Report) -> Result<(), String> {
+    let of_n3 = |words| seen(report, words).into_iter().filter(|(_, node)| *node == "n3").map(|(at, _)| at);
+    let off = of_n3("STORAGE off").next_back().ok_or("n3 is never shut out")?;
+    let on = of_n3("STORAGE on").find(|at| *at > off);
+    let is_well = on.is_some_and(|on| on < 30.0 && !of_n3("EXEC start r").any(|at| (off..on).contains(&at)));
+    must(report, is_well, "n3 is let in before it works")
+}
+
+#[test]
+fn who_was_shut_out_is_let_in_also_when_all_others_have_booted_since() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::storage(), bug);
+        cut_off(&mut plan, 8000, 9000);
+        plan.act(12_000, "the others boot", |world| {
+            for m in 0..2 {
+                world.power_off(m, "crash");
+                world.after(1000, Event::Boot { m });
+            }
+        });
+        is_let_in_again(&run(seed, plan, true))
+    }
+    hold(world, Bug::ForgetsWhoWasShutOut);
+}
+
+#[test]
+fn who_is_shut_out_by_a_late_or_failed_call_is_let_in_again() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut rack = Rack::storage();
+        let is_late = seed.is_multiple_of(2);
+        rack.devices[0].denies = !is_late;
+        let mut plan = quiet(seed, 3, rack, bug);
+        if is_late {
+            plan.act(8000, "n3 boots while the device is slow", |world| {
+                world.plan.rack.devices[0].slow_ms = 4000;
+                world.power_off(2, "crash");
+                world.later(1500, |world| world.plan.rack.devices[0].slow_ms = 0);
+                world.after(2000, Event::Boot { m: 2 });
+            });
+        } else {
+            cut_off(&mut plan, 8000, 1800);
+        }
+        is_let_in_again(&run(seed, plan, true))
+    }
+    hold(world, Bug::LeavesHalfOff);
+}
+
+#[test]
+fn one_of_a_pair_that_is_shut_out_does_not_shut_out_the_other() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::storage(), bug);
+        cut_off(&mut plan, 8000 + 13 * seed, 12_000);
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "STORAGE off").len() == 1, "one is shut out")
+    }
+    hold(world, Bug::StrikesWhenShutOut);
+}
