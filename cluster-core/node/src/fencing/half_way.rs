@@ -42,6 +42,8 @@ impl Node {
         if !storage.is_empty() {
             // The scheduler has it let in again, and restarts what has lost its storage.
             self.order(Entry::Attribute { node, name: UNFENCED.to_owned(), value: None });
+            // At once: starts there have only waited for the device.
+            self.abort_transition(&format!("{target} may be shut out"));
         }
         if !power.is_empty() {
             self.begin_courtesies(&target, 0, &power);

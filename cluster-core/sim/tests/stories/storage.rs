@@ -33,7 +33,8 @@ fn who_is_shut_out_by_a_late_or_failed_call_is_let_in_again() {
         let mut rack = Rack::storage();
         let is_late = seed.is_multiple_of(2);
         rack.devices[0].denies = !is_late;
-        let mut plan = quiet(seed, 3, rack, bug);
+        let mut plan = Plan { policy: "stop", ..quiet(seed, 3, rack, bug) };
+        plan.add_resource("r9", ("priority", "0"), "n3");
         if is_late {
             plan.act(8000, "n3 boots while the device is slow", |world| {
                 world.plan.rack.devices[0].slow_ms = 4000;
