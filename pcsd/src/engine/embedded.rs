@@ -277,6 +277,13 @@ impl Engine for Embedded {
         })
     }
 
+    fn starts_ended(&self) -> Pending<'_, ()> {
+        Box::pin(async move {
+            drop(self.turn.read().await);
+            Ok(())
+        })
+    }
+
     fn stop(&self) -> Pending<'_, ()> {
         Box::pin(async move {
             let _turn = self.turn.read().await;

@@ -107,6 +107,8 @@ pub trait Engine: Send + Sync {
     fn quorum(&self) -> Pending<'_, Quorum>;
     /// Starts this node's part of the cluster; done when it answers.
     fn start(&self) -> Pending<'_, ()>;
+    /// Done when the starts are that were asked for before; they may wait for a stop.
+    fn starts_ended(&self) -> Pending<'_, ()>;
     /// An orderly leave; done when it is gone.
     fn stop(&self) -> Pending<'_, ()>;
     fn is_running(&self) -> Pending<'_, bool>;

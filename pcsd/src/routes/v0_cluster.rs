@@ -7,7 +7,7 @@ use crate::{cluster_files, local_node};
 use rhapsody_api::core::{CoreError, Request};
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
 use serde_json::json;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The members agree on the new file in this time.
 const RELOAD_TIME: Duration = Duration::from_secs(40);
@@ -58,7 +58,11 @@ pub async fn stop(call: Call) -> Reply {
     let form = call.form();
     let first_asked =
         form.get("first_asked").and_then(|seconds| seconds.parse().ok()).map(Duration::from_secs);
-    let is_younger = first_asked.is_some_and(|asked| call.app.core.age().is_some_and(|age| age < asked));
+    let (mut is_younger, came) = (false, Instant::now());
+    if let Some(asked) = first_asked.filter(|asked| !asked.is_zero()) {
+        let _ = call.app.engine.starts_ended().await;
+        is_younger = call.app.core.age().is_some_and(|age| age < asked.saturating_add(came.elapsed()));
+    }
     if form.get("component") == Some("corosync") || is_younger {
         return Reply::text("");
     }

@@ -46,6 +46,25 @@ fn a_stop_that_is_cut_short_is_no_success() {
 }
 
 #[test]
+fn a_stop_that_is_repeated_does_not_undo_a_later_start() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("stop-again", 1, &[]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok(
+        "n1",
+        "rhapsody resource create slow ocf:heartbeat:Delay startdelay=0 mondelay=0 stopdelay=6 --wait=30",
+    );
+    std::thread::scope(|scope| {
+        scope.spawn(|| c.ok("n1", "rhapsody cluster stop n1 --request-timeout=4"));
+        c.shows("n1", "rhapsody status", &["Stopping"]);
+        c.ok("n1", "rhapsody cluster start");
+    });
+    c.see("n1", "it runs again", 30, |view| view.running("slow") == ["n1"]);
+}
+
+#[test]
 fn nothing_is_left_of_what_is_changed_or_deleted_and_alerts_tell_of_it() {
     if !can_run_live() {
         return;
