@@ -227,6 +227,11 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
         (4016154, 20, "the checker's own error: a version that was never acknowledged went with the power"),
         (4013142, 20, "a view had a lower number than the one before, which a slow disk had not taken"),
         (4013163, 20, "what was refreshed and deleted while its monitor hung ran on, after a crash"),
+        (
+            5000615,
+            20,
+            "the checker's own error: after a split with `ignore` a second copy was on a node that was away",
+        ),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {

@@ -63,11 +63,12 @@ pub(super) fn work(world: &World, m: usize) -> Vec<String> {
     work.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect()
 }
 
-/// After a split without fencing. While one copy is in maintenance, each plan restarts what is ordered after it.
+/// After a split without fencing. While one copy is in maintenance or its node away, each plan restarts what is
+/// ordered after it.
 fn runs_twice(world: &World) -> bool {
     let copies = |id: &String| world.machines.iter().filter(|machine| machine.active.contains(id)).count();
     let mut all = world.machines.iter().flat_map(|machine| &machine.active);
-    world.plan.acts.iter().any(|act| act.name == "maintenance")
+    world.plan.acts.iter().any(|act| matches!(act.name, "maintenance" | "detach"))
         && all.any(|id| !is_clone(id) && copies(id) > 1)
 }
 
