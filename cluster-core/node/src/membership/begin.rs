@@ -69,7 +69,6 @@ impl Node {
         self.keep_unstored();
         self.keep_tickets();
         self.announce_view(was.as_ref(), &view);
-        self.local_view_began(was.as_ref());
 
         let early = std::mem::take(&mut self.membership.early);
         for (from, id, number, entry) in early {
@@ -82,6 +81,8 @@ impl Node {
         } else {
             self.dc = None;
         }
+        // Not before: a coordinator has to hear of what it gives up itself.
+        self.local_view_began(was.as_ref());
         for (from, id, submission) in std::mem::take(&mut self.membership.early_submissions) {
             self.take_submission(from, id, submission);
         }

@@ -423,3 +423,20 @@ fn what_a_node_has_stopped_for_want_of_quorum_is_not_watched_by_a_late_order() {
     }
     hold(world, Bug::WatchesWithoutQuorum);
 }
+
+#[test]
+fn a_start_that_waits_for_its_delay_is_ordered_anew_by_the_next_coordinator() {
+    for seed in 1..=10 {
+        let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::default(), None) };
+        migration::add_guest(&mut plan);
+        let start = "<op id='s' name='start' interval='0' start-delay='3s'/></operations>";
+        plan.more_resources =
+            plan.more_resources.replace("allow-migrate", "unread").replace("</operations>", start);
+        let to = 1 + seed as usize % 2;
+        plan.act(12_000, "a move", move |world| drop(world.change(0, |cib| migration::prefer(cib, to))));
+        plan.act(13_000, "the coordinator's process dies", |world| restart(world, 0));
+        let report = run(seed, plan, true);
+        let starts = after(&report, 12.0, "EXEC start guest");
+        must(&report, starts.first().is_some_and(|at| (15.0..18.0).contains(at)), "after its delay").unwrap();
+    }
+}
