@@ -50,7 +50,7 @@ impl Node {
         self.put(Output::Remember { key: KEY.to_owned(), value: Some(reason.clone().into_bytes()) });
         self.stay_out();
         self.fencing.condemned = Some(Condemned { reason, again_at: None });
-        self.local.stopping_alone = Some(StoppingAlone::of_everything());
+        self.try_stops_again();
     }
 
     /// What an earlier process of this boot has left: since when, and whether it was held for fenced.

@@ -79,7 +79,8 @@ impl Node {
             part.expected = false;
             part.resources.clear();
         }
-        let own = Part { member: true, expected: true, ..self.local.part.clone() };
+        let mut own = Part { member: true, expected: true, ..self.local.part.clone() };
+        own.set_attribute("terminate", None);
         picture.status.parts.insert(me, own);
         if self.local.stopping_alone.as_ref().is_some_and(|stopping_alone| stopping_alone.everything) {
             let cib = &mut picture.configuration;
@@ -87,6 +88,10 @@ impl Node {
             let set = cib.children_named(config, "cluster_property_set").next();
             let set = set.unwrap_or_else(|| cib.append(config, "cluster_property_set"));
             nvpair::set(cib, set, "stop-all-resources", "true");
+            // What this node was fenced for would leave every stop to another fencing.
+            for name in ["fencing-enabled", "stonith-enabled"] {
+                nvpair::set(cib, set, name, "false");
+            }
         }
         Picture { quorate: false, dc: Some(me), ..picture }
     }

@@ -1,6 +1,7 @@
 //! Devices that cut a node off from its storage, and leave it running.
 
 use crate::*;
+use rhapsody_sim::topics::migration;
 
 /// After the last `off` for n3 there is an `on`, and nothing starts there between the two.
 fn is_let_in_again(report: &Report) -> Result<(), String> {
@@ -59,4 +60,20 @@ fn one_of_a_pair_that_is_shut_out_does_not_shut_out_the_other() {
         must(&report, seen(&report, "STORAGE off").len() == 1, "one is shut out")
     }
     hold(world, Bug::StrikesWhenShutOut);
+}
+
+#[test]
+fn who_is_shut_out_for_a_failed_stop_stops_the_rest_at_once() {
+    for seed in 1..=10 {
+        let mut plan = quiet(seed, 3, Rack::storage(), None);
+        migration::add_guest(&mut plan);
+        plan.more_resources = plan.more_resources.replace("allow-migrate", "unread");
+        plan.add_resource("other", ("priority", "0"), "n1");
+        plan.faults = vec![Planned { at: 7900, lasts: 300, fault: Fault::StopFailed, machine: 0, other: 0 }];
+        plan.act(8000, "a move", |world| drop(world.change(0, |cib| migration::prefer(cib, 1))));
+        let report = run(seed, plan, true);
+        let off = seen(&report, "STORAGE off").first().map_or(0.0, |(at, _)| *at);
+        let is_soon = |(at, node): &(f64, &str)| *node == "n1" && (off..off + 1.0).contains(at);
+        must(&report, seen(&report, "EXEC stop other").iter().any(is_soon), "n1 stops it").unwrap();
+    }
 }
