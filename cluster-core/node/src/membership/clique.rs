@@ -1,8 +1,8 @@
 //! Which nodes should form a view, from the matrix of who hears whom.
 //!
 //! Members of a view must all hear each other. From the same beats every node draws the same
-//! partition into such groups: the group with the most votes first (then the most nodes, then the
-//! most votes that share a view already, then the lowest numbers), then the best group of the rest,
+//! partition into such groups: first one in which a majority shares a view already, then by the most votes (the
+//! most nodes, the most votes that share a view, the lowest numbers); then the best group of the rest,
 //! and so on. Those who share a view come before the numbers, so that nobody parts from an
 //! established member for a newcomer that not all hear yet. The answer depends on nothing but what
 //! the beats tell, so that a mesh with missing links does not oscillate.
@@ -58,7 +58,9 @@ fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
     }
     let (candidates, mut group): (Vec<NodeId>, Vec<NodeId>) =
         nodes.iter().partition(|n| doubtful.contains(n));
-    let mut search = Search { mesh, best: Vec::new(), best_rank: Rank::default(), steps: 0 };
+    let unlisted = mesh.hears.keys().filter(|node| !mesh.votes.contains_key(node)).map(|_| &1);
+    let all_votes = mesh.votes.values().chain(unlisted).sum();
+    let mut search = Search { mesh, all_votes, best: Vec::new(), best_rank: Rank::default(), steps: 0 };
     search.extend(&mut group, &candidates);
     search.best.into_iter().collect()
 }
@@ -66,6 +68,8 @@ fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
 /// Compared field by field.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
+    /// Those who share a view are a majority: for no more votes does a working cluster part from a member.
+    goes_on: bool,
     votes: u32,
     nodes: usize,
     /// The votes of the most that share a view.
@@ -74,6 +78,7 @@ struct Rank {
 
 struct Search<'a> {
     mesh: &'a Mesh,
+    all_votes: u32,
     best: Vec<NodeId>,
     best_rank: Rank,
     steps: usize,
@@ -92,14 +97,16 @@ impl Search<'_> {
             }
         }
         let established = shares.into_values().max().unwrap_or(0);
-        Rank { votes: self.votes(group), nodes: group.len(), established }
+        let goes_on = 2 * established > self.all_votes;
+        Rank { goes_on, votes: self.votes(group), nodes: group.len(), established }
     }
 
     /// Whether `group` would be better than the best if all of `candidates` joined it.
     fn may_win(&self, group: &[NodeId], candidates: &[NodeId]) -> bool {
         let most = (self.votes(group) + self.votes(candidates), group.len() + candidates.len());
         let best = (self.best_rank.votes, self.best_rank.nodes);
-        most > best || (most == best && self.rank(&[group, candidates].concat()) > self.best_rank)
+        let is_open = most == best || !self.best_rank.goes_on;
+        most > best || (is_open && self.rank(&[group, candidates].concat()) > self.best_rank)
     }
 
     /// Candidates come in ascending order, so the first group of a rank has the lowest numbers.
@@ -196,6 +203,18 @@ mod tests {
         let mut m = mesh("1-2 1-3 2-4 1-4", 4);
         m.views = BTreeMap::from([(1, (4, 1)), (3, (4, 1))]);
         assert_eq!(groups(&m), "124 3");
+    }
+
+    #[test]
+    fn a_majority_parts_from_no_member_for_more_votes() {
+        let mut m = mesh("1-2 1-3 2-3 1-4 1-5 2-4 2-5 4-5", 5);
+        assert_eq!(groups(&m), "1245 3");
+        m.views = (1..=3).map(|id| (id, (4, 1))).collect();
+        assert_eq!(groups(&m), "123 45");
+        let mut m = mesh("1-2 2-3", 3);
+        m.votes = BTreeMap::from([(1, 2), (2, 2), (3, 1)]);
+        m.views = BTreeMap::from([(2, (4, 1)), (3, (4, 1))]);
+        assert_eq!(groups(&m), "1 23");
     }
 
     #[test]
