@@ -232,6 +232,9 @@ fn worlds_with_slow_agents_and_cleanups_that_once_failed_keep_the_promises() {
             20,
             "the checker's own error: after a split with `ignore` a second copy was on a node that was away",
         ),
+        (6000871, 20, "a node with more votes came back, and displaced a member that did not hear it yet"),
+        (6025813, 20, "a view had a lower number than the one before, in which a process had been restarted"),
+        (6025321, 20, "the checker's own error: a stop was under way at the last crash"),
         (607266, 19, "a node that was leaving was lost during a refresh, and not fenced"),
         (113458, 19, "the checks expected a word from a node that stood still"),
     ] {

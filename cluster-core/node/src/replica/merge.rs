@@ -62,10 +62,12 @@ pub fn winner(rule: Rule, states: &BTreeMap<NodeId, FlushState>) -> Option<NodeI
 /// Another one has all that it knows to be acknowledged, and something acknowledged that it lacks. Its view may have the
 /// higher number all the same: a member of both has lost power before its disk had that number.
 fn is_overtaken(state: &FlushState, states: &BTreeMap<NodeId, FlushState>) -> bool {
-    let Some(own) = &state.beside.committed else { return false };
+    let own = state.beside.committed.as_ref();
     states.values().any(|other| {
-        let is_more = |more: &Stamp| more.version() > own.version() && !state.lineage.descends_from(more);
-        other.beside.committed.as_ref().is_some_and(is_more) && other.lineage.contains(own)
+        let has_own =
+            |more: &Stamp, own: &Stamp| more.version() > own.version() && other.lineage.contains(own);
+        let more = other.beside.committed.as_ref().filter(|more| !state.lineage.descends_from(more));
+        more.is_some_and(|more| own.is_none_or(|own| has_own(more, own)))
     })
 }
 

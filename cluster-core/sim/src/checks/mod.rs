@@ -216,8 +216,11 @@ impl Checks {
             let cib = process.node.cib();
             cib.descendants(cib.root()).any(|e| cib.attr(e, "name") == Some("shutdown"))
         });
+        // A stop whose failure was told by a process that died then is done once more, unknown to the coordinator.
+        let mut running = world.machines.iter().flat_map(|machine| machine.running.values());
+        let stops = running.any(|running| running.operation.task == "stop");
         world.checks.crashed_last =
-            !leaves && world.coordinator().is_some_and(|m| idle::work(world, m).is_empty());
+            !leaves && !stops && world.coordinator().is_some_and(|m| idle::work(world, m).is_empty());
         world.checks.calm_since = None;
     }
 

@@ -191,6 +191,6 @@ fn what_is_known_to_be_acknowledged_wins_against_a_higher_number() {
     assert_eq!(winner(RULE, &states), Some(2));
     for (id, committed) in [(1, &acknowledged), (2, &base)] {
         states.get_mut(&id).unwrap().beside.committed = Some(committed.stamp.clone());
+        assert_eq!(winner(RULE, &states), Some(1));
     }
-    assert_eq!(winner(RULE, &states), Some(1));
 }
