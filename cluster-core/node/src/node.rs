@@ -311,6 +311,9 @@ impl Node {
     }
 
     fn flush_channels(&mut self) {
+        if self.exited {
+            return;
+        }
         let now = self.now.mono_ms;
         for (to, channel) in &mut self.channels {
             for bytes in channel.poll(now) {
@@ -321,8 +324,11 @@ impl Node {
 
     // ---- outputs
 
+    /// The step in which a node exits runs to its end, but nothing comes of that.
     pub(crate) fn put(&mut self, output: Output) {
-        self.outputs.push_back(output);
+        if !self.exited {
+            self.outputs.push_back(output);
+        }
     }
 
     pub(crate) fn event(&mut self, code: &str, text: impl Into<String>, fields: Value) {

@@ -166,9 +166,16 @@ impl Node {
         let token = self.config.corosync.token_ms;
         let born = self.membership.young.get(&from);
         let is_young = born.is_some_and(|born| self.now.mono_ms < born + token + token / 2);
-        if !(is_young && self.quorate() && self.would_lose_quorum(corosync)) {
+        if !(is_young && self.goes_on_by_the_old_conf() && self.would_lose_quorum(corosync)) {
             self.take_corosync_conf(corosync);
         }
+    }
+
+    /// Without those of its members who have come back with a newer one, this part is quorate yet.
+    fn goes_on_by_the_old_conf(&self) -> bool {
+        let mut members = self.view().map(|view| view.ids()).unwrap_or_default();
+        members.retain(|id| !self.brings_newer_corosync_conf(*id));
+        self.quorate() && quorum::judge(&self.config, &self.quorum, &members).quorate
     }
 
     /// A newcomer whose file is not taken yet: to ask it into a view by the old one would be in vain.
@@ -198,8 +205,13 @@ impl Node {
     fn prevailing(&self) -> (u16, bool) {
         let mut sides: BTreeMap<u16, (bool, usize, Reverse<NodeId>)> = BTreeMap::new();
         let own = self.beacon_now();
-        let others = self.heard().into_iter().filter_map(|id| Some((id, &self.net.rows.get(&id)?.beacon)));
-        for (id, beacon) in others.chain([(self.me(), &own)]) {
+        let rows = || self.heard().into_iter().filter_map(|id| Some((id, self.net.rows.get(&id)?)));
+        // Whom the file here does not list is not heard here: it is on the side of those who hear it.
+        let unlisted = rows().flat_map(|(_, row)| row.hears.iter().map(|id| (*id, &row.beacon)));
+        let mut all: BTreeMap<NodeId, &Beacon> =
+            unlisted.filter(|(id, _)| self.config.peer(*id).is_none()).collect();
+        all.extend(rows().map(|(id, row)| (id, &row.beacon)).chain([(self.me(), &own)]));
+        for (id, beacon) in all {
             if beacon.corosync == own.corosync && beacon.mark != 0 {
                 let side = sides.entry(beacon.mark).or_insert((false, 0, Reverse(id)));
                 *side = (side.0 || beacon.counted, side.1 + 1, side.2.max(Reverse(id)));

@@ -30,6 +30,11 @@ impl Checks {
             if !untold.is_empty() {
                 return Err(format!("n{} has told nobody: {untold:?}", m + 1));
             }
+            let cib = process.node.configuration();
+            let mut listed = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
+            if !listed.any(|node| cib.attr(node, "uname") == Some(&machine.name)) {
+                return Err(format!("n{} is not listed in the CIB", m + 1));
+            }
             if view.dc == machine.id && !belief.idle {
                 return Err(format!("n{} has work to do", m + 1));
             }

@@ -236,6 +236,7 @@ impl World {
                 self.say(m, || "detached".to_owned());
                 self.kill_process(m, false);
                 let (boot, upgrade) = (self.machines[m].boot, self.rng.between(200, 8000));
+                self.checks.hurt(Some(m), self.now + upgrade);
                 self.after(upgrade, Event::StartProcess { m, boot });
             }
             Output::Exit(Exit::Outlive(life)) => {
