@@ -147,6 +147,10 @@ pub enum Bug {
     ForgetsWhoWasShutOut,
     /// One of a pair that is cut off from its storage does the same to the other.
     StrikesWhenShutOut,
+    /// A change is prepared in a view whose number too few disks have.
+    ReliesOnUnnotedViews,
+    /// All resources wait for a member that cannot be unfenced.
+    WaitsForTheKeptOut,
 }
 
 impl Bug {

@@ -110,6 +110,9 @@ pub struct FlushState {
     /// The last change that it has coordinated, if it has told somebody that this is not made.
     #[serde(default)]
     pub withdrawn: Option<Stamp>,
+    /// Its disk does not have the number of the new view.
+    #[serde(default)]
+    pub owes_note: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -135,6 +138,9 @@ pub struct Install {
     /// Members that are [at rest](FlushState::at_rest).
     #[serde(default)]
     pub at_rest: BTreeSet<NodeId>,
+    /// Too few disks have its number.
+    #[serde(default)]
+    pub unnoted: bool,
 }
 
 /// What a member asks of the coordinator.

@@ -37,6 +37,8 @@ pub(crate) struct Wanted {
 
 struct Preparing {
     stamp: Stamp,
+    /// In which it was made, or taken over last.
+    view: ViewId,
     origin: Option<Origin>,
     stored: BTreeSet<NodeId>,
     refused: BTreeSet<NodeId>,
@@ -61,7 +63,12 @@ impl Node {
         let duel = self.duel_until();
         let due = changes.preparing.as_ref().filter(|_| self.counts_by_the_view());
         let due = due.map(|p| duel.max(p.since + self.patience_with_disks()));
-        due.or(Some(duel).filter(|at| *at > self.now.mono_ms))
+        due.or(Some(duel.max(self.notes_until())).filter(|at| *at > self.now.mono_ms))
+    }
+
+    /// So long changes wait for the disks to note the view.
+    fn notes_until(&self) -> u64 {
+        if self.membership.unnoted { self.membership.installed_at + SLOW_MS } else { 0 }
     }
 
     /// Otherwise a new corosync.conf is taken, and whose votes are a quorum is known with the next view.
@@ -116,6 +123,7 @@ impl Node {
         let is_asked = dc.changes.queue.front().is_some_and(|wanted| wanted.origin.is_some());
         if self.worked_in_step
             || dc.changes.preparing.is_some()
+            || self.now.mono_ms < self.notes_until()
             || (is_asked && self.now.mono_ms < self.duel_until())
         {
             return;
@@ -147,6 +155,11 @@ impl Node {
                 self.duel_forbids(&held.cib).map(|text| Response::Error(CoreError::Refused { text }));
             self.answer(origin, refusal.unwrap_or(Response::Done));
             return Ok(());
+        }
+        if let Some(view) = self.view().filter(|_| self.membership.unnoted) {
+            let owing: Vec<String> = self.who_owes_notes(view).into_iter().map(|id| self.name(id)).collect();
+            let text = format!("the change cannot be stored on {}; look at their disks", owing.join(", "));
+            return Err(CoreError::NotDurable { text });
         }
         if let Some(cib) = checked {
             self.prepare_change(&wanted, cib, view);
@@ -190,6 +203,7 @@ impl Node {
         if let Some(dc) = &mut self.dc {
             dc.changes.preparing = Some(Preparing {
                 stamp: stamp.clone(),
+                view,
                 origin: wanted.origin,
                 stored: BTreeSet::new(),
                 refused: BTreeSet::new(),
@@ -365,11 +379,13 @@ impl Node {
     pub(crate) fn changes_view_began(&mut self) {
         let held = self.replica.held.stamp.clone();
         let now = self.now.mono_ms;
-        let quorate = self.quorate();
+        let (view, quorate) = (self.view_id().unwrap_or_default(), self.quorate());
         let Some(dc) = &mut self.dc else { return };
         dc.changes.checked = None;
         if let Some(mut p) = dc.changes.preparing.take() {
-            if p.stamp == held && (quorate || p.force) {
+            // In a quorate view between the two another change may have been prepared, and would win.
+            let is_next = self.membership.follows <= std::mem::replace(&mut p.view, view);
+            if p.stamp == held && is_next && (quorate || p.force) {
                 p.committed = true;
                 p.stored.clone_from(&self.membership.stored);
                 if self.config.has_bug(Bug::ForgetsWhoStored) {

@@ -64,7 +64,7 @@ pub struct Beacon {
     /// Nodes that beat in an earlier life than it knows of them, with that later one.
     #[serde(rename = "o", default, skip_serializing_if = "format::is_default")]
     pub later_lives: BTreeMap<NodeId, Incarnation>,
-    /// Its disk does not have yet that the tie breaker has moved.
+    /// Its disk does not have the number of its view yet, or that the tie breaker has moved.
     #[serde(rename = "n", default, skip_serializing_if = "format::is_default")]
     pub owes_note: bool,
 }

@@ -14,7 +14,8 @@ impl Node {
         let me = self.me();
         let view = install.view;
         let beside = self.replica.disk.beside.clone();
-        self.remember_view(&view, &install.quorum, install.since, install.doubtful.contains(&me));
+        let since = if view.quorum.quorate && !install.unnoted { view.id } else { install.since };
+        self.remember_view(&view, &install.quorum, since, install.doubtful.contains(&me));
         if !self.adopt_configuration(&install.stamp, install.lineage, install.xml, held, &install.losers) {
             // What it has is not from this view.
             self.replica.disk.beside = beside;
@@ -31,6 +32,8 @@ impl Node {
         m.overslept = false;
         m.stored = install.stored;
         m.at_rest = install.at_rest;
+        m.unnoted = install.unnoted;
+        m.follows = install.since;
         m.needed_since = None;
         m.attempts = 0;
         m.insists = false;
@@ -108,7 +111,6 @@ impl Node {
         beside.lost |= doubtful;
         beside.since = since;
         if view.quorum.quorate {
-            beside.since = view.id;
             beside.added = false;
             if quorum::moves_tie(&corosync.quorum, before, &view.ids()) || before.tie_unnoted {
                 beside.tie_moved_in = view.id;

@@ -58,6 +58,7 @@ impl Node {
                 .taken_back
                 .clone()
                 .filter(|_| self.dc.is_some() || !self.has_bug(Bug::ForgetsWhatItTookBack)),
+            owes_note: self.owes_note(into),
             part,
             others,
             shutting_down: self.local.part.attributes.contains_key("shutdown"),
@@ -86,6 +87,7 @@ impl Node {
         install.lineage = won.held.lineage.clone();
         install.losers = won.losers;
         install.since = won.since;
+        install.unnoted = self.begins_unnoted(&install.view, &states);
         let holds = |s: &FlushState| s.stored && s.stamp == install.stamp;
         install.stored = states.iter().filter(|(_, s)| holds(s)).map(|(id, _)| *id).collect();
         let have = |state: &FlushState| state.stamp == install.stamp;
@@ -164,6 +166,7 @@ impl Node {
             stored: BTreeSet::new(),
             doubtful,
             at_rest: states.iter().filter(|(_, s)| s.at_rest).map(|(id, _)| *id).collect(),
+            unnoted: false,
             updates: self.replica.updates + 1,
         }
     }

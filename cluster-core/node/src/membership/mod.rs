@@ -9,21 +9,22 @@ mod begin;
 pub mod clique;
 pub mod corosync_conf;
 pub mod exchange;
+mod hearing;
 pub mod install;
 mod leaving;
 mod lives;
+mod notes;
 mod proposal;
 mod target;
 mod versions;
 pub mod view;
 
-use crate::heartbeat::{Beacon, Connectivity};
+use crate::heartbeat::Beacon;
 use crate::replica::config::Stamp;
 use crate::replica::entry::Entry;
 use crate::replica::status::Status;
 use crate::wire::{FlushState, Message, Submission};
-use crate::{Bug, Incarnation, Node, NodeId, quorum};
-use serde_json::json;
+use crate::{Bug, Incarnation, Node, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 use view::{View, ViewId};
 
@@ -52,6 +53,10 @@ pub(crate) struct Membership {
     awake_from: u64,
     /// Members that brought the view's configuration on their disks.
     pub stored: BTreeSet<NodeId>,
+    /// Too few disks have the number of the view: see [`notes`].
+    pub unnoted: bool,
+    /// The latest quorate view that its members knew of before it.
+    pub follows: ViewId,
     /// Members that came into the view with no operation under way.
     pub at_rest: BTreeSet<NodeId>,
     /// What members said of their disks before their view was installed here.
@@ -166,80 +171,7 @@ impl Node {
             speaks: self.config.speaks,
             empty: self.is_empty(),
             later_lives: self.later_lives(),
-            owes_note: self.owes_note_of_tie(),
-        }
-    }
-
-    pub(crate) fn take_connectivity(&mut self, net: Connectivity) {
-        if net.late_ms >= self.config.corosync.token_ms {
-            self.was_late(net.late_ms);
-        }
-        let before = self.heard();
-        if self
-            .net
-            .rows
-            .iter()
-            .map(|(id, r)| (id, &r.hears))
-            .ne(net.rows.iter().map(|(id, r)| (id, &r.hears)))
-        {
-            self.membership.matrix_changed = self.now.mono_ms;
-        }
-        self.net = net;
-        self.outlive_what_is_known();
-        self.notice_foreigners();
-        self.target_changes();
-        let heard = self.heard();
-        for (id, row) in self.net.rows.clone() {
-            if id == self.me() || !heard.contains(&id) {
-                continue;
-            }
-            let known = self.channel_mut(id).map_or(0, |c| c.peer());
-            if row.beacon.incarnation > known {
-                if let Some(channel) = self.channel_mut(id) {
-                    channel.set_peer(row.beacon.incarnation);
-                }
-                self.membership.young.insert(id, self.now.mono_ms);
-                self.keep_that_partner_is_down();
-                let member = self.is_member(id);
-                if member {
-                    let text = format!("{} is in a new life", self.name(id));
-                    self.break_view(text);
-                }
-            }
-            self.membership.suspected.remove(&id);
-        }
-        for id in before.difference(&heard) {
-            self.suspect(*id);
-        }
-        self.judge_quorum();
-    }
-
-    /// Peers that this node hears now.
-    pub(crate) fn heard(&self) -> BTreeSet<NodeId> {
-        self.net.rows.get(&self.me()).map(|r| r.hears.clone()).unwrap_or_default()
-    }
-
-    fn suspect(&mut self, id: NodeId) {
-        let last = self.net.last_heard.get(&id).copied().unwrap_or(0);
-        let silence = self.now.mono_ms.saturating_sub(last);
-        // Who said that it goes is silent by right.
-        let life = self.incarnation_of(id);
-        let left = self.membership.excluded.get(&id);
-        let left = left.is_some_and(|(until, left)| self.now.mono_ms < *until && *left >= life);
-        if self.membership.suspected.insert(id) && !left && !self.is_foreign(id) {
-            self.event(
-                "peer_suspected",
-                format!("{} is silent for {silence} ms", self.name(id)),
-                json!({"node": self.name(id), "silent_ms": silence}),
-            );
-        }
-        // What was on the way to it is lost; so is the order of this view.
-        if let Some(channel) = self.channel_mut(id) {
-            channel.reset();
-        }
-        if self.is_member(id) {
-            let text = format!("{} was lost", self.name(id));
-            self.break_view(text);
+            owes_note: view.is_some_and(|view| self.owes_note(view.id)),
         }
     }
 
@@ -249,18 +181,6 @@ impl Node {
         }
     }
 
-    /// This process did not run for longer than `token`: the others may have gone on without it.
-    pub(crate) fn was_late(&mut self, late_ms: u64) {
-        self.event("late", format!("this node did not run for {late_ms} ms"), json!({"late_ms": late_ms}));
-        self.leave_view();
-        self.membership.overslept = true;
-        self.membership.broken = Some("late".to_owned());
-        // The others have said by their next beats whether they still hear this node.
-        let beat = crate::heartbeat::interval_ms(self.config.corosync.token_ms);
-        self.membership.awake_from = self.now.mono_ms + 2 * beat;
-    }
-
-    /// Nothing is started and nothing is ordered from here until a view is installed.
     /// Not heard of until further notice: it is fenced, and does not know it.
     pub(crate) fn leave_out(&mut self, id: NodeId) {
         let until = self.now.mono_ms + 2 * self.config.corosync.token_ms;
@@ -275,6 +195,7 @@ impl Node {
         self.membership.needed_since = None;
     }
 
+    /// Nothing is started and nothing is ordered from here until a view is installed.
     fn leave_view(&mut self) {
         if matches!(self.membership.phase, Phase::Installed) {
             self.dc_suspend();
@@ -283,42 +204,6 @@ impl Node {
         self.membership.early.clear();
         self.membership.early_stored.clear();
         self.membership.early_submissions.clear();
-    }
-
-    /// S2: without asking anybody, as soon as those who are heard carry no quorum.
-    fn judge_quorum(&mut self) {
-        let Some(view) = &self.membership.view else { return };
-        if self.membership.quorum_lost || !view.quorum.quorate {
-            return;
-        }
-        let heard = self.heard();
-        // By a newer file the next view counts, with all that are there.
-        let mut here = match view.corosync == self.config.corosync.version {
-            true => view.ids().intersection(&heard).copied().collect(),
-            false => heard,
-        };
-        here.insert(self.me());
-        if !quorum::judge(&self.config, &self.quorum, &here).quorate {
-            self.membership.quorum_lost = true;
-            self.event("quorum", "quorum lost", json!({"quorate": false}));
-            self.quorum_was_lost();
-        }
-    }
-
-    /// Each member says with its beats when its disk has that the tie breaker has moved.
-    fn see_tie_noted(&mut self) {
-        let Some(view) = self.view().filter(|view| self.quorum.tie_unnoted && view.quorum.quorate) else {
-            return;
-        };
-        let own = self.beacon_now();
-        let has_noted = |id: &NodeId| {
-            let beacon = if *id == self.me() { Some(&own) } else { self.net.rows.get(id).map(|r| &r.beacon) };
-            beacon.is_some_and(|beacon| beacon.view == own.view && !beacon.owes_note)
-        };
-        if view.members.keys().all(has_noted) {
-            self.quorum.tie_unnoted = false;
-            self.remember_boot();
-        }
     }
 
     pub(crate) fn tick_membership(&mut self) {
@@ -330,7 +215,7 @@ impl Node {
             return self.stay_out();
         }
         self.tell_the_fenced();
-        self.see_tie_noted();
+        self.see_notes();
         let until = self.membership.target_until;
         if self.membership.target_stale || now >= until || self.membership.target.is_empty() {
             self.retarget();
@@ -409,32 +294,6 @@ impl Node {
                 self.membership.early.push((from, view, number, entry));
             }
             _ => {}
-        }
-    }
-
-    /// It leaves in order: wait for no timeout.
-    pub(crate) fn take_leave(&mut self, from: NodeId) {
-        let incarnation = self.channel_mut(from).map_or(0, |c| c.peer());
-        self.event("left", format!("{} leaves", self.name(from)), json!({"node": self.name(from)}));
-        self.membership
-            .excluded
-            .insert(from, (self.now.mono_ms + 2 * self.config.corosync.token_ms, incarnation));
-        self.membership.unwilling.remove(&from);
-        if let Some(row) = self.net.rows.get_mut(&self.config.id) {
-            std::sync::Arc::make_mut(row).hears.remove(&from);
-        }
-        self.net.rows.remove(&from);
-        self.target_changes();
-        if let Some(part) = self.replica.status.parts.get_mut(&from)
-            && part.incarnation <= incarnation
-            && !part.away
-        {
-            part.expected = false;
-            part.forget_attributes();
-        }
-        if self.is_member(from) {
-            let text = format!("{} left", self.name(from));
-            self.break_view(text);
         }
     }
 

@@ -170,6 +170,7 @@ impl Node {
     }
 
     fn prepare(&mut self, stamp: &Stamp, change: &Change) {
+        self.rely_on_view();
         // The coordinator made it and has it already.
         if self.replica.staged.as_ref().is_none_or(|s| s.stamp != *stamp) {
             let made = match change {
@@ -205,9 +206,6 @@ impl Node {
     fn commit(&mut self, stamp: &Stamp) {
         let Some(staged) = self.replica.staged.take_if(|s| s.stamp == *stamp) else { return };
         self.replica.held = staged;
-        if self.quorate() {
-            self.replica.disk.beside.committed = Some(stamp.clone());
-        }
         self.replica.updates = 0;
         self.keep_unstored();
         self.look_for_removed();

@@ -98,9 +98,6 @@ pub struct Beside {
     /// The latest quorate view in which it was in force here: of two copies the later one has
     /// everything that was acknowledged.
     pub since: ViewId,
-    /// The last change of which this node has heard that a quorum has it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub committed: Option<Stamp>,
     /// Something newer was lost here: no vote before it has come back from the others.
     pub lost: bool,
     /// This node was added to the cluster and has been in no quorate view yet: such nodes alone know nothing.

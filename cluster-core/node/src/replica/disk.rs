@@ -2,6 +2,7 @@
 
 use super::config::{Beside, Held, Stamp};
 use super::entry::Entry;
+use crate::membership::view::ViewId;
 use crate::wire::Message;
 use crate::{Bug, Document, Node, Output, Start, kept};
 use serde_json::json;
@@ -215,9 +216,10 @@ impl Node {
         }
     }
 
-    /// The latest view in which the tie breaker has moved is not on this disk yet.
-    pub(crate) fn owes_note_of_tie(&self) -> bool {
-        self.replica.disk.beside.tie_moved_in != self.replica.disk.beside_stored.tie_moved_in
+    /// This disk does not have the number of a view yet, or that the tie breaker has moved.
+    pub(crate) fn owes_note(&self, view: ViewId) -> bool {
+        let Disk { beside, beside_stored, .. } = &self.replica.disk;
+        beside_stored.views < view.counter || beside.tie_moved_in != beside_stored.tie_moved_in
     }
 
     /// To whoever looks at the status of the cluster.

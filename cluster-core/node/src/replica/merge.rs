@@ -50,25 +50,12 @@ pub fn winner(rule: Rule, states: &BTreeMap<NodeId, FlushState>) -> Option<NodeI
         });
         best.map(|(id, _)| *id)
     };
-    let is_out = |s| is_withdrawn(s, states) || (rule == Rule::LatestQuorum && is_overtaken(s, states));
-    let standing = || states.iter().filter(|(_, s)| !is_out(s));
+    let standing = || states.iter().filter(|(_, s)| !is_withdrawn(s, states));
     let first = best(&mut standing()).or_else(|| best(&mut states.iter()))?;
     let base = &states.get(&first)?.stamp;
     let adds = |(_, s): &(&NodeId, &FlushState)| s.stamp != *base && s.lineage.contains(base);
     let heir = best(&mut standing().filter(adds)).filter(|_| !rule.is_mistaken());
     heir.or(Some(first))
-}
-
-/// Another one has all that it knows to be acknowledged, and something acknowledged that it lacks. Its view may have the
-/// higher number all the same: a member of both has lost power before its disk had that number.
-fn is_overtaken(state: &FlushState, states: &BTreeMap<NodeId, FlushState>) -> bool {
-    let own = state.beside.committed.as_ref();
-    states.values().any(|other| {
-        let has_own =
-            |more: &Stamp, own: &Stamp| more.version() > own.version() && other.lineage.contains(own);
-        let more = other.beside.committed.as_ref().filter(|more| !state.lineage.descends_from(more));
-        more.is_some_and(|more| own.is_none_or(|own| has_own(more, own)))
-    })
 }
 
 /// It has missed that its change was taken back, and no later quorate view has put that in force.

@@ -394,15 +394,15 @@ fn no_migration_begins_before_its_target_has_heard_of_it() {
 
 #[test]
 fn what_a_node_has_stopped_for_want_of_quorum_is_not_watched_by_a_late_order() {
-    fn delay_when_it_starts(world: &mut World) {
+    fn delay_when_it_starts(world: &mut World, late: u64) {
         if world.machines[4].running.values().any(|run| run.operation.task == "start") {
-            for (from, to, delay_ms) in [(0, 3, 1200), (0, 4, 1200), (3, 4, 200), (4, 3, 200)] {
+            for (from, to, delay_ms) in [(0, 3, late), (0, 4, late), (3, 4, 200), (4, 3, 200)] {
                 world.network.link(from, to).delay_ms = delay_ms;
             }
             world.checks.hurt(None, world.now + 3000);
             world.later(3000, |world| world.network.heal());
         } else if world.now < 14_000 {
-            world.later(1, delay_when_it_starts);
+            world.later(1, move |world| delay_when_it_starts(world, late));
         }
     }
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
@@ -415,9 +415,9 @@ fn what_a_node_has_stopped_for_want_of_quorum_is_not_watched_by_a_late_order() {
                 world.after(12_000, Event::Boot { m });
             }
         });
-        plan.act(12_000, "a move, and the coordinator is heard late", |world| {
+        plan.act(12_000, "a move, and the coordinator is heard late", move |world| {
             world.change(0, |cib| migration::prefer(cib, 4));
-            delay_when_it_starts(world);
+            delay_when_it_starts(world, 900 + 10 * seed);
         });
         kept(&run(seed, plan, true))
     }

@@ -254,3 +254,31 @@ fn nodes_that_were_added_do_not_begin_a_cluster_of_their_own() {
     }
     hold(world, Bug::NewNodesBeginAnew);
 }
+
+/// Each new process of n1 takes a higher number for its view; the slow disk of n2 has none of them.
+fn with_numbers_that_one_disk_lacks(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+    let mut plan = Plan { fencing: false, bug, ..quiet(seed, 3) };
+    plan.act(7000, "one is cut off", |world| world.isolate(2));
+    plan.act(9000, "a slow disk", |world| world.machines[1].disk.slow_until = 11_500);
+    for at in [9000, 10_000] {
+        plan.act(at, "restart", |world| restart(world, 0));
+    }
+    plan.act(11_000, "a change that gets no answer", |world| drop(world.change(0, |_| {})));
+    plan.act(11_500, "the two lose power", |world| {
+        (0..2).for_each(|m| world.power_off(m, "power cut"));
+        world.network.heal();
+        world.after(500, Event::Boot { m: 1 });
+    });
+    plan.act(15_000, "another change", |world| drop(world.change(1, |_| {})));
+    plan.act(17_000, "all lose power", |world| {
+        (0..3).for_each(|m| world.power_off(m, "power cut"));
+        (0..3).for_each(|m| world.after(500, Event::Boot { m }));
+    });
+    let report = run(seed, plan, true);
+    must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "the second change is acknowledged")
+}
+
+#[test]
+fn a_change_that_was_only_prepared_wins_by_no_number_that_the_disks_lack() {
+    hold(with_numbers_that_one_disk_lacks, Bug::ReliesOnUnnotedViews);
+}

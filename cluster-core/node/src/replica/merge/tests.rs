@@ -29,6 +29,7 @@ fn state(held: &Held, was_quorate: bool) -> FlushState {
         shutting_down: false,
         at_rest: false,
         withdrawn: None,
+        owes_note: false,
     }
 }
 
@@ -180,17 +181,4 @@ fn a_returning_node_brings_no_history_but_finds_its_shutdown_locks() {
     returned.part.incarnation = 1;
     let merged = status(VIEW, &BTreeMap::from([(1, returned), (2, other)]));
     assert!(!merged.parts[&1].resources.contains_key("locked"));
-}
-
-#[test]
-fn what_is_known_to_be_acknowledged_wins_against_a_higher_number() {
-    let base = held(4, 1, "base", None);
-    let (prepared, acknowledged) =
-        (held(5, 24, "prepared", Some(&base)), held(5, 23, "acknowledged", Some(&base)));
-    let mut states = BTreeMap::from([(1, state(&acknowledged, true)), (2, state(&prepared, true))]);
-    assert_eq!(winner(RULE, &states), Some(2));
-    for (id, committed) in [(1, &acknowledged), (2, &base)] {
-        states.get_mut(&id).unwrap().beside.committed = Some(committed.stamp.clone());
-        assert_eq!(winner(RULE, &states), Some(1));
-    }
 }
