@@ -89,6 +89,7 @@ impl Node {
         self.stop_removals(&mut picture.configuration);
         self.allow_panic(&mut picture.configuration);
         self.spare_newcomers(&mut picture.status);
+        self.spare_the_kept_out(&mut picture.status);
         picture.bug = self.config.bug;
         picture
     }

@@ -18,7 +18,9 @@ mod calls;
 mod course;
 mod devices;
 mod duel;
+mod ends;
 mod half_way;
+mod kept_out;
 mod levels;
 mod panic;
 mod race;
@@ -56,8 +58,10 @@ pub(crate) struct Fencing {
     ended: Vec<(u64, End)>,
     /// Lives that are over for certain, until the status of a view says so.
     over: BTreeMap<NodeId, Incarnation>,
-    /// By target.
-    failures: BTreeMap<String, Failures>,
+    /// By target, and whether its life was to end: that one cannot be let in is no reason to wait with that.
+    failures: BTreeMap<(String, bool), Failures>,
+    /// Members that could not be let in.
+    kept_out: BTreeMap<NodeId, kept_out::KeptOut>,
     /// By target: devices that have switched off for a level that did not come to its end.
     half_off: BTreeMap<String, BTreeSet<String>>,
     /// Of a pair, while the two are apart.
@@ -78,7 +82,12 @@ impl Fencing {
     }
 
     pub fn has_failed(&self, target: &str) -> bool {
-        self.failures.contains_key(target)
+        self.failures.contains_key(&(target.to_owned(), true))
+    }
+
+    /// It has failed lately.
+    fn rests(&self, target: &str, word: Word, now: u64) -> bool {
+        self.failures.get(&(target.to_owned(), word.ends_a_life())).is_some_and(|f| now < f.not_before)
     }
 
     /// Different in every life of this node, so that no late answer meets another question.
@@ -92,15 +101,14 @@ impl Node {
     /// The stonith action of a graph; false if it has to wait because it failed lately.
     pub(crate) fn fire_stonith(&mut self, action: &Action) -> bool {
         let Some(target) = action.node.clone() else { return false };
-        let now = self.now.mono_ms;
-        if self.fencing.failures.get(&target).is_some_and(|f| now < f.not_before) {
+        let word = word_of(action);
+        if self.fencing.rests(&target, word, self.now.mono_ms) {
             return false;
         }
         if let Some(runner) = self.dc.as_mut().and_then(|dc| dc.runner.as_mut()) {
             runner.flies(action.id);
         }
         self.pretend_fenced(action);
-        let word = word_of(action);
         let mut wanted = Wanted { planned: true, ..Wanted::new(&target, word) };
         wanted.reason = action.reason.clone().unwrap_or_else(|| "the cluster needs it".to_owned());
         if word == Word::On {
@@ -152,7 +160,7 @@ impl Node {
             self.fencing.over.remove(&node);
         }
         let target = self.name(node);
-        self.fencing.failures.remove(&target);
+        self.fencing.failures.retain(|(failed, _), _| *failed != target);
         if !self.is_back(&target, incarnation + 1) {
             self.fencing.half_off.remove(&target);
         }
@@ -191,6 +199,7 @@ impl Node {
     pub(crate) fn tick_fencing(&mut self) {
         self.tick_condemned();
         self.tick_calls();
+        self.tick_kept_out();
         // Calls end acts, acts make calls; devices and members are finite.
         for _ in 0..1000 {
             self.advance_acts();

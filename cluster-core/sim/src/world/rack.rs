@@ -28,6 +28,8 @@ pub struct Device {
     pub slow_ms: u64,
     /// It answers its monitor, and fails when it is needed.
     pub broken: bool,
+    /// The machine that it cannot switch on.
+    pub keeps_out: Option<usize>,
     /// It switches off, and says that it has failed.
     pub denies: bool,
     /// `pcmk_*`.

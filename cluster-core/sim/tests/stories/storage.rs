@@ -1,6 +1,7 @@
 //! Devices that cut a node off from its storage, and leave it running.
 
 use crate::*;
+use rhapsody_sim::checks::Checks;
 use rhapsody_sim::topics::migration;
 
 /// After the last `off` for n3 there is an `on`, and nothing starts there between the two.
@@ -76,4 +77,33 @@ fn who_is_shut_out_for_a_failed_stop_stops_the_rest_at_once() {
         let is_soon = |(at, node): &(f64, &str)| *node == "n1" && (off..off + 1.0).contains(at);
         must(&report, seen(&report, "EXEC stop other").iter().any(is_soon), "n1 stops it").unwrap();
     }
+}
+
+#[test]
+fn a_member_that_cannot_be_let_in_holds_up_nobody() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::storage(), bug) };
+        plan.add_resource("r9", ("priority", "0"), "n3");
+        plan.act(7000, "n3 boots, and does not reach the storage", |world| {
+            world.plan.rack.devices[0].keeps_out = Some(2);
+            world.power_off(2, "crash");
+            world.after(3000, Event::Boot { m: 2 });
+        });
+        plan.act(15_000, "n2 dies", |world| world.power_off(1, "crash"));
+        plan.act(20_000, "the path is mended", |world| {
+            let all = &world.plan.resources;
+            if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)).cloned() {
+                Checks::fail(world, format!("{down} does not run on n1"));
+            }
+            world.plan.rack.devices[0].keeps_out = None;
+        });
+        let report = run(seed, plan, true);
+        is_let_in_again(&report)?;
+        must(
+            &report,
+            seen(&report, "EXEC start r9").last().is_some_and(|(_, node)| *node == "n3"),
+            "r9 goes back",
+        )
+    }
+    hold(world, Bug::WaitsForTheKeptOut);
 }
