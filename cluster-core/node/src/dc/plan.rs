@@ -52,7 +52,10 @@ impl Node {
             dc.dirty_since.get_or_insert(now);
         }
         let Some(since) = dc.dirty_since else { return };
-        if dc.requested.is_some() || (dc.runner.is_none() && now < self.plan_not_before()) {
+        if dc.requested.is_some()
+            || (dc.runner.is_none() && now < self.plan_not_before())
+            || now < since + self.transition_delay_ms()
+        {
             return;
         }
         let Some(dc) = &mut self.dc else { return };
@@ -99,6 +102,12 @@ impl Node {
         if dc.recent.len() < PLANS_PER_SECOND { 0 } else { dc.recent[0] + 1000 }
     }
 
+    /// So long a plan waits for more that may happen.
+    fn transition_delay_ms(&self) -> u64 {
+        let text = self.replica.held.cib.property("transition-delay");
+        text.and_then(rhapsody_cib::duration::parse_ms).map_or(0, |ms| ms.min(u32::MAX.into()))
+    }
+
     pub(crate) fn plan_deadline(&self) -> Option<u64> {
         if self.membership.quorum_lost {
             return None;
@@ -108,6 +117,10 @@ impl Node {
             return Some(requested.at + PLAN_TIMEOUT_MS);
         }
         let since = dc.dirty_since?;
+        let delayed = since + self.transition_delay_ms();
+        if self.now.mono_ms < delayed {
+            return Some(delayed);
+        }
         if dc.runner.is_some() || !dc.flights.is_empty() {
             let until = [since + LANDING_MS, since + OWED_MS];
             return until.into_iter().find(|at| *at > self.now.mono_ms);

@@ -59,3 +59,29 @@ fn a_ticket_outlives_the_processes_of_all_nodes() {
     }
     hold(world, Bug::ForgetsTickets);
 }
+
+#[test]
+fn transition_delay_gathers_what_happens_meanwhile_into_one_plan() {
+    let mut plan = quiet(1, 3, Rack::default(), None);
+    plan.act(6000, "a delay", |world| {
+        world.change(0, |cib| {
+            let config = cib.crm_config_mut();
+            let set = cib.children(config).next().unwrap();
+            rhapsody_cib::nvpair::set(cib, set, "transition-delay", "2s");
+        });
+    });
+    for (at, node) in [(10_000, "n1"), (11_000, "n2")] {
+        plan.act(at, "refresh", move |world| {
+            world.request(0, Request::Refresh { resource: None, node: Some(node.to_owned()), strict: false });
+        });
+    }
+    let report = run(1, plan, true);
+    let probes: Vec<f64> = seen(&report, "EXEC monitor").into_iter().map(|(at, _)| at).collect();
+    let any = |from, to| probes.iter().any(|at| (from..to).contains(at));
+    must(
+        &report,
+        !any(10.0, 12.0) && any(12.0, 12.2) && !any(12.5, 14.0),
+        "all is probed 2 s after the first",
+    )
+    .unwrap();
+}
