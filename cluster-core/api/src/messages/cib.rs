@@ -64,6 +64,11 @@ pub fn quorum_ignored(nodes: usize) -> Message {
     Message::new("QUORUM_IGNORED", text).with("node_count", nodes)
 }
 
+pub fn property_without_effect(name: &str) -> Message {
+    let text = format!("{name} is stored, but has no effect unless Pacemaker runs the cluster");
+    Message::new("PROPERTY_WITHOUT_EFFECT", text).with("property_name", name)
+}
+
 pub fn last_man_without_waiting() -> Message {
     let text = "last_man_standing is not safe without wait_for_all=1: nodes that were given up may have a quorum of \
                 their own when they start again, and run the same resources";

@@ -8,7 +8,7 @@ use crate::{nvset, sections};
 use indexmap::IndexMap;
 use rhapsody_agents_catalog::{Described, Parameter};
 use rhapsody_api::{Message, messages};
-use rhapsody_cib::{Cib, boolean, nvpair};
+use rhapsody_cib::{Cib, boolean, duration, nvpair};
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -29,6 +29,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     check_removed(work, &request.cluster_properties, force);
     work.check()?;
     warn_fencing_off(work, &request.cluster_properties);
+    warn_without_effect(work, &request.cluster_properties);
     warn_of_quorum_policy(work, request.cluster_properties.get("no-quorum-policy").map(String::as_str));
     let section = sections::make(&mut work.cib, "crm_config");
     let block = match first_block(work, section) {
@@ -142,6 +143,19 @@ pub fn risk_of_quorum_policy(cib: &Cib, policy: Option<&str>) -> Option<Message>
 pub(crate) fn warn_of_quorum_policy(work: &mut Work<'_>, policy: Option<&str>) {
     if let Some(message) = risk_of_quorum_policy(&work.cib, policy) {
         work.warning(message);
+    }
+}
+
+fn warn_without_effect(work: &mut Work<'_>, given: &IndexMap<String, String>) {
+    for (name, value) in given.iter().filter(|(_, value)| !value.is_empty()) {
+        let is_in_vain = match name.as_str() {
+            "stonith-watchdog-timeout" | "fencing-watchdog-timeout" => duration::parse_ms(value) != Some(0),
+            "fence-reaction" | "fencing-reaction" => value == "panic",
+            name => name == "shutdown-escalation",
+        };
+        if is_in_vain {
+            work.warning(messages::property_without_effect(name));
+        }
     }
 }
 
