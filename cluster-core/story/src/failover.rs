@@ -36,7 +36,7 @@ impl Failover {
     pub fn operation(&mut self, event: &Event) -> Option<Line> {
         self.done(event);
         let recurring = event.fields.get("interval_ms").and_then(Value::as_u64).is_some_and(|ms| ms > 0);
-        if !(recurring && failed(event)) {
+        if !(recurring && failed(event)) || crate::operation::is_degraded(event) {
             return None;
         }
         let why = format!("resource {} has failed on {}", text(event, "resource"), text(event, "node"));

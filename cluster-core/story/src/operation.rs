@@ -33,6 +33,14 @@ fn is_found(event: &Event) -> bool {
         && number(event, "target_rc") == Some(7)
 }
 
+/// OCF's codes for what runs, in the role that it should have, and may fail soon.
+pub fn is_degraded(event: &Event) -> bool {
+    matches!(
+        (number(event, "rc"), number(event, "target_rc")),
+        (Some(190), Some(0)) | (Some(191), Some(0 | 8))
+    )
+}
+
 pub fn tell(event: &Event) -> Option<Line> {
     let (node, resource, task) = (text(event, "node"), text(event, "resource"), text(event, "operation"));
     let failed = event.fields.get("failed").and_then(Value::as_bool) == Some(true);
@@ -41,6 +49,10 @@ pub fn tell(event: &Event) -> Option<Line> {
         ("start", Some((tries, _))) => {
             Some(line(Priority::Info, format!("Resource {resource} tries to {tries} on {node}.")))
         }
+        ("done", None) if failed && is_degraded(event) => Some(line(
+            Priority::Warning,
+            format!("Resource {resource} runs degraded on {node}. ({task}, rc={rc})"),
+        )),
         ("done", _) if failed => {
             let what = match (words(task), event.fields.get("interval_ms").and_then(Value::as_u64)) {
                 (Some((tries, _)), _) => format!("could not {tries} on {node}"),

@@ -208,3 +208,14 @@ fn the_coordinator_ends_a_failover_that_began_on_another_node() {
     let end = story.tell(&event(("transition", "", json!({"phase": "end"}))));
     assert_eq!(end, [line(Priority::Notice, "Fail-over is complete after 0.000 s.")]);
 }
+
+#[test]
+fn what_is_degraded_has_not_failed() {
+    let monitor = |target_rc: i32| {
+        let mut event = operation("done", "monitor", 10_000, 190, true);
+        event.2["target_rc"] = target_rc.into();
+        told(&[event]).join("\n")
+    };
+    assert_eq!(monitor(0), "warning Resource web runs degraded on n3. (monitor, rc=190)");
+    assert!(monitor(8).contains("has failed"), "it should be promoted");
+}
