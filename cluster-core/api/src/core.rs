@@ -144,7 +144,8 @@ pub enum Request {
     ExpectedVotes {
         votes: u32,
     },
-    /// Do not wait any longer for nodes that were not seen since the boot (`wait_for_all`).
+    /// Do not wait any longer for nodes that were not seen since the boot (`wait_for_all`). As with pcs, whoever
+    /// asks has said that they are down.
     CancelWaitForAll,
     /// Counters and link state, for status, tests and metrics.
     Statistics,

@@ -317,6 +317,11 @@ impl Node {
         let waiting = self.view().is_some_and(|view| view.quorum.waiting);
         if waiting {
             self.event("quorum", "an administrator ended the waiting for all nodes", json!({"forced": true}));
+            let missing =
+                self.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| !self.is_member(*id));
+            for id in missing.collect::<Vec<_>>() {
+                self.confirm_down(id, origin.node);
+            }
             self.order(Entry::StopWaiting);
             self.answer(origin, Response::Done);
         } else {
@@ -335,15 +340,20 @@ impl Node {
             self.answer(origin, Response::Error(CoreError::Refused { text }));
             return;
         }
+        self.confirm_down(id, origin.node);
+        self.answer(origin, Response::Done);
+    }
+
+    fn confirm_down(&mut self, id: NodeId, asked_on: NodeId) {
+        let node = self.name(id);
         let incarnation = self.replica.status.parts.get(&id).map_or(0, |p| p.incarnation);
         self.event(
             "fence",
             format!("an administrator confirmed that {node} is down"),
             json!({"node": node, "result": "confirmed"}),
         );
-        self.tell_confirmed(&node, origin.node);
+        self.tell_confirmed(&node, asked_on);
         self.order(Entry::Fenced { node: id, incarnation });
-        self.answer(origin, Response::Done);
     }
 
     // ---- answered here

@@ -131,13 +131,8 @@ pub async fn expected_votes(ctx: &Ctx, params: Votes) -> Done {
     Ok(())
 }
 
-/// As with pcs, whoever asks has said that the missing nodes are down.
 pub async fn unblock(ctx: &Ctx, _: Nothing) -> Done {
-    let all = members(ctx, Nothing {}).await?;
     request(ctx, Request::CancelWaitForAll, REQUEST_TIME).await?;
-    for missing in all.members.into_iter().filter(|member| all.view > 0 && !member.online) {
-        request(ctx, Request::ConfirmFenced { node: missing.name }, REQUEST_TIME).await?;
-    }
     Ok(())
 }
 

@@ -208,3 +208,21 @@ fn the_delay_of_a_device_that_is_not_used_takes_the_place_of_none() {
         must(&report, fenced(&report).len() == 1, "one is fenced").unwrap();
     }
 }
+
+#[test]
+fn who_unblocks_has_said_that_the_other_is_down_however_early() {
+    for after in [100, 900, 1100, 5000] {
+        let mut plan = quiet(1, 2, Rack::default(), None);
+        plan.act(8000, "one comes back from a power cut", |world| {
+            (0..2).for_each(|m| world.power_off(m, "power cut"));
+            world.boot(0);
+        });
+        plan.act(8000 + after, "unblock", |world| {
+            world.checks.unblocked();
+            world.request(0, Request::CancelWaitForAll);
+        });
+        let report = run(1, plan, true);
+        let works = seen(&report, "EXEC start").iter().any(|(at, _)| (8.0..14.0).contains(at));
+        must(&report, works && seen(&report, "FENCE").is_empty(), "it works, and fences nobody").unwrap();
+    }
+}
