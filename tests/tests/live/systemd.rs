@@ -107,6 +107,18 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.ok("n1", "! systemctl show -P After multi-user.target | grep rhapsody-core");
     c.ok("n1", "rhapsody resource delete early");
 
+    // One on which systemd gives up has not stopped.
+    service(
+        &c,
+        "n1",
+        "stuck",
+        "ExecStart=/bin/sleep infinity\nKillSignal=CONT\nSendSIGKILL=no\nFinalKillSignal=CONT\nTimeoutStopSec=200ms\n",
+    );
+    c.ok("n1", "systemctl start stuck && systemctl stop stuck; systemctl is-failed stuck");
+    c.refused("n1", "rhapsody-core unit monitor stuck 5000", &["runs on"]);
+    c.ok("n1", "! timeout 2 rhapsody-core unit stop stuck 5000");
+    c.ok("n1", "kill -9 $(systemctl show -P ExecMainPID stuck) && rhapsody-core unit stop stuck 5000");
+
     // One that is killed comes back by the cluster; one whose core is stopped goes with it.
     c.ok(&holder, "systemctl kill --signal=KILL work");
     until("another process of the service", Duration::from_secs(20), || {

@@ -93,7 +93,21 @@ impl Systemd {
         let state = self.state(unit)?;
         // It serves meanwhile, however long that takes.
         let state = if state.active == "reloading" { state } else { self.settled(unit)? };
-        Ok(judge(unit, &state))
+        Ok(match self.survivor(unit, &state)? {
+            Some(why) => (rc::GENERIC, why),
+            None => judge(unit, &state),
+        })
+    }
+
+    /// Systemd gives up on a main process that it may not kill (`SendSIGKILL=no`) or cannot, and calls the unit failed.
+    fn survivor(&mut self, unit: &str, state: &State) -> Result<Option<String>, End> {
+        if state.active != "failed" || !unit.ends_with(".service") {
+            return Ok(None);
+        }
+        let pid = self.get(unit, "Service", "ExecMainPID")?.number().unwrap_or(0);
+        let groups = fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
+        let lives = groups.split(['/', '\n']).any(|group| group == unit);
+        Ok(lives.then(|| format!("{unit} has failed, and its main process {pid} runs on")))
     }
 
     fn reload(&mut self, unit: &str) -> Result<End, End> {
@@ -170,6 +184,9 @@ impl Systemd {
         };
         if !matches!(state.active.as_str(), "inactive" | "failed") {
             return Ok((rc::GENERIC, format!("{unit} was stopped and is {} ({})", state.active, state.sub)));
+        }
+        while let Some(why) = self.survivor(unit, &state)? {
+            self.wait(LOOK.1, &why)?;
         }
         self.hand_back(unit)?;
         Ok((rc::OK, String::new()))
