@@ -167,6 +167,8 @@ pub fn remove_all(app: &App) -> anyhow::Result<()> {
         app.paths.corosync_conf(),
         app.paths.corosync_authkey(),
         app.paths.pacemaker_authkey(),
+        app.paths.node_name(),
+        app.paths.corosync_conf_in_force(),
         crate::engine::recorded(&app.paths),
     ] {
         files::remove(&path).with_context(|| format!("cannot remove {}", path.display()))?;
@@ -210,6 +212,18 @@ fn remove_tree(path: &Path) -> anyhow::Result<()> {
 
 pub fn cluster_name(app: &App) -> Option<String> {
     crate::corosync::membership(app).map(|membership| membership.cluster_name)
+}
+
+/// This host among the [nodes](node_names).
+pub fn own_name(app: &App) -> String {
+    let known = std::fs::read_to_string(app.paths.node_name()).ok();
+    known.filter(|name| node_names(app).contains(name)).unwrap_or_else(|| app.host.clone())
+}
+
+/// The other [nodes](node_names).
+pub fn other_names(app: &App) -> Vec<String> {
+    let own = own_name(app);
+    node_names(app).into_iter().filter(|name| *name != own).collect()
 }
 
 /// Names of the nodes of this host's cluster; none outside of one.

@@ -104,6 +104,14 @@ impl Paths {
     pub fn run(&self) -> PathBuf {
         self.at("/run/rhapsody")
     }
+    /// By which the core has known this machine last; it need not be the host name.
+    pub fn node_name(&self) -> PathBuf {
+        self.run().join("node-name")
+    }
+    /// The corosync.conf by which the core runs, until it leaves.
+    pub fn corosync_conf_in_force(&self) -> PathBuf {
+        self.run().join("corosync.conf")
+    }
     pub fn core_socket(&self) -> PathBuf {
         self.at("/run/rhapsody/core.sock")
     }

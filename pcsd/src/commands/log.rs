@@ -52,12 +52,9 @@ pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
 
 /// By node.
 pub async fn show(ctx: &Ctx, params: Log) -> Done<Vec<OfNode>> {
-    let (here, asked) = (&ctx.app.host, Period { from: params.from, to: params.to });
-    let mut found = vec![OfNode { node: here.clone(), events: part(ctx, asked.clone()).await? }];
-    let others = cluster_files::node_names(&ctx.app)
-        .into_iter()
-        .filter(|node| params.all && node != here)
-        .collect::<Vec<_>>();
+    let (here, asked) = (cluster_files::own_name(&ctx.app), Period { from: params.from, to: params.to });
+    let mut found = vec![OfNode { node: here, events: part(ctx, asked.clone()).await? }];
+    let others = if params.all { cluster_files::other_names(&ctx.app) } else { Vec::new() };
     let time = ctx.request_time(TIME);
     for (node, answer) in peers::call_all(&ctx.app, &others, rest::LOG_PART, &asked, &ctx.user, time).await {
         match answer {

@@ -93,10 +93,6 @@ fn more_by_groups(ctx: &Ctx, entry: &Entry) -> Option<Message> {
     Some(messages::permissions_of_group(&entry.name, &more.name, &more.allow))
 }
 
-fn other_nodes(app: &App) -> Vec<String> {
-    cluster_files::node_names(app).into_iter().filter(|node| *node != app.host).collect()
-}
-
 /// A node that was off, or cut off, hears of what has changed meanwhile.
 pub async fn keep_up(app: Arc<App>) {
     let mut interval = tokio::time::interval(INTERVAL);
@@ -109,7 +105,7 @@ pub async fn keep_up(app: Arc<App>) {
 /// Takes over what counts in the cluster: this node may have been off when it was changed.
 pub async fn catch_up(app: &Arc<App>) {
     let Ok(own) = permissions::list(&app.paths) else { return };
-    let (nodes, user) = (other_nodes(app), User::superuser());
+    let (nodes, user) = (cluster_files::other_names(app), User::superuser());
     let answers =
         peers::call_all(app, &nodes, rest::PERMISSIONS_LIST, &Nothing {}, &user, peers::STATUS_TIME).await;
     let theirs = answers.into_iter().filter_map(|(_, answer)| {
@@ -132,7 +128,9 @@ async fn spread(ctx: &Ctx, text: &str) {
     }});
     // Whether he may is decided already.
     let ask = Ask::post("remote/put_file", &User::superuser(), &[("data_json", &file.to_string())]);
-    for (node, answer) in peers::ask_all(&ctx.app, &other_nodes(&ctx.app), &ask.within(TIME)).await {
+    for (node, answer) in
+        peers::ask_all(&ctx.app, &cluster_files::other_names(&ctx.app), &ask.within(TIME)).await
+    {
         let answer = answer.and_then(|answer| {
             let answer: Value = serde_json::from_str(&answer).unwrap_or_default();
             let file = &answer["files"]["permissions"];

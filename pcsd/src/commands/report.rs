@@ -35,7 +35,9 @@ pub async fn run(ctx: &Ctx, params: ReportOf) -> Done<String> {
         match answer {
             Ok(files) => parts.push((node, files)),
             // Where corosync.conf was written by hand, a host is not even authenticated to itself.
-            Err(_) if node == ctx.app.host => parts.push((node, part(ctx, Period { from, to }).await?)),
+            Err(_) if node == cluster_files::own_name(&ctx.app) => {
+                parts.push((node, part(ctx, Period { from, to }).await?))
+            }
             Err(error) => {
                 ctx.report(Report::warning(messages::report_without_node(error)).on_node(node));
             }

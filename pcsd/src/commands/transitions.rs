@@ -41,11 +41,9 @@ fn is_input(name: &str) -> bool {
 
 /// By node, of all that answer.
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Kept>> {
-    let here = &ctx.app.host;
     let mut found = IndexMap::new();
-    found.insert(here.clone(), part(ctx, Nothing {}).await?);
-    let others: Vec<String> =
-        cluster_files::node_names(&ctx.app).into_iter().filter(|node| node != here).collect();
+    found.insert(cluster_files::own_name(&ctx.app), part(ctx, Nothing {}).await?);
+    let others = cluster_files::other_names(&ctx.app);
     let time = ctx.request_time(TIME);
     for (node, answer) in
         peers::call_all(&ctx.app, &others, rest::TRANSITIONS_PART, &Nothing {}, &ctx.user, time).await
@@ -61,7 +59,7 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Kept>> {
 /// The CIB that a transition was made from, as far as this user may see it.
 pub async fn input(ctx: &Ctx, params: InputOf) -> Done<String> {
     let InputOf { node, name } = params;
-    if let Some(node) = node.filter(|node| *node != ctx.app.host) {
+    if let Some(node) = node.filter(|node| *node != cluster_files::own_name(&ctx.app)) {
         let (there, time) = (InputOf { node: None, name }, ctx.request_time(TIME));
         for (node, answer) in
             peers::call_all(&ctx.app, &[node], rest::TRANSITION_INPUT, &there, &ctx.user, time).await

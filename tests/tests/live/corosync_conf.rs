@@ -227,3 +227,26 @@ fn nodes_come_and_go_while_the_cluster_runs() {
     c.ok("n2", "rhapsody cluster stop --force");
     c.refused("n1", "rhapsody cluster node remove n1", &["runs only on 'n1'", "--force"]);
 }
+
+/// As where the nodes have a network of their own.
+#[test]
+fn nodes_with_names_of_their_own_outlast_the_name_server_and_a_spoiled_file() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::boot("conf-names", 2);
+    let hosts = format!("{} hb1\n{} hb2\n", c.address("n1"), c.address("n2"));
+    for node in c.nodes() {
+        c.ok(node, &format!("printf '{hosts}' >> /etc/hosts"));
+    }
+    c.ok("n1", "rhapsody host auth hb1 hb2 -u hacluster -p rhapsody");
+    c.ok("n1", "rhapsody cluster setup own hb1 hb2 --start --wait=30");
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok("n2", "rhapsody log --all | grep ' hb2 ' && ! rhapsody log --all | grep ' n2 '");
+
+    c.ok("n2", "hosts=$(grep -v hb /etc/hosts); echo \"$hosts\" > /etc/hosts");
+    c.ok("n2", "echo 'typo {' >> /etc/corosync/corosync.conf");
+    c.ok("n2", "pkill -9 -f '^[^ ]*rhapsody-core node'");
+    c.shows("n2", "cat /var/log/rhapsody/core.log", &["was in force stays so"]);
+    c.shows("n2", "crm_mon -1", &["Online: [ hb1 hb2 ]"]);
+}

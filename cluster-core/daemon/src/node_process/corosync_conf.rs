@@ -2,7 +2,7 @@
 //! members have agreed on it.
 
 use super::setup::{self, Setup};
-use super::{Happened, RESOLVE_INTERVAL, Shell, found};
+use super::{Shell, found};
 use crate::links::Addresses;
 use crate::log;
 use crate::node_process::socket::ClientId;
@@ -12,11 +12,6 @@ use rhapsody_host::files;
 use rhapsody_node::Input;
 use rhapsody_node::NodeId;
 use rhapsody_node::config::CorosyncConf;
-use std::net::IpAddr;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::SyncSender;
-use std::time::Duration;
 
 impl Shell {
     /// A client wants this node's file to be in force.
@@ -85,9 +80,10 @@ impl Shell {
         }
         let addresses = self.addresses_of(&next);
         self.setup = next;
-        self.addresses.clone_from(&addresses);
+        self.setup.note_in_force(&self.paths);
+        self.keep_addresses(&addresses);
         self.links.set_corosync_conf(corosync.clone(), addresses);
-        self.names.watch(&self.setup);
+        self.names.watch(&self.setup, &self.addresses);
     }
 
     /// On the disk, unless a file that is as new is there already.
@@ -127,62 +123,4 @@ impl Shell {
         }
         addresses
     }
-}
-
-/// Names in corosync.conf: looked up on a thread, because a name server may take its time.
-pub struct Names {
-    to_loop: SyncSender<Happened>,
-    /// Which file's names are looked up; threads of earlier files end.
-    generation: Arc<AtomicU64>,
-}
-
-impl Names {
-    pub fn new(to_loop: SyncSender<Happened>) -> Names {
-        Names { to_loop, generation: Arc::default() }
-    }
-
-    pub fn is_current(&self, generation: u64) -> bool {
-        self.generation.load(Ordering::SeqCst) == generation
-    }
-
-    pub fn watch(&self, setup: &Setup) {
-        let mine = self.generation.fetch_add(1, Ordering::SeqCst) + 1;
-        if !setup.has_names() {
-            return;
-        }
-        let (id, written, ports) = (setup.id, setup.written.clone(), setup.ports);
-        let (to_loop, generation) = (self.to_loop.clone(), self.generation.clone());
-        let work = move || {
-            let mut last = None;
-            while generation.load(Ordering::SeqCst) == mine {
-                let addresses = setup::resolve(&written, &ports, true);
-                let complete = addresses.values().flatten().all(Option::is_some);
-                if last.as_ref() != Some(&addresses) {
-                    last = Some(addresses.clone());
-                    if let Some(own) = out_of_reach(id, &addresses) {
-                        log::error(format!(
-                            "this node's address in corosync.conf stands for {own} here, where no other node \
-                             reaches it; give the name its real address in /etc/hosts and start the cluster again"
-                        ));
-                    }
-                    if to_loop.send(Happened::Addresses { generation: mine, addresses }).is_err() {
-                        return;
-                    }
-                }
-                std::thread::sleep(if complete { RESOLVE_INTERVAL } else { Duration::from_secs(1) });
-            }
-        };
-        let thread = std::thread::Builder::new().name("names".to_owned()).stack_size(512 << 10);
-        if let Err(error) = thread.spawn(work) {
-            log::error(format!("cannot look up names: {error}"));
-        }
-    }
-}
-
-/// A loopback address of this node in a cluster of several machines: Debian's installer gives one to the
-/// machine's own name.
-fn out_of_reach(id: NodeId, addresses: &Addresses) -> Option<IpAddr> {
-    let own = addresses.get(&id)?.iter().flatten().map(|address| address.ip()).find(IpAddr::is_loopback)?;
-    let mut others = addresses.iter().filter(|(node, _)| **node != id).flat_map(|(_, links)| links).flatten();
-    others.any(|address| !address.ip().is_loopback()).then_some(own)
 }

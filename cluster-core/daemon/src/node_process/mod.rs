@@ -11,6 +11,7 @@ mod executor_link;
 mod found;
 mod last_alerts;
 mod link_watch;
+mod names;
 mod requests;
 mod setup;
 mod snapshots;
@@ -31,9 +32,9 @@ use crate::{clock, links, log, sys, systemd};
 use agents::Agents;
 use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use corosync_conf::Names;
 use executor_link::{ExecutorLink, Greeting};
 use link_watch::LinkWatch;
+use names::Names;
 use requests::Requests;
 use rhapsody_api::core::{Event, Hello, PROTOCOL, Request};
 use rhapsody_conf::Found;
@@ -61,8 +62,6 @@ const ROUND_MAX: usize = 256;
 const OWN: &str = "shell.";
 /// Numbers of operations are set aside in steps, so that not each one is remembered.
 const OPERATION_STEP: u64 = 1000;
-/// Host names in corosync.conf are looked up again this often.
-const RESOLVE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The load of the machine is looked at this often.
 const LOAD_MS: u64 = 10_000;
@@ -173,7 +172,7 @@ impl Shell {
         for folder in [paths.state(), paths.log()] {
             files::private_folder(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
         }
-        let mut setup = Setup::read(paths, options.node_name.as_deref())?;
+        let mut setup = Setup::read_at_start(paths, options.node_name.as_deref())?;
         // Before the executor takes us for somebody who works and only needs another try.
         links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
         let pid_file = paths.run().join("node.pid");
@@ -193,6 +192,7 @@ impl Shell {
         let incarnation = incarnation::next(&paths.state(), clock::wall_ms(), remembered_incarnation);
         let next_operation = own("next_operation").and_then(|text| text.parse().ok()).unwrap_or(1_u64);
         let started_devices = own("stonith").unwrap_or_default().to_owned();
+        let addresses = names::with_remembered(setup.addresses(false), own(names::ADDRESSES));
         executor.remember(format!("{OWN}incarnation"), Some(incarnation.to_string()));
         executor
             .remember(format!("{OWN}next_operation"), Some((next_operation + OPERATION_STEP).to_string()));
@@ -215,7 +215,7 @@ impl Shell {
         let places = Places::find(paths);
         let alerts = Alerts::new(places.surroundings.clone(), incarnation);
         let agents = Agents::new(places, incarnation, &started_devices);
-        let links = start_links(&setup, &config, &to_loop)?;
+        let links = start_links(&setup, addresses.clone(), &config, &to_loop)?;
         let recent = Arc::new(Recent::open(&paths.journal()));
         let clients = socket::listen(&paths.core_socket(), hello, recent.clone(), to_loop.clone())?;
         let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
@@ -225,12 +225,13 @@ impl Shell {
             let to_loop = to_loop.clone();
             systemd::shutdown::watch(move || drop(to_loop.send(Happened::Signal(libc::SIGTERM))))?;
         }
+        setup.note_in_force(paths);
         let names = Names::new(to_loop);
-        names.watch(&setup);
+        names.watch(&setup, &addresses);
         lock_memory();
         let mut shell = Shell {
             paths: options.paths,
-            addresses: setup.addresses(false),
+            addresses,
             names,
             machine: Node::new(config),
             links,
@@ -394,10 +395,7 @@ impl Shell {
             }
             Happened::Found(found) => self.found(found),
             Happened::Addresses { generation, addresses } => {
-                if self.names.is_current(generation) {
-                    self.addresses.clone_from(&addresses);
-                    self.links.set_addresses(addresses);
-                }
+                self.take_addresses(generation, &addresses);
                 None
             }
         }
@@ -489,6 +487,7 @@ impl Shell {
     fn exit(&mut self, exit: Exit) -> Option<i32> {
         match exit {
             Exit::Left => {
+                let _ = std::fs::remove_file(self.paths.corosync_conf_in_force());
                 self.end(Some(false));
                 Some(0)
             }
@@ -546,7 +545,12 @@ fn now() -> Now {
     Now { mono_ms: clock::mono_ms(), wall_ms: clock::wall_ms() }
 }
 
-fn start_links(setup: &Setup, config: &Config, to_loop: &SyncSender<Happened>) -> anyhow::Result<Links> {
+fn start_links(
+    setup: &Setup,
+    addresses: links::Addresses,
+    config: &Config,
+    to_loop: &SyncSender<Happened>,
+) -> anyhow::Result<Links> {
     let random = Box::new(|| {
         let mut bytes = [0; 16];
         // The kernel's generator does not fail once the machine is up.
@@ -568,7 +572,7 @@ fn start_links(setup: &Setup, config: &Config, to_loop: &SyncSender<Happened>) -
     };
     let wanted = links::Setup {
         id: setup.id,
-        addresses: setup.addresses(false),
+        addresses,
         sessions,
         heartbeat: Heartbeat::new(config),
         token_ms: setup.token_ms,

@@ -6,7 +6,7 @@ use crate::links::{Addresses, interfaces};
 use crate::log;
 use anyhow::{Context, bail};
 use rhapsody_conf::{Conf, Severity};
-use rhapsody_host::Paths;
+use rhapsody_host::{Paths, files};
 use rhapsody_node::config::{CorosyncConf, TieBreaker};
 use rhapsody_node::{NodeId, Peer, QuorumConfig};
 use std::collections::{BTreeMap, BTreeSet};
@@ -70,6 +70,33 @@ impl Setup {
         Ok(setup)
     }
 
+    /// As [`read`](Self::read). But the successor of a process that has not left must be heard again at once, or the
+    /// node is fenced: it is the same node, and goes on by the same file where hands have spoiled that since.
+    pub fn read_at_start(paths: &Paths, wanted: Option<&str>) -> anyhow::Result<Setup> {
+        let before = [paths.node_name(), paths.corosync_conf_in_force()].map(fs::read_to_string);
+        let ([Ok(name), Ok(text)], true) = (before, paths.corosync_conf().exists()) else {
+            return Setup::read(paths, wanted);
+        };
+        Setup::read(paths, wanted.or(Some(&name))).or_else(|error| {
+            if fs::read_to_string(paths.corosync_conf()).is_ok_and(|text| parse(&text).is_ok()) {
+                return Setup::read(paths, wanted);
+            }
+            let mut setup = parse(&text)?;
+            (setup.id, setup.name) = setup.find_self(Some(&name))?;
+            setup.authkey = read_authkey(paths, setup.encrypted)?;
+            log::error(format!("{error:#}; the corosync.conf that was in force stays so"));
+            Ok(setup)
+        })
+    }
+
+    /// For the successor. Without it that one reads the files, as at any start.
+    pub fn note_in_force(&self, paths: &Paths) {
+        let _ = files::write_volatile(&paths.node_name(), self.name.as_bytes(), 0o644);
+        if self.places.is_empty() {
+            let _ = files::write_volatile(&paths.corosync_conf_in_force(), self.text.as_bytes(), 0o600);
+        }
+    }
+
     /// A newer file, read for the node that runs by the one before.
     pub fn of_the_node_of(self, before: &mut Setup) -> Setup {
         Setup {
@@ -81,7 +108,8 @@ impl Setup {
         }
     }
 
-    /// By name where one was given; else by an address of this machine, else by its host name.
+    /// By name where one was given; else by an address of this machine, else by its host name. Only then
+    /// are names looked up.
     fn find_self(&self, wanted: Option<&str>) -> anyhow::Result<(NodeId, String)> {
         let of_name = |name: &str| self.nodes.iter().find(|node| node.name == name);
         if let Some(name) = wanted {
@@ -89,11 +117,19 @@ impl Setup {
             return Ok((node.id, node.name.clone()));
         }
         let local: BTreeSet<IpAddr> = interfaces::local_addresses().unwrap_or_default();
-        let mut here = self.nodes.iter().filter(|node| {
-            let written = self.written.get(&node.id).into_iter().flatten().flatten();
-            written.filter_map(|address| address.parse().ok()).any(|address: IpAddr| local.contains(&address))
-        });
-        if let (Some(node), None) = (here.next(), here.next()) {
+        let by_address = |look_up| {
+            let addresses = self.addresses(look_up);
+            let mut here = self.nodes.iter().filter(|node| {
+                addresses
+                    .get(&node.id)
+                    .into_iter()
+                    .flatten()
+                    .flatten()
+                    .any(|address| local.contains(&address.ip()))
+            });
+            here.next().filter(|_| here.next().is_none())
+        };
+        if let Some(node) = by_address(false) {
             return Ok((node.id, node.name.clone()));
         }
         let host = host_name();
@@ -106,7 +142,7 @@ impl Setup {
             })
         });
         let names: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
-        let node = node.with_context(|| {
+        let node = node.or_else(|| by_address(true)).with_context(|| {
             format!(
                 "this machine is in no nodelist entry: none of the addresses is here and its name '{host}' is \
                  none of {}",
@@ -285,7 +321,11 @@ mod tests {
         assert_eq!(setup.find_self(None).unwrap(), (3, "n3".to_owned()), "by its address");
         assert_eq!(setup.find_self(Some("n2")).unwrap().0, 2);
         assert!(setup.find_self(Some("n9")).unwrap_err().to_string().contains("n9"));
-        let far = parse(&CONF.replace("127.0.0.1", "192.0.2.3")).unwrap();
+        let named =
+            parse(&CONF.replace("127.0.0.1", "localhost").replace("addr: n2", "addr: 192.0.2.2")).unwrap();
+        assert_eq!(named.find_self(None).unwrap().0, 3, "by what its name stands for");
+        let far =
+            parse(&CONF.replace("127.0.0.1", "192.0.2.3").replace("addr: n2", "addr: 192.0.2.2")).unwrap();
         assert!(far.find_self(None).unwrap_err().to_string().contains("n2, n3, n1"));
     }
 

@@ -4,7 +4,7 @@
 
 use super::super::hosts::unreachable_report;
 use super::super::{Ctx, Stop};
-use crate::cluster_files::NOT_NEWER;
+use crate::cluster_files::{self, NOT_NEWER};
 use crate::peers::{self, Ask};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::{Conf, needs_stop};
@@ -304,7 +304,8 @@ async fn ask_for_reload(ctx: &Ctx, running: &[String]) -> Result<(), NotTaken> {
     let mut refused = true;
     // This node first, if it runs: its own pcsd asks for the reload on the shortest way.
     let mut order = running.to_vec();
-    order.sort_by_key(|node| *node != ctx.app.host);
+    let own = cluster_files::own_name(&ctx.app);
+    order.sort_by_key(|node| *node != own);
     for node in order {
         for (node, answer) in peers::ask_all(&ctx.app, std::slice::from_ref(&node), &ask).await {
             let answer = match answer {
