@@ -37,6 +37,18 @@ impl Checks {
                 return;
             }
             let checks = &mut world.checks;
+            if quorate && view.members.keys().any(|id| checks.lied.contains_key(&(*id as usize - 1))) {
+                // Who was not fenced after all tells the others that a node is down which has long been back.
+                let cib = process.node.cib();
+                let states = cib.status().into_iter().flat_map(|status| cib.children(status));
+                let down: Vec<_> = states.filter(|e| cib.attr(*e, "expected") == Some("down")).collect();
+                for (other, machine) in world.machines.iter().enumerate() {
+                    let is_down = down.iter().any(|e| cib.attr(*e, "uname") == Some(&machine.name));
+                    if is_down && !view.members.contains_key(&machine.id) && !machine.active.is_empty() {
+                        checks.lied.entry(other).or_insert(world.now);
+                    }
+                }
+            }
             if quorate && view.members.len() > 1 {
                 let life = |m: &usize| view.members.get(&(*m as u32 + 1)).copied();
                 checks.lied.retain(|m, since| life(m).is_none_or(|life| life <= *since));

@@ -121,7 +121,12 @@ pub fn executes(world: &mut World, m: usize, operation: &Operation) {
         let is_first =
             |run: &Running| run.operation.task == first_task && first.contains(&&*run.operation.resource.id);
         let is_ordered = (rsc, task) == (then, "start") && world.plan.constraints.contains(order);
-        if is_ordered && world.machines[m].running.values().any(is_first) {
+        // After a split without fencing another copy may have been there all along.
+        let has_all = |machine: &Machine| first.iter().all(|id| machine.active.contains(*id));
+        let is_met = !world.plan.fencing
+            && first_task == "start"
+            && world.machines.iter().enumerate().any(|(other, machine)| other != m && has_all(machine));
+        if is_ordered && !is_met && world.machines[m].running.values().any(is_first) {
             Checks::fail(world, format!("S10: start {rsc} on n{} amid the {first_task} of {first:?}", m + 1));
         }
     }

@@ -52,7 +52,8 @@ pub(super) fn clear(world: &mut World, what: &'static str) {
         world.later(1000, move |world| clear(world, what));
         return;
     }
-    let mut is_left = false;
+    // A change that still waits for its turn may set it.
+    let mut is_left = !world.asked.is_empty();
     for m in 0..world.plan.nodes {
         let id = format!("id=\"n{}-attributes-{what}\"", m + 1);
         let known = |m: &crate::machine::Machine| {

@@ -139,7 +139,7 @@ pub struct World {
     pub longest_step: Option<Duration>,
     queue: Queue,
     /// Changes under way: request id -> marker.
-    asked: BTreeMap<(usize, u64), String>,
+    pub(crate) asked: BTreeMap<(usize, u64), String>,
     next_request: u64,
     /// How many do not know yet that their change is made.
     pub insisting: usize,
