@@ -96,6 +96,7 @@ impl Node {
             // The transition wants it: it need not be made anew for that.
             if self.is_dc() { self.order_own(entry) } else { self.submit(entry) }
         }
+        self.end_keeping_out(node);
     }
 
     /// It is gone from the list: won, moot, or in vain.

@@ -40,6 +40,8 @@ use wire::{End, Word};
 
 /// The attribute that says when a node was let in.
 const UNFENCED: &str = "#node-unfenced";
+/// And those that say with what, each with its name in the plan.
+const DIGESTS: [(&str, &str); 2] = [("#digests-all", "digests_all"), ("#digests-secure", "digests_secure")];
 /// Without `stonith-timeout`.
 const TIMEOUT_DEFAULT_MS: u64 = 60_000;
 /// Without `stonith-max-attempts`.
@@ -60,8 +62,6 @@ pub(crate) struct Fencing {
     over: BTreeMap<NodeId, Incarnation>,
     /// By target, and whether its life was to end: that one cannot be let in is no reason to wait with that.
     failures: BTreeMap<(String, bool), Failures>,
-    /// Members that could not be let in.
-    kept_out: BTreeMap<NodeId, kept_out::KeptOut>,
     /// By target: devices that have switched off for a level that did not come to its end.
     half_off: BTreeMap<String, BTreeSet<String>>,
     /// Of a pair, while the two are apart.
@@ -112,7 +112,7 @@ impl Node {
         let mut wanted = Wanted { planned: true, ..Wanted::new(&target, word) };
         wanted.reason = action.reason.clone().unwrap_or_else(|| "the cluster needs it".to_owned());
         if word == Word::On {
-            for (name, meta) in [("#digests-all", "digests_all"), ("#digests-secure", "digests_secure")] {
+            for (name, meta) in DIGESTS {
                 let value = action.meta(meta).filter(|digests| !digests.is_empty());
                 wanted.attributes.push((name.to_owned(), value.map(str::to_owned)));
             }

@@ -84,21 +84,33 @@ fn a_member_that_cannot_be_let_in_holds_up_nobody() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::storage(), bug) };
         plan.add_resource("r9", ("priority", "0"), "n3");
-        plan.act(7000, "n3 boots, and does not reach the storage", |world| {
+        let boots = seed.is_multiple_of(2);
+        plan.act(7000, "n3 does not reach the storage, and boots or the device is changed", move |world| {
             world.plan.rack.devices[0].keeps_out = Some(2);
+            if !boots {
+                return drop(world.change(0, |cib| {
+                    let device = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some("san-i"));
+                    rhapsody_cib::nvpair::set(cib, device.unwrap(), "devices", "one more");
+                }));
+            }
             world.power_off(2, "crash");
             world.after(3000, Event::Boot { m: 2 });
         });
-        plan.act(15_000, "n2 dies", |world| world.power_off(1, "crash"));
-        plan.act(20_000, "the path is mended", |world| {
-            let all = &world.plan.resources;
-            if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)).cloned() {
+        plan.act(16_000, "another coordinator", |world| restart(world, 0));
+        plan.act(18_000, "n2 dies", |world| world.power_off(1, "crash"));
+        plan.act(22_000, "the path is mended", |world| {
+            let all = [world.plan.resources.clone(), vec!["r9".to_owned()]].concat();
+            if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)) {
                 Checks::fail(world, format!("{down} does not run on n1"));
             }
             world.plan.rack.devices[0].keeps_out = None;
         });
         let report = run(seed, plan, true);
-        is_let_in_again(&report)?;
+        let stops = seen(&report, "EXEC stop r").iter().any(|(at, _)| (16.0..22.0).contains(at));
+        must(&report, !stops, "the next coordinator stops nothing")?;
+        if boots {
+            is_let_in_again(&report)?;
+        }
         must(
             &report,
             seen(&report, "EXEC start r9").last().is_some_and(|(_, node)| *node == "n3"),
