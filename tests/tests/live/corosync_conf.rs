@@ -249,4 +249,5 @@ fn nodes_with_names_of_their_own_outlast_the_name_server_and_a_spoiled_file() {
     c.ok("n2", "pkill -9 -f '^[^ ]*rhapsody-core node'");
     c.shows("n2", "cat /var/log/rhapsody/core.log", &["was in force stays so"]);
     c.shows("n2", "crm_mon -1", &["Online: [ hb1 hb2 ]"]);
+    c.refused("n1", "echo >> /etc/corosync/authkey && rhapsody-core detach", &["authkey was changed"]);
 }

@@ -355,6 +355,7 @@ impl Executor {
             }
             ToExecutor::Remember { key, value } => self.remembered.set(key, value),
             ToExecutor::Leave { detach } => {
+                self.remembered.write_missing();
                 self.leaving = Some(Leaving { detach, give_up: Instant::now() + GRACE });
             }
         }

@@ -4,7 +4,7 @@ use crate::log;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use rhapsody_host::files;
 use sha2::{Digest, Sha256};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -16,13 +16,18 @@ const LONG: &str = ".long";
 pub struct Remembered {
     folder: PathBuf,
     pub values: BTreeMap<String, String>,
+    unwritten: BTreeSet<String>,
 }
 
 impl Remembered {
     /// With what an earlier executor of this boot left.
     pub fn load(folder: PathBuf) -> Remembered {
         let entries = fs::read_dir(&folder).into_iter().flatten().flatten();
-        Remembered { values: entries.filter_map(|entry| read(&entry.path())).collect(), folder }
+        Remembered {
+            values: entries.filter_map(|entry| read(&entry.path())).collect(),
+            folder,
+            unwritten: BTreeSet::new(),
+        }
     }
 
     /// A full /run costs the file only.
@@ -37,8 +42,16 @@ impl Remembered {
             .and_then(|()| files::write_volatile(&path, (head + &value).as_bytes(), 0o600));
         if let Err(error) = kept {
             log::warning(format!("cannot write {}: {error}", path.display()));
+            self.unwritten.insert(key.clone());
         }
         self.values.insert(key, value);
+    }
+
+    /// There may be room again.
+    pub fn write_missing(&mut self) {
+        for key in std::mem::take(&mut self.unwritten) {
+            self.set(key.clone(), self.values.get(&key).cloned());
+        }
     }
 
     /// The next executor finds only the keys that begin so.
@@ -81,6 +94,18 @@ mod tests {
         assert_eq!(Remembered::load(folder.clone()).values, first.values);
         first.leave_only("kk");
         assert_eq!(Remembered::load(folder.clone()).values.len(), 2);
+        fs::remove_dir_all(folder).unwrap();
+    }
+
+    #[test]
+    fn what_could_not_be_written_is_written_before_the_end() {
+        let folder = std::env::temp_dir().join(format!("rhapsody-unwritten-{}", std::process::id()));
+        fs::write(&folder, "in the way").unwrap();
+        let mut first = Remembered::load(folder.clone());
+        first.set("key".to_owned(), Some("value".to_owned()));
+        fs::remove_file(&folder).unwrap();
+        first.write_missing();
+        assert_eq!(Remembered::load(folder.clone()).values, first.values);
         fs::remove_dir_all(folder).unwrap();
     }
 }

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 
 /// More requests of one client that wait for their answers are refused.
 const OPEN_MAX: usize = 512;
+/// With less room in /run no node detaches.
+const DETACH_ROOM_BYTES: u64 = 1 << 20;
 /// The orderly leave that a signal asked for; no client has this number.
 const LEAVE: u64 = 0;
 
@@ -58,9 +60,32 @@ impl Shell {
             Request::Reload => self.reload(client, id),
             request => {
                 let request = self.snapshots.judge(&self.machine, (client, id), request)?;
+                if let Some(text) = (request == Request::Detach).then(|| self.why_not_detach()).flatten() {
+                    self.answer(client, id, Response::Error(CoreError::Refused { text }));
+                    return None;
+                }
                 self.ask_machine(client, id, request)
             }
         }
+    }
+
+    /// The next processes could not go on as these do.
+    fn why_not_detach(&self) -> Option<String> {
+        let key = self.paths.corosync_authkey();
+        if std::fs::read(&key).is_ok_and(|key| key != self.setup.authkey) {
+            let key = key.display();
+            return Some(format!(
+                "{key} was changed, and the others would not hear this node again; put the old one back"
+            ));
+        }
+        let run = self.paths.run();
+        let room = rustix::fs::statvfs(&run).ok()?;
+        (room.f_bavail.saturating_mul(room.f_frsize) < DETACH_ROOM_BYTES).then(|| {
+            format!(
+                "{} is full, and what resources were started with would be forgotten; make room first",
+                run.display()
+            )
+        })
     }
 
     pub fn ask_machine(&mut self, client: ClientId, id: u64, request: Request) -> Option<i32> {
