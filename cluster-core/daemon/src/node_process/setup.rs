@@ -322,10 +322,10 @@ mod tests {
         assert_eq!(setup.find_self(Some("n2")).unwrap().0, 2);
         assert!(setup.find_self(Some("n9")).unwrap_err().to_string().contains("n9"));
         let named =
-            parse(&CONF.replace("127.0.0.1", "localhost").replace("addr: n2", "addr: 192.0.2.2")).unwrap();
+            parse(&CONF.replace("127.0.0.1", "localhost").replace("addr: n2", "addr: 203.0.113.2")).unwrap();
         assert_eq!(named.find_self(None).unwrap().0, 3, "by what its name stands for");
         let far =
-            parse(&CONF.replace("127.0.0.1", "192.0.2.3").replace("addr: n2", "addr: 192.0.2.2")).unwrap();
+            parse(&CONF.replace("127.0.0.1", "192.0.2.3").replace("addr: n2", "addr: 203.0.113.2")).unwrap();
         assert!(far.find_self(None).unwrap_err().to_string().contains("n2, n3, n1"));
     }
 
