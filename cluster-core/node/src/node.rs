@@ -221,7 +221,7 @@ impl Node {
             self.tick_disk();
             self.tick_dc();
             self.tick_detaching();
-            if self.todo.is_empty() {
+            if self.todo.is_empty() || self.exited {
                 break;
             }
         }

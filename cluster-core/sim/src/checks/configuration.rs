@@ -6,7 +6,7 @@ use rhapsody_node::replica::picture::Picture;
 
 impl Checks {
     /// S3: quorate nodes with one version have one digest.
-    pub(super) fn same_configuration(world: &mut World, m: usize) {
+    pub fn same_configuration(world: &mut World, m: usize) {
         let Some(process) = &world.machines[m].process else { return };
         if !process.node.is_quorate() {
             return;

@@ -50,6 +50,8 @@ impl World {
             machine.disk.pending = 0;
             self.tally.count(Fault::DiskForgot);
             let stored = machine.disk.stored.as_ref().map(|d| (d.admin_epoch, d.epoch));
+            // Also what a view has put in force since the last look.
+            (0..self.plan.nodes).for_each(|other| Checks::same_configuration(self, other));
             self.checks.forget_versions_above(stored.unwrap_or_default());
         }
         let now = self.now;
