@@ -17,6 +17,7 @@ pub mod outcome;
 pub mod plan;
 mod related;
 pub mod removal;
+mod requests;
 pub mod runner;
 pub mod standing;
 mod tickets;

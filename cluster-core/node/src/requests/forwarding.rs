@@ -1,0 +1,186 @@
+//! The way of a request to the coordinator and of its answer back, while views come and go.
+
+use crate::membership::view::ViewId;
+use crate::wire::{Message, Submission};
+use crate::{Incarnation, Node, NodeId, Output};
+use rhapsody_api::core::{CoreError, FenceAction, Request, Response};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Who waits for an answer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Origin {
+    pub node: NodeId,
+    pub request: u64,
+}
+
+/// How long a request may wait for a coordinator and its answer.
+const PATIENCE_MS: u64 = 30_000;
+/// Who saw a coordinator being fenced tells it in the next view.
+const FENCING_TOLD_MS: u64 = 20_000;
+const PENDING_MAX: usize = 10_000;
+
+#[derive(Default)]
+pub(crate) struct Clients {
+    pending: BTreeMap<u64, Pending>,
+    pub next_schedule: u64,
+}
+
+struct Pending {
+    request: Request,
+    deadline: u64,
+    /// The coordinator that has it, in which life.
+    sent_to: Option<(NodeId, Incarnation)>,
+    sent_in: ViewId,
+}
+
+impl Clients {
+    pub fn deadline(&self) -> Option<u64> {
+        self.pending.values().map(|p| p.deadline).min()
+    }
+
+    pub fn forget(&mut self, id: u64) {
+        self.pending.remove(&id);
+    }
+}
+
+impl Node {
+    pub(super) fn forward(&mut self, id: u64, request: Request) {
+        if self.clients.pending.len() >= PENDING_MAX {
+            let text = "too many requests are waiting; try again".to_owned();
+            self.put(Output::Reply { id, response: Response::Error(CoreError::NotReady { text }) });
+            return;
+        }
+        let longer = match &request {
+            Request::Wait { timeout_ms } => *timeout_ms,
+            Request::Fence { .. } => 600_000,
+            _ => 0,
+        };
+        let deadline = self.now.mono_ms + PATIENCE_MS + longer;
+        self.clients
+            .pending
+            .insert(id, Pending { request, deadline, sent_to: None, sent_in: ViewId::default() });
+        self.hand_over(id);
+    }
+
+    /// Gives a request to the coordinator, if there is one.
+    fn hand_over(&mut self, id: u64) {
+        let Some((view, dc, life)) = self.view().map(|v| (v.id, v.dc, v.members.get(&v.dc).copied())) else {
+            return;
+        };
+        let me = self.me();
+        let Some(pending) = self.clients.pending.get_mut(&id) else { return };
+        pending.sent_to = Some((dc, life.unwrap_or_default()));
+        pending.sent_in = view;
+        let request = pending.request.clone();
+        if dc == me {
+            self.dc_request(Origin { node: me, request: id }, request);
+        } else {
+            let json = request.to_json();
+            self.send(dc, &Message::Submit { view, submission: Submission::Request { request: id, json } });
+        }
+    }
+
+    /// It has crossed the proposal of the next view, and is for the coordinator of that one.
+    pub(crate) fn take_back_request(&mut self, view: ViewId, id: u64) {
+        let Some(pending) = self.clients.pending.get_mut(&id).filter(|p| p.sent_in == view) else { return };
+        pending.sent_to = None;
+        if self.view_id() != Some(view) {
+            self.hand_over(id);
+        }
+    }
+
+    /// What was given to a coordinator that is gone has an unknown end, unless doing it twice is
+    /// the same as doing it once.
+    pub(crate) fn clients_view_began(&mut self) {
+        let Some(view) = self.view() else { return };
+        let dc = (view.dc, view.members.get(&view.dc).copied().unwrap_or_default());
+        let until = self.now.mono_ms + FENCING_TOLD_MS;
+        let lost: Vec<u64> =
+            self.clients.pending.iter().filter(|(_, p)| p.sent_to != Some(dc)).map(|(id, _)| *id).collect();
+        let mut ids = Vec::new();
+        for id in lost {
+            let told = self.clients.pending.get(&id).is_some_and(|pending| self.awaits_fencing(pending));
+            let Some(pending) = self.clients.pending.get_mut(&id) else { continue };
+            if told {
+                pending.deadline = pending.deadline.min(until);
+                continue;
+            }
+            let repeatable = match &pending.request {
+                Request::Apply { patch, .. } => patch.is_empty(),
+                Request::Fence { .. } | Request::ConfirmFenced { .. } => false,
+                _ => true,
+            };
+            ids.push((id, pending.sent_to.is_some(), repeatable));
+        }
+        for (id, was_sent, repeatable) in ids {
+            if was_sent && !repeatable {
+                self.clients.pending.remove(&id);
+                let text =
+                    "the coordinator was lost while it worked on this; look whether it is done".to_owned();
+                self.put(Output::Reply { id, response: Response::Error(CoreError::Uncertain { text }) });
+            } else {
+                self.hand_over(id);
+            }
+        }
+    }
+
+    /// Whether the coordinator that has it is gone because it was to go: then what became of its fencing is
+    /// the answer.
+    fn awaits_fencing(&self, pending: &Pending) -> bool {
+        let Request::Fence { node, action: FenceAction::Reboot | FenceAction::Off } = &pending.request else {
+            return false;
+        };
+        pending.sent_to.is_some_and(|(dc, _)| self.id_of(node) == Some(dc))
+    }
+
+    /// A fencing has ended, in a view without the one who was asked for it.
+    pub(crate) fn clients_hear_of_fencing(&mut self, node: NodeId, failure: Option<&str>) {
+        let dc = self.view().and_then(|view| Some((view.dc, *view.members.get(&view.dc)?)));
+        let pending = self.clients.pending.iter();
+        let told = pending.filter(|(_, p)| {
+            p.sent_to != dc && p.sent_to.is_some_and(|(to, _)| to == node) && self.awaits_fencing(p)
+        });
+        for id in told.map(|(id, _)| *id).collect::<Vec<u64>>() {
+            self.clients.pending.remove(&id);
+            let response = match failure {
+                None => Response::Done,
+                Some(text) => Response::Error(CoreError::FenceFailed { text: text.to_owned() }),
+            };
+            self.put(Output::Reply { id, response });
+        }
+    }
+
+    pub(crate) fn tick_clients(&mut self) {
+        let now = self.now.mono_ms;
+        let late: Vec<u64> =
+            self.clients.pending.iter().filter(|(_, p)| now >= p.deadline).map(|(id, _)| *id).collect();
+        for id in late {
+            let Some(pending) = self.clients.pending.remove(&id) else { continue };
+            let error = match pending.sent_to {
+                Some(_) => CoreError::Timeout,
+                None => CoreError::NotReady { text: "no view is installed; try again".to_owned() },
+            };
+            self.put(Output::Reply { id, response: Response::Error(error) });
+        }
+    }
+
+    pub(crate) fn answer(&mut self, origin: Origin, response: Response) {
+        if origin.node == self.me() {
+            if self.clients.pending.remove(&origin.request).is_some() {
+                self.put(Output::Reply { id: origin.request, response });
+            }
+            return;
+        }
+        let response = response.to_json();
+        self.send(origin.node, &Message::Answer { request: origin.request, response });
+    }
+
+    pub(crate) fn take_answer(&mut self, request: u64, response: &str) {
+        if let Ok(response) = Response::from_json(response)
+            && self.clients.pending.remove(&request).is_some()
+        {
+            self.put(Output::Reply { id: request, response });
+        }
+    }
+}
