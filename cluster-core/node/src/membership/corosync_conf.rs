@@ -253,6 +253,9 @@ impl Node {
             )
         };
         self.set_local_attribute(OTHER_CONF, (corosync.version == held).then_some("1"));
+        if corosync.nodes.iter().any(|peer| self.config.peer(peer.id).is_none()) {
+            self.membership.await_new_peers(self.now.mono_ms, corosync.token_ms);
+        }
         self.config.corosync = corosync.clone();
         self.corosync_confs.mark = CorosyncConfs::of(&self.config).mark;
         // What was said of votes by hand was about the old file.

@@ -125,6 +125,13 @@ impl Membership {
         self.settle_until = now + token_ms;
         self.begun_at = now;
     }
+
+    /// So do those that a new corosync.conf adds before it; or the others get the time to miss them.
+    fn await_new_peers(&mut self, now: u64, token_ms: u64) {
+        if self.view.is_none() {
+            self.settle_until = now + token_ms + crate::heartbeat::interval_ms(token_ms);
+        }
+    }
 }
 
 impl Node {
