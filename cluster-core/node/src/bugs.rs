@@ -81,6 +81,8 @@ pub enum Bug {
     IgnoresDelays,
     /// A request that meets the proposal of a view on its way gets no answer.
     DropsCrossedRequests,
+    /// A change that is lost with a view is left to the client to make again.
+    GivesUpOnLostChanges,
     /// The change of a ticket is acknowledged when only the coordinator has it.
     AnswersForTicketsAtOnce,
     /// Tickets end with the processes that know them.

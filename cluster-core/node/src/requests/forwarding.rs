@@ -2,7 +2,7 @@
 
 use crate::membership::view::ViewId;
 use crate::wire::{Message, Submission};
-use crate::{Incarnation, Node, NodeId, Output};
+use crate::{Bug, Incarnation, Node, NodeId, Output};
 use rhapsody_api::core::{CoreError, FenceAction, Request, Response};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -32,6 +32,8 @@ struct Pending {
     /// The coordinator that has it, in which life.
     sent_to: Option<(NodeId, Incarnation)>,
     sent_in: ViewId,
+    /// A change is tried for the second time. The first may count yet: this is told, unless the second does.
+    doubt: Option<CoreError>,
 }
 
 impl Clients {
@@ -57,9 +59,8 @@ impl Node {
             _ => 0,
         };
         let deadline = self.now.mono_ms + PATIENCE_MS + longer;
-        self.clients
-            .pending
-            .insert(id, Pending { request, deadline, sent_to: None, sent_in: ViewId::default() });
+        let pending = Pending { request, deadline, sent_to: None, sent_in: ViewId::default(), doubt: None };
+        self.clients.pending.insert(id, pending);
         self.hand_over(id);
     }
 
@@ -115,10 +116,9 @@ impl Node {
         }
         for (id, was_sent, repeatable) in ids {
             if was_sent && !repeatable {
-                self.clients.pending.remove(&id);
                 let text =
                     "the coordinator was lost while it worked on this; look whether it is done".to_owned();
-                self.put(Output::Reply { id, response: Response::Error(CoreError::Uncertain { text }) });
+                self.conclude(id, Response::Error(CoreError::Uncertain { text }));
             } else {
                 self.hand_over(id);
             }
@@ -142,12 +142,11 @@ impl Node {
             p.sent_to != dc && p.sent_to.is_some_and(|(to, _)| to == node) && self.awaits_fencing(p)
         });
         for id in told.map(|(id, _)| *id).collect::<Vec<u64>>() {
-            self.clients.pending.remove(&id);
             let response = match failure {
                 None => Response::Done,
                 Some(text) => Response::Error(CoreError::FenceFailed { text: text.to_owned() }),
             };
-            self.put(Output::Reply { id, response });
+            self.reply(id, response);
         }
     }
 
@@ -156,31 +155,50 @@ impl Node {
         let late: Vec<u64> =
             self.clients.pending.iter().filter(|(_, p)| now >= p.deadline).map(|(id, _)| *id).collect();
         for id in late {
-            let Some(pending) = self.clients.pending.remove(&id) else { continue };
+            let Some(pending) = self.clients.pending.get(&id) else { continue };
             let error = match pending.sent_to {
                 Some(_) => CoreError::Timeout,
                 None => CoreError::NotReady { text: "no view is installed; try again".to_owned() },
             };
-            self.put(Output::Reply { id, response: Response::Error(error) });
+            self.reply(id, Response::Error(error));
         }
     }
 
     pub(crate) fn answer(&mut self, origin: Origin, response: Response) {
         if origin.node == self.me() {
-            if self.clients.pending.remove(&origin.request).is_some() {
-                self.put(Output::Reply { id: origin.request, response });
-            }
-            return;
+            return self.conclude(origin.request, response);
         }
         let response = response.to_json();
         self.send(origin.node, &Message::Answer { request: origin.request, response });
     }
 
     pub(crate) fn take_answer(&mut self, request: u64, response: &str) {
-        if let Ok(response) = Response::from_json(response)
-            && self.clients.pending.remove(&request).is_some()
-        {
-            self.put(Output::Reply { id: request, response });
+        if let Ok(response) = Response::from_json(response) {
+            self.conclude(request, response);
         }
+    }
+
+    /// A change that was lost with a view is made again, once. It names the version that it is made from, and so
+    /// cannot count twice.
+    fn conclude(&mut self, id: u64, response: Response) {
+        let (held, gives_up) = (self.replica.held.stamp.version(), self.has_bug(Bug::GivesUpOnLostChanges));
+        let Some(pending) = self.clients.pending.get_mut(&id) else { return };
+        let is_open = matches!(&pending.request,
+            Request::Apply { base, force: false, .. } if (base.admin_epoch, base.epoch) == held);
+        match response {
+            Response::Error(error @ (CoreError::NotReady { .. } | CoreError::Uncertain { .. }))
+                if is_open && pending.doubt.is_none() && !gives_up =>
+            {
+                (pending.doubt, pending.sent_to) = (Some(error), None);
+                self.hand_over(id);
+            }
+            response => self.reply(id, response),
+        }
+    }
+
+    fn reply(&mut self, id: u64, response: Response) {
+        let Some(pending) = self.clients.pending.remove(&id) else { return };
+        let doubt = pending.doubt.filter(|_| matches!(response, Response::Error(_)));
+        self.put(Output::Reply { id, response: doubt.map_or(response, Response::Error) });
     }
 }

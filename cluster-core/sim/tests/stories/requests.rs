@@ -17,6 +17,21 @@ fn who_asks_while_a_node_joins_is_answered() {
     hold(world, Bug::DropsCrossedRequests);
 }
 
+#[test]
+fn a_change_while_a_node_is_stopped_is_made() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.resources.clear();
+        // The coordinator, or another one.
+        let (leaves, asks) = [(0, 1), (2, 0), (2, 1)][seed as usize % 3];
+        plan.act(8000, "stop", move |world| _ = world.request(leaves, Request::Stop));
+        plan.act(7990 + seed, "change", move |world| _ = world.change(asks, |_| {}));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
+    }
+    hold(world, Bug::GivesUpOnLostChanges);
+}
+
 fn grant(world: &mut World, granted: bool) {
     let values = Some([("granted".to_owned(), Some(granted.to_string()))].into());
     world.request(0, Request::SetTicket { ticket: "T".to_owned(), values });
