@@ -144,6 +144,7 @@ impl Node {
             self.run_timers();
         }
         self.flush_channels();
+        self.replica.spent.free_some();
     }
 
     /// The next thing to do; drain it after each [`handle`](Self::handle).

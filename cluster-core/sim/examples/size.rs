@@ -48,6 +48,8 @@ fn measure(nodes: usize, resources: usize, stickiness: usize) -> [(u64, u64); 2]
     tell(&mut world, &mut since, "a change of the configuration");
 
     let old = view(&world);
+    // Freed now, its memory would be tidied up in the steps of the others, who share an allocator with it only here.
+    let _lost = world.machines[0].process.take();
     world.power_off(0, "size");
     run(&mut world, VIEW_MS, 1, |world| {
         world.machines[1..].iter().all(|machine| {

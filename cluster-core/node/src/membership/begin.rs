@@ -59,7 +59,8 @@ impl Node {
         if install.status.parts.iter().any(is_news) && !self.has_bug(Bug::FencesWhoComesSecond) {
             self.membership.told_of_others_at = now;
         }
-        self.replica.status = install.status;
+        let before = std::mem::replace(&mut self.replica.status, install.status);
+        self.replica.spent.take(before, &self.replica.status);
         // The view may know of shutdown locks from before this life.
         if let Some(known) = self.replica.status.parts.get(&me) {
             self.local.part.inherit_locks(known);

@@ -80,7 +80,9 @@ impl Node {
                 self.event_of(dc, "ticket", text, json!({"ticket": ticket, "values": values}));
             }
             Entry::Fenced { node, incarnation } => {
+                let before = self.replica.status.clone();
                 if self.replica.status.fence(*node, *incarnation, touched) {
+                    self.replica.spent.take(before, &self.replica.status);
                     let text = format!("{} is fenced", self.name(*node));
                     self.event("fenced", text, json!({"node": self.name(*node)}));
                     self.note_shut_out(*node);

@@ -12,6 +12,7 @@ pub(crate) mod migration;
 pub mod picture;
 pub mod render;
 pub mod shared;
+mod spent;
 pub mod status;
 pub mod tickets;
 
@@ -26,6 +27,7 @@ pub(crate) struct Replica {
     /// The next one, prepared but not committed.
     pub staged: Option<Held>,
     pub status: Status,
+    pub spent: spent::Spent,
     /// num_updates.
     pub updates: u64,
     pub disk: Disk,
@@ -50,6 +52,7 @@ impl Replica {
             held: Held::new(Cib::empty(), Default::default(), None),
             staged: None,
             status: Status::default(),
+            spent: spent::Spent::default(),
             updates: 0,
             disk: Disk::default(),
             taken_back: None,
