@@ -256,11 +256,11 @@ impl Agents {
         std::mem::take(&mut self.released)
     }
 
-    /// What should be known of an agent before it is needed.
+    /// What should be known of an agent before it is needed. Most probes find nothing, and then it is not.
     pub fn ask_beforehand(&mut self, operation: &Operation) -> Option<Run> {
         let matters =
             needs_agent(&operation.task, operation.interval_ms) && operation.resource.class == "ocf";
-        if matters { self.describe(&operation.resource) } else { None }
+        if matters && operation.task != "monitor" { self.describe(&operation.resource) } else { None }
     }
 
     /// The end of a run: what the machine is told, and what is to be run next.
@@ -276,6 +276,7 @@ impl Agents {
                 }
                 if let Some(resource) = &tag.described
                     && executed.status == OpStatus::Done
+                    && executed.rc != agent::rc::NOT_RUNNING
                     && !self.reloads.contains_key(&agent_name(resource))
                 {
                     return self.hold(resource, executed);
