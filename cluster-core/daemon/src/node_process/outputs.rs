@@ -1,0 +1,127 @@
+//! What the machine wants is carried out, up to the end of this process.
+
+use super::agents::{self, Agents};
+use super::{OPERATION_STEP, OWN, Shell, now, thresholds};
+use crate::log;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use rhapsody_api::core::Event;
+use rhapsody_node::{Exit, Input, Output};
+
+impl Shell {
+    /// One input, then everything that comes of it.
+    pub(super) fn handle(&mut self, input: Input) -> Option<i32> {
+        self.at_once.push_back(input);
+        while let Some(input) = self.at_once.pop_front() {
+            self.machine.handle(now(), input);
+            while let Some(output) = self.machine.next_output() {
+                if let Some(code) = self.carry_out(output) {
+                    return Some(code);
+                }
+            }
+        }
+        None
+    }
+
+    fn carry_out(&mut self, output: Output) -> Option<i32> {
+        match output {
+            Output::Datagram { to, bytes } => self.links.send(to, bytes),
+            Output::Advertise(beacon) => self.links.advertise(beacon),
+            Output::Schedule { request, picture, basis, now } => {
+                self.workers.schedule(request, picture, basis, now)
+            }
+            Output::Spent(runner) => self.workers.free(runner),
+            Output::Persist { seq, document } => self.workers.persist(seq, document),
+            Output::KeepLoser { origin, document } => self.workers.keep_loser(origin, document),
+            Output::Execute(operation) => {
+                if operation.id >= self.operations_reserved {
+                    self.operations_reserved = operation.id + OPERATION_STEP;
+                    let reserved = Some(self.operations_reserved.to_string());
+                    self.executor.remember(format!("{OWN}next_operation"), reserved);
+                }
+                self.begin_run(|agents| agents.execute(&operation));
+                if let Some(run) = self.agents.ask_beforehand(&operation) {
+                    self.executor.run(run);
+                }
+            }
+            Output::Cancel(id) => match self.agents.cancelled(id) {
+                Some(answer) => self.at_once.push_back(answer),
+                None => self.executor.cancel(id),
+            },
+            Output::Fence(request) => self.begin_run(|agents| agents.fence(&request)),
+            Output::Remember { key, value } => {
+                self.executor.remember(key, value.map(|bytes| BASE64_STANDARD.encode(bytes)));
+            }
+            Output::Reply { id, response } => self.reply(id, response),
+            Output::Event(event) => self.publish(event),
+            Output::CorosyncConf(corosync) => self.take_corosync_conf(&corosync),
+            Output::Exit(exit) => return self.exit(exit),
+        }
+        None
+    }
+
+    fn begin_run(&mut self, plan: impl FnOnce(&mut Agents) -> agents::Begun) {
+        match plan(&mut self.agents) {
+            agents::Begun::Run(run) => self.executor.run(*run),
+            agents::Begun::Answered(input) => self.at_once.push_back(*input),
+        }
+        if let Some(devices) = self.agents.devices_to_remember() {
+            self.executor.remember(format!("{OWN}stonith"), Some(devices));
+        }
+    }
+
+    pub(super) fn exit(&mut self, exit: Exit) -> Option<i32> {
+        match exit {
+            Exit::Left => {
+                let _ = std::fs::remove_file(self.paths.corosync_conf_in_force());
+                self.end(Some(false));
+                Some(0)
+            }
+            Exit::Detached => {
+                log::info("detached: resources go on without us");
+                self.end(Some(true));
+                Some(0)
+            }
+            Exit::Outlive(life) => {
+                self.executor.remember(format!("{OWN}incarnation"), Some(life.to_string()));
+                self.exit(Exit::Restart { reason: "the others know a later life of this node".to_owned() })
+            }
+            Exit::Restart { reason } => {
+                log::warning(format!("the node process starts again: {reason}"));
+                self.end(None);
+                Some(1)
+            }
+        }
+    }
+
+    /// Tells everybody and waits until they have heard it. `leave`: the executor ends too, and
+    /// whether it keeps what it knows.
+    fn end(&mut self, leave: Option<bool>) {
+        self.links.stop();
+        if let Some(detach) = leave {
+            self.deliver_last_alerts();
+            self.executor.leave(detach);
+        }
+        self.clients.flush();
+    }
+
+    fn publish(&mut self, mut event: Event) {
+        thresholds::note(&mut event, self.machine.configuration());
+        let event = self.recent.add(event);
+        let nodes = &self.machine.corosync().nodes;
+        let id_of = |name: &str| nodes.iter().find(|node| node.name == name).map(|node| node.id);
+        self.alerts.heard(&event, self.machine.configuration(), id_of);
+        self.workers.write_line(event);
+    }
+
+    /// An event of the shell itself.
+    pub(super) fn own_event(&mut self, code: &str, text: String) {
+        log::warning(&text);
+        self.tell(code, text, serde_json::Value::Null);
+    }
+
+    pub(super) fn tell(&mut self, code: &str, text: String, fields: serde_json::Value) {
+        let now = now();
+        let (wall_ms, mono_ms, code) = (now.wall_ms, now.mono_ms, code.to_owned());
+        self.publish(Event { number: 0, wall_ms, mono_ms, code, text, fields });
+    }
+}

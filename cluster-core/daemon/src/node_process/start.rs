@@ -1,0 +1,208 @@
+//! A node process begins: what it reads, what the executor has kept for it, and the threads around the loop.
+
+use super::agents::Agents;
+use super::executor_link::{ExecutorLink, Greeting};
+use super::link_watch::LinkWatch;
+use super::names::{self, Names};
+use super::requests::Requests;
+use super::setup::Setup;
+use super::snapshots::Snapshots;
+use super::workers::Workers;
+use super::{Happened, OPERATION_STEP, OWN, Options, Shell, found, socket};
+use crate::agent::Places;
+use crate::alerts::Alerts;
+use crate::links::{Links, Secret, Sessions};
+use crate::store::cib::Store;
+use crate::store::incarnation;
+use crate::store::journal::Recent;
+use crate::{clock, links, log, sys, systemd};
+use anyhow::Context;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use rhapsody_api::core::{Hello, PROTOCOL};
+use rhapsody_host::{Process, files};
+use rhapsody_node::{Config, Heartbeat, Input, Node, Start};
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::mpsc::{SyncSender, TrySendError, sync_channel};
+
+/// What may wait for the loop.
+const HAPPENED_MAX: usize = 16 << 10;
+
+impl Shell {
+    pub(super) fn start(options: Options, signals: std::os::fd::OwnedFd) -> anyhow::Result<Shell> {
+        let paths = &options.paths;
+        for folder in [paths.state(), paths.log()] {
+            files::private_folder(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        }
+        let mut setup = Setup::read_at_start(paths, options.node_name.as_deref())?;
+        // Before the executor takes us for somebody who works and only needs another try.
+        links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
+        let pid_file = paths.run().join("node.pid");
+        let pid = format!("{}\n", Process::current());
+        // A full /run has room where the last one stood; to give up would get the node fenced.
+        files::write_volatile(&pid_file, pid.as_bytes(), 0o600)
+            .or_else(|_| std::fs::write(&pid_file, &pid))
+            .with_context(|| format!("cannot write {}", pid_file.display()))?;
+        let (to_loop, happened) = sync_channel(HAPPENED_MAX);
+        let (mut executor, greeting) =
+            ExecutorLink::connect(&paths.executor_socket(), &options.args, to_loop.clone())?;
+        let searching = found::search(paths, &mut setup, &to_loop)?;
+        let (store, found) = Store::open(&paths.cib())?;
+        let added = paths.added().exists();
+        let own = |key: &str| greeting.remembered.get(&format!("{OWN}{key}")).map(String::as_str);
+        let remembered_incarnation = own("incarnation").and_then(|text| text.parse().ok());
+        let incarnation = incarnation::next(&paths.state(), clock::wall_ms(), remembered_incarnation);
+        let next_operation = own("next_operation").and_then(|text| text.parse().ok()).unwrap_or(1_u64);
+        let started_devices = own("stonith").unwrap_or_default().to_owned();
+        let addresses = names::with_remembered(setup.addresses(false), own(names::ADDRESSES));
+        executor.remember(format!("{OWN}incarnation"), Some(incarnation.to_string()));
+        executor
+            .remember(format!("{OWN}next_operation"), Some((next_operation + OPERATION_STEP).to_string()));
+        let config = Config {
+            id: setup.id,
+            cluster_name: setup.cluster_name.clone(),
+            incarnation,
+            corosync: setup.corosync(),
+            version: format!("{}-rhapsody", env!("CARGO_PKG_VERSION")),
+            have_watchdog: false,
+            speaks: rhapsody_node::format::SPEAKS,
+            cores: std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32),
+            bug: None,
+        };
+        let hello = Hello {
+            protocol: PROTOCOL,
+            build: format!("rhapsody-core {}", env!("CARGO_PKG_VERSION")),
+            name: setup.name.clone(),
+        };
+        let places = Places::find(paths);
+        let alerts = Alerts::new(places.surroundings.clone(), incarnation);
+        let agents = Agents::new(places, incarnation, &started_devices);
+        let links = start_links(&setup, addresses.clone(), &config, &to_loop)?;
+        let recent = Arc::new(Recent::open(&paths.journal()));
+        let clients = socket::listen(&paths.core_socket(), hello, recent.clone(), to_loop.clone())?;
+        let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
+        let workers = Workers::start(paths, &setup.name, store, &to_loop)?;
+        watch_signals(signals, to_loop.clone())?;
+        if options.paths.root().is_none() && agents.places().systemd_runs {
+            let to_loop = to_loop.clone();
+            systemd::shutdown::watch(move || drop(to_loop.send(Happened::Signal(libc::SIGTERM))))?;
+        }
+        setup.note_in_force(paths);
+        let names = Names::new(to_loop);
+        names.watch(&setup, &addresses);
+        lock_memory();
+        let mut shell = Shell {
+            paths: options.paths,
+            addresses,
+            names,
+            machine: Node::new(config),
+            links,
+            searching,
+            link_watch: LinkWatch::default(),
+            executor,
+            agents,
+            alerts,
+            workers,
+            clients,
+            requests: Requests::default(),
+            snapshots,
+            recent,
+            at_once: VecDeque::new(),
+            operations_reserved: next_operation + OPERATION_STEP,
+            happened,
+            setup,
+        };
+        log::info(format!(
+            "node {} of cluster '{}', incarnation {incarnation}",
+            shell.setup.name, shell.setup.cluster_name
+        ));
+        for bad in found.set_aside {
+            shell
+                .own_event("config_damaged", format!("stored configuration was damaged: set aside as {bad}"));
+        }
+        let stored =
+            Start { document: found.document, lost: found.lost, added, next_operation, ..Start::default() };
+        shell.begin(stored, greeting);
+        systemd::ready();
+        Ok(shell)
+    }
+
+    /// The first input, then the results that waited for us.
+    fn begin(&mut self, stored: Start, greeting: Greeting) {
+        let mut remembered = greeting.remembered;
+        remembered.retain(|key, _| !key.starts_with(OWN));
+        let remembered = remembered
+            .into_iter()
+            .filter_map(|(key, value)| Some((key, BASE64_STANDARD.decode(value).ok()?)))
+            .collect();
+        Agents::orphans(&greeting.operations).for_each(|id| self.executor.cancel(id));
+        let running = self.agents.adopt(&greeting.operations);
+        let start = Start { remembered, running, ..stored };
+        self.handle(Input::Start(Box::new(start)));
+        for known in greeting.operations {
+            self.finished_already(known);
+        }
+    }
+}
+
+fn start_links(
+    setup: &Setup,
+    addresses: links::Addresses,
+    config: &Config,
+    to_loop: &SyncSender<Happened>,
+) -> anyhow::Result<Links> {
+    let random = Box::new(|| {
+        let mut bytes = [0; 16];
+        // The kernel's generator does not fail once the machine is up.
+        getrandom::fill(&mut bytes).expect("the kernel gives random bytes");
+        bytes
+    });
+    let sessions = Sessions::new(
+        setup.id,
+        config.incarnation,
+        &setup.cluster_name,
+        setup.nodes.iter().map(|node| node.id),
+        Secret::new(&setup.authkey, setup.encrypted),
+        random,
+    );
+    let to_loop = to_loop.clone();
+    let hear = move |heard| match to_loop.try_send(Happened::Heard(heard)) {
+        Err(TrySendError::Full(Happened::Heard(heard))) => Err(heard),
+        _ => Ok(()),
+    };
+    let wanted = links::Setup {
+        id: setup.id,
+        addresses,
+        sessions,
+        heartbeat: Heartbeat::new(config),
+        token_ms: setup.token_ms,
+    };
+    Links::start(wanted, hear).context("cannot start the links")
+}
+
+fn watch_signals(signals: std::os::fd::OwnedFd, to_loop: SyncSender<Happened>) -> anyhow::Result<()> {
+    let work = move || {
+        loop {
+            let mut wait = [rustix::event::PollFd::new(&signals, rustix::event::PollFlags::IN)];
+            let _ = rustix::event::poll(&mut wait, None);
+            while let Some(signal) = sys::next_signal(&signals) {
+                if to_loop.send(Happened::Signal(signal)).is_err() {
+                    return;
+                }
+            }
+        }
+    };
+    std::thread::Builder::new().name("signals".to_owned()).stack_size(128 << 10).spawn(work)?;
+    Ok(())
+}
+
+/// The heartbeat must not wait for the disk because a page was put there. Only where memory may be
+/// locked without limit: with one, later allocations would fail instead.
+fn lock_memory() {
+    use rustix::mm::{MlockAllFlags, mlockall};
+    use rustix::process::{Resource, Rlimit, setrlimit};
+    let unlimited = Rlimit { current: None, maximum: None };
+    if setrlimit(Resource::Memlock, unlimited).is_ok() {
+        let _ = mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT);
+    }
+}
