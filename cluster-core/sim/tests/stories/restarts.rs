@@ -205,6 +205,9 @@ fn a_change_that_a_view_has_dropped_does_not_come_back_from_a_slow_disk() {
             world.machines[2].disk.refuses_until = 8100;
             let Some(marker) = world.change(0, |_| {}) else { return };
             world.checks.gone.push(marker.clone());
+            // For a client that still waits it would be made again.
+            let id = marker.trim_start_matches("change-").parse().unwrap();
+            world.drive(0, rhapsody_node::Input::Abandoned { id });
             world.later(100, |world| restart(world, 2));
             restart_when_stored(world, marker);
         });
