@@ -3,8 +3,8 @@
 //! Each version is a file of its own, `NUMBER.xml`, never changed after it was renamed into place;
 //! the present one is that with the highest number whose checksum is right (see
 //! [`rhapsody_cib::stored`]). A file whose checksum is wrong is renamed to `bad-NUMBER.xml`; a
-//! configuration that lost in a merge is kept as `loser-NUMBER.xml`. `newest` has the number of the present one,
-//! so that it is missed when a repair of the file system has taken it away.
+//! configuration that lost in a merge is kept as `loser-NUMBER.xml`. `newest` has the number and the version of the
+//! present one, so that it is missed when a repair of the file system has taken it away or left an older one there.
 
 use anyhow::Context;
 use rhapsody_cib::stored::Stored;
@@ -61,10 +61,15 @@ impl Store {
             }
         }
         // With those that were set aside just now.
-        let noted = fs::read_to_string(folder.join(NEWEST)).ok().and_then(|text| text.trim().parse().ok());
-        let noted = noted.filter(|_| present.is_some());
+        let note = fs::read_to_string(folder.join(NEWEST)).unwrap_or_default();
+        let mut note = note.split_whitespace().map_while(|word| word.parse::<u64>().ok());
+        let (noted, version) = (note.next().filter(|_| present.is_some()), note.next().zip(note.next()));
+        let is_replaced = |(number, document): &(u64, Document)| {
+            noted == Some(*number) && version > Some((document.admin_epoch, document.epoch))
+        };
         let newest = good.iter().chain(&bad).chain(&noted).max().copied().unwrap_or(0);
-        found.lost = newest > present.as_ref().map_or(0, |(number, _)| *number);
+        found.lost = newest > present.as_ref().map_or(0, |(number, _)| *number)
+            || present.as_ref().is_some_and(is_replaced);
         let next = newest + 1;
         Ok((Store { folder: folder.to_owned(), next, present }, found))
     }
@@ -92,7 +97,10 @@ impl Store {
         written.with_context(|| format!("cannot write {}", path.display()))?;
         self.present = Some((self.next, document.clone()));
         // Not synced: an older number does no harm.
-        let _ = fs::write(self.folder.join(NEWEST), format!("{}\n", self.next));
+        let _ = fs::write(
+            self.folder.join(NEWEST),
+            format!("{} {} {}\n", self.next, document.admin_epoch, document.epoch),
+        );
         self.next += 1;
         prune(&self.folder, "", KEPT);
         Ok(())
@@ -229,6 +237,8 @@ mod tests {
         let folder = folder("missed");
         let (mut store, _) = Store::open(&folder).unwrap();
         (1..=3).for_each(|epoch| store.write(&document(epoch)).unwrap());
+        fs::copy(folder.join("1.xml"), folder.join("3.xml")).unwrap();
+        assert!(Store::open(&folder).unwrap().1.lost, "an older one stands in its place");
         fs::remove_file(folder.join("3.xml")).unwrap();
         let (_, found) = Store::open(&folder).unwrap();
         assert_eq!((found.document, found.lost), (Some(document(2)), true));
