@@ -111,7 +111,10 @@ impl Context {
     }
 
     /// Tells the reports; the result, if it is done.
-    pub(crate) fn told(&self, answer: Answer) -> Result<Value, Failure> {
+    pub(crate) fn told(&self, mut answer: Answer) -> Result<Value, Failure> {
+        if self.options.force() {
+            answer.reports.iter_mut().for_each(reports::was_forced);
+        }
         reports::tell(&answer.reports, self.options.has("--debug"));
         if answer.done { Ok(answer.result) } else { Err(Failure::Told) }
     }

@@ -1,7 +1,7 @@
 //! Reports on stderr, one line each.
 
-use rhapsody_api::Report;
 use rhapsody_api::report::Level;
+use rhapsody_api::{Report, messages};
 
 /// Prints what a command told; debug reports only when asked for.
 pub fn tell(reports: &[Report], debug: bool) {
@@ -9,6 +9,13 @@ pub fn tell(reports: &[Report], debug: bool) {
         if report.severity.level != Level::Debug || debug {
             eprintln!("{}", line(report));
         }
+    }
+}
+
+/// With many commands `--force` means other things than to do without quorum: who has given it is not told to.
+pub fn was_forced(report: &mut Report) {
+    if report.message.code == messages::no_quorum().code {
+        report.severity.force_code = None;
     }
 }
 
@@ -38,7 +45,13 @@ pub fn line(report: &Report) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_api::messages;
+
+    #[test]
+    fn who_has_forced_in_vain_is_not_told_to() {
+        let mut report = Report::error(messages::no_quorum()).forceable("FORCE");
+        was_forced(&mut report);
+        assert!(!line(&report).contains("--force"));
+    }
 
     #[test]
     fn a_line_says_how_bad_it_is_where_and_what_overrides_it() {

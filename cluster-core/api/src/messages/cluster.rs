@@ -147,8 +147,8 @@ pub fn no_quorum_to_be_sure() -> Message {
 }
 
 pub fn changed_without_quorum() -> Message {
-    let text = "this part of the cluster has no quorum: the change was made here only, and is lost when the \
-                others come back with a configuration of their own";
+    let text = "this part of the cluster has no quorum: the change was made here only. When the others are \
+                back it counts for all nodes, unless they have changed something meanwhile: then it is lost";
     Message::new("CHANGED_WITHOUT_QUORUM", text)
 }
 
