@@ -75,6 +75,12 @@ pub fn last_man_without_waiting() -> Message {
     Message::new("LAST_MAN_WITHOUT_WAITING", text)
 }
 
+pub fn pair_without_waiting() -> Message {
+    let text = "with wait_for_all=0 one of two nodes goes on alone after its start: if it does not reach the other, \
+                it fences it, and what was changed there meanwhile may be lost";
+    Message::new("PAIR_WITHOUT_WAITING", text)
+}
+
 // Defaults.
 
 pub fn cib_nvset_ambiguous_provide_nvset_id(ids: &[String]) -> Message {

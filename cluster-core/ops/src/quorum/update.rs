@@ -54,6 +54,10 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
         }
     }
     settle_two_node(&mut work.conf);
+    let stops_waiting = options.get("wait_for_all").is_some_and(|value| value == "0");
+    if stops_waiting && work.conf.get("quorum", "two_node") == Some("1") {
+        work.reports.warning(messages::pair_without_waiting());
+    }
     Ok(())
 }
 
