@@ -1,5 +1,6 @@
 //! `cleanup` and `refresh`: failures, or everything, are forgotten, and the state is looked at again.
 
+use crate::local::started;
 use crate::replica::entry::Entry;
 use crate::requests::Origin;
 use crate::{Cib, Node, NodeId};
@@ -84,11 +85,19 @@ impl Node {
                 }
             }
         }
+        // The way to give a running resource another name: who names the old one in maintenance wants it left alone.
+        let in_maintenance = self.replica.held.cib.property("maintenance-mode").and_then(boolean::parse);
+        let lets_go =
+            wanted.all && in_maintenance == Some(true) && meant.as_ref().is_some_and(|m| !m.configured);
         // Fail counts may bear the name without the number of the instance.
         let one = meant.is_some_and(|meant| !meant.instances.is_empty());
         for (node, rsc) in forget {
             for entry in self.failures_of(node, if one { &rsc } else { base(&rsc) }, operation) {
                 self.order(entry);
+            }
+            if lets_go {
+                let (resource, slot) = (rsc.clone(), Some(started::SLOT.to_owned()));
+                self.order(Entry::Forget { node, resource, slot, transition_key: None });
             }
             self.order(Entry::Forget { node, resource: rsc, slot: None, transition_key: None });
         }

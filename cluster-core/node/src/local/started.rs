@@ -37,6 +37,8 @@ pub(crate) struct Refused {
 }
 
 pub(crate) const KEY: &str = "kept/started/";
+/// Forgotten like a slot of the history, this is given up: the resource is left to itself.
+pub(crate) const SLOT: &str = "started";
 /// What a monitor may take that no configuration says anything about.
 const LOOK_MS: u64 = 20_000;
 /// After so many errors, as of a start and the stop after it, a probe that fails too gives way to one with what is
@@ -259,7 +261,7 @@ impl Node {
         }
     }
 
-    fn remember_started(&mut self, resource: &str, started: Option<Started>) {
+    pub(crate) fn remember_started(&mut self, resource: &str, started: Option<Started>) {
         let value = started.as_ref().map(crate::kept::write);
         self.put(Output::Remember { key: format!("{KEY}{resource}"), value });
         match started {

@@ -106,6 +106,22 @@ fn nothing_of_a_deleted_resource_is_remembered() {
 }
 
 #[test]
+fn what_was_deleted_is_let_go_when_it_is_refreshed_by_name_in_maintenance() {
+    for (maintenance, named, is_looked_for) in [(true, true, false), (true, false, true), (false, true, true)]
+    {
+        let mut one = One::new(&format!(
+            "<crm_config><cluster_property_set id='p'><nvpair id='m' name='maintenance-mode' value='{maintenance}'/>\
+             </cluster_property_set></crm_config><resources/>"
+        ));
+        one.plan(vec![action(1, "start", "a", "address=old")]);
+        one.ends(0);
+        let request = Request::Refresh { resource: named.then(|| "a".to_owned()), node: None, strict: false };
+        one.give(Input::Request { id: 1, request });
+        assert_eq!(!one.executes.is_empty(), is_looked_for, "{maintenance} {named}");
+    }
+}
+
+#[test]
 fn a_monitor_that_waits_does_not_outlive_its_resource() {
     let mut one = started("address=old");
     one.plan(vec![action(1, "monitor 2000", "a", "")]);

@@ -6,6 +6,7 @@ use super::migration::ARRIVING;
 use super::status::{OpRecord, PENDING, RC_PENDING};
 use super::tickets;
 use crate::dc::dampening::HELD;
+use crate::local::started;
 use crate::{Cib, Node};
 use rhapsody_api::core::FenceState;
 use rhapsody_cib::{Version, patch};
@@ -52,7 +53,9 @@ impl Node {
                 if let Some(part) = self.replica.status.parts.get_mut(node) {
                     part.change(touched, |part| part.forget(resource, slot.as_deref()));
                 }
-                if *node == me {
+                if *node == me && slot.as_deref() == Some(started::SLOT) {
+                    self.remember_started(resource, None);
+                } else if *node == me {
                     self.forget_local(resource, slot.as_deref());
                 }
             }
