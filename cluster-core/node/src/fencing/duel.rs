@@ -1,6 +1,7 @@
 //! Which changes a pair takes while it is open which of the two will be fenced.
 
 use super::devices;
+use crate::membership::leaving::lists;
 use crate::{Bug, Cib, Node, NodeId};
 
 /// Of two nodes that lost each other one is fenced within this time, or nobody can be.
@@ -22,8 +23,10 @@ impl Node {
         let acts =
             || view.quorum.quorate || self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
         let part = self.replica.status.parts.get(&other);
+        // One that was added and has not come yet has no quorum, and is not fenced.
+        let was_here = || self.quorum.met.contains(&other) || lists(&self.replica.held.cib, other);
         let is_lost = !view.members.contains_key(&other)
-            && part.is_none_or(|part| part.expected && !part.fenced && !part.away);
+            && part.map_or_else(was_here, |part| part.expected && !part.fenced && !part.away);
         (is_lost && acts() && self.replica.fences() && !self.has_bug(Bug::AcknowledgesInDuels))
             .then_some(other)
     }

@@ -253,7 +253,9 @@ impl Node {
             )
         };
         self.set_local_attribute(OTHER_CONF, (corosync.version == held).then_some("1"));
-        if corosync.nodes.iter().any(|peer| self.config.peer(peer.id).is_none()) {
+        for new in corosync.nodes.iter().filter(|peer| self.config.peer(peer.id).is_none()) {
+            // It may have the number of one that was taken out.
+            self.quorum.met.remove(&new.id);
             self.membership.await_new_peers(self.now.mono_ms, corosync.token_ms);
         }
         self.config.corosync = corosync.clone();

@@ -108,7 +108,7 @@ impl Node {
     }
 }
 
-fn lists(cib: &Cib, id: NodeId) -> bool {
+pub(crate) fn lists(cib: &Cib, id: NodeId) -> bool {
     listed(cib).any(|listed| listed == id)
 }
 

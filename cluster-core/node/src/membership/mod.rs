@@ -11,7 +11,7 @@ pub mod corosync_conf;
 pub mod exchange;
 mod hearing;
 pub mod install;
-mod leaving;
+pub mod leaving;
 mod lives;
 mod notes;
 mod proposal;

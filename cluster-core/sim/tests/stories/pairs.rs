@@ -2,6 +2,8 @@
 
 use crate::*;
 use rhapsody_api::core::{ConfigVersion, Request};
+use rhapsody_node::Input;
+use rhapsody_node::config::CorosyncConf;
 
 #[test]
 fn of_two_nodes_that_lose_each_other_one_survives() {
@@ -207,6 +209,33 @@ fn the_delay_of_a_device_that_is_not_used_takes_the_place_of_none() {
         let report = run(seed, plan, true);
         must(&report, fenced(&report).len() == 1, "one is fenced").unwrap();
     }
+}
+
+#[test]
+fn a_node_that_is_added_and_not_started_yet_holds_up_no_change() {
+    fn publish(world: &mut World, version: u64, nodes: usize) {
+        let mut corosync = CorosyncConf { version, text: version.to_string(), ..world.plan.corosync() };
+        corosync.nodes.truncate(nodes);
+        corosync.quorum.two_node = nodes == 2;
+        world.checks.reconfigured(world.now, corosync.token_ms);
+        (0..nodes).for_each(|m| world.machines[m].corosync = corosync.clone());
+        world.drive(0, Input::Reload { id: 0, corosync: Box::new(corosync) });
+    }
+    let mut plan = quiet(1, 2, Rack::default(), None);
+    plan.act(5000, "stop", |world| _ = world.request(1, Request::Stop));
+    plan.act(7000, "remove", |world| publish(world, 2, 1));
+    plan.act(8000, "clear", |world| {
+        world.change(0, |cib| {
+            let nodes = cib.nodes_mut();
+            let second = cib.children(nodes).find(|e| cib.attr(*e, "id") == Some("2")).unwrap();
+            cib.remove(second);
+        });
+    });
+    plan.act(9000, "add", |world| publish(world, 3, 2));
+    plan.act(10_000, "change", |world| drop(world.change(0, |_| {})));
+    let report = run(1, plan, true);
+    let at_once = seen(&report, "ACKNOWLEDGED").iter().any(|(at, _)| (10.0..10.5).contains(at));
+    must(&report, at_once, "it is made at once").unwrap();
 }
 
 #[test]
