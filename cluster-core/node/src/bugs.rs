@@ -83,6 +83,10 @@ pub enum Bug {
     DropsCrossedRequests,
     /// A change that is lost with a view is left to the client to make again.
     GivesUpOnLostChanges,
+    /// One of a pair that is being stopped fences the other, and goes.
+    FencesAndLeaves,
+    /// The error of a probe on a node that cannot be unfenced counts as a failure.
+    BelievesBlindProbes,
     /// The change of a ticket is acknowledged when only the coordinator has it.
     AnswersForTicketsAtOnce,
     /// Tickets end with the processes that know them.

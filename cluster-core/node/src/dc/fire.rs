@@ -134,7 +134,7 @@ impl Node {
 
     /// A stop that was ordered earlier is not in this transition; as long as it runs, so may the resource.
     /// And a probe that has begun may find one, and a migration may bring one.
-    pub(super) fn is_at_work(&self, node: NodeId) -> bool {
+    pub(crate) fn is_at_work(&self, node: NodeId) -> bool {
         let part = self.replica.status.parts.get(&node);
         let brings = |flight: &Flight| part.is_some_and(|part| part.arrives_from(&flight.resource).is_some());
         let mut flights = self.dc.iter().flat_map(|dc| &dc.flights);

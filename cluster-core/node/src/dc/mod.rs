@@ -251,6 +251,7 @@ impl Node {
         self.tick_foreigners();
         self.tick_plan();
         self.let_go_away();
+        self.leave_without_fencing();
         // The plan's fencings begin at once.
         self.tick_fencing();
         self.tick_waiters();

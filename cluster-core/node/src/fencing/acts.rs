@@ -94,6 +94,11 @@ impl Act {
     pub fn only_planned(&self) -> bool {
         self.planned && self.origins.is_empty()
     }
+
+    /// And no device is at work for it, or has been.
+    pub(super) fn may_be_dropped(&self) -> bool {
+        self.only_planned() && self.asked.is_none() && !self.course.half_way && !self.course.decided
+    }
 }
 
 impl Node {
@@ -203,7 +208,7 @@ impl Node {
         }
         let act = &self.fencing.acts[i];
         if act.only_planned() && act.word.ends_a_life() && !act.course.half_way && !act.course.decided {
-            let turn = self.race_turn(&act.target, now);
+            let turn = self.race_turn(&act.target, now.max(self.gives_way_until(&act.target)));
             if turn > now {
                 self.fencing.acts[i].not_before = turn;
                 return true;

@@ -201,6 +201,10 @@ impl Device {
             None => base,
         }
     }
+
+    pub fn longest_delay_ms(&self, node: &str) -> u64 {
+        self.duration("pcmk_delay_max").unwrap_or_else(|| self.delay_ms(node, 0))
+    }
 }
 
 fn same(a: &str, b: &str) -> bool {

@@ -19,6 +19,7 @@ mod course;
 mod devices;
 mod duel;
 mod ends;
+mod giving_way;
 mod half_way;
 mod kept_out;
 mod levels;

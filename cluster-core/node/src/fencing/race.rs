@@ -45,13 +45,18 @@ impl Node {
         until.saturating_sub(self.now.mono_ms)
     }
 
-    /// The target, if it may be fencing this node just now, and no delays of devices keep the two apart.
+    /// The other one of a pair, if it may be fencing this node just now.
+    pub(super) fn contender(&self) -> Option<NodeId> {
+        let ignores = || self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
+        // Otherwise at most one of them has quorum.
+        self.partner()
+            .filter(|id| !self.is_member(*id) && (self.config.corosync.quorum.two_node || ignores()))
+    }
+
+    /// The target, if it is that one, and no delays of devices keep the two apart.
     fn racer(&self, target: &str) -> Option<NodeId> {
         let cib = &self.replica.held.cib;
-        // Otherwise at most one of them has quorum.
-        let race = self.config.corosync.quorum.two_node || cib.property("no-quorum-policy") == Some("ignore");
-        let rival =
-            self.partner().filter(|id| race && self.id_of(target) == Some(*id) && !self.is_member(*id));
+        let rival = self.contender().filter(|id| self.id_of(target) == Some(*id));
         let has_own_delays = || {
             let all = devices::devices(cib, self.wall_s());
             // Only that of the first device is waited for.
@@ -94,7 +99,7 @@ impl Node {
     }
 
     /// When the first of the two has missed the other.
-    fn race_began(&self, rival: NodeId) -> u64 {
+    pub(super) fn race_began(&self, rival: NodeId) -> u64 {
         let token_ms = self.config.corosync.token_ms;
         let echo = self.net.last_echo.get(&rival).map(|at| at + interval_ms(token_ms));
         match self.net.last_heard.get(&rival).copied().zip(echo) {
@@ -117,8 +122,13 @@ impl Node {
         self.fencing.race_unit_ms = is_apart.then(|| self.race_unit_ms());
     }
 
+    /// This node is about to stop its devices: the other one may not hear of that, and count by their starts.
+    pub(crate) fn keep_race_unit(&mut self) {
+        self.fencing.race_unit_ms = Some(self.race_unit_ms());
+    }
+
     /// The device has acted for the other node when this time is over: a start asks it something, too.
-    fn race_unit_ms(&self) -> u64 {
+    pub(super) fn race_unit_ms(&self) -> u64 {
         if let Some(unit) = self.fencing.race_unit_ms {
             return unit;
         }

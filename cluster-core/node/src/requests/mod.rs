@@ -142,6 +142,7 @@ impl Node {
             return;
         }
         self.local.leaving = true;
+        self.keep_race_unit();
         let value = self.wall_s().to_string();
         self.event("shutdown", "this node was asked to leave", json!({"node": self.name(self.me())}));
         self.set_local_attribute("shutdown", Some(&value));

@@ -58,6 +58,32 @@ fn one_survives_also_where_a_process_crashes_in_the_split() {
     }
 }
 
+#[test]
+fn who_is_stopped_in_a_split_does_not_fence_the_one_that_stays() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::default(), bug);
+        let (leaves, stays) = [(0, "n2"), (1, "n1")][seed as usize % 2];
+        plan.add_resource("precious", ("priority", "10"), ["n1", "n2"][leaves]);
+        match seed / 2 % 4 {
+            0 => plan.rack.devices[0].options.push(("pcmk_delay_base", ["n1:9s", "n2:9s"][leaves])),
+            1 => plan.properties.push(("priority-fencing-delay", "9s".to_owned())),
+            _ => {}
+        }
+        if seed / 8 % 2 == 1 {
+            // With clones, whose stops wait for the fencing.
+            rhapsody_sim::topics::arrangements::add(&mut plan);
+        }
+        // Mostly around the moment in which the other one sees it off.
+        let at = if seed.is_multiple_of(5) { 8500 } else { 8000 - seed % 100 };
+        plan.act(at, "stop", move |world| _ = world.request(leaves, Request::Stop));
+        cut_off(&mut plan, 8000, 25_000);
+        let report = run(seed, plan, true);
+        must(&report, !fenced(&report).contains(&stays), "the one that stays is not fenced")
+    }
+    hold(world, Bug::FencesAndLeaves);
+    (SEEDS + 1..=200).for_each(|seed| world(seed, None).unwrap());
+}
+
 /// Operators work on both halves. Only the one that goes on may tell them that it is done.
 #[test]
 fn what_a_pair_acknowledges_no_fencing_takes_away() {
