@@ -219,10 +219,16 @@ impl Node {
     pub(crate) fn fencing_deadline(&self) -> Option<u64> {
         let now = self.now.mono_ms;
         let again = self.fencing.failures.values().map(|f| f.not_before).filter(|at| *at > now).min();
-        [again, self.acts_deadline(), self.calls_deadline(), self.condemned_deadline()]
-            .into_iter()
-            .flatten()
-            .min()
+        [
+            again,
+            self.acts_deadline(),
+            self.kept_out_deadline(),
+            self.calls_deadline(),
+            self.condemned_deadline(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 }
 

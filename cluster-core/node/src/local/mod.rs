@@ -61,6 +61,9 @@ pub(crate) struct Job {
     /// Of that next one: how the first has ended, if with an error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refused: Option<Box<started::Refused>>,
+    /// A probe on a node that does not reach what the resource needs: its error means "not running".
+    #[serde(default, skip_serializing_if = "crate::format::is_default")]
+    pub blind: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,6 +142,7 @@ impl Node {
         self.local.next_operation += 1;
         Job {
             id: self.local.next_operation,
+            blind: intent.task == "monitor" && intent.interval_ms == 0 && self.is_kept_from(&intent.resource),
             intent,
             purpose,
             before,
@@ -157,6 +161,12 @@ impl Node {
         }
         let what = job.intent.clone();
         self.settle_refusal(&mut job, &mut executed);
+        if job.blind
+            && matches!((executed.status, executed.rc), (OpStatus::Done, 1..=6) | (OpStatus::Timeout, _))
+        {
+            (executed.status, executed.rc) = (OpStatus::Done, 7);
+            executed.exit_reason = "it cannot be looked for before this node is let in".to_owned();
+        }
         let goes_on = self.probes_instead(&mut job, &executed);
         match job.purpose {
             _ if goes_on => {}

@@ -67,6 +67,9 @@ impl World {
         let unreachable = operation.resource.class == "stonith" && !self.plan.rack.reaches(m, &rsc);
         let mut rc = unreachable.then_some(1).filter(|_| matches!(task.as_str(), "start" | "monitor"));
         if operation.resource.class == "ocf" {
+            if self.machines[m].shut_out && self.plan.rack.devices.iter().any(|device| device.blinds) {
+                rc = Some(1);
+            }
             if let Some(at) = wrong {
                 let (_, fault) = self.agent_faults.remove(at);
                 self.tally.count(fault);

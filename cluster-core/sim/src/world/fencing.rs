@@ -37,7 +37,7 @@ impl World {
         let (delay, result, works) = match self.fence_mode {
             _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed("no route"), false),
             _ if request.action == "on" && device.keeps_out.is_some() && device.keeps_out == victim => {
-                (50, failed("no path"), false)
+                (50 + device.keeps_out_ms, failed("no path"), false)
             }
             FenceMode::Works => (self.rng.between(20, 300) + device.slow_ms, ok(""), true),
             FenceMode::Slow => {

@@ -30,6 +30,10 @@ pub struct Device {
     pub broken: bool,
     /// The machine that it cannot switch on.
     pub keeps_out: Option<usize>,
+    /// After so long it says that it cannot.
+    pub keeps_out_ms: u64,
+    /// Without the storage agents fail there, whatever they are asked.
+    pub blinds: bool,
     /// It switches off, and says that it has failed.
     pub denies: bool,
     /// `pcmk_*`.

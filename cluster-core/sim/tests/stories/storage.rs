@@ -119,3 +119,34 @@ fn a_member_that_cannot_be_let_in_holds_up_nobody() {
     }
     hold(world, Bug::WaitsForTheKeptOut);
 }
+
+#[test]
+fn nor_does_one_whose_agents_fail_without_the_storage_or_whose_unfencing_hangs() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::storage(), bug) };
+        plan.add_resource("r9", ("priority", "0"), "n3");
+        plan.add_resource("stays", ("priority", "0"), "n1");
+        plan.act(5000, "n3 boots, and does not reach the storage", move |world| {
+            let device = &mut world.plan.rack.devices[0];
+            (device.keeps_out, device.blinds, device.keeps_out_ms) = (Some(2), true, seed % 2 * 17_000);
+            world.power_off(2, "crash");
+            world.after(3000, Event::Boot { m: 2 });
+        });
+        plan.act(10_000, "n2 dies", |world| world.power_off(1, "crash"));
+        plan.act(22_000, "the path is mended", |world| {
+            let all = world.plan.resources.clone();
+            if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)) {
+                Checks::fail(world, format!("{down} does not run on n1"));
+            }
+            world.plan.rack.devices[0].keeps_out = None;
+        });
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "EXEC stop stays").is_empty(), "what runs well is left alone")?;
+        let of_n3 =
+            |words| seen(&report, words).into_iter().filter(|(_, node)| *node == "n3").map(|(at, _)| at);
+        let let_in = of_n3("STORAGE on").next_back().unwrap_or_default();
+        let after = |words| of_n3(words).any(|at| at >= let_in);
+        must(&report, after("EXEC monitor stays") && after("EXEC start r9"), "it is probed again, and works")
+    }
+    hold(world, Bug::BelievesBlindProbes);
+}
