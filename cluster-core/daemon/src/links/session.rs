@@ -138,6 +138,11 @@ impl Sessions {
         due.into_iter().filter_map(|id| Some((id, self.hello(id, [0; 16], now_ms)?))).collect()
     }
 
+    /// Those sent so far may have had no address to go to.
+    pub fn greet_again(&mut self) {
+        self.peers.values_mut().for_each(|peer| peer.hello_sent_ms = None);
+    }
+
     /// When [`Self::hellos`] has something next.
     pub fn hello_deadline(&self) -> Option<u64> {
         let waiting = self.peers.values().filter(|peer| !peer.life.as_ref().is_some_and(|life| life.mutual));

@@ -44,6 +44,9 @@ fn hands_are_shaken_and_packets_flow() {
     a.open(1, &packet).unwrap();
     assert_eq!(a.hellos(1000).iter().map(|(id, _)| *id).collect::<Vec<_>>(), [3]);
     assert!(b.hello_deadline().is_some());
+    assert!(a.hellos(1001).is_empty());
+    a.greet_again();
+    assert_eq!(a.hellos(1001).len(), 1, "its name is looked up by now");
 }
 
 #[test]

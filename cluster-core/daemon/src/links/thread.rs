@@ -352,6 +352,8 @@ impl Runner {
         self.rest.clear();
         self.setup.addresses = addresses;
         self.bind_at = 0;
+        self.bind(clock::mono_ms());
+        self.setup.sessions.greet_again();
     }
 
     fn beat(&mut self) {
