@@ -80,6 +80,10 @@ impl Paths {
     pub fn found_nodes(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/nodes.conf")
     }
+    /// What resource agents have said of themselves.
+    pub fn descriptions(&self) -> PathBuf {
+        self.at("/var/lib/rhapsody/agents.json")
+    }
     /// Present: the core is to be started at boot.
     pub fn enabled_flag(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/enabled")

@@ -49,7 +49,7 @@ pub enum Input {
     /// An [`Output::Fence`] ended.
     Fenced { id: u64, result: FenceResult },
     /// What an agent says about its parameters: before the first result for which
-    /// [`needs_agent`](crate::needs_agent) says so, unless that is "not running". Without it a reload is not possible.
+    /// [`needs_agent`](crate::needs_agent) says so. Without it a reload is not possible.
     Agent(Agent),
     /// A client asks. `Events` and `Reload` are the shell's own and never come here.
     Request { id: u64, request: Request },
@@ -186,7 +186,7 @@ pub struct Operation {
 }
 
 /// What has to be known of a resource agent.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agent {
     /// As [`agent_name`](crate::agent_name) spells it.
     pub name: String,

@@ -5,6 +5,7 @@ use rhapsody_agents_run::exec::{Command, End, Finished};
 use rhapsody_cib::Document;
 use rhapsody_node::{Agent, agent_name};
 use rhapsody_transition::ActionResource;
+use serde::{Deserialize, Serialize};
 
 /// How long an agent may take to describe itself.
 const TIMEOUT_MS: u64 = 5_000;
@@ -29,11 +30,11 @@ pub fn ask(places: &Places, resource: &ActionResource) -> Option<Command> {
 }
 
 /// What came of it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Described {
     pub agent: Agent,
     /// The action by which it reloads: old agents know it by another name.
-    pub reload: &'static str,
+    pub reload: String,
 }
 
 /// Reads its answer. Who cannot be understood cannot reload.
@@ -43,7 +44,7 @@ pub fn read(resource: &ActionResource, finished: &Finished) -> Described {
     // The declaration of a document type says nothing that is needed, and no parser here takes it.
     let root = text.find("<resource-agent").map_or("", |at| &text[at..]);
     let Ok(doc) = Document::parse(root) else {
-        return Described { agent: Agent { name, ..Agent::default() }, reload: "reload-agent" };
+        return Described { agent: Agent { name, ..Agent::default() }, reload: "reload-agent".to_owned() };
     };
     let named = |kind: &str| {
         let all = doc.descendants(doc.root()).filter(|e| doc.name(*e) == kind).collect::<Vec<_>>();
@@ -65,7 +66,7 @@ pub fn read(resource: &ActionResource, finished: &Finished) -> Described {
     let fixed = is_fixed.map(|is_fixed| those(&|e, _| is_fixed(&doc, e)));
     let secret = those(&|e, name| SECRET.contains(&name) || doc.attr(e, "private") == Some("1"));
     let reload = if offers("reload") && !offers("reload-agent") { "reload" } else { "reload-agent" };
-    Described { agent: Agent { name, fixed, secret }, reload }
+    Described { agent: Agent { name, fixed, secret }, reload: reload.to_owned() }
 }
 
 #[cfg(test)]

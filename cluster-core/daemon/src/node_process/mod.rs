@@ -297,6 +297,9 @@ impl Shell {
         if let Some(devices) = self.agents.devices_to_remember() {
             self.executor.remember(format!("{OWN}stonith"), Some(devices));
         }
+        if let Some(bytes) = self.agents.descriptions.take_if_changed() {
+            self.workers.cache(self.paths.descriptions(), bytes);
+        }
         let released = self.agents.released();
         input.into_iter().chain(released).find_map(|input| self.handle(input))
     }

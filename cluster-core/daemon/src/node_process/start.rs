@@ -1,6 +1,6 @@
 //! A node process begins: what it reads, what the executor has kept for it, and the threads around the loop.
 
-use super::agents::Agents;
+use super::agents::{Agents, Descriptions};
 use super::executor_link::{ExecutorLink, Greeting};
 use super::link_watch::LinkWatch;
 use super::names::{self, Names};
@@ -76,7 +76,9 @@ impl Shell {
         };
         let places = Places::find(paths);
         let alerts = Alerts::new(places.surroundings.clone(), incarnation);
-        let agents = Agents::new(places, incarnation, &started_devices);
+        let mut agents = Agents::new(places, incarnation, &started_devices);
+        let described = std::fs::read(paths.descriptions()).unwrap_or_default();
+        agents.descriptions = Descriptions::read(&described, agents.places());
         let links = start_links(&setup, addresses.clone(), &config, &to_loop)?;
         let recent = Arc::new(Recent::open(&paths.journal()));
         let clients = socket::listen(&paths.core_socket(), hello, recent.clone(), to_loop.clone())?;
@@ -137,6 +139,9 @@ impl Shell {
             .collect();
         Agents::orphans(&greeting.operations).for_each(|id| self.executor.cancel(id));
         let running = self.agents.adopt(&greeting.operations);
+        for agent in self.agents.descriptions.all().map(|known| known.agent.clone()).collect::<Vec<_>>() {
+            self.handle(Input::Agent(agent));
+        }
         let start = Start { remembered, running, ..stored };
         self.handle(Input::Start(Box::new(start)));
         for known in greeting.operations {

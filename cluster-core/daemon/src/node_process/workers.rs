@@ -8,10 +8,11 @@ use crate::store::journal::Writer;
 use crate::store::told::Told;
 use crate::store::transitions::Inputs;
 use rhapsody_api::core::Event;
-use rhapsody_host::Paths;
+use rhapsody_host::{Paths, files};
 use rhapsody_node::{Basis, Cib, Document, Picture, Runner};
 use rhapsody_transition::Transition;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
 use std::thread;
@@ -33,6 +34,7 @@ pub struct Workers {
 enum Persist {
     Write { seq: u64, document: Document },
     Loser { origin: String, document: Document },
+    Cache { path: PathBuf, bytes: Vec<u8> },
 }
 
 enum Schedule {
@@ -70,6 +72,11 @@ impl Workers {
         let _ = self.persist.send(Persist::Loser { origin, document });
     }
 
+    /// A file that only saves time.
+    pub fn cache(&self, path: PathBuf, bytes: Vec<u8>) {
+        let _ = self.persist.send(Persist::Cache { path, bytes });
+    }
+
     pub fn schedule(&self, request: u64, picture: Box<Picture>, basis: Box<Basis>, now: i64) {
         let _ = self.schedule.send(Schedule::Plan { request, picture, basis, now });
     }
@@ -98,6 +105,7 @@ fn write_configurations(mut store: Store, waiting: &Receiver<Persist>, to_loop: 
                     seqs.push(seq);
                     newest = Some((seqs, document));
                 }
+                Persist::Cache { path, bytes } => drop(files::write_volatile(&path, &bytes, 0o600)),
                 Persist::Loser { origin, document } => match store.keep_loser(&origin, &document) {
                     Ok(name) => {
                         log::warning(format!("configuration of {origin} lost in a merge; kept as {name}"));

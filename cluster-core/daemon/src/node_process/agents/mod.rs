@@ -1,10 +1,13 @@
 //! Which programs run for the machine, and what their ends mean to it.
 
+mod descriptions;
 mod vetting;
 
 use crate::agent::{self, Places, Plan, Reading, described, fence};
 use crate::clock;
 use crate::executor::protocol::{Known, OperationResult, Run};
+pub use descriptions::Descriptions;
+use descriptions::Program;
 use rhapsody_agents_run::exec::End;
 use rhapsody_node::{
     Executed, FenceRequest, FenceResult, Input, OpStatus, Operation, agent_name, needs_agent,
@@ -22,8 +25,7 @@ pub struct Agents {
     places: Places,
     running: BTreeMap<u64, Running>,
     next_fence: u64,
-    /// By which action resource agents reload, of those that have described themselves: by name.
-    reloads: BTreeMap<String, &'static str>,
+    pub descriptions: Descriptions,
     /// Results that the machine gets when it knows what their agent says: by the agent's name.
     held: Vec<(String, Executed)>,
     released: Vec<Input>,
@@ -48,7 +50,7 @@ enum Running {
         then: Box<Run>,
     },
     /// What a resource agent says about itself.
-    Description(Box<ActionResource>),
+    Description(Box<ActionResource>, Option<Program>),
 }
 
 /// A fence device is asked again when it does not answer well, as Pacemaker does.
@@ -87,7 +89,7 @@ impl Agents {
             running: BTreeMap::new(),
             // Not used by an earlier node process, whose runs may still be on their way.
             next_fence: FENCE_NUMBERS | (incarnation << 12 & (FENCE_NUMBERS - 1)),
-            reloads: BTreeMap::new(),
+            descriptions: Descriptions::default(),
             held: Vec::new(),
             released: Vec::new(),
             devices: devices.split(',').filter(|name| !name.is_empty()).map(str::to_owned).collect(),
@@ -124,10 +126,10 @@ impl Agents {
         if device.is_some() && probe && !self.devices.contains(&resource.id) {
             return answered(operation.id, OpStatus::Done, agent::rc::NOT_RUNNING, String::new());
         }
-        let reload = self.reloads.get(&agent_name(resource)).filter(|_| operation.task == "reload-agent");
+        let reload = self.descriptions.of(resource).filter(|_| operation.task == "reload-agent");
         let (plan, reading) = match reload {
-            Some(task) => {
-                let operation = Operation { task: (*task).to_owned(), ..operation.clone() };
+            Some(described) => {
+                let operation = Operation { task: described.reload.clone(), ..operation.clone() };
                 agent::plan(&self.places, &operation)
             }
             None => agent::plan(&self.places, operation),
@@ -213,13 +215,15 @@ impl Agents {
     /// The call that makes a resource agent describe itself, unless it has or is about to.
     fn describe(&mut self, resource: &ActionResource) -> Option<Run> {
         let name = agent_name(resource);
-        let asked = |running: &Running| matches!(running, Running::Description(of) if agent_name(of) == name);
-        if self.reloads.contains_key(&name) || self.running.values().any(asked) {
+        let asked =
+            |running: &Running| matches!(running, Running::Description(of, _) if agent_name(of) == name);
+        if self.descriptions.of(resource).is_some() || self.running.values().any(asked) {
             return None;
         }
         let command = described::ask(&self.places, resource)?;
         self.next_fence += 1;
-        self.running.insert(self.next_fence, Running::Description(Box::new(resource.clone())));
+        let program = Program::of(&self.places, resource);
+        self.running.insert(self.next_fence, Running::Description(Box::new(resource.clone()), program));
         let label = format!("meta-data of {name}");
         Some(Run { id: self.next_fence, tag: String::new(), label, command, start_before_mono_ms: None })
     }
@@ -229,7 +233,7 @@ impl Agents {
         let name = agent_name(resource);
         let ask = self.describe(resource);
         let is_coming =
-            |running: &Running| matches!(running, Running::Description(of) if agent_name(of) == name);
+            |running: &Running| matches!(running, Running::Description(of, _) if agent_name(of) == name);
         if !self.running.values().any(is_coming) {
             return (Some(Input::Executed(executed)), ask);
         }
@@ -237,11 +241,17 @@ impl Agents {
         (None, ask)
     }
 
-    fn described(&mut self, resource: &ActionResource, result: &OperationResult) -> Input {
-        let described::Described { agent, reload } = described::read(resource, &result.finished);
+    fn described(
+        &mut self,
+        resource: ActionResource,
+        program: Option<Program>,
+        result: &OperationResult,
+    ) -> Input {
+        let described = described::read(&resource, &result.finished);
+        let agent = described.agent.clone();
         // Who did not answer is asked again the next time.
         if result.finished.end == End::Exited(0) {
-            self.reloads.insert(agent.name.clone(), reload);
+            self.descriptions.add(resource, program, described);
         }
         let (free, held) =
             std::mem::take(&mut self.held).into_iter().partition(|(name, _)| *name == agent.name);
@@ -256,11 +266,11 @@ impl Agents {
         std::mem::take(&mut self.released)
     }
 
-    /// What should be known of an agent before it is needed. Most probes find nothing, and then it is not.
+    /// What should be known of an agent before it is needed.
     pub fn ask_beforehand(&mut self, operation: &Operation) -> Option<Run> {
         let matters =
             needs_agent(&operation.task, operation.interval_ms) && operation.resource.class == "ocf";
-        if matters && operation.task != "monitor" { self.describe(&operation.resource) } else { None }
+        if matters { self.describe(&operation.resource) } else { None }
     }
 
     /// The end of a run: what the machine is told, and what is to be run next.
@@ -276,8 +286,7 @@ impl Agents {
                 }
                 if let Some(resource) = &tag.described
                     && executed.status == OpStatus::Done
-                    && executed.rc != agent::rc::NOT_RUNNING
-                    && !self.reloads.contains_key(&agent_name(resource))
+                    && self.descriptions.of(resource).is_none()
                 {
                     return self.hold(resource, executed);
                 }
@@ -290,7 +299,9 @@ impl Agents {
                 }
                 (Some(Input::Fenced { id, result: fence::read(&result.finished) }), None)
             }
-            Some(Running::Description(resource)) => (Some(self.described(&resource, result)), None),
+            Some(Running::Description(resource, program)) => {
+                (Some(self.described(*resource, program, result)), None)
+            }
             // Of an earlier life that asked for a fencing: the machine asks again if it still must.
             None => (None, None),
         }

@@ -117,7 +117,7 @@ fn the_operations_of_an_earlier_life_are_understood() {
     assert!(second.finished(FENCE_NUMBERS + 1, &result(End::Exited(0), "")).0.is_none());
     // The later life has to ask the agent itself.
     second.adopt(&[Known { id: 2, tag: probe.tag, result: None }]);
-    let (input, metadata) = second.finished(2, &result(End::Exited(0), ""));
+    let (input, metadata) = second.finished(2, &result(End::Exited(7), ""));
     assert!(input.is_none());
     second.finished(metadata.unwrap().id, &result(End::TimedOut, ""));
     assert!(matches!(second.released()[..], [Input::Executed(Executed { id: 2, .. })]));
@@ -159,21 +159,16 @@ fn a_device_is_asked_again_before_it_has_failed() {
 #[test]
 fn a_result_waits_until_its_agent_has_described_itself() {
     let mut agents = agents();
-    let probe = operation(9, "ocf", "monitor", 0);
+    let probe = operation(1, "ocf", "monitor", 0);
     run(agents.execute(&probe));
-    assert!(agents.ask_beforehand(&probe).is_none());
-    let nothing_found = agents.finished(9, &result(End::Exited(7), ""));
-    assert!(matches!(nothing_found, (Some(_), None)), "no parameters of it are compared");
-    let start = operation(1, "ocf", "start", 0);
-    run(agents.execute(&start));
-    let metadata = agents.ask_beforehand(&start).unwrap();
-    assert!(agents.ask_beforehand(&start).is_none(), "once");
-    let (input, next) = agents.finished(1, &result(End::Exited(0), ""));
+    let metadata = agents.ask_beforehand(&probe).unwrap();
+    assert!(agents.ask_beforehand(&probe).is_none(), "once");
+    let (input, next) = agents.finished(1, &result(End::Exited(7), ""));
     assert!(input.is_none() && next.is_none());
     let text = "<resource-agent><actions><action name='reload'/></actions></resource-agent>";
     let (input, _) = agents.finished(metadata.id, &result(End::Exited(0), text));
     assert!(matches!(input, Some(Input::Agent(agent)) if agent.fixed == Some(vec![])));
-    assert!(matches!(agents.released()[..], [Input::Executed(Executed { id: 1, rc: 0, .. })]));
+    assert!(matches!(agents.released()[..], [Input::Executed(Executed { id: 1, rc: 7, .. })]));
     // From now on nothing waits, and it reloads by the name that it knows.
     run(agents.execute(&operation(2, "ocf", "start", 0)));
     assert!(agents.finished(2, &result(End::Exited(0), "")).0.is_some());
