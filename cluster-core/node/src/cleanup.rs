@@ -2,6 +2,7 @@
 
 use crate::local::started;
 use crate::replica::entry::Entry;
+use crate::replica::status::{History, Part};
 use crate::requests::Origin;
 use crate::{Cib, Node, NodeId};
 use rhapsody_api::core::{CoreError, Response};
@@ -65,6 +66,24 @@ impl Node {
             self.answer(origin, Response::Error(CoreError::UnknownResource { resource }));
             return;
         }
+        // The way to give a running resource another name: who names the old one in maintenance wants it left alone.
+        let cib = &self.replica.held.cib;
+        let in_maintenance = cib.property("maintenance-mode").and_then(boolean::parse) == Some(true);
+        let lets_go = wanted.all && in_maintenance && meant.as_ref().is_some_and(|meant| !meant.configured);
+        let has_it =
+            |part: &Part| part.resources.iter().any(|(rsc, history)| takes(rsc) && history.shows_active());
+        let mut absent = parts.iter().filter(|(id, _)| only.is_none() && !here.contains(id));
+        if let Some((id, _)) = absent.find(|(_, part)| lets_go && has_it(part)) {
+            let text = format!(
+                "it runs on {}, which is not online and would stop it; try again when that is back",
+                self.name(*id)
+            );
+            return self.answer(origin, Response::Error(CoreError::Refused { text }));
+        }
+        // Its node would find it again, and until then it could not be named.
+        let stays = |rsc: &str, history: &History| {
+            in_maintenance && meant.is_none() && history.shows_active() && !is_configured(cib, rsc)
+        };
         let operation = wanted.operation.as_deref();
         let mut forget = Vec::new();
         for (id, part) in parts.iter().filter(|(id, _)| is_meant(id)) {
@@ -77,7 +96,7 @@ impl Node {
                     rest.is_some_and(|(r, op)| base(r) == base(rsc) && operation.is_none_or(|o| o == op))
                 });
                 let is_safe = here.contains(id) || history.shutdown_lock.is_some();
-                if (wanted.all || failed)
+                if (failed || (wanted.all && !stays(rsc, history)))
                     && is_safe
                     && !self.is_migrating_to(*id, rsc, |source| !is_meant(&source))
                 {
@@ -85,10 +104,6 @@ impl Node {
                 }
             }
         }
-        // The way to give a running resource another name: who names the old one in maintenance wants it left alone.
-        let in_maintenance = self.replica.held.cib.property("maintenance-mode").and_then(boolean::parse);
-        let lets_go =
-            wanted.all && in_maintenance == Some(true) && meant.as_ref().is_some_and(|m| !m.configured);
         // Fail counts may bear the name without the number of the instance.
         let one = meant.is_some_and(|meant| !meant.instances.is_empty());
         for (node, rsc) in forget {

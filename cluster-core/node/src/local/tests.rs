@@ -107,8 +107,7 @@ fn nothing_of_a_deleted_resource_is_remembered() {
 
 #[test]
 fn what_was_deleted_is_let_go_when_it_is_refreshed_by_name_in_maintenance() {
-    for (maintenance, named, is_looked_for) in [(true, true, false), (true, false, true), (false, true, true)]
-    {
+    for (maintenance, named, is_known) in [(true, true, false), (true, false, true), (false, true, true)] {
         let mut one = One::new(&format!(
             "<crm_config><cluster_property_set id='p'><nvpair id='m' name='maintenance-mode' value='{maintenance}'/>\
              </cluster_property_set></crm_config><resources/>"
@@ -117,7 +116,9 @@ fn what_was_deleted_is_let_go_when_it_is_refreshed_by_name_in_maintenance() {
         one.ends(0);
         let request = Request::Refresh { resource: named.then(|| "a".to_owned()), node: None, strict: false };
         one.give(Input::Request { id: 1, request });
-        assert_eq!(!one.executes.is_empty(), is_looked_for, "{maintenance} {named}");
+        assert_eq!(one.executes.is_empty(), maintenance, "otherwise it is looked for");
+        let is_there = !one.executes.is_empty() || one.history("a_last_0").is_some();
+        assert_eq!(is_there, is_known, "{maintenance} {named}");
     }
 }
 
