@@ -22,8 +22,8 @@ impl Basis {
         names::of_instances(&mut transition, |action| self.node(action).map(|(_, part)| part));
         hold::promotions(&mut transition);
         hold::shutdowns(&mut transition);
+        hold::stops(&mut transition, |action| self.is_under_way(action));
         if !self.flights.is_empty() {
-            hold::stops(&mut transition, |action| self.is_under_way(action));
             hold::announce_once(&mut transition, |action| self.is_under_way(action));
         }
         Box::new(Runner::new(transition))

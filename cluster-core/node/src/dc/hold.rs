@@ -5,12 +5,17 @@ use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Lets stops wait for what `is_under_way` where they are made for the sake of what has to wait for it: an
-/// address is not taken from one node a minute before the other one has its database.
+/// address is not taken from one node a minute before the other one has its database. Nor before that one is
+/// unfenced, which may fail.
 pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
     let actions = &transition.actions;
     let begun: Vec<ActionId> = actions
         .iter()
-        .filter(|a| matches!(a.task.as_str(), "start" | "promote") && is_under_way(a))
+        .filter(|a| match a.task.as_str() {
+            "start" | "promote" => is_under_way(a),
+            "stonith" => !crate::fencing::word_of(a).ends_a_life(),
+            _ => false,
+        })
         .map(|a| a.id)
         .collect();
     if begun.is_empty() {

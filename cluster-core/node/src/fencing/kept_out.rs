@@ -6,7 +6,8 @@
 //! given nothing. The unfencing goes on beside the plans.
 //!
 //! An agent may need the storage even to look. Its error there is no reason to stop the resource elsewhere, and to
-//! fence the node for a stop that cannot work: it counts as "not running", and is asked again when the node is let in.
+//! fence the node for a stop that cannot work: it counts as "not running", as does a silence of some seconds, and it is
+//! asked again when the node is let in.
 
 use super::acts::{Act, Wanted};
 use super::wire::Word;
@@ -59,13 +60,16 @@ impl Node {
         Some((id, DIGESTS.map(|(name, _)| latest(name).unwrap_or_default()).join("|")))
     }
 
+    pub(super) fn is_kept_out(&self, id: NodeId) -> bool {
+        self.replica.status.parts.get(&id).and_then(digests).is_some()
+    }
+
     /// Unfencings that plans wait for, and until when.
     fn awaited_unfencings(&self) -> impl Iterator<Item = (NodeId, String, u64)> {
         let open = self.fencing.acts.iter().filter(|act| !act.course.decided && !act.moot);
         open.filter_map(|act| {
             let (id, value) = self.to_keep_out(act)?;
-            let is_noted = self.replica.status.parts.get(&id).and_then(digests).is_some();
-            (!is_noted).then_some((id, value, act.since + PATIENCE_MS))
+            (!self.is_kept_out(id)).then_some((id, value, act.since + PATIENCE_MS))
         })
     }
 

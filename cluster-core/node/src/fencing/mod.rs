@@ -103,7 +103,9 @@ impl Node {
     pub(crate) fn fire_stonith(&mut self, action: &Action) -> bool {
         let Some(target) = action.node.clone() else { return false };
         let word = word_of(action);
-        if self.fencing.rests(&target, word, self.now.mono_ms) {
+        // A new life of a node that could not be let in is tried at once: plans wait for it.
+        let is_new = word == Word::On && self.id_of(&target).is_some_and(|id| !self.is_kept_out(id));
+        if !is_new && self.fencing.rests(&target, word, self.now.mono_ms) {
             return false;
         }
         if let Some(runner) = self.dc.as_mut().and_then(|dc| dc.runner.as_mut()) {

@@ -20,6 +20,9 @@ use rhapsody_cib::secrets;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
+/// So long a [blind](Job::blind) probe may hang: starts on all nodes wait for it.
+const BLIND_MS: u64 = 3000;
+
 #[derive(Default)]
 pub(crate) struct Local {
     pub part: Part,
@@ -138,11 +141,16 @@ impl Node {
         self.enqueue_remembered(job);
     }
 
-    pub(crate) fn new_job(&mut self, intent: Intent, purpose: Purpose, before: Option<OpRecord>) -> Job {
+    pub(crate) fn new_job(&mut self, mut intent: Intent, purpose: Purpose, before: Option<OpRecord>) -> Job {
+        let blind =
+            intent.task == "monitor" && intent.interval_ms == 0 && self.is_kept_from(&intent.resource);
+        if blind {
+            intent.timeout_ms = intent.timeout_ms.min(BLIND_MS);
+        }
         self.local.next_operation += 1;
         Job {
             id: self.local.next_operation,
-            blind: intent.task == "monitor" && intent.interval_ms == 0 && self.is_kept_from(&intent.resource),
+            blind,
             intent,
             purpose,
             before,

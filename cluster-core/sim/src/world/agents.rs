@@ -67,8 +67,11 @@ impl World {
         let unreachable = operation.resource.class == "stonith" && !self.plan.rack.reaches(m, &rsc);
         let mut rc = unreachable.then_some(1).filter(|_| matches!(task.as_str(), "start" | "monitor"));
         if operation.resource.class == "ocf" {
-            if self.machines[m].shut_out && self.plan.rack.devices.iter().any(|device| device.blinds) {
-                rc = Some(1);
+            let blinds = self.plan.rack.devices.iter().find_map(|device| device.blinds);
+            match blinds.filter(|_| self.machines[m].shut_out) {
+                Some(Fault::AgentHung) => (delay, rc) = (operation.timeout_ms, Some(-1)),
+                Some(_) => rc = Some(1),
+                None => {}
             }
             if let Some(at) = wrong {
                 let (_, fault) = self.agent_faults.remove(at);

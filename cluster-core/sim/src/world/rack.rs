@@ -2,6 +2,7 @@
 
 use super::{Event, World};
 use crate::checks::Checks;
+use crate::tally::Fault;
 use std::fmt::Write as _;
 
 /// What there is to fence with: by default one switch that every machine reaches.
@@ -32,8 +33,8 @@ pub struct Device {
     pub keeps_out: Option<usize>,
     /// After so long it says that it cannot.
     pub keeps_out_ms: u64,
-    /// Without the storage agents fail there, whatever they are asked.
-    pub blinds: bool,
+    /// Without the storage agents do this there, whatever they are asked: they fail, or hang.
+    pub blinds: Option<Fault>,
     /// It switches off, and says that it has failed.
     pub denies: bool,
     /// `pcmk_*`.

@@ -121,6 +121,21 @@ fn a_member_that_cannot_be_let_in_holds_up_nobody() {
 }
 
 #[test]
+fn a_new_life_of_one_that_could_not_be_let_in_is_tried_at_once() {
+    let mut plan = quiet(1, 3, Rack::storage(), None);
+    plan.rack.devices[0].keeps_out = Some(2);
+    plan.act(18_000, "stop", |world| _ = world.request(2, Request::Stop));
+    plan.act(19_000, "the path is mended, and it is started", |world| {
+        world.plan.rack.devices[0].keeps_out = None;
+        world.machines[2].enabled = true;
+        restart(world, 2);
+    });
+    let report = run(1, plan, true);
+    let is_soon = |(at, node): &(f64, &str)| *node == "n3" && (19.0..20.5).contains(at);
+    must(&report, seen(&report, "STORAGE on").iter().any(is_soon), "it is let in").unwrap();
+}
+
+#[test]
 fn nor_does_one_whose_agents_fail_without_the_storage_or_whose_unfencing_hangs() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::storage(), bug) };
@@ -128,12 +143,13 @@ fn nor_does_one_whose_agents_fail_without_the_storage_or_whose_unfencing_hangs()
         plan.add_resource("stays", ("priority", "0"), "n1");
         plan.act(5000, "n3 boots, and does not reach the storage", move |world| {
             let device = &mut world.plan.rack.devices[0];
-            (device.keeps_out, device.blinds, device.keeps_out_ms) = (Some(2), true, seed % 2 * 17_000);
+            (device.keeps_out, device.keeps_out_ms) = (Some(2), seed % 2 * 17_000);
+            device.blinds = Some([Fault::AgentFailed, Fault::AgentHung][seed as usize / 2 % 2]);
             world.power_off(2, "crash");
             world.after(3000, Event::Boot { m: 2 });
         });
         plan.act(10_000, "n2 dies", |world| world.power_off(1, "crash"));
-        plan.act(22_000, "the path is mended", |world| {
+        plan.act(28_000, "the path is mended", |world| {
             let all = world.plan.resources.clone();
             if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)) {
                 Checks::fail(world, format!("{down} does not run on n1"));
@@ -146,6 +162,12 @@ fn nor_does_one_whose_agents_fail_without_the_storage_or_whose_unfencing_hangs()
             |words| seen(&report, words).into_iter().filter(|(_, node)| *node == "n3").map(|(at, _)| at);
         let let_in = of_n3("STORAGE on").next_back().unwrap_or_default();
         let after = |words| of_n3(words).any(|at| at >= let_in);
+        let is_early = |(at, _): &(f64, &str)| (8.0..let_in).contains(at);
+        must(
+            &report,
+            !seen(&report, "EXEC stop r9").iter().any(is_early),
+            "r9 is not stopped for it before",
+        )?;
         must(&report, after("EXEC monitor stays") && after("EXEC start r9"), "it is probed again, and works")
     }
     hold(world, Bug::BelievesBlindProbes);
