@@ -2,7 +2,8 @@
 
 use crate::{peer, table::Table};
 use rhapsody_tests::Cluster;
-use std::time::Instant;
+use rhapsody_tests::until;
+use std::time::{Duration, SystemTime};
 
 const VIP: &str = "10.77.0.100";
 
@@ -105,16 +106,31 @@ fn figures(stack: &dyn Stack, runs: usize) -> Figures {
         stack.boot(&holder);
         // the whole cluster from cold
         stack.stop();
-        let begin = Instant::now();
-        stack.start();
-        stack.holder();
-        f.start_ms.push(begin.elapsed().as_secs_f64() * 1000.0);
+        f.start_ms.push(start_ms(stack));
         for _ in 0..5 {
             f.status_ms.extend(time_inside(lab, "n1", stack.status()));
         }
         f.memory_mib.push(memory_mib(lab, "n1", stack.daemons()));
     }
     f
+}
+
+/// Until the kernel of a node has the address. The status would tell sooner, when its start begins, and only as often
+/// as it is asked.
+fn start_ms(stack: &dyn Stack) -> f64 {
+    let lab = stack.lab();
+    let watch =
+        format!("timeout 120 ip monitor address | {{ grep -qm1 {VIP}/ && date +%s.%N >/run/vip-up; }}");
+    for node in lab.nodes() {
+        lab.ok(node, &format!("rm -f /run/vip-up; setsid -f sh -c '{watch}' >/dev/null 2>&1"));
+    }
+    let begin = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64();
+    stack.start();
+    let holder = stack.holder();
+    let up = until("the address is up", Duration::from_secs(60), || {
+        lab.on(&holder, "cat /run/vip-up").stdout.trim().parse::<f64>().map_err(|error| error.to_string())
+    });
+    (up - begin) * 1000.0
 }
 
 /// Planned moves of an address that is kept by our own agent.
