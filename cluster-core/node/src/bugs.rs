@@ -87,6 +87,8 @@ pub enum Bug {
     FencesAndLeaves,
     /// The error of a probe on a node that cannot be unfenced counts as a failure.
     BelievesBlindProbes,
+    /// `last_man_standing` gives nodes up before all members know of it.
+    CountsAnewUnheard,
     /// The change of a ticket is acknowledged when only the coordinator has it.
     AnswersForTicketsAtOnce,
     /// Tickets end with the processes that know them.

@@ -33,6 +33,9 @@ pub struct Memory {
     /// last_man_standing: whose votes still count; empty: everybody's. A number would not do: of four
     /// nodes two that were given up and two that went on are both two of three.
     pub standing: BTreeSet<NodeId>,
+    /// Whose votes alone are about to count, and may do so elsewhere already: a quorum needs most of them, too.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub next_standing: BTreeSet<NodeId>,
     /// Version of the corosync.conf that a quorate view counted by last.
     #[serde(rename = "layout")]
     pub corosync: u64,
@@ -81,6 +84,9 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
         let waits = has_new && lacks && old.quorum.waits_for_all() && !memory.waited;
         Count::of(old, memory, members).enough && !waits
     });
+    let by_next = || Memory { standing: memory.next_standing.clone(), ..memory.clone() };
+    let agreed = agreed
+        && (memory.next_standing.is_empty() || Count::of(&config.corosync, &by_next(), members).enough);
     let unseen = waits(config) && !memory.waited && count.total < count.configured;
     let waiting = unseen || (count.enough && !agreed);
     let quorate = count.enough && !waiting;
@@ -234,6 +240,10 @@ pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosyn
         // A later quorate view shares a member with each before it, so that it is known here.
         if memory.latest >= all.latest {
             all.tie_unnoted = memory.tie_unnoted && (memory.latest > all.latest || all.tie_unnoted);
+            if memory.latest > all.latest {
+                all.next_standing.clear();
+            }
+            all.next_standing.extend(&memory.next_standing);
             all.latest = memory.latest;
             all.last_quorate.clone_from(&memory.last_quorate);
             all.standing.clone_from(&memory.standing);
@@ -271,6 +281,7 @@ pub fn remember(
         next.unseen.clear();
         next.corosync = corosync;
         next.before.clear();
+        next.next_standing.clear();
         if !next.standing.is_empty() {
             next.standing.extend(members);
         }

@@ -65,6 +65,7 @@ pub(crate) struct Dc {
     removals: removal::Removals,
     pub changes: Changes,
     tickets: Vec<tickets::Unanswered>,
+    standing: Option<standing::Announced>,
     waiters: Vec<(Origin, u64)>,
     /// When to look next whether the CIB has what it must; `None`: it has.
     pub house_at: Option<u64>,
@@ -114,6 +115,7 @@ impl Node {
         dc.own.clear();
         dc.going.clear();
         dc.leave_at = None;
+        dc.standing = None;
         let members = self.view().map(|v| v.ids()).unwrap_or_default();
         for (id, part) in &self.replica.status.parts {
             if !members.contains(id) || self.membership.at_rest.contains(id) {

@@ -1,37 +1,59 @@
 //! last_man_standing: after a time without them, the votes of lost nodes count no longer, so that the
 //! cluster can lose one node after the other.
+//!
+//! It is ordered twice. After the first time a quorum needs the old count and the new one; the second, after which
+//! the new one is enough, comes when all members have the first. Otherwise one that is cut off in that moment would
+//! have quorum with those who were given up, beside the others.
 
 use crate::replica::entry::Entry;
+use crate::wire::Message;
 use crate::{Bug, Node, NodeId, quorum};
 use serde_json::json;
 use std::collections::BTreeSet;
+
+/// The first order, and who has not said yet that he has it.
+pub(super) struct Announced {
+    pub number: u64,
+    pub awaited: BTreeSet<NodeId>,
+}
 
 impl Node {
     /// When the votes are to be counted anew; `None`: there is nothing to give up.
     pub(crate) fn standing_deadline(&self) -> Option<u64> {
         let view = self.view().filter(|view| view.dc == self.me() && !self.has_bug(Bug::NeverCountsAnew))?;
-        let due = !self.membership.quorum_lost && quorum::stands(&self.config, &view.quorum);
+        let waits = self.dc.as_ref()?.standing.as_ref().is_some_and(|first| !first.awaited.is_empty());
+        let due = !waits && !self.membership.quorum_lost && quorum::stands(&self.config, &view.quorum);
         due.then(|| self.membership.installed_at + self.config.corosync.quorum.window_ms())
     }
 
     pub(super) fn tick_standing(&mut self) {
-        if self.standing_deadline().is_some_and(|at| self.now.mono_ms >= at) {
-            let nodes = self.view().map(|view| view.ids()).unwrap_or_default();
-            self.order(Entry::Standing { nodes });
-        }
+        let is_due = self.standing_deadline().is_some_and(|at| self.now.mono_ms >= at);
+        let Some((view, mut nodes)) = self.view().filter(|_| is_due).map(|view| (view.id, view.ids())) else {
+            return;
+        };
+        self.order(Entry::Standing { nodes: nodes.clone() });
+        nodes.remove(&self.me());
+        let Some(dc) = self.dc.as_mut().filter(|dc| dc.standing.is_none()) else { return };
+        let number = dc.number;
+        dc.standing = Some(Announced { number, awaited: nodes.clone() });
+        nodes.into_iter().for_each(|member| self.send(member, &Message::Have { view, number }));
     }
 
     /// Ordered in the view: all members do the same.
     pub(crate) fn count_standing(&mut self, nodes: &BTreeSet<NodeId>) {
+        let Some(view) = self.view_id() else { return };
+        self.replica.disk.beside.gave_up_in = view;
+        self.persist_newest();
+        if self.quorum.next_standing != *nodes && !self.has_bug(Bug::CountsAnewUnheard) {
+            self.quorum.next_standing.clone_from(nodes);
+            return self.remember_boot();
+        }
         self.quorum.standing.clone_from(nodes);
-        let Some(ids) = self.view().map(|view| view.ids()) else { return };
-        let verdict = quorum::judge(&self.config, &self.quorum, &ids);
+        let verdict = quorum::judge(&self.config, &self.quorum, nodes);
         let (expected, needed) = (verdict.expected, verdict.quorum);
         if let Some(view) = &mut self.membership.view {
             view.quorum = verdict;
-            self.replica.disk.beside.gave_up_in = view.id;
         }
-        self.persist_newest();
         self.remember_boot();
         let text = format!("the lost nodes do not count any longer: {expected} votes are expected");
         self.event("quorum", text, json!({"expected": expected, "needed": needed}));

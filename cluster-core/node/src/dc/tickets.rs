@@ -55,6 +55,8 @@ impl Node {
         if self.view_id() == Some(view) {
             let all = self.dc.iter_mut().flat_map(|dc| &mut dc.tickets);
             all.filter(|one| one.number <= number).for_each(|one| _ = one.awaited.remove(&from));
+            let first = self.dc.iter_mut().flat_map(|dc| &mut dc.standing);
+            first.filter(|one| one.number <= number).for_each(|one| _ = one.awaited.remove(&from));
         }
     }
 

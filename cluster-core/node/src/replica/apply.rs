@@ -148,6 +148,7 @@ impl Node {
             Entry::StopWaiting => {
                 self.quorum.waited = true;
                 self.quorum.before.clear();
+                self.quorum.next_standing.clear();
                 self.replica.disk.beside.lost = false;
                 self.replica.disk.beside.added = false;
                 self.replica.disk.beside.gave_up_in = Default::default();

@@ -217,6 +217,31 @@ fn a_change_that_a_view_has_dropped_does_not_come_back_from_a_slow_disk() {
 }
 
 #[test]
+fn who_is_cut_off_as_nodes_are_given_up_has_no_quorum_with_them() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        fn split(world: &mut World, at: usize) {
+            world.network.heal();
+            for (one, other) in (0..at).flat_map(|one| (at..5).map(move |other| (one, other))) {
+                world.network.link(one, other).cut = true;
+                world.network.link(other, one).cut = true;
+            }
+        }
+        let mut plan = Plan { bug, fencing: false, ..quiet(seed, 5) };
+        plan.quorum.wait_for_all = Some(true);
+        (plan.quorum.last_man_standing, plan.quorum.last_man_standing_window_ms) = (true, 3000);
+        plan.act(6000, "two are lost", |world| split(world, 3));
+        plan.act(9000 + 30 * seed, "the third goes over to them", |world| split(world, 2));
+        plan.act(16_000, "changes on both sides", |world| {
+            [0, 3].into_iter().for_each(|m| drop(world.change(m, |_| {})))
+        });
+        plan.act(20_000, "healed", |world| world.network.heal());
+        let report = run(seed, plan, true);
+        must(&report, report.acknowledged <= 1, "one side at most takes changes")
+    }
+    hold(world, Bug::CountsAnewUnheard);
+}
+
+#[test]
 fn who_has_caught_up_without_quorum_votes_again() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = Plan { bug, fencing: false, ..quiet(seed, 3) };
