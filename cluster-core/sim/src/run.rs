@@ -25,8 +25,9 @@ pub struct Failure {
     pub violations: Vec<String>,
 }
 
-/// After the last fault everything must have settled within this time.
-const SETTLE_MS: u64 = 120_000;
+/// After the last fault everything must have settled within this time. Not a multiple of 20 s: then somebody makes a
+/// change, and that would be told instead of the reason.
+const SETTLE_MS: u64 = 125_000;
 /// And stay so.
 const CALM_MS: u64 = 1_000;
 /// By then the checks have seen what the last fault has begun.

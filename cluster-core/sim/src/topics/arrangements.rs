@@ -155,8 +155,21 @@ pub fn succeeds(machine: &mut Machine, operation: &Operation) -> Option<i32> {
 /// An agent says after its start that it could be promoted.
 pub fn after(world: &mut World, m: usize, operation: &Operation) {
     if operation.resource.id == PROMOTABLE && operation.task == "start" {
+        say_score(world, m);
+    }
+}
+
+/// Again where no node process hears it, as real ones do with each monitor.
+fn say_score(world: &mut World, m: usize) {
+    if world.machines[m].process.is_some() {
         let (name, value) = (format!("master-{PROMOTABLE}"), Some((10 - m).to_string()));
         world.request(m, Request::SetAttribute { node: None, name, value, dampen_ms: None });
+    } else if world.machines[m].active.contains(PROMOTABLE) {
+        world.later(1000, move |world| {
+            if world.machines[m].active.contains(PROMOTABLE) {
+                say_score(world, m);
+            }
+        });
     }
 }
 

@@ -113,7 +113,12 @@ impl World {
         // Who asks a node that stands still has to wait.
         let awake = self.machines[m].paused_until.max(self.machines[m].process_paused_until);
         if self.now < awake && matches!(input, Input::Request { .. } | Input::Reload { .. }) {
-            return self.later(awake - self.now + 1, move |world| world.drive(m, input));
+            self.insisting += 1;
+            return self.later(awake - self.now + 1, move |world| {
+                world.insisting -= 1;
+                world.checks.calm_since = None;
+                world.drive(m, input);
+            });
         }
         let now = self.clock(m);
         let dies_after = self.machines[m].dies_after.filter(|_| matches!(input, Input::Executed(_)));
