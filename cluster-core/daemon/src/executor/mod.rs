@@ -6,13 +6,13 @@
 //! successor, which adopts the node process and all operations.
 
 mod follow;
+mod keeper;
 mod link;
 pub mod lock;
 pub mod protocol;
 mod remembered;
 mod supervised;
 
-use crate::node_process::EXIT_CANNOT_START;
 use crate::{log, sys};
 use anyhow::Context;
 use link::Link;
@@ -22,14 +22,12 @@ use rhapsody_host::Paths;
 use rhapsody_host::Process;
 use rhapsody_host::files;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{Signal, WaitOptions, WaitStatus};
+use rustix::process::{Signal, WaitStatus};
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::Command;
 use std::time::{Duration, Instant};
 use supervised::Supervised;
 
@@ -39,8 +37,6 @@ const OPERATIONS_MAX: usize = 1024;
 const CONNECT_PATIENCE: Duration = Duration::from_secs(3);
 /// Between SIGTERM and SIGKILL for operations that are cancelled.
 const GRACE: Duration = Duration::from_secs(5);
-/// A node process that crashes again at once is started again after so long, at most.
-const RESTART_DELAY_MAX: Duration = Duration::from_secs(2);
 
 /// How the executor is started.
 pub struct Options {
@@ -206,83 +202,6 @@ impl Executor {
         Ok(None)
     }
 
-    fn start_node(&mut self) -> anyhow::Result<()> {
-        self.restart_at = None;
-        let child = Command::new(&self.program)
-            .arg("node")
-            .args(&self.options.node_args)
-            .process_group(0)
-            .stdin(std::process::Stdio::null())
-            .spawn();
-        let process = child
-            .map_err(anyhow::Error::from)
-            .and_then(|child| Process::child(child.id()).context("the system does not show it"));
-        match process {
-            Ok((process, watch)) => {
-                self.node = Some(NodeProcess { process, watch, since: Instant::now() });
-                self.connect_by = Some(Instant::now() + CONNECT_PATIENCE);
-            }
-            Err(error) if !self.greeted_once => {
-                return Err(error.context(format!("cannot start {} node", self.program.display())));
-            }
-            Err(error) => {
-                log::error(format!("cannot start the node process: {error:#}"));
-                self.restart_later();
-            }
-        }
-        Ok(())
-    }
-
-    fn restart_later(&mut self) {
-        self.restart_at = Some(Instant::now() + self.restart_delay);
-        self.restart_delay = (self.restart_delay * 2).clamp(Duration::from_millis(50), RESTART_DELAY_MAX);
-    }
-
-    /// The end of the node process: wanted, refused, or a crash to be repaired.
-    fn watch_node(&mut self, now: Instant) -> Option<i32> {
-        let node = self.node.as_ref()?;
-        if !readable(node.watch.as_fd()) {
-            let late = self.connect_by.is_some_and(|at| now >= at)
-                || self.leaving.as_ref().is_some_and(|leaving| now >= leaving.give_up);
-            if late {
-                log::error(format!("the node process {} does not answer; it is killed", node.process.pid));
-                node.process.signal_group(Signal::KILL);
-                self.connect_by = None;
-                if let Some(leaving) = &mut self.leaving {
-                    leaving.give_up = now + GRACE;
-                }
-            }
-            return None;
-        }
-        self.reap();
-        // What it said last may still be in the socket.
-        self.hear();
-        let node = self.node.take()?;
-        self.link = None;
-        self.connect_by = None;
-        let status = self.reaped.remove(&node.process.pid);
-        if let Some(leaving) = &self.leaving {
-            let detach = leaving.detach;
-            self.clean(detach);
-            log::info(if detach { "detached: resources go on" } else { "left the cluster" });
-            return Some(0);
-        }
-        let code = status.and_then(WaitStatus::exit_status);
-        if code == Some(EXIT_CANNOT_START) && !self.greeted_once {
-            return Some(1);
-        }
-        if node.since.elapsed() > Duration::from_secs(1) {
-            self.restart_delay = Duration::ZERO;
-        }
-        log::error(format!(
-            "the node process {} ended ({}); starting another",
-            node.process.pid,
-            how(status)
-        ));
-        self.restart_later();
-        None
-    }
-
     fn accept(&mut self, stream: UnixStream) {
         let peer = rustix::net::sockopt::socket_peercred(&stream);
         let own = rustix::process::geteuid();
@@ -413,15 +332,6 @@ impl Executor {
         self.remembered.leave_only(rhapsody_node::KEPT);
     }
 
-    fn reap(&mut self) {
-        while let Ok(Some((pid, status))) = rustix::process::wait(WaitOptions::NOHANG) {
-            let pid = pid.as_raw_nonzero().get() as u32;
-            if self.node.as_ref().is_some_and(|node| node.process.pid == pid) {
-                self.reaped.insert(pid, status);
-            }
-        }
-    }
-
     fn wait(&mut self) -> anyhow::Result<()> {
         let mut waits =
             vec![PollFd::new(&self.signals, PollFlags::IN), PollFd::new(&self.listener, PollFlags::IN)];
@@ -448,14 +358,6 @@ impl Executor {
 
 fn known(operation: &Supervised) -> Known {
     Known { id: operation.id, tag: operation.tag.clone(), result: operation.result.clone() }
-}
-
-fn how(status: Option<WaitStatus>) -> String {
-    match status {
-        Some(status) if status.signaled() => format!("signal {}", status.terminating_signal().unwrap_or(0)),
-        Some(status) => format!("exit code {}", status.exit_status().unwrap_or(-1)),
-        None => "not my child".to_owned(),
-    }
 }
 
 fn readable(fd: BorrowedFd<'_>) -> bool {

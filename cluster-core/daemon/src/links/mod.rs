@@ -1,10 +1,11 @@
 //! The links between nodes: authenticated datagrams over UDP, on a thread of their own.
 //!
 //! - [`packet`]: the header; [`crypto`]: keys; [`session`]: whose packets count (pure)
-//! - [`interfaces`]: addresses of this machine; [`thread`]: sockets and heartbeat
+//! - [`interfaces`]: addresses of this machine; [`thread`]: sockets and heartbeat; [`handle`]: the node's end of it
 //! - [`search`]: how nodes that no file lists find each other; [`place`]: in which network (pure)
 
 mod crypto;
+mod handle;
 pub mod interfaces;
 pub mod packet;
 pub mod place;
@@ -13,5 +14,6 @@ mod session;
 mod thread;
 
 pub use crypto::Secret;
+pub use handle::{Addresses, Heard, Links, Setup};
 pub use session::Sessions;
-pub use thread::{Addresses, Heard, Links, Setup, check_free};
+pub use thread::check_free;

@@ -4,182 +4,27 @@
 //! finds goes to the node's loop, what the node wants to send comes from there; both queues are
 //! bounded, and what does not fit is lost like any datagram.
 
+use super::handle::{Addresses, Heard, Order, QUEUE_MAX, Setup, State};
 use super::interfaces;
 use super::packet::Kind;
-use super::session::Sessions;
 use crate::{clock, sys};
-use rhapsody_node::config::CorosyncConf;
-use rhapsody_node::{Beacon, Connectivity, Heartbeat, NodeId};
-use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};
-use serde_json::{Value, json};
+use rhapsody_node::{Connectivity, NodeId};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::{AsFd, OwnedFd};
-use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
+use std::sync::mpsc::Receiver;
 use std::sync::{Arc, Mutex};
-use std::thread::JoinHandle;
 
 /// Packets read from one socket before the others and the beat get their turn.
 const ROUND_MAX: usize = 512;
-/// What the node may have waiting to be sent.
-const QUEUE_MAX: usize = 8192;
 /// An address that is not there is looked for this often, and whenever an interface changes.
 const BIND_RETRY_MS: u64 = 500;
 /// After an error in sending, a link to a peer rests for so long at first, and at most.
 const REST_MS: (u64, u64) = (20, 200);
 const PACKET_BYTES_MAX: usize = 2048;
 const SOCKET_BUFFER_BYTES: usize = 2 << 20;
-
-/// Addresses of the nodes, by nodeid and link.
-pub type Addresses = BTreeMap<NodeId, Vec<Option<SocketAddr>>>;
-
-pub struct Setup {
-    pub id: NodeId,
-    pub addresses: Addresses,
-    pub sessions: Sessions,
-    pub heartbeat: Heartbeat,
-    pub token_ms: u64,
-}
-
-impl Setup {
-    fn own(&self) -> &[Option<SocketAddr>] {
-        self.addresses.get(&self.id).map_or(&[], Vec::as_slice)
-    }
-}
-
-/// To the node's loop.
-#[derive(Debug)]
-pub enum Heard {
-    Connectivity(Connectivity),
-    Datagram { from: NodeId, bytes: Vec<u8> },
-}
-
-enum Order {
-    Send { to: NodeId, bytes: Vec<u8> },
-    Advertise(Beacon),
-    Addresses(Addresses),
-    CorosyncConf { corosync: Box<CorosyncConf>, addresses: Addresses },
-    Stop,
-}
-
-/// The node's side.
-pub struct Links {
-    orders: SyncSender<Order>,
-    wake: Arc<OwnedFd>,
-    state: Arc<Mutex<State>>,
-    thread: Option<JoinHandle<()>>,
-}
-
-/// What others may know of the links.
-#[derive(Debug, Default, Clone)]
-pub struct State {
-    /// By peer, one for each link: is something heard on it?
-    pub up: BTreeMap<NodeId, Vec<bool>>,
-    pub incarnations: BTreeMap<NodeId, u64>,
-    pub dropped: BTreeMap<&'static str, u64>,
-    pub received: u64,
-    pub sent: u64,
-    pub send_errors: u64,
-    pub lost_in_queue: u64,
-    pub bound: Vec<bool>,
-    pub real_time: bool,
-}
-
-impl State {
-    pub fn to_json(&self, name_of: impl Fn(NodeId) -> String) -> Value {
-        let peers: BTreeMap<String, Value> = self
-            .up
-            .iter()
-            .map(|(id, up)| (name_of(*id), json!({"up": up, "incarnation": self.incarnations.get(id)})))
-            .collect();
-        let mut dropped: BTreeMap<&str, u64> =
-            super::packet::Dropped::ALL.iter().map(|reason| (reason.name(), 0)).collect();
-        dropped.extend(self.dropped.iter());
-        json!({
-            "peers": peers, "dropped": dropped, "received": self.received, "sent": self.sent,
-            "send_errors": self.send_errors, "lost_in_queue": self.lost_in_queue,
-            "bound": self.bound, "real_time": self.real_time,
-        })
-    }
-}
-
-impl Links {
-    /// Starts the thread; what it hears goes to `to_node`, which says false when it cannot take more.
-    pub fn start(
-        setup: Setup,
-        to_node: impl Fn(Heard) -> Result<(), Heard> + Send + 'static,
-    ) -> io::Result<Links> {
-        let wake = Arc::new(eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?);
-        let (orders, receiver) = sync_channel(QUEUE_MAX);
-        let state = Arc::new(Mutex::new(State::default()));
-        let links = setup.addresses.values().map(Vec::len).max().unwrap_or(0);
-        let mut sockets = (0..links).map(|_| None).collect::<Vec<_>>();
-        open_sockets(setup.own(), &mut sockets)?;
-        let runner = Runner {
-            sockets,
-            last_heard: BTreeMap::new(),
-            hears_us: BTreeMap::new(),
-            rest: BTreeMap::new(),
-            bind_at: 0,
-            changes: interfaces::watch().ok(),
-            orders: receiver,
-            wake: wake.clone(),
-            shared: state.clone(),
-            state: State::default(),
-            published: State::default(),
-            unsent: None,
-            stop: false,
-            to_node: Box::new(to_node),
-            setup,
-        };
-        let thread = std::thread::Builder::new()
-            .name("links".to_owned())
-            .stack_size(256 << 10)
-            .spawn(move || runner.run())?;
-        Ok(Links { orders, wake, state, thread: Some(thread) })
-    }
-
-    pub fn send(&self, to: NodeId, bytes: Vec<u8>) {
-        self.order(Order::Send { to, bytes });
-    }
-
-    pub fn advertise(&self, beacon: Beacon) {
-        self.order(Order::Advertise(beacon));
-    }
-
-    pub fn set_addresses(&self, addresses: Addresses) {
-        self.order(Order::Addresses(addresses));
-    }
-
-    /// Other nodes, other addresses, another token.
-    pub fn set_corosync_conf(&self, corosync: CorosyncConf, addresses: Addresses) {
-        self.order(Order::CorosyncConf { corosync: Box::new(corosync), addresses });
-    }
-
-    pub fn state(&self) -> State {
-        self.state.lock().map_or_else(|_| State::default(), |state| state.clone())
-    }
-
-    fn order(&self, order: Order) {
-        match self.orders.try_send(order) {
-            // A full queue: datagrams are lost as on any network, the rest must arrive.
-            Err(TrySendError::Full(order)) if !matches!(order, Order::Send { .. }) => {
-                let _ = self.orders.send(order);
-            }
-            _ => {}
-        }
-        let _ = rustix::io::write(&*self.wake, &1_u64.to_ne_bytes());
-    }
-
-    /// Sends what is queued, then ends.
-    pub fn stop(&mut self) {
-        self.order(Order::Stop);
-        if let Some(thread) = self.thread.take() {
-            let _ = thread.join();
-        }
-    }
-}
 
 /// Refuses where another program has one of our addresses.
 pub fn check_free(id: NodeId, addresses: &Addresses) -> io::Result<()> {
@@ -211,7 +56,9 @@ fn open_sockets(own: &[Option<SocketAddr>], sockets: &mut [Option<UdpSocket>]) -
     taken
 }
 
-struct Runner {
+type ToNode = Box<dyn Fn(Heard) -> Result<(), Heard> + Send>;
+
+pub(super) struct Runner {
     setup: Setup,
     sockets: Vec<Option<UdpSocket>>,
     last_heard: BTreeMap<(NodeId, usize), u64>,
@@ -225,15 +72,42 @@ struct Runner {
     wake: Arc<OwnedFd>,
     shared: Arc<Mutex<State>>,
     state: State,
-    published: State,
     /// A finding that the node's queue had no room for.
     unsent: Option<Connectivity>,
     stop: bool,
-    to_node: Box<dyn Fn(Heard) -> Result<(), Heard> + Send>,
+    to_node: ToNode,
 }
 
 impl Runner {
-    fn run(mut self) {
+    pub fn new(
+        setup: Setup,
+        orders: Receiver<Order>,
+        wake: Arc<OwnedFd>,
+        shared: Arc<Mutex<State>>,
+        to_node: ToNode,
+    ) -> io::Result<Runner> {
+        let links = setup.addresses.values().map(Vec::len).max().unwrap_or(0);
+        let mut sockets = (0..links).map(|_| None).collect::<Vec<_>>();
+        open_sockets(setup.own(), &mut sockets)?;
+        Ok(Runner {
+            sockets,
+            last_heard: BTreeMap::new(),
+            hears_us: BTreeMap::new(),
+            rest: BTreeMap::new(),
+            bind_at: 0,
+            changes: interfaces::watch().ok(),
+            orders,
+            wake,
+            shared,
+            state: State::default(),
+            unsent: None,
+            stop: false,
+            to_node,
+            setup,
+        })
+    }
+
+    pub fn run(mut self) {
         self.state.real_time = sys::real_time(2).is_ok();
         while !self.stop {
             let now = clock::mono_ms();
@@ -451,7 +325,6 @@ impl Runner {
         self.state.dropped = dropped.iter().map(|(reason, count)| (reason.name(), *count)).collect();
         if let Ok(mut shared) = self.shared.try_lock() {
             shared.clone_from(&self.state);
-            self.published.up.clone_from(&self.state.up);
         }
     }
 
