@@ -93,7 +93,9 @@ impl Node {
         let wait = if unreachable.is_empty() { 10 } else { self.config.corosync.token_ms / 10 };
         let spread = u64::from(self.me() % 16) * 7;
         let tries = u64::from(self.membership.attempts.min(8));
-        self.membership.next_try = self.now.mono_ms + wait + spread + tries * 5;
+        // No rival of this proposal is so far ahead: these are the numbers that its disk had set aside.
+        let is_only_low = tries == 1 && unreachable.is_empty() && promised.counter > view.counter + 1;
+        self.membership.next_try = self.now.mono_ms + if is_only_low { 0 } else { wait + spread + tries * 5 };
         if self.membership.attempts > 20 {
             // It keeps refusing although the matrix says otherwise: leave it out for a while.
             let life = self.incarnation_of(from);

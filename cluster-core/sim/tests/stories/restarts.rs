@@ -32,6 +32,34 @@ fn what_is_refreshed_while_its_node_detaches_runs_once() {
 }
 
 #[test]
+fn what_was_deleted_is_not_let_go_while_its_node_is_away() {
+    let mut plan = quiet(1, 3);
+    plan.add_resource("old", ("priority", "0"), "n3");
+    plan.act(7000, "delete in maintenance", |world| {
+        world.change(0, |cib| {
+            let set = cib.by_id("cib-bootstrap-options").unwrap();
+            rhapsody_cib::nvpair::set(cib, set, "maintenance-mode", "true");
+            ["old", "old-l"].map(|id| cib.by_id(id).unwrap()).into_iter().for_each(|e| cib.remove(e));
+        });
+    });
+    plan.act(8000, "detach", |world| _ = world.request(2, Request::Detach));
+    plan.act(8050, "refresh", |world| {
+        world.request(0, Request::Refresh { resource: Some("old".to_owned()), node: None, strict: false });
+    });
+    let report = run(1, plan, true);
+    assert_eq!(seen(&report, "it runs on n3, which is not online").len(), 1, "{}", told(&report));
+}
+
+#[test]
+fn a_node_that_has_booted_is_taken_in_at_once() {
+    let mut plan = quiet(1, 3);
+    plan.faults = vec![Planned { at: 7000, lasts: 9000, fault: Fault::MachineCrash, machine: 2, other: 0 }];
+    let report = run(1, plan, true);
+    let last = |words| seen(&report, words).last().map_or(f64::NAN, |(at, _)| *at);
+    assert!(last(": n1, n2, n3") - last("n3 begins") < 0.020, "{}", told(&report));
+}
+
+#[test]
 fn the_one_of_a_pair_that_was_stopped_is_not_fenced_by_a_new_process_of_the_other() {
     let mut plan = quiet(1, 2);
     plan.act(8000, "stop", |world| _ = world.request(1, Request::Stop));
