@@ -3,6 +3,11 @@
 //! Each part's behaviour stands with its topic (`membership`, `replica`, `local`, `dc`, ...), as
 //! `impl Node` blocks over the fields declared here.
 
+mod belief;
+mod messages;
+
+pub use belief::Belief;
+
 use crate::capacity::Capacity;
 use crate::channel::Channel;
 use crate::dc::Dc;
@@ -16,8 +21,7 @@ use crate::quorum::Memory;
 use crate::replica::Replica;
 use crate::replica::entry::Entry;
 use crate::requests::Clients;
-use crate::wire::Message;
-use crate::{Config, Exit, Input, NodeId, Now, Output, Start, format};
+use crate::{Config, Exit, Input, NodeId, Now, Output, Start};
 use rhapsody_api::core::Event;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -213,9 +217,7 @@ impl Node {
     fn run_timers(&mut self) {
         // Each round may cause work for the next; the bound keeps a call short.
         for _ in 0..1000 {
-            while let Some((number, entry)) = self.todo.pop_front() {
-                self.apply(number, entry);
-            }
+            self.apply_ordered();
             self.tick_corosync_confs();
             self.tick_membership();
             self.tick_local();
@@ -230,6 +232,12 @@ impl Node {
         self.publish_beacon();
     }
 
+    pub(crate) fn apply_ordered(&mut self) {
+        while let Some((number, entry)) = self.todo.pop_front() {
+            self.apply(number, entry);
+        }
+    }
+
     fn publish_beacon(&mut self) {
         let beacon = self.beacon_now();
         if beacon != self.beacon {
@@ -237,93 +245,6 @@ impl Node {
             self.put(Output::Advertise(beacon));
         }
     }
-
-    // ---- messages
-
-    pub(crate) fn send(&mut self, to: NodeId, message: &Message) {
-        let bytes = format::write(message);
-        self.send_bytes(to, &bytes);
-    }
-
-    pub(crate) fn send_bytes(&mut self, to: NodeId, bytes: &[u8]) {
-        self.said_in_step += 1;
-        if let Some(channel) = self.channels.get_mut(&to) {
-            #[cfg(debug_assertions)]
-            let later = (self.config.speaks.1 > format::SPEAKS.1).then(|| format::with_more(bytes));
-            #[cfg(debug_assertions)]
-            let bytes = later.as_deref().map_or(bytes, |later| {
-                // And a message that is not known yet.
-                let _ = channel.send(&format::write(&"Later"));
-                later
-            });
-            if channel.send(bytes).is_err() {
-                channel.reset();
-                self.break_view(format!("{} takes nothing any more", self.config.name_of(to)));
-            }
-        }
-    }
-
-    pub(crate) fn channel_mut(&mut self, peer: NodeId) -> Option<&mut Channel> {
-        self.channels.get_mut(&peer)
-    }
-
-    fn take_datagram(&mut self, from: NodeId, bytes: &[u8]) {
-        let now = self.now.mono_ms;
-        let messages = self.channels.get_mut(&from).map(|c| c.receive(now, bytes)).unwrap_or_default();
-        for bytes in messages {
-            match Message::read(&bytes) {
-                Some(message) if self.started => self.take_message(from, message),
-                Some(_) => {}
-                None => self.counters.unreadable += 1,
-            }
-        }
-    }
-
-    fn take_message(&mut self, from: NodeId, message: Message) {
-        match message {
-            Message::Propose(proposal) => self.take_propose(from, *proposal),
-            Message::CorosyncConf(corosync) => self.take_corosync_conf_of(from, &corosync),
-            Message::Refuse { view, promised, unreachable } => {
-                self.take_refuse(from, view, promised, &unreachable)
-            }
-            Message::Flush { view, state } => self.take_flush(from, view, *state),
-            Message::Install(install) => self.take_install(from, *install),
-            Message::Ordered { view, number, entry } => self.take_ordered(from, view, number, entry),
-            Message::Submit { view, submission } => self.take_submission(from, view, submission),
-            Message::Stored { view, stamp, ok } => self.take_stored(from, view, &stamp, ok),
-            Message::Answer { request, response } => self.take_answer(request, &response),
-            Message::Transition { number, actions, ended } => {
-                self.transition_event(from, number, actions, ended)
-            }
-            Message::NotTaken { view, request } => self.take_back_request(view, request),
-            Message::Have { view, number } => self.take_have(from, view, number),
-            Message::Has { view, number } => self.take_has(from, view, number),
-            Message::Capacity(capacity) => self.take_capacity(from, capacity),
-            Message::Leave => self.take_leave(from),
-            Message::WillWait { view, incarnation } => self.take_will_wait(from, view, incarnation),
-            Message::YouWereFenced { incarnation } => self.take_you_were_fenced(from, incarnation),
-            Message::FenceCall(call) => self.take_fence_call(from, *call),
-            Message::FenceEnd { id, end } => self.take_fence_end(from, id, end),
-        }
-        // What is ordered takes effect before the next message of the same datagram.
-        while let Some((number, entry)) = self.todo.pop_front() {
-            self.apply(number, entry);
-        }
-    }
-
-    fn flush_channels(&mut self) {
-        if self.exited {
-            return;
-        }
-        let now = self.now.mono_ms;
-        for (to, channel) in &mut self.channels {
-            for bytes in channel.poll(now) {
-                self.outputs.push_back(Output::Datagram { to: *to, bytes });
-            }
-        }
-    }
-
-    // ---- outputs
 
     /// The step in which a node exits runs to its end, but nothing comes of that.
     pub(crate) fn put(&mut self, output: Output) {
@@ -376,68 +297,5 @@ impl Node {
 
     pub(crate) fn channel_counters(&self) -> BTreeMap<String, crate::channel::Counters> {
         self.channels.iter().map(|(id, c)| (self.config.name_of(*id), c.counters)).collect()
-    }
-}
-
-/// What a node believes, for checkers outside of it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Belief {
-    /// The view in force: number, proposer, members, coordinator. `None`: none is.
-    pub view: Option<crate::membership::view::View>,
-    pub quorate: bool,
-    /// (admin_epoch, epoch) and digest of the configuration that counts.
-    pub config: (u64, u64),
-    pub digest: String,
-    /// It coordinates and has nothing left to do.
-    pub idle: bool,
-    /// Version of the corosync.conf that it counts by.
-    pub corosync: u64,
-}
-
-impl Node {
-    pub fn belief(&self) -> Belief {
-        let stamp = &self.replica.held.stamp;
-        Belief {
-            view: self.view().cloned(),
-            quorate: self.quorate(),
-            config: stamp.version(),
-            digest: stamp.digest.clone(),
-            idle: self.dc_is_idle(),
-            corosync: self.config.corosync.version,
-        }
-    }
-
-    /// The view in force, without the rest of the [`belief`](Self::belief).
-    pub fn view_id(&self) -> Option<crate::membership::view::ViewId> {
-        self.view().map(|v| v.id)
-    }
-
-    pub fn is_quorate(&self) -> bool {
-        self.quorate()
-    }
-
-    /// The whole CIB as tools see it.
-    pub fn cib(&self) -> crate::Cib {
-        self.picture().write()
-    }
-
-    /// Whether the history of any node tells of this resource.
-    pub fn has_history_of(&self, resource: &str) -> bool {
-        self.replica.status.parts.values().any(|part| part.resources.contains_key(resource))
-    }
-
-    /// What this node knows of itself, whether others have heard of it or not.
-    pub fn own_attribute(&self, name: &str) -> Option<&str> {
-        self.local.part.attributes.get(name).map(String::as_str)
-    }
-
-    /// The corosync.conf that is in force here.
-    pub fn corosync(&self) -> &crate::config::CorosyncConf {
-        &self.config.corosync
-    }
-
-    /// The configuration that counts here.
-    pub fn configuration(&self) -> &crate::Cib {
-        &self.replica.held.cib
     }
 }
