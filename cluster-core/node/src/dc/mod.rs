@@ -15,6 +15,7 @@ pub mod housekeeping;
 mod names;
 pub mod outcome;
 pub mod plan;
+mod receipts;
 mod related;
 pub mod removal;
 mod requests;
@@ -65,7 +66,10 @@ pub(crate) struct Dc {
     removals: removal::Removals,
     pub changes: Changes,
     tickets: Vec<tickets::Unanswered>,
-    standing: Option<standing::Announced>,
+    /// The number of the first of the two orders of [`standing`].
+    standing: Option<u64>,
+    /// The last entry that each member has said it has: see [`receipts`].
+    receipts: BTreeMap<NodeId, u64>,
     waiters: Vec<(Origin, u64)>,
     /// When to look next whether the CIB has what it must; `None`: it has.
     pub house_at: Option<u64>,
@@ -116,6 +120,7 @@ impl Node {
         dc.going.clear();
         dc.leave_at = None;
         dc.standing = None;
+        dc.receipts.clear();
         let members = self.view().map(|v| v.ids()).unwrap_or_default();
         for (id, part) in &self.replica.status.parts {
             if !members.contains(id) || self.membership.at_rest.contains(id) {

@@ -6,37 +6,27 @@
 //! have quorum with those who were given up, beside the others.
 
 use crate::replica::entry::Entry;
-use crate::wire::Message;
 use crate::{Bug, Node, NodeId, quorum};
 use serde_json::json;
 use std::collections::BTreeSet;
-
-/// The first order, and who has not said yet that he has it.
-pub(super) struct Announced {
-    pub number: u64,
-    pub awaited: BTreeSet<NodeId>,
-}
 
 impl Node {
     /// When the votes are to be counted anew; `None`: there is nothing to give up.
     pub(crate) fn standing_deadline(&self) -> Option<u64> {
         let view = self.view().filter(|view| view.dc == self.me() && !self.has_bug(Bug::NeverCountsAnew))?;
-        let waits = self.dc.as_ref()?.standing.as_ref().is_some_and(|first| !first.awaited.is_empty());
+        let waits = self.dc.as_ref()?.standing.is_some_and(|first| !self.all_have(first));
         let due = !waits && !self.membership.quorum_lost && quorum::stands(&self.config, &view.quorum);
         due.then(|| self.membership.installed_at + self.config.corosync.quorum.window_ms())
     }
 
     pub(super) fn tick_standing(&mut self) {
         let is_due = self.standing_deadline().is_some_and(|at| self.now.mono_ms >= at);
-        let Some((view, mut nodes)) = self.view().filter(|_| is_due).map(|view| (view.id, view.ids())) else {
-            return;
-        };
-        self.order(Entry::Standing { nodes: nodes.clone() });
-        nodes.remove(&self.me());
-        let Some(dc) = self.dc.as_mut().filter(|dc| dc.standing.is_none()) else { return };
-        let number = dc.number;
-        dc.standing = Some(Announced { number, awaited: nodes.clone() });
-        nodes.into_iter().for_each(|member| self.send(member, &Message::Have { view, number }));
+        let Some(nodes) = self.view().filter(|_| is_due).map(|view| view.ids()) else { return };
+        self.order(Entry::Standing { nodes });
+        if self.dc.as_ref().is_some_and(|dc| dc.standing.is_none()) {
+            let first = self.ask_for_receipts();
+            self.dc.iter_mut().for_each(|dc| dc.standing = Some(first));
+        }
     }
 
     /// Ordered in the view: all members do the same.
