@@ -83,6 +83,8 @@ pub enum Bug {
     DropsCrossedRequests,
     /// A change that is lost with a view is left to the client to make again.
     GivesUpOnLostChanges,
+    /// The client is left to look whether a change is there that a new coordinator has taken over.
+    DoubtsAdoptedChanges,
     /// One of a pair that is being stopped fences the other, and goes.
     FencesAndLeaves,
     /// The error of a probe on a node that cannot be unfenced counts as a failure.

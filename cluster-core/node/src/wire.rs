@@ -151,5 +151,8 @@ pub enum Submission {
     Request {
         request: u64,
         json: String,
+        /// A change that is asked for again: what an earlier coordinator has prepared of it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        made: Option<Stamp>,
     },
 }

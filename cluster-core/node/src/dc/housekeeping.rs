@@ -35,6 +35,7 @@ impl Node {
             base: None,
             force: false,
             user: Some("hacluster".to_owned()),
+            made: None,
         });
     }
 

@@ -228,10 +228,12 @@ impl Node {
         }
         match submission {
             Submission::Entry(entry) => self.take_entry(entry),
-            Submission::Request { request, json } => match rhapsody_api::core::Request::from_json(&json) {
-                Ok(asked) => self.dc_request(Origin { node: from, request }, asked),
-                Err(_) => self.counters.unreadable += 1,
-            },
+            Submission::Request { request, json, made } => {
+                match rhapsody_api::core::Request::from_json(&json) {
+                    Ok(asked) => self.dc_request(Origin { node: from, request }, asked, made),
+                    Err(_) => self.counters.unreadable += 1,
+                }
+            }
         }
     }
 

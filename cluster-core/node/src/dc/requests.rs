@@ -4,6 +4,7 @@ use super::changes;
 use crate::cleanup::Cleanup;
 use crate::fencing::acts::Wanted;
 use crate::fencing::wire::Word;
+use crate::replica::config::Stamp;
 use crate::replica::entry::Entry;
 use crate::replica::status::Part;
 use crate::requests::Origin;
@@ -12,11 +13,11 @@ use rhapsody_api::core::{CoreError, FenceAction, Request, Response};
 use serde_json::json;
 
 impl Node {
-    pub(crate) fn dc_request(&mut self, origin: Origin, request: Request) {
+    pub(crate) fn dc_request(&mut self, origin: Origin, request: Request, made: Option<Stamp>) {
         match request {
             Request::Apply { patch, base, force, user, .. } => {
                 let base = Some(base);
-                self.want_change(changes::Wanted { origin: Some(origin), patch, base, force, user });
+                self.want_change(changes::Wanted { origin: Some(origin), patch, base, force, user, made });
             }
             Request::Cleanup { resource, node, operation, interval_ms, strict } => {
                 let operation = operation.map(|op| format!("{op}_{}", interval_ms.unwrap_or(0)));

@@ -128,7 +128,10 @@ impl Node {
                     (part.expected, part.away) = (false, false);
                 }
             }
-            Entry::Prepare { stamp, change } => self.prepare(stamp, change),
+            Entry::Prepare { stamp, change, origin } => {
+                self.clients_see_prepared(*origin, stamp);
+                self.prepare(stamp, change);
+            }
             Entry::Commit { stamp } => {
                 self.commit(stamp);
                 self.fencing_configured();

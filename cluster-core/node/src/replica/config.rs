@@ -78,6 +78,11 @@ impl Lineage {
         self.0.iter().any(|one| *one == wanted || (one.shares_view(&wanted) && one.version > wanted.version))
     }
 
+    /// Whether a view has ended with it. Of an earlier one in a view nothing tells that it was not withdrawn.
+    pub fn has_gone_on_from(&self, stamp: &Stamp) -> bool {
+        self.0.contains(&Ancestor::of(stamp))
+    }
+
     /// Whether the holder of `other` only lags behind. A version older than anything remembered, or
     /// the empty one of a new node, does.
     pub fn descends_from(&self, other: &Stamp) -> bool {

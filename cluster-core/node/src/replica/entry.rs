@@ -4,6 +4,7 @@ use super::config::Stamp;
 use super::fencings;
 use super::status::OpRecord;
 use crate::config::CorosyncConf;
+use crate::requests::Origin;
 use crate::{Incarnation, NodeId};
 use rhapsody_api::core::FenceEvent;
 use rhapsody_transition::ActionResource;
@@ -67,6 +68,9 @@ pub enum Entry {
     Prepare {
         stamp: Stamp,
         change: Change,
+        /// Who has asked for it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        origin: Option<Origin>,
     },
     /// It counts from here on.
     Commit {

@@ -1,6 +1,7 @@
 //! The way of a request to the coordinator and of its answer back, while views come and go.
 
 use crate::membership::view::ViewId;
+use crate::replica::config::Stamp;
 use crate::wire::{Message, Submission};
 use crate::{Bug, Incarnation, Node, NodeId, Output};
 use rhapsody_api::core::{CoreError, FenceAction, Request, Response};
@@ -9,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// Who waits for an answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Origin {
+pub struct Origin {
     pub node: NodeId,
     pub request: u64,
 }
@@ -34,6 +35,8 @@ struct Pending {
     sent_in: ViewId,
     /// A change is tried for the second time. The first may count yet: this is told, unless the second does.
     doubt: Option<CoreError>,
+    /// What a coordinator has prepared of it, as far as this node has seen.
+    made: Option<Stamp>,
 }
 
 impl Clients {
@@ -59,7 +62,8 @@ impl Node {
             _ => 0,
         };
         let deadline = self.now.mono_ms + PATIENCE_MS + longer;
-        let pending = Pending { request, deadline, sent_to: None, sent_in: ViewId::default(), doubt: None };
+        let sent_in = ViewId::default();
+        let pending = Pending { request, deadline, sent_to: None, sent_in, doubt: None, made: None };
         self.clients.pending.insert(id, pending);
         self.hand_over(id);
     }
@@ -73,12 +77,20 @@ impl Node {
         let Some(pending) = self.clients.pending.get_mut(&id) else { return };
         pending.sent_to = Some((dc, life.unwrap_or_default()));
         pending.sent_in = view;
-        let request = pending.request.clone();
+        let (request, made) = (pending.request.clone(), pending.made.clone());
         if dc == me {
-            self.dc_request(Origin { node: me, request: id }, request);
+            self.dc_request(Origin { node: me, request: id }, request, made);
         } else {
-            let json = request.to_json();
-            self.send(dc, &Message::Submit { view, submission: Submission::Request { request: id, json } });
+            let submission = Submission::Request { request: id, json: request.to_json(), made };
+            self.send(dc, &Message::Submit { view, submission });
+        }
+    }
+
+    pub(crate) fn clients_see_prepared(&mut self, origin: Option<Origin>, stamp: &Stamp) {
+        let mine =
+            origin.filter(|origin| origin.node == self.me() && !self.has_bug(Bug::DoubtsAdoptedChanges));
+        if let Some(pending) = mine.and_then(|origin| self.clients.pending.get_mut(&origin.request)) {
+            pending.made = Some(stamp.clone());
         }
     }
 
@@ -96,7 +108,8 @@ impl Node {
     pub(crate) fn clients_view_began(&mut self) {
         let Some(view) = self.view() else { return };
         let dc = (view.dc, view.members.get(&view.dc).copied().unwrap_or_default());
-        let until = self.now.mono_ms + FENCING_TOLD_MS;
+        let (me, until) = (self.me(), self.now.mono_ms + FENCING_TOLD_MS);
+        let sees_all = !self.has_bug(Bug::DoubtsAdoptedChanges);
         let lost: Vec<u64> =
             self.clients.pending.iter().filter(|(_, p)| p.sent_to != Some(dc)).map(|(id, _)| *id).collect();
         let mut ids = Vec::new();
@@ -107,8 +120,11 @@ impl Node {
                 pending.deadline = pending.deadline.min(until);
                 continue;
             }
+            // What a coordinator has not prepared, nobody has.
+            let only_waited =
+                sees_all && pending.made.is_none() && pending.sent_to.is_some_and(|(to, _)| to == me);
             let repeatable = match &pending.request {
-                Request::Apply { patch, .. } => patch.is_empty(),
+                Request::Apply { patch, .. } => patch.is_empty() || only_waited,
                 Request::Fence { .. } | Request::ConfirmFenced { .. } => false,
                 _ => true,
             };
@@ -179,12 +195,14 @@ impl Node {
     }
 
     /// A change that was lost with a view is made again, once. It names the version that it is made from, and so
-    /// cannot count twice.
+    /// cannot count twice. One that the next view may have taken over is for its coordinator to confirm.
     fn conclude(&mut self, id: u64, response: Response) {
         let (held, gives_up) = (self.replica.held.stamp.version(), self.has_bug(Bug::GivesUpOnLostChanges));
         let Some(pending) = self.clients.pending.get_mut(&id) else { return };
+        let is_adopted =
+            pending.made.is_some() && matches!(response, Response::Error(CoreError::Uncertain { .. }));
         let is_open = matches!(&pending.request,
-            Request::Apply { base, force: false, .. } if (base.admin_epoch, base.epoch) == held);
+            Request::Apply { base, force: false, .. } if is_adopted || (base.admin_epoch, base.epoch) == held);
         match response {
             Response::Error(error @ (CoreError::NotReady { .. } | CoreError::Uncertain { .. }))
                 if is_open && pending.doubt.is_none() && !gives_up =>

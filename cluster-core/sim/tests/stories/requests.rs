@@ -32,6 +32,30 @@ fn a_change_while_a_node_is_stopped_is_made() {
     hold(world, Bug::GivesUpOnLostChanges);
 }
 
+#[test]
+fn a_change_that_a_new_coordinator_has_taken_over_is_acknowledged() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.act(8000, "change", |world| _ = world.change(1, |_| {}));
+        plan.act(8000 + seed, "cut off", |world| world.isolate(0));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
+    }
+    hold(world, Bug::DoubtsAdoptedChanges);
+}
+
+#[test]
+fn a_change_while_a_pair_is_split_for_a_moment_is_acknowledged() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::one(|device| device.broken = true), bug);
+        cut_off(&mut plan, 8000, 1500);
+        plan.act(7980 + 30 * seed, "change", move |world| _ = world.change(seed as usize % 2, |_| {}));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
+    }
+    hold(world, Bug::DoubtsAdoptedChanges);
+}
+
 fn grant(world: &mut World, granted: bool) {
     let values = Some([("granted".to_owned(), Some(granted.to_string()))].into());
     world.request(0, Request::SetTicket { ticket: "T".to_owned(), values });
