@@ -14,7 +14,6 @@ const DETACH_ROOM_BYTES: u64 = 1 << 20;
 /// The orderly leave that a signal asked for; no client has this number.
 const LEAVE: u64 = 0;
 
-#[derive(Default)]
 pub struct Requests {
     last: u64,
     open: BTreeMap<u64, Open>,
@@ -30,6 +29,11 @@ struct Open {
 }
 
 impl Requests {
+    /// Numbers go on above those of earlier lives, for which the coordinator may still have answers.
+    pub fn of_life(incarnation: u64) -> Requests {
+        Requests { last: incarnation << 20, open: BTreeMap::new(), leaving: false }
+    }
+
     /// A number of the machine for a client's request.
     pub fn open(&mut self, client: ClientId, id: u64) -> u64 {
         self.last += 1;

@@ -106,7 +106,7 @@ impl Shell {
             alerts,
             workers,
             clients,
-            requests: Requests::default(),
+            requests: Requests::of_life(incarnation),
             snapshots,
             recent,
             at_once: VecDeque::new(),
