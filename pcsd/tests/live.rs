@@ -76,6 +76,15 @@ async fn the_cib_is_read_and_pushed() {
 }
 
 #[tokio::test]
+async fn a_change_with_which_the_core_ends_may_have_been_made() {
+    let (pcsd, core, token) = with_core("dies").await;
+    core.state.lock().unwrap().dies = true;
+    let section = json!({"cib": "<tags/>", "scope": "tags"});
+    let answer = pcsd.run_command(&token, "rhapsody.cluster.cib_push", section).await;
+    assert_eq!(codes(&answer), ["CLUSTER_OUTCOME_UNKNOWN"], "{answer}");
+}
+
+#[tokio::test]
 async fn a_lost_race_is_run_again_and_a_refusal_is_told() {
     let (pcsd, core, token) = with_core("race").await;
     let push = |params: serde_json::Value| pcsd.run_command(&token, "rhapsody.cluster.cib_push", params);

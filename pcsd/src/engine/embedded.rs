@@ -204,6 +204,15 @@ impl Engine for Embedded {
                 Ok(Response::Done) | Err(EngineError::Core(CoreError::Invalid { .. })) if is_empty => {
                     Ok(base)
                 }
+                // The others may have it, or get it yet.
+                Err(
+                    error @ (EngineError::Lost(_)
+                    | EngineError::Timeout(_)
+                    | EngineError::Core(CoreError::Timeout)),
+                ) if !is_empty => {
+                    let text = format!("{error}; look whether it is done");
+                    Err(EngineError::Core(CoreError::Uncertain { text }))
+                }
                 other => Err(unexpected(&other?)),
             }
         })

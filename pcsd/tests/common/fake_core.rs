@@ -33,6 +33,8 @@ pub struct State {
     pub stale: usize,
     pub no_quorum: bool,
     pub busy: bool,
+    /// It ends with a change before it has answered.
+    pub dies: bool,
     /// What is said to whoever wants a new corosync.conf in force.
     pub reload_fails: Option<CoreError>,
     pub asked: Vec<Request>,
@@ -53,6 +55,7 @@ impl FakeCore {
             stale: 0,
             no_quorum: false,
             busy: false,
+            dies: false,
             reload_fails: None,
             asked: Vec::new(),
         }));
@@ -92,6 +95,9 @@ fn serve(mut stream: UnixStream, state: &Mutex<State>) {
         return;
     }
     while let Ok(frame) = receive::<RequestFrame>(&mut stream) {
+        if matches!(frame.request, Request::Apply { .. }) && state.lock().unwrap().dies {
+            return;
+        }
         for response in answers(&frame.request, &mut state.lock().unwrap()) {
             if send(&mut stream, &ResponseFrame { id: frame.id, response }).is_err() {
                 return;
