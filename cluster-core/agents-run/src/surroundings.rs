@@ -67,7 +67,10 @@ impl Surroundings {
         set("HA_use_logd", "off");
         set("HA_SBIN_DIR", &path(&self.tools));
         set("HA_RSCTMP", &path(&self.temporary));
-        set("HA_LOGFILE", &path(&self.log_file));
+        // With another file for debugging, even /dev/null, an agent runs `date` twice for each line that it logs.
+        for name in ["HA_LOGFILE", "HA_DEBUGLOG"] {
+            set(name, &path(&self.log_file));
+        }
         if self.syslog {
             for name in ["HA_LOGFACILITY", "HA_logfacility"] {
                 set(name, "daemon");

@@ -8,6 +8,7 @@ use crate::duration::Duration;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::{Offset, TimeZone};
 use jiff::{Span, Timestamp};
+use std::sync::LazyLock;
 
 /// The calendar at a time, as a clock with this offset shows it.
 pub fn civil(seconds: i64, utc_offset_s: i32) -> Option<DateTime> {
@@ -36,15 +37,25 @@ pub fn format_ctime(seconds: i64, utc_offset_s: i32) -> String {
     }
 }
 
+/// The zone of this machine, read once as the C library does it.
+pub fn zone() -> TimeZone {
+    // `TimeZone::system` lists all zones that there are first, which takes a quarter of the time of a `status`.
+    static ZONE: LazyLock<TimeZone> = LazyLock::new(|| {
+        let file = std::fs::read("/etc/localtime").ok().filter(|_| std::env::var_os("TZ").is_none());
+        file.and_then(|bytes| TimeZone::tzif("local", &bytes).ok()).unwrap_or_else(TimeZone::system)
+    });
+    ZONE.clone()
+}
+
 /// How far the clock of this machine is ahead of UTC at a time.
 pub fn local_offset_s(seconds: i64) -> i32 {
-    Timestamp::from_second(seconds).map_or(0, |at| TimeZone::system().to_offset(at).seconds())
+    Timestamp::from_second(seconds).map_or(0, |at| zone().to_offset(at).seconds())
 }
 
 /// `2026-11-20 09:30:00` in the zone of this machine.
 pub fn format_local(seconds: i64) -> String {
     match Timestamp::from_second(seconds) {
-        Ok(t) => t.to_zoned(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S").to_string(),
+        Ok(t) => t.to_zoned(zone()).strftime("%Y-%m-%d %H:%M:%S").to_string(),
         Err(_) => seconds.to_string(),
     }
 }
@@ -59,7 +70,7 @@ pub fn parse_local(text: &str) -> Option<i64> {
     let (hour, minute) = (time.next()?.parse().ok()?, time.next()?.parse().ok()?);
     let second = time.next().map_or(Ok(0), str::parse).ok()?;
     let civil = DateTime::new(year, month, day, hour, minute, second, 0).ok()?;
-    Some(civil.to_zoned(TimeZone::system()).ok()?.timestamp().as_second())
+    Some(civil.to_zoned(zone()).ok()?.timestamp().as_second())
 }
 
 /// Moves a time on the calendar: by years, then months (the last day of a month stays in the month), days

@@ -1,6 +1,6 @@
 //! Words for numbers: exit codes, execution states, times, intervals. They are those of Pacemaker 3.0.
 
-use jiff::{Timestamp, tz::TimeZone};
+use jiff::Timestamp;
 
 /// Exit codes of agents and of Pacemaker's programs, which are one list: code, name, meaning.
 pub const EXITS: &[(i32, &str, &str)] = &[
@@ -79,7 +79,7 @@ pub fn execution(status: i32) -> &'static str {
 /// `Fri Nov 20 21:33:31 2026` in the local zone.
 pub fn date(epoch: i64) -> String {
     match Timestamp::from_second(epoch) {
-        Ok(at) => at.to_zoned(TimeZone::system()).strftime("%a %b %e %H:%M:%S %Y").to_string(),
+        Ok(at) => at.to_zoned(rhapsody_cib::time::zone()).strftime("%a %b %e %H:%M:%S %Y").to_string(),
         Err(_) => epoch.to_string(),
     }
 }
@@ -88,7 +88,7 @@ pub fn date(epoch: i64) -> String {
 pub fn iso_date(epoch: i64) -> String {
     match Timestamp::from_second(epoch) {
         Ok(at) => {
-            let zoned = at.to_zoned(TimeZone::system());
+            let zoned = at.to_zoned(rhapsody_cib::time::zone());
             if zoned.offset().seconds() == 0 {
                 zoned.strftime("%Y-%m-%d %H:%M:%SZ").to_string()
             } else {

@@ -8,7 +8,7 @@ mod failover;
 mod operation;
 
 use failover::Failover;
-use jiff::{Timestamp, tz::TimeZone};
+use jiff::Timestamp;
 use rhapsody_api::core::Event;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -43,7 +43,7 @@ impl Line {
     /// As a line of a log: `Dec 17 12:20:53 n1 info: Resource web started on n3. (rc=0, 0.118 s)`
     pub fn logged(&self, wall_ms: u64, node: &str) -> String {
         let time = i64::try_from(wall_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-        let time = time.unwrap_or_default().to_zoned(TimeZone::system());
+        let time = time.unwrap_or_default().to_zoned(rhapsody_cib::time::zone());
         format!("{} {node} {}: {}", time.strftime("%b %e %H:%M:%S"), self.priority.as_str(), self.text)
     }
 }

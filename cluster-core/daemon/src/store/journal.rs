@@ -20,8 +20,8 @@ const OLDER: u32 = 3;
 const RECENT: usize = 1024;
 /// A listener gets no more events with one look.
 const AT_ONCE: usize = 256;
-/// Read from the end of the file to find the last number.
-const TAIL_BYTES: u64 = 256 << 10;
+/// Read from the end of the file to find the last number: mostly the first is enough.
+const TAIL_BYTES: [u64; 2] = [4 << 10, 256 << 10];
 
 /// Numbers events and keeps the last of them. The node's loop only adds; who listens takes what he
 /// has not had yet, on a thread of his own and at his own pace.
@@ -97,11 +97,15 @@ impl Recent {
 }
 
 fn last_number(path: &Path) -> Option<u64> {
+    TAIL_BYTES.into_iter().find_map(|tail| last_number_within(path, tail))
+}
+
+fn last_number_within(path: &Path, tail: u64) -> Option<u64> {
     let mut file = File::open(path).ok()?;
     let length = file.metadata().ok()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES))).ok()?;
+    file.seek(SeekFrom::Start(length.saturating_sub(tail))).ok()?;
     let mut bytes = Vec::new();
-    file.take(TAIL_BYTES).read_to_end(&mut bytes).ok()?;
+    file.take(tail).read_to_end(&mut bytes).ok()?;
     // The last line may be half written, the first of the tail half read.
     let lines = bytes.rsplit(|byte| *byte == b'\n');
     lines.filter_map(|line| serde_json::from_slice::<Event>(line).ok()).map(|event| event.number).next()
