@@ -191,14 +191,7 @@ fn an_acknowledged_change_survives_a_power_cut() {
         cluster.crash(node);
     }
     // The newest file of one of them was torn.
-    let store = cluster.root(2).join("var/lib/rhapsody/cib");
-    let newest = std::fs::read_dir(&store).unwrap().flatten().map(|entry| entry.path());
-    let number = |path: &std::path::PathBuf| -> u64 {
-        path.file_stem().unwrap().to_str().unwrap().parse().unwrap_or(0)
-    };
-    let newest = newest.max_by_key(number).unwrap();
-    let text = std::fs::read_to_string(&newest).unwrap();
-    std::fs::write(&newest, &text[..text.len() / 2]).unwrap();
+    tear_newest(&cluster, 2);
     all(&mut cluster);
     for node in 1..=3 {
         until(|| {
@@ -210,6 +203,28 @@ fn an_acknowledged_change_survives_a_power_cut() {
     }
     let journal = std::fs::read_to_string(cluster.root(2).join("var/log/rhapsody/journal.jsonl")).unwrap();
     assert!(journal.contains("config_damaged") && journal.contains("bad-"), "{journal}");
+    assert!(!cluster.cib(2).to_xml().contains("#missed-configuration"));
+
+    // Of all of them.
+    cluster.set_property(3, "cluster-delay", "62s").unwrap();
+    let noted = |node| std::fs::read_to_string(cluster.root(node).join("var/lib/rhapsody/cib/newest"));
+    let epoch = format!(" {}\n", cluster.cib(3).version().epoch);
+    until(|| (1..=3).all(|node| noted(node).is_ok_and(|note| note.ends_with(&epoch))).then_some(()));
+    (1..=3).for_each(|node| cluster.crash(node));
+    (1..=3).for_each(|node| tear_newest(&cluster, node));
+    all(&mut cluster);
+    until(|| cluster.cib(1).to_xml().contains("#missed-configuration").then_some(()));
+}
+
+fn tear_newest(cluster: &Cluster, node: usize) {
+    let store = cluster.root(node).join("var/lib/rhapsody/cib");
+    let newest = std::fs::read_dir(&store).unwrap().flatten().map(|entry| entry.path());
+    let number = |path: &std::path::PathBuf| -> u64 {
+        path.file_stem().unwrap().to_str().unwrap().parse().unwrap_or(0)
+    };
+    let newest = newest.max_by_key(number).unwrap();
+    let text = std::fs::read_to_string(&newest).unwrap();
+    std::fs::write(&newest, &text[..text.len() / 2]).unwrap();
 }
 
 /// A full disk below /var/lib/rhapsody: the change is refused, membership does not notice, and the

@@ -140,6 +140,8 @@ struct Shell {
     /// Results that are there before anything was run.
     at_once: VecDeque<Input>,
     operations_reserved: u64,
+    /// The version that this disk has lost, until it is known whether the others have it.
+    missed: Option<(u64, u64)>,
     happened: Receiver<Happened>,
 }
 

@@ -52,7 +52,10 @@ impl Shell {
                 self.executor.remember(key, value.map(|bytes| BASE64_STANDARD.encode(bytes)));
             }
             Output::Reply { id, response } => self.reply(id, response),
-            Output::Event(event) => self.publish(event),
+            Output::Event(event) => {
+                self.publish(event);
+                self.look_for_the_missed();
+            }
             Output::CorosyncConf(corosync) => self.take_corosync_conf(&corosync),
             Output::Exit(exit) => return self.exit(exit),
         }
@@ -111,6 +114,17 @@ impl Shell {
         let id_of = |name: &str| nodes.iter().find(|node| node.name == name).map(|node| node.id);
         self.alerts.heard(&event, self.machine.configuration(), id_of);
         self.workers.write_line(event);
+    }
+
+    /// What a quorum has not brought back is gone, and may have been acknowledged.
+    fn look_for_the_missed(&mut self) {
+        let Some(missed) = self.missed.take_if(|_| self.machine.is_quorate()) else { return };
+        if self.machine.belief().config < missed {
+            let version = format!("{}.{}", missed.0, missed.1);
+            self.own_event("config_damaged", format!("no member has the configuration {version} any more"));
+            let input = self.own_attribute("#missed-configuration", Some(version));
+            self.at_once.push_back(input);
+        }
     }
 
     /// An event of the shell itself.

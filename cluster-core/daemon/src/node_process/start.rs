@@ -111,6 +111,7 @@ impl Shell {
             recent,
             at_once: VecDeque::new(),
             operations_reserved: next_operation + OPERATION_STEP,
+            missed: found.missed,
             happened,
             setup,
         };

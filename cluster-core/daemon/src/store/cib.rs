@@ -34,6 +34,8 @@ pub struct Found {
     /// One of them (or one from an earlier start) is newer than the document: something is lost here
     /// until the others have given it back.
     pub lost: bool,
+    /// Its (admin_epoch, epoch), where that is still known.
+    pub missed: Option<(u64, u64)>,
 }
 
 impl Store {
@@ -70,6 +72,7 @@ impl Store {
         let newest = good.iter().chain(&bad).chain(&noted).max().copied().unwrap_or(0);
         found.lost = newest > present.as_ref().map_or(0, |(number, _)| *number)
             || present.as_ref().is_some_and(is_replaced);
+        found.missed = version.filter(|_| found.lost);
         let next = newest + 1;
         Ok((Store { folder: folder.to_owned(), next, present }, found))
     }

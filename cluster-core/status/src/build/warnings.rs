@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 
 /// The core notes with this attribute that a configuration of a node lost, and which file has it.
 const LOST_CONFIGURATION: &str = "#lost-configuration";
+/// And with this one which version its disk has lost, that no other member had.
+const MISSED_CONFIGURATION: &str = "#missed-configuration";
 /// And with this one that the corosync.conf of a node is not the one that counts.
 const OTHER_CONF: &str = "#other-corosync-conf";
 /// And with this one which links carry nothing to some other node.
@@ -91,6 +93,17 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
                 "While {name} and the others did not see each other, both changed the configuration. That of the \
                  others counts; what {name} had is lost but for a file there: \
                  'rhapsody -f /var/lib/rhapsody/cib/{file} config' on {name} shows it"
+            ),
+        );
+    }
+    if let Some((name, version)) =
+        nodes().find_map(|node| Some((&node.name, node.attr(MISSED_CONFIGURATION)?)))
+    {
+        warn(
+            "CONFIGURATION_DAMAGED",
+            format!(
+                "The configuration {version} was damaged on {name}, and no other member had it. The cluster has gone \
+                 on from an older one: look whether the last changes are there"
             ),
         );
     }
