@@ -102,16 +102,27 @@ impl Cluster {
 
     /// A shell command line on a node.
     pub fn on(&self, node: &str, command: &str) -> Output {
+        run(&mut self.shell(node, command))
+    }
+
+    /// The same in the background; its output can be read as it comes.
+    pub fn spawn(&self, node: &str, command: &str) -> Child {
+        self.shell(node, command)
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("lab exec starts")
+    }
+
+    fn shell(&self, node: &str, command: &str) -> Command {
         let mut c = Command::new(bin_dir().join("rhapsody"));
         c.args(["lab", "exec", "--name", &self.name, node, "--", "sh", "-c", command]);
-        run(&mut c)
+        c
     }
 
     /// A shell command line that must succeed; what it asks is answered with the lines of `typed`.
     pub fn types(&self, node: &str, command: &str, typed: &str) {
-        let mut c = Command::new(bin_dir().join("rhapsody"));
-        c.args(["lab", "exec", "--name", &self.name, node, "--", "sh", "-c", command]);
-        let mut child = c.stdin(Stdio::piped()).spawn().expect("lab exec starts");
+        let mut child = self.shell(node, command).stdin(Stdio::piped()).spawn().expect("lab exec starts");
         // A command that asks nothing does not read it.
         let _ = std::io::Write::write_all(child.stdin.as_mut().expect("stdin is piped"), typed.as_bytes());
         drop(child.stdin.take());
@@ -195,8 +206,7 @@ impl Cluster {
 
     /// A file in a node, as seen from outside of it.
     pub fn write(&self, node: &str, path: &str, content: impl AsRef<[u8]>) {
-        let mut c = Command::new(bin_dir().join("rhapsody"));
-        c.args(["lab", "exec", "--name", &self.name, node, "--", "sh", "-c", &format!("cat > {path}")]);
+        let mut c = self.shell(node, &format!("cat > {path}"));
         let mut child = c.stdin(Stdio::piped()).spawn().expect("lab exec starts");
         std::io::Write::write_all(child.stdin.as_mut().expect("stdin is piped"), content.as_ref())
             .expect("the node takes the file");

@@ -2,15 +2,20 @@
 
 use crate::{peer, table::Table};
 use rhapsody_tests::Cluster;
-use rhapsody_tests::until;
-use std::time::{Duration, SystemTime};
+use std::io::{BufRead, BufReader};
+use std::sync::mpsc::channel;
+use std::thread;
+use std::time::{Duration, Instant};
 
 const VIP: &str = "10.77.0.100";
 
 /// What a stack must be able to do to be measured; both stacks answer alike.
 pub trait Stack {
-    /// Starts every node of a cluster that is set up, and creates the address if there is none yet.
+    /// Starts every node of a cluster that is set up.
     fn start(&self);
+    /// Waits until all nodes are there and nothing is under way.
+    fn settle(&self);
+    fn create_address(&self);
     fn stop(&self);
     /// The node that holds the address, once the cluster has settled.
     fn holder(&self) -> String;
@@ -37,10 +42,16 @@ impl Ours {
 impl Stack for Ours {
     fn start(&self) {
         self.0.ok("n1", "rhapsody cluster start --all --wait=60");
-        if self.0.on("n1", "rhapsody resource config vip").code != 0 {
-            self.0.ok("n1", "rhapsody property set stonith-enabled=false");
-            self.0.ok("n1", &format!("rhapsody resource create vip ocf:heartbeat:IPaddr2 ip={VIP} cidr_netmask=24 op monitor interval=30s"));
-        }
+    }
+
+    fn settle(&self) {
+        self.0.see("n1", "all three", 60, |v| v.all_online(3));
+        self.0.ok("n1", "rhapsody status wait 60");
+    }
+
+    fn create_address(&self) {
+        self.0.ok("n1", "rhapsody property set stonith-enabled=false");
+        self.0.ok("n1", &format!("rhapsody resource create vip ocf:heartbeat:IPaddr2 ip={VIP} cidr_netmask=24 op monitor interval=30s"));
     }
 
     fn stop(&self) {
@@ -60,8 +71,6 @@ impl Stack for Ours {
     fn boot(&self, node: &str) {
         self.0.must(&["boot", node]);
         self.0.ok(node, "rhapsody cluster start");
-        let witness = self.0.other_than(&[node]);
-        self.0.see(&witness, "all three", 60, |v| v.all_online(3));
     }
 
     fn lab(&self) -> &Cluster {
@@ -91,22 +100,27 @@ fn figures(stack: &dyn Stack, runs: usize) -> Figures {
     let mut f = Figures::default();
     let lab = stack.lab();
     stack.start();
-    stack.holder();
+    stack.settle();
+    stack.create_address();
     for _ in 0..runs {
         // a planned move: the holder goes to standby
+        stack.settle();
         let holder = stack.holder();
         let probe = lab.probe(VIP, 4);
         stack.standby(&holder, true);
         f.move_ms.extend(longest_outage(&probe.finish().stdout));
         stack.standby(&holder, false);
         // a power cut of the holder
+        stack.settle();
         let holder = stack.holder();
         let cut = lab.must(&["probe", VIP, "--duration", "8", "--crash", &holder]);
         f.crash_ms.extend(longest_outage(&cut.stdout));
         stack.boot(&holder);
         // the whole cluster from cold
+        stack.settle();
         stack.stop();
         f.start_ms.push(start_ms(stack));
+        stack.settle();
         for _ in 0..5 {
             f.status_ms.extend(time_inside(lab, "n1", stack.status()));
         }
@@ -115,22 +129,28 @@ fn figures(stack: &dyn Stack, runs: usize) -> Figures {
     f
 }
 
-/// Until the kernel of a node has the address. The status would tell sooner, when its start begins, and only as often
-/// as it is asked.
+/// Until the kernel of a node has the address. Nobody asks meanwhile: that would take processors from the agents.
 fn start_ms(stack: &dyn Stack) -> f64 {
     let lab = stack.lab();
-    let watch =
-        format!("timeout 120 ip monitor address | {{ grep -qm1 {VIP}/ && date +%s.%N >/run/vip-up; }}");
+    let (tell, told) = channel();
+    let mut watchers = Vec::new();
     for node in lab.nodes() {
-        lab.ok(node, &format!("rm -f /run/vip-up; setsid -f sh -c '{watch}' >/dev/null 2>&1"));
+        let mut watcher = lab.spawn(node, "echo $$; exec timeout 120 ip monitor address");
+        let mut lines = watcher.stdout.take().map(BufReader::new).expect("its output is piped").lines();
+        watchers.push((node, lines.next().and_then(Result::ok).unwrap_or_default(), watcher));
+        let tell = tell.clone();
+        thread::spawn(move || {
+            lines.map_while(Result::ok).find(|l| l.contains(VIP)).map(|_| tell.send(Instant::now()))
+        });
     }
-    let begin = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64();
+    let begin = Instant::now();
     stack.start();
-    let holder = stack.holder();
-    let up = until("the address is up", Duration::from_secs(60), || {
-        lab.on(&holder, "cat /run/vip-up").stdout.trim().parse::<f64>().map_err(|error| error.to_string())
-    });
-    (up - begin) * 1000.0
+    let up = told.recv_timeout(Duration::from_secs(120)).expect("the address comes up");
+    for (node, pid, mut watcher) in watchers {
+        lab.ok(node, &format!("kill {pid}"));
+        let _ = watcher.wait();
+    }
+    (up - begin).as_secs_f64() * 1000.0
 }
 
 /// Planned moves of an address that is kept by our own agent.
@@ -139,6 +159,7 @@ fn native_moves(stack: &Ours, runs: usize) -> Vec<f64> {
     lab.ok("n1", &format!("rhapsody resource create fast ocf:rhapsody:IPaddr2 ip={address} cidr_netmask=24 op monitor interval=30s"));
     let mut times = Vec::new();
     for _ in 0..runs {
+        stack.settle();
         let holder = lab.started_elsewhere("n1", "fast", "");
         let probe = lab.probe(address, 4);
         stack.standby(&holder, true);

@@ -82,11 +82,16 @@ impl Stack for Peer {
         for node in self.0.nodes() {
             self.launch(node);
         }
+    }
+
+    fn settle(&self) {
         self.see("all online", |v| v.online.len() == 3);
-        if self.0.on("n1", "cibadmin -Q --xpath '//primitive[@id=\"vip\"]'").code != 0 {
-            self.0.ok("n1", "crm_attribute -n stonith-enabled -v false");
-            self.0.ok("n1", &format!("cibadmin -C -o resources -X '<primitive id=\"vip\" class=\"ocf\" provider=\"heartbeat\" type=\"IPaddr2\"><instance_attributes id=\"vip-ia\"><nvpair id=\"vip-ip\" name=\"ip\" value=\"{VIP}\"/><nvpair id=\"vip-nm\" name=\"cidr_netmask\" value=\"24\"/></instance_attributes><operations><op id=\"vip-mon\" name=\"monitor\" interval=\"30s\" timeout=\"20s\"/></operations></primitive>'"));
-        }
+        self.0.ok("n1", "crm_resource --wait --timeout=60s");
+    }
+
+    fn create_address(&self) {
+        self.0.ok("n1", "crm_attribute -n stonith-enabled -v false");
+        self.0.ok("n1", &format!("cibadmin -C -o resources -X '<primitive id=\"vip\" class=\"ocf\" provider=\"heartbeat\" type=\"IPaddr2\"><instance_attributes id=\"vip-ia\"><nvpair id=\"vip-ip\" name=\"ip\" value=\"{VIP}\"/><nvpair id=\"vip-nm\" name=\"cidr_netmask\" value=\"24\"/></instance_attributes><operations><op id=\"vip-mon\" name=\"monitor\" interval=\"30s\" timeout=\"20s\"/></operations></primitive>'"));
     }
 
     fn stop(&self) {
@@ -116,7 +121,6 @@ impl Stack for Peer {
     fn boot(&self, node: &str) {
         self.0.must(&["boot", node]);
         self.launch(node);
-        self.see("all online", |v| v.online.len() == 3);
     }
 
     fn lab(&self) -> &Cluster {
