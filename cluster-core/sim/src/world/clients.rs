@@ -81,7 +81,11 @@ impl World {
                 self.say(m, || format!("{marker} is uncertain: {text}"));
                 Checks::uncertain(self, m, &marker, &text);
             }
-            other => self.say(m, || format!("{marker} was refused: {other:?}")),
+            Response::Error(CoreError::Timeout) => self.say(m, || format!("{marker} was not answered")),
+            other => {
+                self.say(m, || format!("{marker} was refused: {other:?}"));
+                Checks::refused(self, m, &marker);
+            }
         }
     }
 
