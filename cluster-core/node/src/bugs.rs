@@ -79,6 +79,10 @@ pub enum Bug {
     LeavesTheOwnerOff,
     /// Delays of devices and `priority-fencing-delay` have no effect.
     IgnoresDelays,
+    /// One of a pair counts its turns from a beat over a link that it does not trust yet.
+    CountsTurnsAnew,
+    /// A quorate part without a majority gives a member up for nodes that come back.
+    PartsForMoreVotes,
     /// A request that meets the proposal of a view on its way gets no answer.
     DropsCrossedRequests,
     /// A change that is lost with a view is left to the client to make again.

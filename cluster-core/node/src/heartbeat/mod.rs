@@ -19,13 +19,15 @@ use crate::config::CorosyncConf;
 use crate::format::{self, Versions};
 use crate::{Bug, Config, Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 pub use wire::Beat;
 
 /// With more peers a beat passes on only the rows of nodes that somebody does not hear himself: all rows to all
 /// nodes grow with the third power of their number.
 const FEW_PEERS: usize = 7;
+/// Of so many of its own beats a node knows when they were sent.
+const SENT_MAX: usize = 64;
 
 /// What a node tells about itself with each beat.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,9 +83,10 @@ pub struct Row {
 pub struct Connectivity {
     /// This node's own row and every row heard within `token`, directly or through others.
     pub rows: BTreeMap<NodeId, Arc<Row>>,
-    /// When each peer was last heard directly, monotonic.
+    /// When each peer was last heard directly, monotonic. Not over a link that has yet to prove itself: the peer
+    /// must be able to know this time, and has only the echo of its beats.
     pub last_heard: BTreeMap<NodeId, u64>,
-    /// When each peer last showed that it had heard another beat of this node; with few peers only.
+    /// When this node sent the latest beat that each peer has shown to have heard; with few peers only.
     pub last_echo: BTreeMap<NodeId, u64>,
     /// Peers whose last beat was of an earlier life than has been heard, with that later one.
     pub later_lives: BTreeMap<NodeId, Incarnation>,
@@ -100,9 +103,13 @@ pub struct Heartbeat {
     interval_ms: u64,
     /// [`Bug::ExcusesSilence`].
     excuses_silence: bool,
+    /// [`Bug::CountsTurnsAnew`].
+    believes_at_once: bool,
     /// What this node says of itself.
     own: Arc<Row>,
     sequence: u64,
+    /// When the last beats were sent, the latest first.
+    sent: VecDeque<u64>,
     next_beat: u64,
     last_poll: Option<u64>,
     late_ms: u64,
@@ -118,7 +125,9 @@ pub struct Heartbeat {
 #[derive(Debug, Default)]
 struct PeerState {
     last_heard: Option<u64>,
-    /// The latest of our beats that it has passed on, and when we heard that.
+    /// The same when it was lost last.
+    heard_before_loss: Option<u64>,
+    /// The latest of our beats that it has passed on, and when that was sent.
     echo: Option<(u64, u64)>,
     /// Not counted as heard before this: a link that was lost must hold for a while.
     trusted_from: u64,
@@ -163,6 +172,7 @@ impl Heartbeat {
             token_ms: config.corosync.token_ms,
             interval_ms: interval_ms(config.corosync.token_ms),
             excuses_silence: config.has_bug(Bug::ExcusesSilence),
+            believes_at_once: config.has_bug(Bug::CountsTurnsAnew),
             own: Arc::new(Row {
                 hears: BTreeSet::new(),
                 beacon: Beacon {
@@ -173,6 +183,7 @@ impl Heartbeat {
                 },
             }),
             sequence: 0,
+            sent: VecDeque::new(),
             next_beat: 0,
             last_poll: None,
             late_ms: 0,
@@ -245,7 +256,8 @@ impl Heartbeat {
                 && let Some(peer) = self.peers.get_mut(&from)
                 && peer.echo.is_none_or(|(known, _)| known < sequence)
             {
-                peer.echo = Some((sequence, now_ms));
+                let age = usize::try_from(self.sequence.saturating_sub(sequence)).unwrap_or(usize::MAX);
+                peer.echo = self.sent.get(age).or(self.sent.back()).map(|sent| (sequence, *sent));
             }
         }
         self.heard(now_ms, from);
@@ -291,6 +303,8 @@ impl Heartbeat {
         }
         self.next_beat = now_ms + self.interval_ms;
         self.sequence += 1;
+        self.sent.truncate(SENT_MAX - 1);
+        self.sent.push_front(now_ms);
         let heard = || self.rows.iter().filter(|(id, _)| self.own.hears.contains(id));
         let is_missed =
             |id: &NodeId| heard().any(|(other, heard)| other != id && !heard.row.hears.contains(id));
@@ -332,7 +346,9 @@ impl Heartbeat {
         }
         let late_ms = std::mem::take(&mut self.late_ms);
         self.reported = Some(rows.clone());
-        let last_heard = self.peers.iter().filter_map(|(id, p)| p.last_heard.map(|at| (*id, at))).collect();
+        let counted =
+            |p: &PeerState| if p.heard || self.believes_at_once { p.last_heard } else { p.heard_before_loss };
+        let last_heard = self.peers.iter().filter_map(|(id, p)| Some((*id, counted(p)?))).collect();
         let last_echo = self.peers.iter().filter_map(|(id, p)| Some((*id, p.echo?.1))).collect();
         Some(Connectivity { rows, last_heard, last_echo, later_lives: self.later_lives.clone(), late_ms })
     }
@@ -382,7 +398,7 @@ impl Heartbeat {
         for (id, peer) in &mut self.peers {
             let fresh = peer.last_heard.is_some_and(|at| now_ms.saturating_sub(at) < suspect);
             if peer.heard && !fresh {
-                peer.heard = false;
+                (peer.heard, peer.heard_before_loss) = (false, peer.last_heard);
                 Arc::make_mut(&mut self.own).hears.remove(id);
                 self.dirty = true;
                 peer.losses = (peer.losses + 1).min(4);

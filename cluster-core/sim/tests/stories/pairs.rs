@@ -41,6 +41,27 @@ fn one_survives_also_where_the_link_fails_by_halves_or_the_device_is_busy() {
     (SEEDS + 1..=200).for_each(|seed| world(seed, None).unwrap());
 }
 
+/// Each trusts the link again after a time of its own, which grows with the losses that it has seen.
+#[test]
+fn not_both_are_fenced_where_the_link_comes_back_soon() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::one(|device| device.slow_ms = 500), bug);
+        for name in ["one", "two", "three"] {
+            plan.add_resource(name, ("priority", "0"), "n2");
+        }
+        // The third time n1 is fenced, and has seen none.
+        for at in [8000, 11_000, 15_000] {
+            cut_off(&mut plan, at, 1100);
+        }
+        cut_off(&mut plan, 26_000, 1000 + seed * 37 % 900);
+        let report = run(seed, plan, true);
+        let last = seen(&report, "POWER OFF (fenced)").into_iter().filter(|(at, _)| *at > 26.0);
+        must(&report, last.count() <= 1, "one survives")
+    }
+    hold(world, Bug::CountsTurnsAnew);
+    (SEEDS + 1..=100).for_each(|seed| world(seed, None).unwrap());
+}
+
 #[test]
 fn one_survives_also_where_a_process_crashes_in_the_split() {
     for seed in 1..=120 {
