@@ -1,8 +1,8 @@
 //! Which nodes should form a view, from the matrix of who hears whom.
 //!
 //! Members of a view must all hear each other. From the same beats every node draws the same
-//! partition into such groups: first one in which a majority shares a view already, then by the most votes (the
-//! most nodes, the most votes that share a view, the lowest numbers); then the best group of the rest,
+//! partition into such groups: first one in which a majority shares a view already, or that has all of the quorate one,
+//! then by the most votes (the most nodes, the most votes that share a view, the lowest numbers); then the best group of the rest,
 //! and so on. Those who share a view come before the numbers, so that nobody parts from an
 //! established member for a newcomer that not all hear yet. The answer depends on nothing but what
 //! the beats tell, so that a mesh with missing links does not oscillate.
@@ -24,6 +24,8 @@ pub struct Mesh {
     pub votes: BTreeMap<NodeId, u32>,
     /// Counter and proposer of each node's view; those without a view are left out.
     pub views: BTreeMap<NodeId, (u64, NodeId)>,
+    /// Those in the latest view that says that it is quorate: by a tie breaker it needs no majority.
+    pub quorate: BTreeSet<NodeId>,
 }
 
 /// The group that `me` belongs to.
@@ -68,7 +70,7 @@ fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
 /// Compared field by field.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
-    /// Those who share a view are a majority: for no more votes does a working cluster part from a member.
+    /// Those who share a view are a majority, or all of the quorate one: for no more votes does a working cluster part from a member.
     goes_on: bool,
     votes: u32,
     nodes: usize,
@@ -97,7 +99,9 @@ impl Search<'_> {
             }
         }
         let established = shares.into_values().max().unwrap_or(0);
-        let goes_on = 2 * established > self.all_votes;
+        let quorate = &self.mesh.quorate;
+        let is_whole = !quorate.is_empty() && quorate.iter().all(|node| group.contains(node));
+        let goes_on = 2 * established > self.all_votes || is_whole;
         Rank { goes_on, votes: self.votes(group), nodes: group.len(), established }
     }
 
@@ -151,7 +155,12 @@ mod tests {
     }
 
     fn mesh(links: &str, n: u32) -> Mesh {
-        Mesh { hears: matrix(links, n), votes: BTreeMap::new(), views: BTreeMap::new() }
+        Mesh {
+            hears: matrix(links, n),
+            votes: BTreeMap::new(),
+            views: BTreeMap::new(),
+            quorate: BTreeSet::new(),
+        }
     }
 
     fn groups(mesh: &Mesh) -> String {
@@ -203,6 +212,8 @@ mod tests {
         let mut m = mesh("1-2 1-3 2-4 1-4", 4);
         m.views = BTreeMap::from([(1, (4, 1)), (3, (4, 1))]);
         assert_eq!(groups(&m), "124 3");
+        m.quorate = BTreeSet::from([1, 3]);
+        assert_eq!(groups(&m), "13 24", "but for one that is quorate");
     }
 
     #[test]
@@ -223,7 +234,7 @@ mod tests {
         let hears: Matrix =
             (0..n).map(|i| (i, (0..n).filter(|j| (i * 7 + j * 7 + i * j) % 3 != 0).collect())).collect();
         let views = (0..n).map(|i| (i, (u64::from(i % 5), 1))).collect();
-        let m = Mesh { hears, votes: BTreeMap::new(), views };
+        let m = Mesh { hears, votes: BTreeMap::new(), views, quorate: BTreeSet::new() };
         for i in 0..n {
             assert!(group_of(i, &m).contains(&i));
         }

@@ -1,8 +1,8 @@
 //! Who should be in a view with this node, who proposes it, and how long each waits before it does.
 
 use super::{Members, SETTLE_MS, clique};
-use crate::{Incarnation, Node, NodeId, quorum};
-use std::collections::BTreeMap;
+use crate::{Bug, Incarnation, Node, NodeId, quorum};
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Node {
     /// Who should be in a view with this node, from the matrix.
@@ -23,7 +23,9 @@ impl Node {
         };
         let own = self.beacon_now();
         let votes = quorum::votes(&self.config);
-        let mut mesh = clique::Mesh { hears: BTreeMap::new(), votes, views: BTreeMap::new() };
+        let mut mesh =
+            clique::Mesh { hears: BTreeMap::new(), votes, views: BTreeMap::new(), quorate: BTreeSet::new() };
+        let mut latest_quorate = None;
         for (id, row) in self.net.rows.iter().filter(|(id, _)| usable(**id)) {
             mesh.hears.insert(*id, row.hears.iter().copied().filter(|p| usable(*p)).collect());
             let beacon = if *id == me { &own } else { &row.beacon };
@@ -31,7 +33,12 @@ impl Node {
             if view != (0, 0) {
                 mesh.views.insert(*id, view);
             }
+            if beacon.quorate && !self.has_bug(Bug::PartsForMoreVotes) {
+                latest_quorate = latest_quorate.max(Some(view));
+            }
         }
+        let quorate = mesh.views.iter().filter(|(_, view)| Some(**view) == latest_quorate);
+        mesh.quorate = quorate.map(|(id, _)| *id).collect();
         let group = clique::group_of(me, &mesh);
         group.into_iter().map(|id| (id, self.incarnation_of(id))).collect()
     }

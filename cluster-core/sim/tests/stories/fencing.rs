@@ -212,6 +212,25 @@ fn who_is_away_is_awaited_by_those_who_begin_anew() {
     hold(world, Bug::ForgetsWhoIsAway);
 }
 
+#[test]
+fn the_half_with_the_tie_breaker_keeps_a_member_that_hears_the_others_later() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 4, Rack::default(), bug) };
+        plan.quorum.auto_tie_breaker = true;
+        plan.policy = "stop";
+        plan.act(8000, "split", |world| rhapsody_sim::topics::ties::halves(world, [0, 1]));
+        plan.act(11_000, "n1 is back", |world| {
+            for (from, to) in [(0, 2), (0, 3), (2, 0), (3, 0)] {
+                world.network.link(from, to).cut = false;
+            }
+        });
+        plan.act(11_200 + 30 * seed, "n2 too", |world| world.network.heal());
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, ": n1, n3, n4").is_empty(), "n2 stays a member")
+    }
+    hold(world, Bug::PartsForMoreVotes);
+}
+
 /// Nothing there is touched while it lives; when it is dead, what it had runs elsewhere.
 #[test]
 fn maintenance_ends_with_the_node() {
