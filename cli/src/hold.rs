@@ -9,8 +9,10 @@ use crate::target::{Answer, Target};
 use crate::target_file::FileTarget;
 use rhapsody_cib::Cib;
 use rhapsody_ops::cluster::cib_push;
+use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
 use rhapsody_rest as rest;
+use rhapsody_rest::resource::Removed;
 use rhapsody_rest::state::CibOf;
 use serde_json::Value;
 
@@ -79,7 +81,17 @@ impl Context {
         let wait = self.wait()?;
         let force_flags = self.force_flags();
         let Some((before, after)) = self.held() else { return Ok(false) };
+        let primitives = tree::primitives(before).into_iter().map(|primitive| tree::id(before, primitive));
+        let ids: Vec<String> = primitives.filter(|id| tree::find(after, id).is_none()).collect();
         let (before, after) = (before.to_xml(), after.to_xml());
+        if let Some(live) = self.origin.as_mut().filter(|_| !ids.is_empty() && !force_flags.force()) {
+            // As by `resource delete`: while the configuration still says how.
+            let answer = live.ask(rest::RESOURCE_STOP_BEFORE_REMOVAL, &Removed { ids })?;
+            crate::output::reports::tell(&answer.reports, self.options.has("--debug"));
+            if !answer.done {
+                return Err(Failure::Told);
+            }
+        }
         if let Some(mut live) = self.origin.take() {
             // Only the difference is pushed: what others changed meanwhile stays.
             let push = table::CLUSTER_CIB_PUSH;

@@ -56,4 +56,8 @@ fn what_is_tried_changes_nothing_and_what_is_done_is_done_at_once() {
     c.see("n1", "what the file says runs again", 20, |v| v.running("a").len() == 1);
     let answer = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json; rm /tmp/plans.json");
     assert!(answer.contains("\"changed\": false"), "{answer}");
+
+    // What is deleted is stopped first, and what only leaves its group is not.
+    let told = c.ok("n1", "printf 'resource ungroup g\\nresource delete b\\n' | rhapsody batch 2>&1");
+    assert!(told.contains("Stopping resource 'b' before deleting"), "{told}");
 }

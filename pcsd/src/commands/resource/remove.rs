@@ -15,7 +15,7 @@ use std::time::Duration;
 /// As long as pcs waits for an idle cluster.
 const TIME: Duration = Duration::from_secs(60 * 60);
 
-/// For who removes them by a change of the whole configuration, as crm does.
+/// For who removes them by a change of the whole configuration, as crm, `batch` and `apply` do.
 pub async fn stop_these(ctx: &Ctx, removed: Removed) -> Done {
     // Whether all else that hangs on them may go is not the question.
     let request = cib_elements::Request { ids: removed.ids, force_flags: vec!["FORCE"].into() };
