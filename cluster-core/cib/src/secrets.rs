@@ -25,14 +25,24 @@ const SECRET: &[&str] = &[
     "authkey",
     "auth_key",
     "private_key",
+    "accesskey",
+    "access_key",
+    "appkey",
+    "applicationkey",
+    "consumerkey",
+    "bindpw",
     // The key of an IPMI board.
     "hexadecimal_kg",
 ];
+
+/// These only as whole words of a name: `bypass` is none.
+const SECRET_WORDS: &[&str] = &["pass", "pw", "pwd", "psk"];
 
 /// Whether an option of this name holds a secret.
 pub fn is_secret(name: &str) -> bool {
     let name = name.to_lowercase();
     SECRET.iter().any(|part| name.contains(part))
+        || name.split(['_', '-']).any(|word| SECRET_WORDS.contains(&word))
 }
 
 /// A value as those see it who may only read, and what is hidden in it; `None` where nothing is.
@@ -70,7 +80,7 @@ fn holders(doc: &Document) -> impl Iterator<Item = (Element, &str, &str)> {
 }
 
 /// Hides the secrets of a CIB, and returns what they were. Digests of their resources' operations
-/// go with them: they would not fit what is left.
+/// are hidden with them: a guess could be tried against those.
 pub fn hide(doc: &mut Document) -> BTreeSet<String> {
     let found = holders(doc).filter_map(|(e, name, value)| {
         let (shown, secret) = hidden(name, value)?;
@@ -95,7 +105,10 @@ pub fn hide(doc: &mut Document) -> BTreeSet<String> {
         }
     };
     for operation in operations {
-        doc.remove_attr(operation, "op-digest");
+        doc.set_attr(operation, "op-digest", HIDDEN);
+        for digest in ["op-restart-digest", "op-secure-digest"] {
+            doc.remove_attr(operation, digest);
+        }
         // Agents like to tell with what they could not log in.
         if let Some(reason) = doc.attr(operation, "exit-reason") {
             let reason = scrub(reason.to_owned(), &values);
@@ -216,7 +229,7 @@ mod tests {
             <nvpair id="1" name="Passwd" value="secret1"/><nvpair id="2" name="ip" value="10.0.0.1"/>
             <nvpair id="3" name="snmp_community" value="s2"/><nvpair id="4" name="password" value=""/>
             </instance_attributes></primitive></resources></configuration><status><lrm_resource id="f:0">
-            <lrm_rsc_op id="o" op-digest="d" exit-reason="no login with secret1"/></lrm_resource><lrm_resource id="g"><lrm_rsc_op id="p" op-digest="e"/></lrm_resource>
+            <lrm_rsc_op id="o" op-digest="d" op-restart-digest="d" op-secure-digest="d" exit-reason="no login with secret1"/></lrm_resource><lrm_resource id="g"><lrm_rsc_op id="p" op-digest="e"/></lrm_resource>
             </status></cib>"#;
         let mut doc = Document::parse(text).unwrap();
         assert_eq!(hide(&mut doc), BTreeSet::from(["secret1".to_owned(), "s2".to_owned()]));
@@ -225,8 +238,9 @@ mod tests {
             !shown.contains("secret1") && !shown.contains("\"s2\"") && shown.contains("10.0.0.1"),
             "{shown}"
         );
-        assert!(!shown.contains("op-digest=\"d\"") && shown.contains("op-digest=\"e\""), "{shown}");
+        assert!(!shown.contains("digest=\"d\"") && shown.contains("op-digest=\"e\""), "{shown}");
         assert_eq!(hide(&mut doc), BTreeSet::new(), "nothing is left to hide");
+        assert!(is_secret("db_pass") && !is_secret("bypass"));
     }
 
     #[test]

@@ -81,7 +81,8 @@ fn compare(
     }
     match recorded {
         None => Changed::Unknown,
-        Some(r) if r == all => Changed::Match,
+        // Who may not see the passwords is not told of restarts that only their hiding would cause.
+        Some(r) if r == all || r == rhapsody_cib::secrets::HIDDEN => Changed::Match,
         Some(_) if !recurring && has_extra => Changed::Restart,
         Some(_) => Changed::Reloadable,
     }
