@@ -107,6 +107,14 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.ok("n1", "! systemctl show -P After multi-user.target | grep rhapsody-core");
     c.ok("n1", "rhapsody resource delete early");
 
+    // One that ends soon without an error has not started either, from the second time on.
+    service(&c, "n1", "brief", "ExecStart=/bin/sleep 0.5\n");
+    c.ok("n1", "rhapsody-core unit start brief 9000");
+    c.ok("n1", "timeout 20 sh -c 'while rhapsody-core unit monitor brief 9000; do sleep 0.1; done'");
+    c.ok("n1", "rhapsody-core unit stop brief 9000");
+    c.refused("n1", "rhapsody-core unit start brief 9000", &["did not start"]);
+    c.ok("n1", "rhapsody-core unit stop brief 9000");
+
     // One on which systemd gives up has not stopped.
     service(
         &c,

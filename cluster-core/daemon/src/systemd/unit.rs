@@ -13,6 +13,7 @@
 use super::bus::{Bus, Message, Object, Refused};
 use crate::agent::rc;
 use rhapsody_agents_run::installed::UNIT_KINDS;
+use rhapsody_host::{Paths, files};
 use std::fs;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -65,7 +66,7 @@ pub fn run(action: &str, name: &str, limit: Duration) -> i32 {
     let mut systemd = Systemd { bus: None, give_up: Instant::now() + limit, told: false };
     let unit = full_name(name);
     let done = match action {
-        "monitor" => systemd.monitor(&unit),
+        "monitor" => systemd.monitor(&unit).inspect(|end| note_end(&unit, end)),
         "probe" => systemd.probe(&unit),
         "start" => systemd.start(&unit),
         "stop" => systemd.stop(&unit),
@@ -140,7 +141,7 @@ impl Systemd {
     fn start(&mut self, unit: &str) -> Result<End, End> {
         write_drop_in(unit)?;
         let outdated = self.is_outdated(unit)?;
-        let had_failed = self.state(unit)?.active == "failed";
+        let had_failed = fs::remove_file(note_of_end(unit)).is_ok() || self.state(unit)?.active == "failed";
         // How often it may be started is the cluster's to say; systemd counts as well.
         let _ = self.manager("ResetFailedUnit", &[unit])?;
         self.job("StartUnit", unit)?;
@@ -277,6 +278,17 @@ impl Systemd {
         sleep(pause);
         Ok(())
     }
+}
+
+/// Of a unit that ends without an error systemd keeps nothing, and its next start has to know.
+fn note_end(unit: &str, (code, _): &End) {
+    if *code != rc::OK && drop_in_folder(unit).join(DROP_IN).exists() {
+        let _ = files::write_volatile(&note_of_end(unit), b"", 0o600);
+    }
+}
+
+fn note_of_end(unit: &str) -> PathBuf {
+    Paths::from_env().run().join("ended").join(unit)
 }
 
 fn write_drop_in(unit: &str) -> Result<(), End> {

@@ -6,6 +6,10 @@ use crate::replica::status::slot;
 use crate::{Bug, Executed, Node, OpStatus, Output};
 use serde::{Deserialize, Serialize};
 
+/// A unit is active as soon as its process is there. Pacemaker has every start wait this long and looks again; here
+/// the monitor does, and nothing waits.
+const SECOND_LOOK_MS: u64 = 2000;
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Recurring {
     pub intent: Intent,
@@ -44,7 +48,8 @@ impl Node {
         let key = (intent.resource.id.clone(), intent.key.clone());
         if let Some(recurring) = self.local.recurring.get_mut(&key) {
             recurring.last = Some((outcome.record.status, outcome.record.rc));
-            let wait = Some(intent.delay_ms()).filter(|ms| *ms > 0).unwrap_or(intent.interval_ms);
+            let soon = if intent.resource.class == "systemd" { SECOND_LOOK_MS } else { u64::MAX };
+            let wait = Some(intent.delay_ms()).filter(|ms| *ms > 0).unwrap_or(intent.interval_ms.min(soon));
             recurring.due = Some(now.saturating_add(wait));
             self.remember_recurring(&key);
         }
