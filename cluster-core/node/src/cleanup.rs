@@ -1,13 +1,14 @@
 //! `cleanup` and `refresh`: failures, or everything, are forgotten, and the state is looked at again.
 
+use crate::dc::fire::digest_of;
 use crate::local::started;
 use crate::replica::entry::Entry;
-use crate::replica::status::{History, Part};
+use crate::replica::status::{History, OpRecord, Part};
 use crate::requests::Origin;
 use crate::{Cib, Node, NodeId};
 use rhapsody_api::core::{CoreError, Response};
 use rhapsody_cib::{Element, boolean, nvpair};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What is to be forgotten.
 pub(crate) struct Cleanup {
@@ -80,8 +81,8 @@ impl Node {
             );
             return self.answer(origin, Response::Error(CoreError::Refused { text }));
         }
-        // Its node would find it again, and until then it could not be named.
-        let stays = |rsc: &str, history: &History| {
+        // It stays, unless it has another name: its node would find it again, and until then it could not be named.
+        let is_left = |rsc: &str, history: &History| {
             in_maintenance && meant.is_none() && history.shows_active() && !is_configured(cib, rsc)
         };
         let operation = wanted.operation.as_deref();
@@ -96,17 +97,19 @@ impl Node {
                     rest.is_some_and(|(r, op)| base(r) == base(rsc) && operation.is_none_or(|o| o == op))
                 });
                 let is_safe = here.contains(id) || history.shutdown_lock.is_some();
-                if (failed || (wanted.all && !stays(rsc, history)))
+                let is_left = is_left(rsc, history);
+                let is_renamed = wanted.all && is_left && is_found_by_another_name(cib, part, history);
+                if (failed || is_renamed || (wanted.all && !is_left))
                     && is_safe
                     && !self.is_migrating_to(*id, rsc, |source| !is_meant(&source))
                 {
-                    forget.push((*id, rsc.clone()));
+                    forget.push((*id, rsc.clone(), lets_go || is_renamed));
                 }
             }
         }
         // Fail counts may bear the name without the number of the instance.
         let one = meant.is_some_and(|meant| !meant.instances.is_empty());
-        for (node, rsc) in forget {
+        for (node, rsc, lets_go) in forget {
             for entry in self.failures_of(node, if one { &rsc } else { base(&rsc) }, operation) {
                 self.order(entry);
             }
@@ -118,6 +121,21 @@ impl Node {
         }
         self.answer(origin, Response::Done);
     }
+}
+
+/// A probe for something that is configured has found it, by the same agent and the same parameters. Without any
+/// parameters an agent has only the name to go by.
+fn is_found_by_another_name(cib: &Cib, part: &Part, old: &History) -> bool {
+    let Some(last) = old.ops.get("last_0").filter(|op| op.digest != digest_of(&BTreeMap::new(), 0)) else {
+        return false;
+    };
+    part.resources.iter().any(|(id, new)| {
+        let has_found =
+            |op: &OpRecord| op.task == "monitor" && matches!(op.rc, 0 | 8) && op.digest == last.digest;
+        (&new.class, &new.provider, &new.agent) == (&old.class, &old.provider, &old.agent)
+            && new.ops.get("last_0").is_some_and(has_found)
+            && is_configured(cib, id)
+    })
 }
 
 /// Without the number of an instance.
