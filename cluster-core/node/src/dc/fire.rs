@@ -205,7 +205,11 @@ impl Node {
         let flight_key = (node, flight_key(&action.task, &action.key));
         let number = self.transitions;
         let transition_key = format!("{}:{number}:{}:{}", id.0, action.target_rc(), self.transition_uuid());
-        let timeout_ms = action.timeout_ms().unwrap_or(TIMEOUT_DEFAULT_MS);
+        let mut timeout_ms = action.timeout_ms().unwrap_or(TIMEOUT_DEFAULT_MS);
+        // The scheduler names no operation where none is configured.
+        if action.task == "stop" && action.meta("name").is_none() {
+            timeout_ms = timeout_ms.max(self.last_stop_timeout_ms(&resource.id));
+        }
         let delay = action.meta("start_delay").and_then(|v| v.parse().ok()).unwrap_or(0);
         let flight = Flight {
             transition_key: transition_key.clone(),

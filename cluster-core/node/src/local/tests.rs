@@ -1,6 +1,6 @@
 use crate::testing::{One, action};
 use crate::{Agent, Executed, Input, OpStatus, Operation};
-use rhapsody_api::core::{Request, Response};
+use rhapsody_api::core::{ConfigVersion, Request, Response};
 
 const CONFIGURATION: &str =
     "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>";
@@ -119,6 +119,63 @@ fn what_was_deleted_is_let_go_when_it_is_refreshed_by_name_in_maintenance() {
         assert_eq!(one.executes.is_empty(), maintenance, "otherwise it is looked for");
         let is_there = !one.executes.is_empty() || one.history("a_last_0").is_some();
         assert_eq!(is_there, is_known, "{maintenance} {named}");
+    }
+}
+
+#[test]
+fn what_was_found_by_its_new_name_is_let_go_by_any_refresh_in_maintenance() {
+    for (found, is_known) in [("address=old", false), ("address=other", true)] {
+        let mut one = One::new(&format!(
+            "<crm_config><cluster_property_set id='p'><nvpair id='m' name='maintenance-mode' value='true'/>\
+             </cluster_property_set></crm_config>{CONFIGURATION}"
+        ));
+        one.plan(vec![action(1, "start", "old", "address=old"), action(2, "monitor", "a", found)]);
+        one.ends(0);
+        one.ends(0);
+        one.give(Input::Request {
+            id: 1,
+            request: Request::Refresh { resource: None, node: None, strict: false },
+        });
+        assert_eq!(one.history("old_last_0").is_some(), is_known, "{found}");
+        assert!(one.executes.is_empty());
+    }
+}
+
+#[test]
+fn what_was_deleted_has_the_time_for_its_stop_that_it_had() {
+    let operations = "><operations><op id='o' name='stop' interval='0' timeout='2min'/></operations></primitive>\
+        <primitive id='b' class='ocf' provider='heartbeat' type='Dummy'/>";
+    let mut one = One::new(&CONFIGURATION.replace("/>", operations));
+    one.plan(vec![action(1, "start", "a", "")]);
+    one.ends(0);
+    // And something else is changed before it has stopped.
+    for id in ["a", "b"] {
+        let (old, version) = (one.node.configuration().clone(), one.node.belief().config);
+        let mut new = old.clone();
+        new.remove(old.by_id(id).unwrap());
+        let patch = rhapsody_cib::patch::diff(&old, &new).unwrap();
+        let base = ConfigVersion { admin_epoch: version.0, epoch: version.1 };
+        one.give(Input::Request {
+            id: 1,
+            request: Request::Apply { patch, base, force: false, user: None, groups: Vec::new() },
+        });
+        one.pass(10);
+        assert!(one.node.belief().config > version);
+    }
+    one.plan(vec![action(1, "stop", "a", "")]);
+    assert_eq!(one.ends(0).timeout_ms, 120_000);
+}
+
+#[test]
+fn a_unit_is_looked_at_again_soon_after_its_start() {
+    for (class, looks) in [("systemd", 1), ("ocf", 0)] {
+        let mut one = started("");
+        let mut monitor = action(1, "monitor 60000", "a", "");
+        monitor.resource.as_mut().unwrap().class = class.into();
+        one.plan(vec![monitor]);
+        one.ends(0);
+        one.pass(2100);
+        assert_eq!(one.executes.len(), looks, "{class}");
     }
 }
 

@@ -214,6 +214,7 @@ impl Node {
 
     fn commit(&mut self, stamp: &Stamp) {
         let Some(staged) = self.replica.staged.take_if(|s| s.stamp == *stamp) else { return };
+        self.note_stop_timeouts();
         self.replica.held = staged;
         self.replica.updates = 0;
         self.keep_unstored();

@@ -20,6 +20,7 @@ use crate::Cib;
 use config::Held;
 use disk::Disk;
 use status::Status;
+use std::collections::BTreeMap;
 
 pub(crate) struct Replica {
     /// The configuration that counts.
@@ -33,6 +34,8 @@ pub(crate) struct Replica {
     pub disk: Disk,
     /// The last change that this node has ordered, if it took that back. Who has missed that may come many views later.
     pub taken_back: Option<config::Stamp>,
+    /// Milliseconds by resource, as earlier configurations had them.
+    pub stop_timeouts: BTreeMap<String, u64>,
 }
 
 impl Replica {
@@ -56,6 +59,7 @@ impl Replica {
             updates: 0,
             disk: Disk::default(),
             taken_back: None,
+            stop_timeouts: BTreeMap::new(),
         }
     }
 }
