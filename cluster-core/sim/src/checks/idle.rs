@@ -35,7 +35,8 @@ impl Checks {
         }
         let Some(process) = &world.machines[m].process else { return };
         let work = work(world, m);
-        if !work.is_empty() && !takes_two_plans(&process.node.cib()) && !runs_twice(world) {
+        let is_excused = |cib: &Cib| takes_two_plans(cib) || runs_twice(world, cib);
+        if !work.is_empty() && !is_excused(&process.node.cib()) {
             Self::fail(world, format!("L2: n{} rests, and there is to do: {}", m + 1, work.join(", ")));
         }
     }
@@ -64,9 +65,16 @@ pub(super) fn work(world: &World, m: usize) -> Vec<String> {
 }
 
 /// After a split without fencing. While one copy is in maintenance or its node away, each plan restarts what is
-/// ordered after it.
-fn runs_twice(world: &World) -> bool {
-    let copies = |id: &String| world.machines.iter().filter(|machine| machine.active.contains(id)).count();
+/// ordered after it, also when that machine is off by now and the coordinator cannot know.
+fn runs_twice(world: &World, cib: &Cib) -> bool {
+    let known = |id: &String| {
+        let last = format!("{id}_last_0");
+        let ops = cib.descendants(cib.root()).filter(|e| cib.attr(*e, "id") == Some(&last));
+        ops.filter(|op| cib.attr(*op, "operation") != Some("stop") && cib.attr(*op, "rc-code") == Some("0"))
+            .count()
+    };
+    let real = |id: &String| world.machines.iter().filter(|machine| machine.active.contains(id)).count();
+    let copies = |id: &String| real(id).max(known(id));
     let mut all = world.machines.iter().flat_map(|machine| &machine.active);
     world.plan.acts.iter().any(|act| matches!(act.name, "maintenance" | "detach"))
         && all.any(|id| !is_clone(id) && copies(id) > 1)

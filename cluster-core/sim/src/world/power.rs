@@ -59,9 +59,10 @@ impl World {
         self.say(m, || format!("POWER OFF ({why})"));
         self.checks.powered_off(m);
         if self.machines.iter().all(|machine| !machine.powered) {
+            // Nor is one safe that only some disks have: the others may be the first to come back.
             let stored = self.machines.iter().filter_map(|machine| machine.disk.stored.as_ref());
             self.checks
-                .forget_versions_above(stored.map(|d| (d.admin_epoch, d.epoch)).max().unwrap_or_default());
+                .forget_versions_above(stored.map(|d| (d.admin_epoch, d.epoch)).min().unwrap_or_default());
         }
     }
 
