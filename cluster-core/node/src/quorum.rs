@@ -88,7 +88,7 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
     let agreed = agreed
         && (memory.next_standing.is_empty() || Count::of(&config.corosync, &by_next(), members).enough);
     let unseen = waits(config) && !memory.waited && count.total < count.configured;
-    let waiting = unseen || (count.enough && !agreed);
+    let waiting = unseen || (count.enough && !agreed) || count.lacks_the_standing;
     let quorate = count.enough && !waiting;
     let mut flags = Vec::new();
     for (on, flag) in [
@@ -120,6 +120,8 @@ struct Count {
     total: u32,
     quorum: u32,
     enough: bool,
+    /// A majority of all, but for last_man_standing: those who stood last may go on elsewhere.
+    lacks_the_standing: bool,
 }
 
 impl Count {
@@ -157,8 +159,21 @@ impl Count {
         } else {
             expected / 2 + 1
         };
-        let enough = total > 0 && (two_node || tie || here * 2 > voters);
-        Count { configured, expected, total, quorum, enough }
+        // The other half of those who stood has no quorum by itself, nor a majority of all beside this one.
+        let are_most = some_stand && total * 2 > configured;
+        let outnumbers = are_most && here * 2 == voters && !options.auto_tie_breaker;
+        let enough = total > 0 && (two_node || tie || outnumbers || here * 2 > voters);
+        Count { configured, expected, total, quorum, enough, lacks_the_standing: are_most && !enough }
+    }
+}
+
+/// An administrator says that all but these are down.
+pub fn stop_waiting(config: &Config, memory: &mut Memory, members: &BTreeSet<NodeId>) {
+    memory.waited = true;
+    memory.before.clear();
+    memory.next_standing.clear();
+    if Count::of(&config.corosync, memory, members).lacks_the_standing {
+        memory.standing.clear();
     }
 }
 

@@ -132,8 +132,12 @@ impl Node {
         let known = states.values().map(|s| (s.last_view, &s.quorum));
         let mut memory = quorum::together(known, self.config.corosync.version);
         // One has booted since, and the others are those who were given up: the last man may stand elsewhere.
-        memory.waited &= states.values().all(|s| s.beside.gave_up_in <= memory.latest)
-            || self.has_bug(Bug::ForgetsTheLastMan);
+        // Or they know too few of those who stand by now.
+        let knows_more = |s: &FlushState| {
+            s.beside.gave_up_in > memory.latest
+                || (!memory.standing.is_empty() && s.beside.since > memory.latest)
+        };
+        memory.waited &= !states.values().any(knows_more) || self.has_bug(Bug::ForgetsTheLastMan);
         // Likewise, and the tie has moved since all that the others remember.
         if states.values().any(|s| s.beside.tie_moved_in > memory.latest)
             && !self.has_bug(Bug::ForgetsThatTheTieMoved)

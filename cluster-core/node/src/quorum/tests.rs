@@ -129,6 +129,24 @@ fn who_was_given_up_does_not_join_another_to_outvote_those_who_went_on() {
 }
 
 #[test]
+fn those_who_were_given_up_help_out_when_half_of_those_who_stood_are_lost() {
+    for (options, standing, by_itself) in
+        [("5 lms", &[1, 2][..], true), ("5 lms", &[1, 2, 3], false), ("5 lms atb", &[1, 2], false)]
+    {
+        let (config, standing) = (config(options), standing.iter().copied().collect::<BTreeSet<_>>());
+        let mut memory =
+            Memory { waited: true, last_quorate: standing.clone(), standing, ..Memory::default() };
+        let few = judge(&config, &memory, &[2, 4].into());
+        assert!(!few.quorate && !few.waiting, "{options}");
+        let most = [2, 4, 5].into();
+        let verdict = judge(&config, &memory, &most);
+        assert_eq!((verdict.quorate, verdict.waiting), (by_itself, !by_itself), "{options}");
+        stop_waiting(&config, &mut memory, &most);
+        assert!(judge(&config, &memory, &most).quorate, "{options}");
+    }
+}
+
+#[test]
 fn a_new_corosync_conf_counts_when_a_quorum_of_the_old_one_has_it() {
     let old = config("3").corosync;
     let mut config = config("3");

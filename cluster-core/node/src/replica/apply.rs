@@ -149,9 +149,8 @@ impl Node {
             }
             Entry::Standing { nodes } => self.count_standing(nodes),
             Entry::StopWaiting => {
-                self.quorum.waited = true;
-                self.quorum.before.clear();
-                self.quorum.next_standing.clear();
+                let members = self.view().map(|view| view.ids()).unwrap_or_default();
+                crate::quorum::stop_waiting(&self.config, &mut self.quorum, &members);
                 self.replica.disk.beside.lost = false;
                 self.replica.disk.beside.added = false;
                 self.replica.disk.beside.gave_up_in = Default::default();
