@@ -167,6 +167,21 @@ impl Count {
     }
 }
 
+/// Without wait_for_all those who were given up can have quorum by themselves, and fence those who stood. So one of
+/// these that has `booted` does not bring the rest of them their quorum back: all votes count again, as in votequorum.
+pub fn doubt_the_standing(
+    config: &Config,
+    memory: &mut Memory,
+    members: &BTreeSet<NodeId>,
+    booted: &BTreeSet<NodeId>,
+) {
+    let is_sure = |id: &NodeId| !(booted.contains(id) && memory.standing.contains(id));
+    let sure: BTreeSet<NodeId> = members.iter().copied().filter(is_sure).collect();
+    if !config.corosync.quorum.waits_for_all() && sure != *members && !judge(config, memory, &sure).quorate {
+        memory.standing.clear();
+    }
+}
+
 /// An administrator says that all but these are down.
 pub fn stop_waiting(config: &Config, memory: &mut Memory, members: &BTreeSet<NodeId>) {
     memory.waited = true;

@@ -144,6 +144,8 @@ impl Node {
         {
             memory.last_quorate.clear();
         }
+        let booted = states.iter().filter(|(_, s)| s.quorum.latest == ViewId::default()).map(|(id, _)| *id);
+        quorum::doubt_the_standing(&self.config, &mut memory, &ids, &booted.collect());
         let doubtful = self.doubtful(states);
         let verdict = self.judge_members(&memory, &ids, &doubtful);
         let mut status = merge::status(view, states);
