@@ -1,11 +1,11 @@
 //! Which nodes should form a view, from the matrix of who hears whom.
 //!
 //! Members of a view must all hear each other. From the same beats every node draws the same
-//! partition into such groups: first one in which a majority shares a view already, or that has all of the quorate one,
-//! then by the most votes (the most nodes, the most votes that share a view, the lowest numbers); then the best group of the rest,
-//! and so on. Those who share a view come before the numbers, so that nobody parts from an
-//! established member for a newcomer that not all hear yet. The answer depends on nothing but what
-//! the beats tell, so that a mesh with missing links does not oscillate.
+//! partition into such groups: first one in which a majority shares a view already, or that has all of the
+//! quorate one, then by the most votes (the most nodes, the most votes that share a view, the lowest numbers);
+//! then the best group of the rest, and so on. Those who share a view come before the numbers, so that nobody
+//! parts from an established member for a newcomer that not all hear yet. The answer depends on nothing but
+//! what the beats tell, so that a mesh with missing links does not oscillate.
 
 use crate::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -70,7 +70,8 @@ fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
 /// Compared field by field.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
-    /// Those who share a view are a majority, or all of the quorate one: for no more votes does a working cluster part from a member.
+    /// Those who share a view are a majority, or all of the quorate one: for no more votes does a working
+    /// cluster part from a member.
     goes_on: bool,
     votes: u32,
     nodes: usize,
