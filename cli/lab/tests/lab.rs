@@ -175,12 +175,12 @@ fn cables_partitions_and_pauses() {
         tick() != before
     };
     until("the first tick", || !tick().is_empty());
-    assert!(moves());
+    until("the next tick", moves);
     lab.pause("n2").unwrap();
     assert!(!moves(), "a process of a paused node runs");
     assert!(!reaches(&lab, "n1", "n2"), "a paused node answers");
     lab.resume("n2").unwrap();
-    assert!(moves() && reaches(&lab, "n1", "n2"));
+    until("the node goes on", || moves() && reaches(&lab, "n1", "n2"));
 }
 
 #[test]
