@@ -85,8 +85,10 @@ fn units_are_the_clusters_while_it_runs_them() {
     for _ in 0..6 {
         c.ok(&holder, "systemctl daemon-reexec; systemctl restart dbus; systemctl daemon-reload");
     }
-    // Nor is a reload a failure, be it longer than a monitor may take.
-    c.ok(&holder, "systemctl reload work");
+    // Nor is a reload a failure, be it longer than a monitor may take. It waits for its turn at first, so
+    // that a monitor meets it before it has begun.
+    service(&c, &holder, "gate", "Type=oneshot\nExecStart=/bin/sleep 2\n[Unit]\nBefore=work.service\n");
+    c.ok(&holder, "systemctl start --no-block gate && systemctl reload work");
     assert_eq!(c.ok(&holder, "systemctl show -P MainPID work"), pid, "it was started again");
     let view = c.view("n1").expect("status");
     assert_eq!((view.running("work"), view.failed_actions), (vec![holder.clone()], failures));

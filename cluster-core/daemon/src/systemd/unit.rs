@@ -91,9 +91,8 @@ pub fn full_name(name: &str) -> String {
 
 impl Systemd {
     fn monitor(&mut self, unit: &str) -> Result<End, End> {
-        let state = self.state(unit)?;
-        // It serves meanwhile, however long that takes.
-        let state = if state.active == "reloading" { state } else { self.settled(unit)? };
+        // One that is being reloaded, or is about to be, serves meanwhile, however long that takes.
+        let state = self.until(unit, |state| serves(state) || is_settled(state))?;
         Ok(match self.survivor(unit, &state)? {
             Some(why) => (rc::GENERIC, why),
             None => judge(unit, &state),
@@ -212,13 +211,16 @@ impl Systemd {
         self.manager(member, &[unit, "replace"])?.map(drop).map_err(failed)
     }
 
-    /// The unit's state once nothing is to be done with it and it is on the way nowhere.
     fn settled(&mut self, unit: &str) -> Result<State, End> {
+        self.until(unit, is_settled)
+    }
+
+    /// The first state of the unit that `will_do`.
+    fn until(&mut self, unit: &str, will_do: fn(&State) -> bool) -> Result<State, End> {
         let mut pause = LOOK.0;
         loop {
             let state = self.state(unit)?;
-            let on_its_way = matches!(state.active.as_str(), "activating" | "deactivating");
-            if !state.job && (!on_its_way || crashes(&state)) {
+            if will_do(&state) {
                 return Ok(state);
             }
             if state.job && drop_in_folder(unit).join(DROP_IN).exists() && self.state(RESOURCES)?.job {
@@ -333,9 +335,19 @@ fn crashes(state: &State) -> bool {
     state.active == "activating" && state.sub.starts_with("auto-restart")
 }
 
+/// Nothing is to be done with it, and it is on the way nowhere.
+fn is_settled(state: &State) -> bool {
+    let on_its_way = matches!(state.active.as_str(), "activating" | "deactivating");
+    !state.job && (!on_its_way || crashes(state))
+}
+
+fn serves(state: &State) -> bool {
+    matches!(state.active.as_str(), "active" | "reloading" | "refreshing")
+}
+
 fn judge(unit: &str, state: &State) -> End {
     match state.active.as_str() {
-        "active" | "reloading" | "refreshing" => (rc::OK, String::new()),
+        _ if serves(state) => (rc::OK, String::new()),
         "failed" => (rc::NOT_RUNNING, format!("{unit} has failed, see 'journalctl -u {unit}'")),
         // Not "not running": it may be back at any moment, and has to be stopped first.
         "activating" => (rc::GENERIC, format!("{unit} ended, and systemd starts it again ({})", state.sub)),
