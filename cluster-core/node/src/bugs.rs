@@ -79,6 +79,8 @@ pub enum Bug {
     LeavesTheOwnerOff,
     /// Delays of devices and `priority-fencing-delay` have no effect.
     IgnoresDelays,
+    /// A pair does not fence in turns where both have the same fixed delay.
+    TrustsEqualDelays,
     /// One of a pair counts its turns from a beat over a link that it does not trust yet.
     CountsTurnsAnew,
     /// A quorate part without a majority gives a member up for nodes that come back.

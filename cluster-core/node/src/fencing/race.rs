@@ -3,8 +3,8 @@
 //!
 //! What the two believe of each other may differ in the moment of the split. So the node with the
 //! higher number always waits one unit, and the other one none or two, by what it has to lose: these
-//! are never the same. Delays of devices take the place of all this; with `priority-fencing-delay` the
-//! priorities say who has more to lose.
+//! are never the same. Delays of devices that differ, or are random, take the place of all this; with
+//! `priority-fencing-delay` the priorities say who has more to lose.
 //!
 //! Units count from the moment in which the first direction of the link has failed, which both know. And a blow that
 //! comes late, or again, waits for the next turn of its node: even units for the lower number, odd ones for the other.
@@ -60,12 +60,19 @@ impl Node {
         let has_own_delays = || {
             let all = devices::devices(cib, self.wall_s());
             // Only that of the first device is waited for.
-            let waits = |node: &str| {
+            let wait = |node: &str| {
                 let mut members = levels(cib, &all, node, Word::Reboot).into_iter().flatten();
                 let first = members.find_map(|member| all.iter().find(|d| d.id == member.device));
-                first.is_some_and(|device| device.has_delay())
+                let device = first.filter(|device| device.has_delay())?;
+                Some((device.delay_ms(node, 0), device.longest_delay_ms(node)))
             };
-            waits(target) || waits(&self.name(self.me()))
+            match (wait(target), wait(&self.name(self.me()))) {
+                // The same time for both keeps nobody apart; who says that it is none wants nobody to wait.
+                (Some((least, most)), mine) if mine == Some((least, most)) && least == most => {
+                    most == 0 || self.has_bug(Bug::TrustsEqualDelays)
+                }
+                (theirs, mine) => theirs.or(mine).is_some(),
+            }
         };
         rival.filter(|_| !has_own_delays() && !self.has_bug(Bug::NobodyWaits))
     }

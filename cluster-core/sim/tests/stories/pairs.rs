@@ -244,6 +244,20 @@ fn delays_and_priorities_say_who_survives() {
 }
 
 #[test]
+fn one_survives_where_both_have_the_same_delay() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::one(|device| device.slow_ms = 500), bug);
+        let delay = ["5s", "n1:2s;n2:2s", "1500ms", "300ms", "4"][seed as usize % 5];
+        plan.rack.devices[0].options.push(("pcmk_delay_base", delay));
+        cut_off(&mut plan, 8000 + 13 * seed, 16_000);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() == 1, "one is fenced")
+    }
+    hold(world, Bug::TrustsEqualDelays);
+    (SEEDS + 1..=100).for_each(|seed| world(seed, None).unwrap());
+}
+
+#[test]
 fn the_delay_of_a_device_that_is_not_used_takes_the_place_of_none() {
     for seed in 1..=10 {
         let mut rack = Rack::default();
