@@ -21,6 +21,7 @@ pub mod removal;
 mod requests;
 pub mod runner;
 pub mod standing;
+mod stop_timeouts;
 mod tickets;
 mod unplanned;
 

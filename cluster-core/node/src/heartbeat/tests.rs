@@ -1,5 +1,6 @@
 use super::*;
 use crate::config::CorosyncConf;
+use crate::format::Versions;
 use crate::{Peer, QuorumConfig};
 
 fn config(id: NodeId, n: u32) -> Config {
