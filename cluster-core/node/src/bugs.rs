@@ -137,6 +137,10 @@ pub enum Bug {
     StrikesOutOfTurn,
     /// A node that has booted makes a quorum with those whom `last_man_standing` has given up.
     ForgetsTheLastMan,
+    /// A node that has booted believes another one as to who stands, although more have come back since.
+    ForgetsWhoCameBack,
+    /// `last_man_standing` counts anew before all disks have the view in which it does.
+    CountsAnewUnnoted,
     /// A node whose lives are numbered from further back stays in one that the others take for past.
     StaysInThePast,
     /// Between the halves of a migration a refresh erases what is known of the target, and monitors are started.

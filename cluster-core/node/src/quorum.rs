@@ -3,6 +3,8 @@
 //! [`judge`] is a pure function of the configuration, what is remembered from earlier views and the
 //! members of this one.
 
+pub mod standing;
+
 use crate::config::{CorosyncConf, QuorumConfig, TieBreaker};
 use crate::membership::view::ViewId;
 use crate::{Bug, Config, NodeId};
@@ -167,21 +169,6 @@ impl Count {
     }
 }
 
-/// Without wait_for_all those who were given up can have quorum by themselves, and fence those who stood. So one of
-/// these that has `booted` does not bring the rest of them their quorum back: all votes count again, as in votequorum.
-pub fn doubt_the_standing(
-    config: &Config,
-    memory: &mut Memory,
-    members: &BTreeSet<NodeId>,
-    booted: &BTreeSet<NodeId>,
-) {
-    let is_sure = |id: &NodeId| !(booted.contains(id) && memory.standing.contains(id));
-    let sure: BTreeSet<NodeId> = members.iter().copied().filter(is_sure).collect();
-    if !config.corosync.quorum.waits_for_all() && sure != *members && !judge(config, memory, &sure).quorate {
-        memory.standing.clear();
-    }
-}
-
 /// An administrator says that all but these are down.
 pub fn stop_waiting(config: &Config, memory: &mut Memory, members: &BTreeSet<NodeId>) {
     memory.waited = true;
@@ -312,21 +299,8 @@ pub fn remember(
         next.corosync = corosync;
         next.before.clear();
         next.next_standing.clear();
-        if !next.standing.is_empty() {
-            next.standing.extend(members);
-        }
     }
     next
-}
-
-/// last_man_standing, when its window passed in a quorate view: the votes of those who are not here
-/// count no longer.
-pub fn stands(config: &Config, verdict: &Verdict) -> bool {
-    // From two to one only a tie breaker may go.
-    let floor = if config.corosync.quorum.auto_tie_breaker { 1 } else { 2 };
-    let lower =
-        config.corosync.quorum.last_man_standing && verdict.quorate && verdict.total < verdict.expected;
-    lower && verdict.total >= floor
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use super::Phase;
 use super::view::{View, ViewId};
+use crate::quorum::standing;
 use crate::replica::config::{Held, Stamp};
 use crate::replica::status::Part;
 use crate::wire::Install;
@@ -108,6 +109,9 @@ impl Node {
     /// What is written with the configuration of this view.
     fn remember_view(&mut self, view: &View, before: &quorum::Memory, since: ViewId, doubtful: bool) {
         let corosync = crate::config::CorosyncConf { text: String::new(), ..self.config.corosync.clone() };
+        let change = standing::change(&self.config, before, &view.quorum, &view.ids()).filter(|change| {
+            !(matches!(change, standing::Change::TakeBack(_)) && self.has_bug(Bug::ForgetsWhoCameBack))
+        });
         let beside = &mut self.replica.disk.beside;
         beside.lost |= doubtful;
         beside.since = since;
@@ -115,6 +119,9 @@ impl Node {
             beside.added = false;
             if quorum::moves_tie(&corosync.quorum, before, &view.ids()) || before.tie_unnoted {
                 beside.tie_moved_in = view.id;
+            }
+            if change.is_some() {
+                beside.standing_changed_in = view.id;
             }
             beside.holders.extend(view.members.keys());
             beside.holders.retain(|id| corosync.nodes.iter().any(|peer| peer.id == *id));

@@ -133,10 +133,7 @@ impl Node {
         let mut memory = quorum::together(known, self.config.corosync.version);
         // One has booted since, and the others are those who were given up: the last man may stand elsewhere.
         // Or they know too few of those who stand by now.
-        let knows_more = |s: &FlushState| {
-            s.beside.gave_up_in > memory.latest
-                || (!memory.standing.is_empty() && s.beside.since > memory.latest)
-        };
+        let knows_more = |s: &FlushState| s.beside.standing_changed_in > memory.latest;
         memory.waited &= !states.values().any(knows_more) || self.has_bug(Bug::ForgetsTheLastMan);
         // Likewise, and the tie has moved since all that the others remember.
         if states.values().any(|s| s.beside.tie_moved_in > memory.latest)
@@ -145,7 +142,7 @@ impl Node {
             memory.last_quorate.clear();
         }
         let booted = states.iter().filter(|(_, s)| s.quorum.latest == ViewId::default()).map(|(id, _)| *id);
-        quorum::doubt_the_standing(&self.config, &mut memory, &ids, &booted.collect());
+        quorum::standing::doubt(&self.config, &mut memory, &ids, &booted.collect());
         let doubtful = self.doubtful(states);
         let verdict = self.judge_members(&memory, &ids, &doubtful);
         let mut status = merge::status(view, states);

@@ -4,7 +4,8 @@
 //! loses power has only its disk. Without the number of the view it could agree to a later view with a lower one, and
 //! what is acknowledged there would lose against what was only prepared here. So the configuration is not from a
 //! view, and is not changed in it, before a quorum of disks has its number. Mostly they have: numbers are set aside
-//! in advance. That the tie breaker has moved is noted likewise, and each member says with its beats what it owes.
+//! in advance. That the tie breaker has moved, or who stands is to change, is noted likewise, and each member says with
+//! its beats what it owes.
 
 use super::view::View;
 use crate::wire::FlushState;

@@ -2,6 +2,7 @@
 //! `12!` the same after the last_man_standing window, `boot` forgets, and `=` says what comes out
 //! (Q quorate, - not, w waiting; then the quorum).
 
+use super::standing::Change;
 use super::*;
 use crate::Peer;
 use crate::config::CorosyncConf;
@@ -75,7 +76,9 @@ fn partitions_are_judged_as_votequorum_judges_them() {
             let (who, want) = step.split_once('=').unwrap();
             if who.ends_with('!') {
                 let who: BTreeSet<NodeId> = who.chars().filter_map(|c| c.to_digit(10)).collect();
-                memory.standing = if stands(&config, &last) { who } else { memory.standing };
+                if let Some(Change::GiveUp(rest)) = standing::change(&config, &memory, &last, &who) {
+                    memory.standing = rest;
+                }
             }
             let members = who.chars().filter_map(|c| c.to_digit(10)).collect();
             last = judge(&config, &memory, &members);
@@ -92,6 +95,9 @@ fn partitions_are_judged_as_votequorum_judges_them() {
             assert_eq!(format!("{state}{}", last.quorum), want, "{line} at {step}, {before:?}");
             if last.quorate {
                 memory = learned;
+                if let Some(Change::TakeBack(more)) = standing::change(&config, &memory, &last, &members) {
+                    memory.standing = more;
+                }
             }
             memory.waited |= last.total >= last.highest_expected;
         }
@@ -123,7 +129,10 @@ fn who_was_given_up_does_not_join_another_to_outvote_those_who_went_on() {
     // Those who went on take it back, and its vote counts again.
     let verdict = judge(&config, &memory, &[1, 2, 4].into());
     assert!(verdict.quorate);
-    let memory = remember(&memory, &verdict, view(6), &[1, 2, 4].into(), 0);
+    let standing = BTreeSet::from([1, 2, 3, 4]);
+    let change = standing::change(&config, &memory, &verdict, &[1, 2, 4].into());
+    assert_eq!(change, Some(Change::TakeBack(standing.clone())));
+    let memory = Memory { standing, ..memory };
     assert!(!judge(&config, &memory, &[1, 2].into()).quorate);
     assert!(judge(&config, &memory, &[2, 3, 4].into()).quorate);
 }
@@ -153,7 +162,7 @@ fn who_has_booted_gives_those_who_stood_no_quorum_back_unless_all_are_waited_for
     {
         let (config, members) = (config(options), standing.iter().copied().collect::<BTreeSet<_>>());
         let mut memory = Memory { waited: true, standing: members.clone(), ..Memory::default() };
-        doubt_the_standing(&config, &mut memory, &members, &[2].into());
+        standing::doubt(&config, &mut memory, &members, &[2].into());
         assert_eq!(judge(&config, &memory, &members).quorate, quorate, "{options} {standing:?}");
     }
 }

@@ -153,7 +153,7 @@ impl Node {
                 crate::quorum::stop_waiting(&self.config, &mut self.quorum, &members);
                 self.replica.disk.beside.lost = false;
                 self.replica.disk.beside.added = false;
-                self.replica.disk.beside.gave_up_in = Default::default();
+                self.replica.disk.beside.standing_changed_in = Default::default();
                 self.break_view("nobody waits for all nodes any longer".to_owned());
             }
             Entry::Persisting { node, ok } => {

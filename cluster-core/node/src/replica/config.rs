@@ -116,9 +116,9 @@ pub struct Beside {
     pub corosync: Option<CorosyncConf>,
     /// No view with a higher number was promised before this is written anew.
     pub views: u64,
-    /// last_man_standing: the latest view in which lost nodes were given up. Who they were is known in memory only.
-    #[serde(skip_serializing_if = "crate::format::is_default")]
-    pub gave_up_in: ViewId,
+    /// last_man_standing: the latest view in which nodes were to be given up or taken back. Which is known in memory only.
+    #[serde(rename = "gave_up_in", skip_serializing_if = "crate::format::is_default")]
+    pub standing_changed_in: ViewId,
     /// auto_tie_breaker: the latest view in which the tie went to another node. To which is known in memory only.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub tie_moved_in: ViewId,

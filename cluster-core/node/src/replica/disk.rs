@@ -59,7 +59,7 @@ impl Beside {
             || version(self) != version(stored)
             || self.views > stored.views
             || self.shut_out != stored.shut_out
-            || self.gave_up_in != stored.gave_up_in
+            || self.standing_changed_in != stored.standing_changed_in
             || self.tie_moved_in != stored.tie_moved_in
     }
 }
@@ -219,7 +219,9 @@ impl Node {
     /// This disk does not have the number of a view yet, or that the tie breaker has moved.
     pub(crate) fn owes_note(&self, view: ViewId) -> bool {
         let Disk { beside, beside_stored, .. } = &self.replica.disk;
-        beside_stored.views < view.counter || beside.tie_moved_in != beside_stored.tie_moved_in
+        beside_stored.views < view.counter
+            || beside.tie_moved_in != beside_stored.tie_moved_in
+            || beside.standing_changed_in != beside_stored.standing_changed_in
     }
 
     /// To whoever looks at the status of the cluster.

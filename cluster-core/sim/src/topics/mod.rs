@@ -22,7 +22,7 @@ pub mod parameters;
 mod racks;
 pub mod resources;
 mod slow_agents;
-pub mod ties;
+mod ties;
 mod upgrades;
 mod votes;
 

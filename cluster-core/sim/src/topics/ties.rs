@@ -3,7 +3,7 @@
 use super::Topic;
 use crate::plan::Plan;
 use crate::rng::Rng;
-use crate::world::{Event, World};
+use crate::world::Event;
 use rhapsody_node::config::TieBreaker;
 
 pub const TOPIC: Topic =
@@ -37,14 +37,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
             world.power_off(second, "crash");
             world.after(300, Event::Boot { m: second });
         }
-        halves(world, [holder, second]);
+        world.split(&[holder, second]);
         world.later(5000, |world| world.network.heal());
     });
-}
-
-/// These two hear only each other, and so do the other two.
-pub fn halves(world: &mut World, half: [usize; 2]) {
-    for (one, other) in (0..4).flat_map(|one| (0..4).map(move |other| (one, other))) {
-        world.network.link(one, other).cut = half.contains(&one) != half.contains(&other);
-    }
 }

@@ -264,6 +264,14 @@ impl World {
         }
     }
 
+    /// These machines hear only each other, and so do the others.
+    pub fn split(&mut self, part: &[usize]) {
+        let all = 0..self.plan.nodes;
+        for (one, other) in all.clone().flat_map(|one| all.clone().map(move |other| (one, other))) {
+            self.network.link(one, other).cut = part.contains(&one) != part.contains(&other);
+        }
+    }
+
     pub fn say(&mut self, m: usize, what: impl FnOnce() -> String) {
         self.log.line(self.now, &self.machines[m].name, what);
     }

@@ -218,7 +218,7 @@ fn the_half_with_the_tie_breaker_keeps_a_member_that_hears_the_others_later() {
         let mut plan = Plan { fencing: false, ..quiet(seed, 4, Rack::default(), bug) };
         plan.quorum.auto_tie_breaker = true;
         plan.policy = "stop";
-        plan.act(8000, "split", |world| rhapsody_sim::topics::ties::halves(world, [0, 1]));
+        plan.act(8000, "split", |world| world.split(&[0, 1]));
         plan.act(11_000, "n1 is back", |world| {
             for (from, to) in [(0, 2), (0, 3), (2, 0), (3, 0)] {
                 world.network.link(from, to).cut = false;

@@ -159,6 +159,49 @@ fn who_has_booted_makes_no_quorum_with_those_whom_the_last_man_gave_up() {
 }
 
 #[test]
+fn who_has_booted_makes_no_quorum_with_one_who_missed_that_the_others_came_back() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, fencing: false, ..quiet(seed, 5) };
+        plan.quorum.wait_for_all = Some(true);
+        (plan.quorum.last_man_standing, plan.quorum.last_man_standing_window_ms) = (true, 6000);
+        plan.act(6000, "n4 and n5 are given up", |world| world.split(&[3, 4]));
+        plan.act(15_000, "n3 is cut off, and they come back", |world| world.split(&[2]));
+        plan.act(19_000, "n2 boots, and hears n3 alone", |world| {
+            world.power_off(1, "crash");
+            world.split(&[1, 2]);
+            world.after(2000, Event::Boot { m: 1 });
+        });
+        plan.act(26_000, "healed", |world| world.network.heal());
+        let report = run(seed, plan, true);
+        let is_beside = |(at, node): &(f64, &str)| *node == "n2" && (19.0..26.0).contains(at);
+        let quorate = seen(&report, "quorum: quorum").iter().any(is_beside);
+        must(&report, !quorate, "n1, n4 and n5 alone have quorum")
+    }
+    hold(world, Bug::ForgetsWhoCameBack);
+}
+
+#[test]
+fn who_loses_power_as_nodes_are_given_up_has_no_quorum_with_them() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { bug, fencing: false, ..quiet(seed, 5) };
+        plan.quorum.wait_for_all = Some(true);
+        (plan.quorum.last_man_standing, plan.quorum.last_man_standing_window_ms) = (true, 1000);
+        plan.act(6000, "two are lost, and the disk of n3 is slow", |world| {
+            world.machines[2].disk.slow_until = 9000;
+            world.split(&[3, 4]);
+        });
+        plan.act(8200 + 10 * seed, "n3 boots, and hears those two alone", |world| {
+            world.power_off(2, "crash");
+            world.split(&[0, 1]);
+            world.after(2000, Event::Boot { m: 2 });
+        });
+        plan.act(18_000, "healed", |world| world.network.heal());
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::CountsAnewUnnoted);
+}
+
+#[test]
 fn who_has_booted_gives_the_tie_to_no_former_holder() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = Plan { bug, fencing: false, ..quiet(seed, 4) };
@@ -166,7 +209,7 @@ fn who_has_booted_gives_the_tie_to_no_former_holder() {
         plan.act(8000, "the tie goes from n1 to n2", |world| world.isolate(0));
         plan.act(12_000, "n4 boots, and hears n1 alone", |world| {
             world.power_off(3, "crash");
-            rhapsody_sim::topics::ties::halves(world, [0, 3]);
+            world.split(&[0, 3]);
             world.after(2000, Event::Boot { m: 3 });
         });
         let report = run(seed, plan, true);
@@ -247,18 +290,11 @@ fn a_change_that_a_view_has_dropped_does_not_come_back_from_a_slow_disk() {
 #[test]
 fn who_is_cut_off_as_nodes_are_given_up_has_no_quorum_with_them() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        fn split(world: &mut World, at: usize) {
-            world.network.heal();
-            for (one, other) in (0..at).flat_map(|one| (at..5).map(move |other| (one, other))) {
-                world.network.link(one, other).cut = true;
-                world.network.link(other, one).cut = true;
-            }
-        }
         let mut plan = Plan { bug, fencing: false, ..quiet(seed, 5) };
         plan.quorum.wait_for_all = Some(true);
         (plan.quorum.last_man_standing, plan.quorum.last_man_standing_window_ms) = (true, 3000);
-        plan.act(6000, "two are lost", |world| split(world, 3));
-        plan.act(9000 + 30 * seed, "the third goes over to them", |world| split(world, 2));
+        plan.act(6000, "two are lost", |world| world.split(&[3, 4]));
+        plan.act(9000 + 30 * seed, "the third goes over to them", |world| world.split(&[0, 1]));
         plan.act(16_000, "changes on both sides", |world| {
             [0, 3].into_iter().for_each(|m| drop(world.change(m, |_| {})))
         });
