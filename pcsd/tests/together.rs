@@ -208,6 +208,21 @@ async fn a_file_that_the_cluster_refuses_is_not_there_at_the_next_start() {
 }
 
 #[tokio::test]
+async fn one_of_three_changes_corosync_conf_only_with_quorum() {
+    let (mut hosts, tokens) = cluster("together-few").await;
+    hosts.truncate(1);
+    let conf = read(&hosts[0], CONF);
+    let token = json!({"totem_options": {"token": "5000"}, "skip_offline": true});
+    let refused = hosts[0].run_command(&tokens[0], "rhapsody.cluster.config_update", token.clone()).await;
+    assert_eq!(codes(&refused).last(), Some(&"COROSYNC_CONFIG_TOO_FEW_NODES"), "{refused:#}");
+    assert_eq!(read(&hosts[0], CONF), conf);
+
+    let _core = FakeCore::start(&hosts[0].root);
+    let done = hosts[0].run_command(&tokens[0], "rhapsody.cluster.config_update", token).await;
+    assert_eq!(done["task_finish_type"], "SUCCESS", "{done:#}");
+}
+
+#[tokio::test]
 async fn a_value_that_no_node_would_take_is_sent_to_none() {
     let (hosts, tokens) = cluster("together-invalid").await;
     let conf = read(&hosts[0], CONF);

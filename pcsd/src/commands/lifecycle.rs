@@ -1,6 +1,7 @@
 //! `cluster start`, `stop`, `enable`, `disable`, `destroy`: on this node, on some, on all.
 
 use super::hosts::unreachable_report;
+use super::quorum_view::{self, QuorumView};
 use super::wait::start_wait;
 use super::{Ctx, Done, Stop};
 use crate::peers::{self, Ask, PeerError};
@@ -177,10 +178,7 @@ pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
     if local.is_some() {
         texts.extend(local_node::quorum_text(&ctx.app).await.ok());
     } else {
-        let ask = Ask::get("remote/get_quorum_info", &ctx.user).within(Duration::from_secs(10));
-        for (_, answer) in peers::ask_all(&ctx.app, &stopping, &ask).await {
-            texts.extend(answer.ok());
-        }
+        texts = quorum_view::texts_of(ctx, &stopping).await;
     }
     let mut seen = false;
     for text in texts {
@@ -199,43 +197,6 @@ pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
         return Ok(());
     }
     Err(ctx.fail(Report::error(messages::corosync_quorum_loss_unable_to_check()).forceable("FORCE")))
-}
-
-/// What corosync-quorumtool's text says.
-#[derive(Debug, PartialEq, Eq)]
-struct QuorumView {
-    is_quorate: bool,
-    needed: u32,
-    votes: Vec<(String, u32)>,
-}
-
-impl QuorumView {
-    fn parse(text: &str) -> Option<QuorumView> {
-        let value = |name: &str| {
-            let line = text.lines().find(|line| line.trim_start().starts_with(name))?;
-            Some(line.split_once(':')?.1.trim().to_owned())
-        };
-        let needed = value("Quorum:")?.split_whitespace().next()?.parse().ok()?;
-        let is_quorate = value("Quorate:")? == "Yes";
-        // Rows of "Nodeid Votes [Qdevice] Name".
-        let rows = text.lines().skip_while(|line| !line.trim_start().starts_with("Nodeid")).skip(1);
-        let votes = rows
-            .filter_map(|row| {
-                let row = row.trim_end().trim_end_matches("(local)");
-                let mut words = row.split_whitespace();
-                let _id: u64 = words.next()?.parse().ok()?;
-                let votes = words.next()?.parse().ok()?;
-                Some((words.next_back()?.to_owned(), votes))
-            })
-            .collect();
-        Some(QuorumView { is_quorate, needed, votes })
-    }
-
-    fn is_lost_without(&self, stopping: &[String]) -> bool {
-        let left: u32 =
-            self.votes.iter().filter(|(name, _)| !stopping.contains(name)).map(|(_, votes)| votes).sum();
-        self.is_quorate && left < self.needed
-    }
 }
 
 /// At once and without a word to anybody, on this node; it stays down until it is started again.
@@ -288,22 +249,4 @@ pub async fn destroy(ctx: &Ctx, params: Where) -> Done {
     let stopped = stop_nodes(ctx, &nodes).await;
     let ask = Ask::get("remote/cluster_destroy", &ctx.user).within(ctx.request_time(STOP_TIME));
     result(everywhere(ctx, &nodes, &ask, "CLUSTER_DESTROY_SUCCESS").await && stopped)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_loss_of_quorum_is_foreseen() {
-        let text = "Quorum information\n------------------\nDate:             Fri\nQuorum provider:  corosync_votequorum\nNodes:            3\nNode ID:          1\nRing ID:          1.9\nQuorate:          Yes\n\nVotequorum information\n----------------------\nExpected votes:   3\nHighest expected: 3\nTotal votes:      3\nQuorum:           2  \nFlags:            Quorate \n\nMembership information\n----------------------\n    Nodeid      Votes Name\n         1          1 n1 (local)\n         2          1 n2\n         3          1 n3\n";
-        let view = QuorumView::parse(text).unwrap();
-        assert_eq!((view.needed, view.votes.len()), (2, 3));
-        let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
-        assert!(!view.is_lost_without(&names(&["n1"])));
-        assert!(view.is_lost_without(&names(&["n1", "n3"])));
-        let inquorate = QuorumView::parse(&text.replace("Yes", "No")).unwrap();
-        assert!(!inquorate.is_lost_without(&names(&["n1", "n3"])), "there is none to lose");
-        assert_eq!(QuorumView::parse("Cannot initialize CMAP service"), None);
-    }
 }

@@ -18,6 +18,7 @@ mod lifecycle;
 mod live;
 mod log;
 pub mod permissions;
+mod quorum_view;
 mod report;
 pub mod resource;
 mod sbd;

@@ -373,6 +373,15 @@ pub fn corosync_config_reloaded() -> Message {
     Message::new("COROSYNC_CONFIG_RELOADED", "Corosync configuration reloaded")
 }
 
+pub fn corosync_config_too_few_nodes(reached: &[impl AsRef<str>]) -> Message {
+    let text = format!(
+        "corosync.conf is not changed: only {} would get it, and the other nodes may have quorum and go on by another \
+         one. Bring more of them up; where they are gone for good, take them out by 'rhapsody cluster node remove'",
+        quoted(reached)
+    );
+    Message::new("COROSYNC_CONFIG_TOO_FEW_NODES", text).with("node_list", list(reached))
+}
+
 pub fn corosync_config_reload_error(reason: &str) -> Message {
     let text = format!("Unable to reload corosync configuration: {reason}");
     Message::new("COROSYNC_CONFIG_RELOAD_ERROR", text).with("reason", reason)
@@ -380,7 +389,7 @@ pub fn corosync_config_reload_error(reason: &str) -> Message {
 
 pub fn corosync_config_reload_not_possible() -> Message {
     let text = "the new corosync.conf is on the nodes, but the running cluster has not taken it; \
-                repeat with 'rhapsody cluster reload corosync', otherwise it is taken at the next start";
+                repeat with 'rhapsody cluster reload corosync', otherwise it is taken at the next start of the whole cluster";
     Message::new("COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE", text)
 }
 

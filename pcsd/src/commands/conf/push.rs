@@ -3,7 +3,7 @@
 //! the old one back: a file that is on the disk counts at the next start.
 
 use super::super::hosts::unreachable_report;
-use super::super::{Ctx, Stop};
+use super::super::{Ctx, Stop, quorum_view};
 use crate::cluster_files::{self, NOT_NEWER};
 use crate::peers::{self, Ask};
 use rhapsody_api::{Message, Report, messages};
@@ -176,7 +176,20 @@ pub async fn next(ctx: &Ctx, before: &Conf, mut after: Conf, nodes: &[String]) -
     done?;
     after.succeed(version.max(after.config_version()));
     check(ctx, &after)?;
+    are_enough(ctx, before, &after, nodes).await?;
     Ok(after)
+}
+
+/// The nodes that stay and do not answer must not be most: they may go on by a file that these do not know.
+async fn are_enough(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &[String]) -> Result<(), Stop> {
+    let stay = names(after);
+    let voters = before.settings().nodes.into_iter().filter(|node| stay.contains(&node.name));
+    let (here, away): (Vec<_>, Vec<_>) = voters.partition(|node| nodes.contains(&node.name));
+    let [here, away] = [here, away].map(|nodes| nodes.iter().map(|node| u64::from(node.votes)).sum::<u64>());
+    if here >= away || quorum_view::of(ctx, nodes).await.iter().any(|view| view.is_quorate) {
+        return Ok(());
+    }
+    Err(ctx.stop(messages::corosync_config_too_few_nodes(nodes)))
 }
 
 /// The file with a version above that of every node that answers: none of them may hold it for old.

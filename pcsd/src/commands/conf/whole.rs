@@ -1,5 +1,6 @@
 //! corosync.conf and its key as whole files: sent to all nodes, written here, read again.
 
+use super::super::quorum_view::{self, QuorumView};
 use super::super::{Ctx, Done, Stop, setup};
 use super::push;
 use crate::cluster_files;
@@ -9,6 +10,7 @@ use rhapsody_conf::Conf;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::files::{Authkey, Everywhere, SetConf};
 use serde_json::json;
+use std::collections::BTreeSet;
 
 /// Of Corosync itself, as the core demands it.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
@@ -17,14 +19,15 @@ const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
 pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let conf = super::read(ctx)?;
     let names = push::names(&conf);
-    // The cluster would refuse it; but from the disks it would come with the next process, and they would be fenced.
-    let members = ctx.app.engine.members().await.map(|all| all.members).unwrap_or_default();
-    let left_out = members.iter().filter(|member| member.online && !names.contains(&member.name));
-    let left_out: Vec<&String> = left_out.map(|member| &member.name).collect();
-    if !left_out.is_empty() {
-        return Err(ctx.fail(Report::error(messages::corosync_config_leaves_out_members(&left_out))));
-    }
     let nodes = push::ask_nodes(ctx, &names, params.force_flags.skip_offline()).await?;
+    // The cluster would refuse it; but from the disks it would come with the next processes, and they would be fenced.
+    let here = ctx.app.engine.members().await.map(|all| all.members).unwrap_or_default();
+    let here = here.into_iter().filter(|member| member.online).map(|member| member.name);
+    let there = quorum_view::of(ctx, &nodes.running).await.into_iter().flat_map(QuorumView::members);
+    let left_out: BTreeSet<String> = here.chain(there).filter(|name| !names.contains(name)).collect();
+    if !left_out.is_empty() {
+        return Err(ctx.stop(messages::corosync_config_leaves_out_members(&Vec::from_iter(left_out))));
+    }
     let after = push::newest(ctx, conf, &nodes.reached).await?;
     push::send(ctx, &nodes.reached, None, &after, params.force_flags.skip_offline()).await?;
     push::reload(ctx, &nodes.running).await?;

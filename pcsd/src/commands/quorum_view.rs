@@ -1,0 +1,77 @@
+//! Members and quorum as other nodes see them, in the words in which pcs's daemon tells them too.
+
+use super::Ctx;
+use crate::peers::{self, Ask};
+use std::time::Duration;
+
+const ASK_TIME: Duration = Duration::from_secs(10);
+
+/// Of those who answer.
+pub async fn texts_of(ctx: &Ctx, nodes: &[String]) -> Vec<String> {
+    let ask = Ask::get("remote/get_quorum_info", &ctx.user).within(ASK_TIME);
+    peers::ask_all(&ctx.app, nodes, &ask).await.into_iter().filter_map(|(_, answer)| answer.ok()).collect()
+}
+
+/// Of those where the cluster runs.
+pub async fn of(ctx: &Ctx, nodes: &[String]) -> Vec<QuorumView> {
+    texts_of(ctx, nodes).await.iter().filter_map(|text| QuorumView::parse(text)).collect()
+}
+
+/// What corosync-quorumtool's text says.
+#[derive(Debug, PartialEq, Eq)]
+pub struct QuorumView {
+    pub is_quorate: bool,
+    needed: u32,
+    votes: Vec<(String, u32)>,
+}
+
+impl QuorumView {
+    pub fn parse(text: &str) -> Option<QuorumView> {
+        let value = |name: &str| {
+            let line = text.lines().find(|line| line.trim_start().starts_with(name))?;
+            Some(line.split_once(':')?.1.trim().to_owned())
+        };
+        let needed = value("Quorum:")?.split_whitespace().next()?.parse().ok()?;
+        let is_quorate = value("Quorate:")? == "Yes";
+        // Rows of "Nodeid Votes [Qdevice] Name".
+        let rows = text.lines().skip_while(|line| !line.trim_start().starts_with("Nodeid")).skip(1);
+        let votes = rows
+            .filter_map(|row| {
+                let row = row.trim_end().trim_end_matches("(local)");
+                let mut words = row.split_whitespace();
+                let _id: u64 = words.next()?.parse().ok()?;
+                let votes = words.next()?.parse().ok()?;
+                Some((words.next_back()?.to_owned(), votes))
+            })
+            .collect();
+        Some(QuorumView { is_quorate, needed, votes })
+    }
+
+    pub fn members(self) -> impl Iterator<Item = String> {
+        self.votes.into_iter().map(|(name, _)| name)
+    }
+
+    pub fn is_lost_without(&self, stopping: &[String]) -> bool {
+        let left: u32 =
+            self.votes.iter().filter(|(name, _)| !stopping.contains(name)).map(|(_, votes)| votes).sum();
+        self.is_quorate && left < self.needed
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loss_of_quorum_is_foreseen() {
+        let text = "Quorum information\n------------------\nDate:             Fri\nQuorum provider:  corosync_votequorum\nNodes:            3\nNode ID:          1\nRing ID:          1.9\nQuorate:          Yes\n\nVotequorum information\n----------------------\nExpected votes:   3\nHighest expected: 3\nTotal votes:      3\nQuorum:           2  \nFlags:            Quorate \n\nMembership information\n----------------------\n    Nodeid      Votes Name\n         1          1 n1 (local)\n         2          1 n2\n         3          1 n3\n";
+        let view = QuorumView::parse(text).unwrap();
+        assert_eq!((view.needed, view.votes.len()), (2, 3));
+        let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
+        assert!(!view.is_lost_without(&names(&["n1"])));
+        assert!(view.is_lost_without(&names(&["n1", "n3"])));
+        let inquorate = QuorumView::parse(&text.replace("Yes", "No")).unwrap();
+        assert!(!inquorate.is_lost_without(&names(&["n1", "n3"])), "there is none to lose");
+        assert_eq!(QuorumView::parse("Cannot initialize CMAP service"), None);
+    }
+}
