@@ -141,6 +141,8 @@ pub enum Bug {
     ForgetsWhoCameBack,
     /// `last_man_standing` counts anew before all disks have the view in which it does.
     CountsAnewUnnoted,
+    /// A cluster with quorum takes the corosync.conf of whoever comes with a greater version.
+    TakesAnyNewerFile,
     /// A node whose lives are numbered from further back stays in one that the others take for past.
     StaysInThePast,
     /// Between the halves of a migration a refresh erases what is known of the target, and monitors are started.

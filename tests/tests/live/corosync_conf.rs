@@ -144,6 +144,19 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
     c.ok("n3", "cp /run/old.conf /etc/corosync/corosync.conf && rhapsody cluster start --wait=60");
     c.see("n3", "n3 is back", 30, |view| view.all_online(3));
     assert!(conf(&c).contains("token: 900"));
+
+    // A stopped node sends no file without a node that runs, nor does the cluster take it from there.
+    c.ok("n3", "rhapsody cluster stop");
+    c.ok(
+        "n3",
+        "sed -z -i 's/node {[^}]*name: n2[^}]*}//; s/config_version: /&9/' /etc/corosync/corosync.conf",
+    );
+    c.refused("n3", "rhapsody cluster sync corosync", &["does not list 'n2'"]);
+    c.ok("n3", "rhapsody cluster start --wait=60");
+    c.shows("n3", "rhapsody status", &["corosync.conf on n3 differs", "Online: [ n1 n2 n3 ]"]);
+    c.ok("n1", "rhapsody cluster sync corosync");
+    assert!(conf(&c).contains("name: n2"));
+    c.ok("n3", "! rhapsody status | grep differs");
 }
 
 #[test]

@@ -34,6 +34,9 @@ pub struct Beacon {
     /// A quorate view has counted by it in this life, be it the present one or not.
     #[serde(rename = "c", default, skip_serializing_if = "format::is_default")]
     pub counted: bool,
+    /// No quorum has ever agreed on it, as far as the node knows.
+    #[serde(rename = "u", default, skip_serializing_if = "format::is_default")]
+    pub unagreed: bool,
     /// What it understands.
     #[serde(rename = "w", default, skip_serializing_if = "format::is_default")]
     pub speaks: Versions,

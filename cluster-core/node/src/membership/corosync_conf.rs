@@ -3,21 +3,16 @@
 //! It is ordered in the view like everything else, so that all members take it at the same point;
 //! then a new view is formed, whose quorum is counted by it. A view has one corosync.conf: whoever has
 //! another does not promise. A node that missed the change shows it with its beats and is sent the
-//! newest by whoever hears it; nobody goes back to an older one.
-//!
-//! Hands that edit the file on one node seldom raise its version. Where two nodes have files of one
-//! version that differ in who is quorate, one of them counts for both: see [`Node::prevailing`].
+//! newest by whoever hears it. Files that have come another way: [`rival_confs`](super::rival_confs).
 
 use super::Phase;
 use crate::channel::Channel;
 use crate::config::CorosyncConf;
-use crate::heartbeat::Beacon;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
 use crate::{Bug, Config, Node, NodeId, Output, quorum};
 use rhapsody_api::core::{CoreError, Response};
 use serde_json::json;
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// A client hears of its file at the latest after this.
@@ -37,6 +32,8 @@ pub(crate) struct CorosyncConfs {
     unlisted: BTreeMap<NodeId, Channel>,
     /// Of the file in force.
     pub mark: u16,
+    /// A quorum has taken it, or the disk says that one has counted by it.
+    pub agreed: bool,
 }
 
 struct Asked {
@@ -139,6 +136,7 @@ impl Node {
         self.set_local_attribute(OTHER_CONF, None);
         let Some(counted) = self.replica.disk.beside.corosync.clone() else { return };
         let corosync = &self.config.corosync;
+        self.corosync_confs.agreed = counted.version == corosync.version;
         // Who edits it by hand seldom raises its version.
         if counted.version != corosync.version && self.quorum.corosync == corosync.version {
             return;
@@ -157,102 +155,33 @@ impl Node {
             self.event("corosync_conf", text, json!({"version": corosync.version, "taken": false}));
             return;
         }
-        self.adopt_corosync_conf(corosync);
-    }
-
-    /// From a peer that saw that ours is older. By a file that somebody has given to one node only there may be
-    /// quorum with that node alone: it is taken when all hear the node and go on with it at once.
-    pub(crate) fn take_corosync_conf_of(&mut self, from: NodeId, corosync: &CorosyncConf) {
-        let token = self.config.corosync.token_ms;
-        let born = self.membership.young.get(&from);
-        let is_young = born.is_some_and(|born| self.now.mono_ms < born + token + token / 2);
-        if !(is_young && self.goes_on_by_the_old_conf() && self.would_lose_quorum(corosync)) {
-            self.take_corosync_conf(corosync);
+        if corosync.version > self.config.corosync.version {
+            self.adopt_corosync_conf(corosync, self.quorate());
         }
     }
 
-    /// Without those of its members who have come back with a newer one, this part is quorate yet.
-    fn goes_on_by_the_old_conf(&self) -> bool {
-        let mut members = self.view().map(|view| view.ids()).unwrap_or_default();
-        members.retain(|id| !self.brings_newer_corosync_conf(*id));
-        self.quorate() && quorum::judge(&self.config, &self.quorum, &members).quorate
-    }
-
-    /// A newcomer whose file is not taken yet: to ask it into a view by the old one would be in vain.
-    pub(super) fn brings_newer_corosync_conf(&self, id: NodeId) -> bool {
-        let goes_on = self.membership.view.as_ref().is_some_and(|view| view.quorum.quorate);
-        let beacon = self.net.rows.get(&id).map(|row| &row.beacon);
-        let is_newer = |b: &Beacon| b.corosync > self.config.corosync.version;
-        goes_on && beacon.is_some_and(|b| is_newer(b) && b.view == (0, 0) && b.left == (0, 0))
-    }
-
-    fn would_lose_quorum(&self, corosync: &CorosyncConf) -> bool {
-        let Some(view) = self.view() else { return false };
-        let next = Config { corosync: corosync.clone(), ..self.config.clone() };
-        !quorum::judge(&next, &self.quorum, &view.ids()).quorate
-    }
-
-    /// From a peer, or made here of nodes that were found.
-    pub(crate) fn take_corosync_conf(&mut self, corosync: &CorosyncConf) {
-        if corosync.nodes.iter().any(|peer| peer.id == self.me()) {
-            self.adopt_corosync_conf(corosync);
+    /// Made here, of nodes that were found.
+    pub(crate) fn take_found(&mut self, corosync: &CorosyncConf) {
+        let is_newer = corosync.version > self.config.corosync.version;
+        if is_newer && corosync.nodes.iter().any(|peer| peer.id == self.me()) {
+            self.adopt_corosync_conf(corosync, true);
         }
     }
 
-    /// Of the files of one version that are heard of, that of a quorate cluster counts (also while it
-    /// forms another view), then the one that
-    /// more nodes have, then that of the lowest number; and whether it is in force already.
-    fn prevailing(&self) -> (u16, bool) {
-        let mut sides: BTreeMap<u16, (bool, usize, Reverse<NodeId>)> = BTreeMap::new();
-        let own = self.beacon_now();
-        let rows = || self.heard().into_iter().filter_map(|id| Some((id, self.net.rows.get(&id)?)));
-        // Whom the file here does not list is not heard here: it is on the side of those who hear it.
-        let unlisted = rows().flat_map(|(_, row)| row.hears.iter().map(|id| (*id, &row.beacon)));
-        let mut all: BTreeMap<NodeId, &Beacon> =
-            unlisted.filter(|(id, _)| self.config.peer(*id).is_none()).collect();
-        all.extend(rows().map(|(id, row)| (id, &row.beacon)).chain([(self.me(), &own)]));
-        for (id, beacon) in all {
-            if beacon.corosync == own.corosync && beacon.mark != 0 {
-                let side = sides.entry(beacon.mark).or_insert((false, 0, Reverse(id)));
-                *side = (side.0 || beacon.counted, side.1 + 1, side.2.max(Reverse(id)));
-            }
-        }
-        let first = sides.into_iter().max_by_key(|(_, side)| *side);
-        first.map_or((own.mark, false), |(mark, side)| (mark, side.0))
-    }
-
-    /// It has another file than this node, of the same version.
-    pub(super) fn contradicts(&self, id: NodeId) -> bool {
-        let beacon = self.net.rows.get(&id).filter(|_| id != self.me()).map(|row| &row.beacon);
-        beacon.is_some_and(|b| {
-            b.corosync == self.config.corosync.version && b.mark != 0 && b.mark != self.corosync_confs.mark
-        })
-    }
-
-    /// This node has a file of the same version that does not count. Before the first view everybody gets
-    /// the time to be heard.
-    fn gives_way_to(&self, corosync: &CorosyncConf) -> bool {
-        let (mark, in_force) = self.prevailing();
-        let heard_all = self.now.mono_ms >= self.membership.begun_at + self.config.corosync.token_ms;
-        mark != self.corosync_confs.mark && mark == corosync.mark() && (in_force || heard_all)
-    }
-
-    fn adopt_corosync_conf(&mut self, corosync: &CorosyncConf) {
+    pub(super) fn adopt_corosync_conf(&mut self, corosync: &CorosyncConf, agreed: bool) {
         let held = self.config.corosync.version;
-        if corosync.version > held {
-            self.quorum.before = self.replaced_by(corosync);
-        } else if corosync.version < held || !self.gives_way_to(corosync) {
-            return;
-        }
+        self.corosync_confs.agreed = agreed;
         let text = if corosync.version > held {
+            self.quorum.before = self.replaced_by(corosync);
             format!("corosync.conf of version {} is taken", corosync.version)
         } else {
             format!(
-                "corosync.conf here differs from that of the other nodes, which has the same config_version {held}: \
-                 theirs counts; 'rhapsody cluster sync corosync' where the right one is ends that"
+                "corosync.conf here (config_version {held}) differs from that of the other nodes ({}): theirs counts; \
+                 'rhapsody cluster sync corosync' where the right one is ends that",
+                corosync.version
             )
         };
-        self.set_local_attribute(OTHER_CONF, (corosync.version == held).then_some("1"));
+        self.set_local_attribute(OTHER_CONF, (corosync.version <= held).then_some("1"));
         for new in corosync.nodes.iter().filter(|peer| self.config.peer(peer.id).is_none()) {
             // It may have the number of one that was taken out.
             self.quorum.met.remove(&new.id);
@@ -300,9 +229,8 @@ impl Node {
         let (now, held) = (self.now.mono_ms, self.config.corosync.version);
         let due = |node: &Node, id: &NodeId| {
             let told = node.corosync_confs.told.get(id);
-            let gives_way = || node.contradicts(*id) && node.prevailing().0 == node.corosync_confs.mark;
-            (node.corosync_conf_of(*id) < held || gives_way())
-                && told.is_none_or(|(version, at)| *version < held || now >= at + TELL_AGAIN_MS)
+            node.overrules_conf_of(*id)
+                && told.is_none_or(|(version, at)| *version != held || now >= at + TELL_AGAIN_MS)
         };
         let older: Vec<NodeId> = self.heard().into_iter().filter(|id| due(self, id)).collect();
         for id in older {

@@ -15,6 +15,7 @@ pub mod leaving;
 mod lives;
 mod notes;
 mod proposal;
+mod rival_confs;
 mod target;
 mod versions;
 pub mod view;
@@ -175,6 +176,7 @@ impl Node {
             corosync: self.config.corosync.version,
             mark: self.corosync_confs.mark,
             counted: self.membership.quorate_since > 0,
+            unagreed: self.conf_is_unagreed(),
             speaks: self.config.speaks,
             empty: self.is_empty(),
             later_lives: self.later_lives(),

@@ -18,7 +18,7 @@ impl Node {
                     .is_none_or(|(until, life)| now >= *until || self.incarnation_of(id) > *life)
                     && !self.is_fenced_life(id)
                     && !self.contradicts(id)
-                    && !self.brings_newer_corosync_conf(id)
+                    && !self.brings_unagreed_conf(id)
                     && self.config.peer(id).is_some())
         };
         let own = self.beacon_now();

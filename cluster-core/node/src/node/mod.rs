@@ -142,7 +142,7 @@ impl Node {
             Input::Request { id, request } => self.take_request(id, request),
             Input::Abandoned { id } => self.clients.forget(id),
             Input::Reload { id, corosync } => self.take_reload(id, *corosync),
-            Input::Found(corosync) => self.take_corosync_conf(&corosync),
+            Input::Found(corosync) => self.take_found(&corosync),
         }
         if self.started {
             self.run_timers();

@@ -4,6 +4,7 @@
 //! worlds notice it.
 
 mod agents;
+mod confs;
 mod fencing;
 mod pairs;
 mod requests;

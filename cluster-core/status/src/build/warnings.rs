@@ -115,8 +115,8 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         warn(
             "COROSYNC_CONF_DIFFERS",
             format!(
-                "corosync.conf on {} differs from that of the others and has the same config_version: that of the \
-                 others counts. 'rhapsody cluster sync corosync' on the node with the right one ends that",
+                "corosync.conf on {} differs from that of the others, and theirs counts. \
+                 'rhapsody cluster sync corosync' on the node with the right one ends that",
                 others.join(", ")
             ),
         );

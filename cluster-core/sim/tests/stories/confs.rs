@@ -1,0 +1,58 @@
+//! Nodes that meet with different files of corosync.conf.
+
+use crate::*;
+use rhapsody_node::Input;
+use rhapsody_node::config::CorosyncConf;
+use rhapsody_sim::checks::Checks;
+use rhapsody_sim::faults::start_again;
+
+fn versions(world: &World) -> Vec<u64> {
+    let processes = world.machines.iter().flat_map(|machine| &machine.process);
+    processes.map(|process| process.node.corosync().version).collect()
+}
+
+fn end_by(plan: &mut Plan, version: u64) {
+    let nodes = plan.nodes;
+    plan.act(20_000, "a look", move |world| {
+        if versions(world) != vec![version; nodes] {
+            Checks::fail(world, format!("in force: {:?}", versions(world)));
+        }
+    });
+}
+
+#[test]
+fn a_file_that_a_stopped_node_was_given_takes_no_member_out() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 4, Rack::default(), bug);
+        plan.act(6000, "n3 is stopped", |world| _ = world.request(2, Request::Stop));
+        plan.act(10_000 + 13 * seed, "it starts with a file without n4", |world| {
+            let corosync = &mut world.machines[2].corosync;
+            corosync.version += 2;
+            corosync.nodes.pop();
+            start_again(world, 2);
+        });
+        end_by(&mut plan, 1);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).is_empty(), "nobody is fenced")
+    }
+    hold(world, Bug::TakesAnyNewerFile);
+}
+
+#[test]
+fn a_file_that_a_part_without_quorum_has_taken_replaces_none_of_the_others() {
+    fn reload(world: &mut World, m: usize, version: u64) {
+        let corosync = CorosyncConf { version, text: version.to_string(), ..world.plan.corosync() };
+        world.drive(m, Input::Reload { id: 0, corosync: Box::new(corosync) });
+    }
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default(), bug) };
+        plan.act(6000, "split", |world| world.split(&[3, 4]));
+        plan.act(9000, "a file for each part", |world| {
+            [(0, 2), (3, 3)].into_iter().for_each(|(m, version)| reload(world, m, version))
+        });
+        plan.act(12_000 + 13 * seed, "healed", |world| world.network.heal());
+        end_by(&mut plan, 2);
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::TakesAnyNewerFile);
+}
