@@ -241,6 +241,41 @@ fn nodes_come_and_go_while_the_cluster_runs() {
     c.refused("n1", "rhapsody cluster node remove n1", &["runs only on 'n1'", "--force"]);
 }
 
+#[test]
+fn a_node_gets_another_number_when_no_quorum_goes_on_by_the_old_one() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("conf-number", 3, &["totem", "token=3000"]);
+    c.ok("n1", "rhapsody stonith create fence fence_rhapsody_lab pcmk_host_list='n1 n2 n3'");
+    c.ok(
+        "n1",
+        "rhapsody resource create r ocf:heartbeat:Dummy && rhapsody constraint location r prefers n3=10",
+    );
+    c.see("n1", "the resource runs on n3", 30, |view| view.running("r") == ["n3"]);
+    c.ok("n1", "sed -i 's/nodeid: 3/nodeid: 7/' /etc/corosync/corosync.conf");
+    c.refused("n1", "rhapsody cluster sync", &["stop it on all nodes first"]);
+    let fencings = || c.ok("n1", "rhapsody log").matches("n3 was fenced").count();
+
+    c.ok("n2", "rhapsody cluster stop && rhapsody cluster start --wait=60");
+    c.shows("n2", "rhapsody status", &["corosync.conf on n2 differs", "Online: [ n1 n2 n3 ]"]);
+    assert_eq!(fencings(), 0);
+
+    // Lost under the one number, and fenced under the other.
+    c.ok("n2", "rhapsody cluster stop");
+    c.ok("n3", "rhapsody cluster kill");
+    c.see("n1", "n1 is alone", 30, |view| !view.quorate);
+    c.ok("n2", "rhapsody cluster start");
+    c.started_elsewhere("n1", "r", "n3");
+    c.ok("n1", "rhapsody status wait 30");
+    assert_eq!(fencings(), 1);
+    rhapsody_tests::until("n3 has booted", std::time::Duration::from_secs(30), || {
+        let out = c.on("n1", "rhapsody cluster start n3 --wait=30");
+        if out.code == 0 { Ok(()) } else { Err(out.all()) }
+    });
+    c.see("n1", "n3 is back", 30, |view| view.all_online(3) && view.running("r") == ["n3"]);
+}
+
 /// As where the nodes have a network of their own.
 #[test]
 fn nodes_with_names_of_their_own_outlast_the_name_server_and_a_spoiled_file() {

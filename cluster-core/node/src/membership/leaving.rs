@@ -2,7 +2,7 @@
 
 use crate::config::CorosyncConf;
 use crate::replica::status::{OpRecord, Part};
-use crate::{Bug, Cib, Node, NodeId};
+use crate::{Bug, Cib, Incarnation, Node, NodeId};
 
 /// A node that a corosync.conf does not list and that cannot go yet.
 pub(super) struct Stays {
@@ -84,6 +84,19 @@ impl Node {
             return self.config.peer(id).is_some();
         }
         self.config.peer(id).is_some() || lists(&self.replica.held.cib, id)
+    }
+
+    /// Numbers that this machine had by an earlier corosync.conf, with its last life under each. A fencing goes by the
+    /// name, and ends those lives too.
+    pub(crate) fn former_numbers(&self, id: NodeId) -> Vec<(NodeId, Incarnation)> {
+        let is_former = |other: NodeId| {
+            other != id && self.config.peer(other).is_none() && self.name(other) == self.name(id)
+        };
+        let parts = self.replica.status.parts.iter();
+        parts
+            .filter(|(other, _)| is_former(**other))
+            .map(|(other, part)| (*other, part.incarnation))
+            .collect()
     }
 
     pub(crate) fn forget_who_left(&mut self) {

@@ -84,6 +84,9 @@ impl Node {
             }
             Entry::Fenced { node, incarnation } => {
                 let before = self.replica.status.clone();
+                for (former, life) in self.former_numbers(*node) {
+                    self.replica.status.fence(former, life, touched);
+                }
                 if self.replica.status.fence(*node, *incarnation, touched) {
                     self.replica.spent.take(before, &self.replica.status);
                     let text = format!("{} is fenced", self.name(*node));
