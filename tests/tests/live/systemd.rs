@@ -61,6 +61,25 @@ fn a_planned_reboot_moves_services_first_and_fences_nobody() {
 }
 
 #[test]
+fn a_socket_is_stopped_at_a_shutdown_that_does_not_ask_logind() {
+    if !can_run_live() {
+        return;
+    }
+    let c = boot("socket");
+    for node in NODES {
+        c.write(node, "/etc/systemd/system/door.socket", "[Socket]\nListenStream=7777\n");
+        service(&c, node, "door", "ExecStart=/bin/sleep infinity\n");
+    }
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok("n1", "rhapsody resource create door systemd:door.socket --disabled");
+    c.ok("n1", "rhapsody constraint location door prefers n2=10 && rhapsody resource enable door");
+    c.see("n1", "it runs on n2", 30, |v| v.running("door") == ["n2"]);
+    c.on("n2", "systemctl start --no-block --job-mode=replace-irreversibly poweroff.target");
+    c.started_elsewhere("n1", "door", "n2");
+    c.shows("n1", "rhapsody log", &["Resource door stopped on n2"]);
+}
+
+#[test]
 fn units_are_the_clusters_while_it_runs_them() {
     if !can_run_live() {
         return;
@@ -116,6 +135,12 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.ok("n1", "rhapsody-core unit stop brief 9000");
     c.refused("n1", "rhapsody-core unit start brief 9000", &["did not start"]);
     c.ok("n1", "rhapsody-core unit stop brief 9000");
+
+    // One that is started while it stops is stopped once more.
+    service(&c, "n1", "slow", "ExecStart=/bin/sleep infinity\nExecStop=/bin/sleep 1\n");
+    let stops = "timeout 20 sh -c 'while systemctl is-active slow; do sleep 0.05; done'";
+    c.ok("n1", "systemctl start slow");
+    c.ok("n1", &format!("({stops}; systemctl start slow) & rhapsody-core unit stop slow 20000"));
 
     // One on which systemd gives up has not stopped.
     service(

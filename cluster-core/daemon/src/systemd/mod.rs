@@ -5,6 +5,7 @@
 
 mod bus;
 pub mod shutdown;
+mod state;
 pub mod unit;
 
 /// Tells the service manager that has started us, if one has, that all is there.

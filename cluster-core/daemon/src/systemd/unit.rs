@@ -11,6 +11,7 @@
 //! anew nobody answers for a moment; then it is asked again, until the executor ends the operation.
 
 use super::bus::{Bus, Message, Object, Refused};
+use super::state::{End, State, is_settled, judge, serves};
 use crate::agent::rc;
 use rhapsody_agents_run::installed::UNIT_KINDS;
 use rhapsody_host::{Paths, files};
@@ -42,23 +43,11 @@ const PROBATION: Duration = Duration::from_secs(2);
 /// Where nobody ends it when its time is over, it ends by itself.
 const GRACE: Duration = Duration::from_secs(10);
 
-/// What comes of it: an exit code, and why.
-type End = (i32, String);
-
 struct Systemd {
     bus: Option<Bus>,
     give_up: Instant,
     /// What it waited for when the time was over.
     told: bool,
-}
-
-/// How a unit stands, by systemd's words.
-#[derive(Debug, Clone, PartialEq)]
-struct State {
-    active: String,
-    sub: String,
-    /// Something is still to be done with it.
-    job: bool,
 }
 
 /// Carries an action out and says what came of it, as an agent does.
@@ -175,21 +164,32 @@ impl Systemd {
     }
 
     fn stop(&mut self, unit: &str) -> Result<End, End> {
-        if self.state(RESOURCES)?.job {
-            self.release(unit)?;
-        }
-        let state = match self.job("StopUnit", unit) {
-            Err((rc::INSTALLED, _)) => State { active: "inactive".into(), sub: String::new(), job: false },
-            done => done.and_then(|()| self.settled(unit))?,
-        };
-        if !matches!(state.active.as_str(), "inactive" | "failed") {
-            return Ok((rc::GENERIC, format!("{unit} was stopped and is {} ({})", state.active, state.sub)));
+        let mut state = self.stop_once(unit)?;
+        // A start that comes meanwhile, as by a socket or another unit, takes the place of the stop.
+        while !matches!(state.active.as_str(), "inactive" | "failed") {
+            self.wait(LOOK.1, &format!("{unit} was stopped and is {} ({})", state.active, state.sub))?;
+            state = self.stop_once(unit)?;
         }
         while let Some(why) = self.survivor(unit, &state)? {
             self.wait(LOOK.1, &why)?;
         }
         self.hand_back(unit)?;
         Ok((rc::OK, String::new()))
+    }
+
+    fn stop_once(&mut self, unit: &str) -> Result<State, End> {
+        let shuts_down = self.state(RESOURCES)?.job;
+        if shuts_down {
+            self.release(unit)?;
+        }
+        // Mounts and sockets come before all services: at a shutdown their stop would wait for the end of ours.
+        let mode = if shuts_down && !unit.ends_with(".service") { "ignore-dependencies" } else { "replace" };
+        match self.manager("StopUnit", &[unit, mode])?.map_err(failed) {
+            Err((rc::INSTALLED, _)) => {
+                Ok(State { active: "inactive".into(), sub: String::new(), job: false })
+            }
+            done => done.and_then(|_| self.settled(unit)),
+        }
     }
 
     /// The unit is stopped without regard to ours from here on.
@@ -330,31 +330,6 @@ fn drop_in(unit: &str) -> String {
     text
 }
 
-/// It ended by itself and systemd will start it again, and again.
-fn crashes(state: &State) -> bool {
-    state.active == "activating" && state.sub.starts_with("auto-restart")
-}
-
-/// Nothing is to be done with it, and it is on the way nowhere.
-fn is_settled(state: &State) -> bool {
-    let on_its_way = matches!(state.active.as_str(), "activating" | "deactivating");
-    !state.job && (!on_its_way || crashes(state))
-}
-
-fn serves(state: &State) -> bool {
-    matches!(state.active.as_str(), "active" | "reloading" | "refreshing")
-}
-
-fn judge(unit: &str, state: &State) -> End {
-    match state.active.as_str() {
-        _ if serves(state) => (rc::OK, String::new()),
-        "failed" => (rc::NOT_RUNNING, format!("{unit} has failed, see 'journalctl -u {unit}'")),
-        // Not "not running": it may be back at any moment, and has to be stopped first.
-        "activating" => (rc::GENERIC, format!("{unit} ended, and systemd starts it again ({})", state.sub)),
-        _ => (rc::NOT_RUNNING, String::new()),
-    }
-}
-
 fn failed(refused: Refused) -> End {
     // The last: no unit can have such a name.
     let missing =
@@ -377,21 +352,5 @@ mod tests {
             assert_eq!(full_name(name), full);
         }
         assert!(!drop_in("srv-data.mount").contains("[Service]"));
-    }
-
-    #[test]
-    fn states() {
-        let table = [
-            ("active", "running", rc::OK, false),
-            ("reloading", "reload", rc::OK, false),
-            ("inactive", "dead", rc::NOT_RUNNING, false),
-            ("failed", "failed", rc::NOT_RUNNING, false),
-            ("activating", "auto-restart", rc::GENERIC, true),
-            ("activating", "auto-restart-queued", rc::GENERIC, true),
-        ];
-        for (active, sub, code, looping) in table {
-            let state = State { active: active.into(), sub: sub.into(), job: false };
-            assert_eq!((judge("x", &state).0, crashes(&state)), (code, looping), "{active} {sub}");
-        }
     }
 }
