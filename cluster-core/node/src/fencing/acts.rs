@@ -8,6 +8,7 @@ use super::wire::{Call, End, Word};
 use crate::requests::Origin;
 use crate::{Bug, Incarnation, Node, NodeId};
 use serde_json::json;
+use std::collections::BTreeSet;
 
 /// What is asked for.
 pub(crate) struct Wanted {
@@ -48,8 +49,8 @@ pub(crate) struct Act {
     pub lost: bool,
     /// That life is over, or of no interest: only what runs is awaited.
     pub(super) moot: bool,
-    /// The delays of the first device were counted.
-    delayed: bool,
+    /// Devices whose delays were counted.
+    delayed: BTreeSet<String>,
     pub(super) put_off: u32,
     pub(super) not_before: u64,
     pub(super) since: u64,
@@ -70,7 +71,7 @@ impl Act {
             attributes: wanted.attributes,
             lost: false,
             moot: false,
-            delayed: false,
+            delayed: BTreeSet::new(),
             put_off: 0,
             not_before: now + wanted.wait_ms,
             since: now,
@@ -122,7 +123,7 @@ impl Node {
         };
         if let Some(act) = self.fencing.acts.iter_mut().find(same) {
             act.planned |= planned;
-            if origin.is_some() && !act.delayed {
+            if origin.is_some() && act.delayed.is_empty() {
                 // A person knows whether there is something to wait for.
                 act.not_before = act.not_before.min(now + wait_ms);
             }
@@ -223,8 +224,7 @@ impl Node {
                 continue;
             }
             let act = &mut self.fencing.acts[i];
-            if !act.delayed && step.word.ends_a_life() {
-                act.delayed = true;
+            if step.word.ends_a_life() && act.delayed.insert(step.device.clone()) {
                 let delay = self.device_delay_ms(&step.device, i);
                 if delay > 0 && !self.has_bug(Bug::IgnoresDelays) {
                     self.fencing.acts[i].not_before = now + delay;

@@ -59,7 +59,7 @@ impl Node {
         let rival = self.contender().filter(|id| self.id_of(target) == Some(*id));
         let has_own_delays = || {
             let all = devices::devices(cib, self.wall_s());
-            // Only that of the first device is waited for.
+            // The others may never be used.
             let wait = |node: &str| {
                 let mut members = levels(cib, &all, node, Word::Reboot).into_iter().flatten();
                 let first = members.find_map(|member| all.iter().find(|d| d.id == member.device));

@@ -258,6 +258,23 @@ fn one_survives_where_both_have_the_same_delay() {
 }
 
 #[test]
+fn the_delay_of_the_second_level_says_who_survives() {
+    for seed in 1..=10 {
+        let mut rack = Rack::default();
+        let (mut first, mut second) = (rack.devices[0].clone(), rack.devices[0].clone());
+        (first.id, first.broken, first.options) = ("first", true, vec![("pcmk_reboot_retries", "1")]);
+        (second.id, second.options) =
+            ("second", vec![("pcmk_delay_base", ["n1:9s", "n2:9s"][seed as usize % 2])]);
+        (rack.devices, rack.levels) = (vec![first, second], &["first", "second"]);
+        let mut plan = quiet(seed, 2, rack, None);
+        cut_off(&mut plan, 8000, 12_000);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report) == [["n2", "n1"][seed as usize % 2]], "the other one is fenced")
+            .unwrap();
+    }
+}
+
+#[test]
 fn the_delay_of_a_device_that_is_not_used_takes_the_place_of_none() {
     for seed in 1..=10 {
         let mut rack = Rack::default();
