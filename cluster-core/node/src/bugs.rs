@@ -143,6 +143,10 @@ pub enum Bug {
     CountsAnewUnnoted,
     /// A cluster with quorum takes the corosync.conf of whoever comes with a greater version.
     TakesAnyNewerFile,
+    /// Who has gone back to the corosync.conf of a cluster takes the newer one again from the next.
+    GoesBackAndForth,
+    /// A node counts by a corosync.conf that is older than the one that it has counted by.
+    TrustsOldFiles,
     /// A node whose lives are numbered from further back stays in one that the others take for past.
     StaysInThePast,
     /// Between the halves of a migration a refresh erases what is known of the target, and monitors are started.

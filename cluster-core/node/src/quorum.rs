@@ -82,6 +82,8 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
     let agreed = memory.before.iter().all(|old| {
         // New nodes know nothing: they do not stand in for those whom the old file waits for.
         let has_new = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
+        // Nor does a file that is older than the one that it replaces.
+        let has_new = has_new || config.corosync.version < old.version;
         let lacks = old.nodes.iter().any(|peer| !members.contains(&peer.id));
         let waits = has_new && lacks && old.quorum.waits_for_all() && !memory.waited;
         Count::of(old, memory, members).enough && !waits

@@ -140,7 +140,7 @@ fn a_configuration_that_lost_is_named_with_its_file() {
 #[test]
 fn what_the_core_notes_of_a_node_is_told() {
     for (attribute, value, want) in [
-        ("#other-corosync-conf", "1", "corosync.conf on n2 differs from that of the others"),
+        ("#other-corosync-conf", "1", "corosync.conf on n2 differs from the one in force"),
         ("#missed-configuration", "0.7", "The configuration 0.7 was damaged on n2"),
         ("#disk-refuses", "true", "n2 cannot store the configuration"),
         ("#away", "true", "The cluster program of n2 is away"),

@@ -6,6 +6,7 @@
 //! newest by whoever hears it. Files that have come another way: [`rival_confs`](super::rival_confs).
 
 use super::Phase;
+use super::view::ViewId;
 use crate::channel::Channel;
 use crate::config::CorosyncConf;
 use crate::replica::entry::Entry;
@@ -34,6 +35,8 @@ pub(crate) struct CorosyncConfs {
     pub mark: u16,
     /// A quorum has taken it, or the disk says that one has counted by it.
     pub agreed: bool,
+    /// It has replaced a newer one.
+    pub went_back: bool,
 }
 
 struct Asked {
@@ -131,18 +134,22 @@ impl Node {
     }
 
     /// After a start: the file may have been changed since the last quorate view. Nodes that it leaves
-    /// out are gone, for whoever takes them out of the file of a stopped node says so.
+    /// out are gone, for whoever takes them out of the file of a stopped node says so; an older file says nothing.
     pub(crate) fn compare_corosync_confs(&mut self) {
         self.set_local_attribute(OTHER_CONF, None);
         let Some(counted) = self.replica.disk.beside.corosync.clone() else { return };
         let corosync = &self.config.corosync;
         self.corosync_confs.agreed = counted.version == corosync.version;
         // Who edits it by hand seldom raises its version.
-        if counted.version != corosync.version && self.quorum.corosync == corosync.version {
+        let has_counted = self.quorum.latest != ViewId::default() && self.quorum.corosync == corosync.version;
+        let is_older = corosync.version < counted.version && !corosync.found;
+        if (counted.version != corosync.version && has_counted)
+            || (is_older && self.has_bug(Bug::TrustsOldFiles))
+        {
             return;
         }
         let mut old = counted;
-        old.nodes.retain(|peer| corosync.nodes.iter().any(|here| here.id == peer.id));
+        old.nodes.retain(|peer| is_older || corosync.nodes.iter().any(|here| here.id == peer.id));
         let before = if old.counts_as(corosync) || old.nodes.is_empty() { Vec::new() } else { vec![old] };
         let before = if self.has_bug(Bug::CountsByAnyFile) { Vec::new() } else { before };
         self.quorum.before = before;
@@ -171,6 +178,7 @@ impl Node {
     pub(super) fn adopt_corosync_conf(&mut self, corosync: &CorosyncConf, agreed: bool) {
         let held = self.config.corosync.version;
         self.corosync_confs.agreed = agreed;
+        self.corosync_confs.went_back = corosync.version < held;
         let text = if corosync.version > held {
             self.quorum.before = self.replaced_by(corosync);
             format!("corosync.conf of version {} is taken", corosync.version)

@@ -19,13 +19,26 @@ impl Node {
         let beacon = beacon.filter(|beacon| beacon.corosync == corosync.version);
         let is_agreed = beacon.is_some_and(|beacon| !beacon.unagreed);
         let counts = match corosync.version.cmp(&held) {
-            Ordering::Greater => is_agreed || corosync.found || !self.goes_on_by_its_conf(),
+            Ordering::Greater => {
+                is_agreed || corosync.found || !(self.goes_on_by_its_conf() || self.has_gone_back())
+            }
             Ordering::Equal => self.gives_way_to(corosync),
             Ordering::Less => self.conf_is_unagreed() && beacon.is_some_and(|beacon| beacon.quorate),
         };
         if counts && corosync.nodes.iter().any(|peer| peer.id == self.me()) {
             self.adopt_corosync_conf(corosync, is_agreed);
         }
+    }
+
+    /// And those for whom it did are there yet: others may have the same file that it has just given up.
+    fn has_gone_back(&self) -> bool {
+        let held = self.config.corosync.version;
+        let counts_by_it = |id: NodeId| {
+            self.net.rows.get(&id).is_some_and(|row| row.beacon.counted && row.beacon.corosync == held)
+        };
+        self.corosync_confs.went_back
+            && self.heard().into_iter().any(|id| id != self.me() && counts_by_it(id))
+            && !self.has_bug(Bug::GoesBackAndForth)
     }
 
     /// Whether a peer is to take the file of this node.

@@ -11,6 +11,11 @@ fn versions(world: &World) -> Vec<u64> {
     processes.map(|process| process.node.corosync().version).collect()
 }
 
+fn reload(world: &mut World, m: usize, version: u64) {
+    let corosync = CorosyncConf { version, text: version.to_string(), ..world.plan.corosync() };
+    world.drive(m, Input::Reload { id: 0, corosync: Box::new(corosync) });
+}
+
 fn end_by(plan: &mut Plan, version: u64) {
     let nodes = plan.nodes;
     plan.act(20_000, "a look", move |world| {
@@ -40,10 +45,6 @@ fn a_file_that_a_stopped_node_was_given_takes_no_member_out() {
 
 #[test]
 fn a_file_that_a_part_without_quorum_has_taken_replaces_none_of_the_others() {
-    fn reload(world: &mut World, m: usize, version: u64) {
-        let corosync = CorosyncConf { version, text: version.to_string(), ..world.plan.corosync() };
-        world.drive(m, Input::Reload { id: 0, corosync: Box::new(corosync) });
-    }
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default(), bug) };
         plan.act(6000, "split", |world| world.split(&[3, 4]));
@@ -55,4 +56,48 @@ fn a_file_that_a_part_without_quorum_has_taken_replaces_none_of_the_others() {
         kept(&run(seed, plan, true))
     }
     hold(world, Bug::TakesAnyNewerFile);
+}
+
+#[test]
+fn several_with_the_same_unagreed_file_all_go_back() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default(), bug) };
+        plan.act(6000, "split", |world| world.split(&[3, 4]));
+        plan.act(9000, "a file for the smaller part", |world| reload(world, 3, 9));
+        plan.act(12_000 + 13 * seed, "n5 hears n4 alone", |world| {
+            world.network.heal();
+            for other in 0..3 {
+                world.network.link(4, other).cut = true;
+                world.network.link(other, 4).cut = true;
+            }
+        });
+        plan.act(16_000, "healed", |world| world.network.heal());
+        end_by(&mut plan, 1);
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "version 9 is taken").len() == 2, "each takes it once")
+    }
+    hold(world, Bug::GoesBackAndForth);
+}
+
+#[test]
+fn an_old_file_that_is_put_back_gives_no_quorum() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 3, Rack::default(), bug) };
+        plan.act(8000, "n1 boots with the file that it had when it was alone", |world| {
+            world.power_off(0, "crash");
+            let corosync = &mut world.machines[0].corosync;
+            corosync.version = 0;
+            corosync.nodes.truncate(1);
+            world.after(2000, Event::Boot { m: 0 });
+        });
+        plan.act(16_000, "somebody has found out", |world| {
+            world.power_off(0, "crash");
+            world.machines[0].corosync = world.plan.corosync();
+            world.after(2000, Event::Boot { m: 0 });
+        });
+        let report = run(seed, plan, true);
+        let is_beside = |(at, node): &(f64, &str)| *node == "n1" && (8.0..16.0).contains(at);
+        must(&report, !seen(&report, "quorum: quorum").iter().any(is_beside), "n1 has no quorum")
+    }
+    hold(world, Bug::TrustsOldFiles);
 }

@@ -115,7 +115,7 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         warn(
             "COROSYNC_CONF_DIFFERS",
             format!(
-                "corosync.conf on {} differs from that of the others, and theirs counts. \
+                "corosync.conf on {} differs from the one in force. \
                  'rhapsody cluster sync corosync' on the node with the right one ends that",
                 others.join(", ")
             ),
