@@ -69,6 +69,23 @@ pub(super) fn promotions(transition: &mut Transition) {
     }
 }
 
+/// Nor is anything promoted beside an instance of which such a probe could not tell the role: the scheduler takes
+/// that for unpromoted. What was to follow is left out too, and nothing is announced.
+pub(super) fn promotions_beside(transition: &mut Transition, unknown: &BTreeSet<&str>) {
+    let is_unknown =
+        |a: &Action| a.resource.as_ref().is_some_and(|r| unknown.contains(crate::cleanup::base(&r.id)));
+    let actions = &mut transition.actions;
+    let mut held: BTreeSet<ActionId> =
+        actions.iter().filter(|a| a.task == "promote" && is_unknown(a)).map(|a| a.id).collect();
+    if held.is_empty() {
+        return;
+    }
+    held.extend(reached(&followers(actions), held.clone()));
+    actions.retain(|a| !held.contains(&a.id));
+    let announces = |a: &&mut Action| a.meta("notify_operation") == Some("promote") && is_unknown(a);
+    actions.iter_mut().filter(announces).for_each(|action| action.kind = ActionKind::Pseudo);
+}
+
 /// The scheduler has a node leave after its stops, but plans none of what a refresh has forgotten: the probes must
 /// tell first. Not those that await an unfencing: a node that cannot be let in could never leave.
 pub(super) fn shutdowns(transition: &mut Transition) {
