@@ -30,7 +30,7 @@ impl Node {
         }
     }
 
-    /// And those for whom it did are there yet: others may have the same file that it has just given up.
+    /// It has given a newer file up for a cluster that it still hears: another peer may offer that file again.
     fn has_gone_back(&self) -> bool {
         let held = self.config.corosync.version;
         let counts_by_it = |id: NodeId| {
