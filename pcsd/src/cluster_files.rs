@@ -140,6 +140,16 @@ pub fn replace_corosync_conf(app: &App, text: &str, if_newer: bool) -> anyhow::R
         .with_context(|| format!("cannot write {}", path.display()))
 }
 
+/// Tells the next start of the core which corosync.conf a command has made; `None`: hands have.
+pub fn note_changed(app: &App, text: Option<&str>) -> anyhow::Result<()> {
+    let path = app.paths.corosync_conf_changed();
+    let noted = match text {
+        Some(text) => files::write_whole(&path, text.as_bytes(), 0o644),
+        None => files::remove(&path).map(drop),
+    };
+    noted.with_context(|| format!("cannot write {}", path.display()))
+}
+
 fn drop_old_backups(path: &Path) {
     let Some(folder) = path.parent() else { return };
     let Ok(entries) = std::fs::read_dir(folder) else { return };

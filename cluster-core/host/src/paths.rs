@@ -76,6 +76,10 @@ impl Paths {
     pub fn added(&self) -> PathBuf {
         self.cib().join("added")
     }
+    /// corosync.conf as a command has changed it last: one that differs was edited by hand.
+    pub fn corosync_conf_changed(&self) -> PathBuf {
+        self.at("/var/lib/rhapsody/corosync.conf")
+    }
     /// The nodes that found each other, where corosync.conf does not list them.
     pub fn found_nodes(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/nodes.conf")

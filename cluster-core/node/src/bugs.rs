@@ -147,6 +147,8 @@ pub enum Bug {
     GoesBackAndForth,
     /// A node counts by a corosync.conf that is older than the one that it has counted by.
     TrustsOldFiles,
+    /// A node believes a corosync.conf that hands have edited while it was stopped.
+    TrustsEditedFiles,
     /// A node whose lives are numbered from further back stays in one that the others take for past.
     StaysInThePast,
     /// Between the halves of a migration a refresh erases what is known of the target, and monitors are started.

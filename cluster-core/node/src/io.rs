@@ -70,6 +70,8 @@ pub struct Start {
     pub lost: bool,
     /// It was added to a cluster that has a configuration already; counts while there is no document.
     pub added: bool,
+    /// corosync.conf is not what a command has written last: the other nodes may know nothing of what it says.
+    pub edited: bool,
     /// Everything remembered by the executor in this boot ([`Output::Remember`]). Empty after a boot.
     pub remembered: BTreeMap<String, Vec<u8>>,
     /// Operations that the executor still runs, or has ended but not reported yet (each of these

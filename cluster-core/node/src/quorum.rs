@@ -38,12 +38,19 @@ pub struct Memory {
     /// Whose votes alone are about to count, and may do so elsewhere already: a quorum needs most of them, too.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub next_standing: BTreeSet<NodeId>,
+    /// last_man_standing: a member's disk tells of a change of those who stand that no member remembers. The last man
+    /// may stand elsewhere: all are waited for, as with `wait_for_all`.
+    #[serde(skip_serializing_if = "crate::format::is_default")]
+    pub standing_unknown: bool,
     /// Version of the corosync.conf that a quorate view counted by last.
     #[serde(rename = "layout")]
     pub corosync: u64,
     /// What the corosync.conf in force replaces, as long as nobody here knows that a quorum of the old
     /// one has it: then both must agree who is quorate.
     pub before: Vec<CorosyncConf>,
+    /// Hands have replaced those, here and perhaps nowhere else: whom they wait for is waited for.
+    #[serde(skip_serializing_if = "crate::format::is_default")]
+    pub edited: bool,
 }
 
 /// The answer, with the figures of `quorum status`.
@@ -82,8 +89,7 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
     let agreed = memory.before.iter().all(|old| {
         // New nodes know nothing: they do not stand in for those whom the old file waits for.
         let has_new = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
-        // Nor does a file that is older than the one that it replaces.
-        let has_new = has_new || config.corosync.version < old.version;
+        let has_new = has_new || memory.edited;
         let lacks = old.nodes.iter().any(|peer| !members.contains(&peer.id));
         let waits = has_new && lacks && old.quorum.waits_for_all() && !memory.waited;
         Count::of(old, memory, members).enough && !waits
@@ -91,7 +97,8 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
     let by_next = || Memory { standing: memory.next_standing.clone(), ..memory.clone() };
     let agreed = agreed
         && (memory.next_standing.is_empty() || Count::of(&config.corosync, &by_next(), members).enough);
-    let unseen = waits(config) && !memory.waited && count.total < count.configured;
+    let unseen =
+        (waits(config) || memory.standing_unknown) && !memory.waited && count.total < count.configured;
     let waiting = unseen || (count.enough && !agreed) || count.lacks_the_standing;
     let quorate = count.enough && !waiting;
     let mut flags = Vec::new();
@@ -269,6 +276,7 @@ pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosyn
         }
         all.corosync = all.corosync.max(memory.corosync);
         before.extend(memory.before.iter().map(|old| (old.version, old)));
+        all.edited |= memory.edited && !memory.before.is_empty();
     }
     all.unseen.retain(|(view, _)| *view > all.latest);
     all.unseen.sort_by_key(|(view, node)| (*node, std::cmp::Reverse(*view)));
@@ -288,7 +296,9 @@ pub fn remember(
     corosync: u64,
 ) -> Memory {
     let mut next = memory.clone();
-    next.waited |= verdict.total >= verdict.highest_expected;
+    // All nodes of an edited file are not all that the one before it waits for.
+    let are_all = verdict.quorate || !memory.edited || memory.before.is_empty();
+    next.waited |= are_all && verdict.total >= verdict.highest_expected;
     next.met.extend(members);
     if next.ordered > 0 {
         // Who has come back counts again, also when it is gone the next time.

@@ -100,6 +100,7 @@ impl One {
             next_operation,
             lost: false,
             added: false,
+            edited: false,
         };
         one.give(Input::Start(Box::new(start)));
         one.pass(2 * TOKEN_MS);

@@ -85,6 +85,8 @@ pub struct Disk {
     pub lost: bool,
     /// It was emptied for a cluster to which its machine is added.
     pub added: bool,
+    /// Its corosync.conf was written by hands, not by a command.
+    pub edited: bool,
     /// Written but not synced.
     pub pending: usize,
     /// Node process and number of the newest write that is done.

@@ -142,7 +142,9 @@ pub async fn set_corosync_conf(call: Call) -> Reply {
     };
     // Ours says so; pcs's clients do not, and want to read this one word.
     let if_newer = form.get("if_newer").is_some();
-    match cluster_files::replace_corosync_conf(&call.app, text, if_newer) {
+    let replaced = cluster_files::replace_corosync_conf(&call.app, text, if_newer);
+    let by_hand = form.get("by_hand").is_some();
+    match replaced.and_then(|()| cluster_files::note_changed(&call.app, (!by_hand).then_some(text))) {
         Ok(()) => Reply::text("Succeeded"),
         Err(error) => {
             tracing::error!("corosync.conf is not replaced: {error:#}");

@@ -188,6 +188,29 @@ fn votes_are_set_and_waiting_is_ended_by_hand() {
 }
 
 #[test]
+fn a_stopped_node_believes_a_command_that_the_other_is_gone_and_hands_when_told_to() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("conf-edited", 2, &[]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok("n1", "rhapsody cluster stop --all");
+    c.ok("n2", "sed -z -i 's/node {[^}]*name: n1[^}]*}//; s/two_node: 1//' /etc/corosync/corosync.conf");
+    c.ok("n2", "rhapsody cluster start");
+    c.shows("n2", "rhapsody status", &["corosync.conf on n2 was edited", "no quorum"]);
+    c.ok("n2", "rhapsody quorum unblock --force");
+    c.see("n2", "it goes on alone", 20, |view| view.quorate);
+    c.ok("n2", "! rhapsody status | grep edited");
+    c.ok("n2", "rhapsody cluster stop && rhapsody cluster start --wait=60");
+    c.see("n2", "also after its next start", 20, |view| view.quorate);
+
+    c.must(&["crash", "n2"]);
+    c.ok("n1", "rhapsody cluster node remove n2 --skip-offline --force --request-timeout=2");
+    c.ok("n1", "rhapsody cluster start --wait=60");
+    c.see("n1", "it waits for nobody", 20, |view| view.quorate);
+}
+
+#[test]
 fn nodes_come_and_go_while_the_cluster_runs() {
     if !can_run_live() {
         return;

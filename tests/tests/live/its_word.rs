@@ -13,7 +13,6 @@ fn who_is_cut_off_does_not_say_that_there_is_nothing_to_change() {
     for (risky, safe) in [
         ("rhapsody property set no-quorum-policy=ignore", "rhapsody property set no-quorum-policy=stop"),
         (&format!("{policy} ignore"), &format!("{policy} stop")),
-        ("rhapsody quorum update last_man_standing=1", "rhapsody quorum update last_man_standing=0"),
     ] {
         let warns = |command| c.on("n1", command).stderr.contains("is not safe");
         assert!(warns(risky) && !warns(safe), "{risky}");

@@ -69,12 +69,6 @@ pub fn property_without_effect(name: &str) -> Message {
     Message::new("PROPERTY_WITHOUT_EFFECT", text).with("property_name", name)
 }
 
-pub fn last_man_without_waiting() -> Message {
-    let text = "last_man_standing is not safe without wait_for_all=1: nodes that were given up may have a quorum of \
-                their own when they start again, and run the same resources";
-    Message::new("LAST_MAN_WITHOUT_WAITING", text)
-}
-
 pub fn pair_without_waiting() -> Message {
     let text = "with wait_for_all=0 one of two nodes goes on alone after its start: if it does not reach the other, \
                 it fences it, and what was changed there meanwhile may be lost";

@@ -49,6 +49,8 @@ impl Shell {
         let searching = found::search(paths, &mut setup, &to_loop)?;
         let (store, found) = Store::open(&paths.cib())?;
         let added = paths.added().exists();
+        let edited =
+            std::fs::read_to_string(paths.corosync_conf_changed()).ok().is_none_or(|text| text != setup.text);
         let own = |key: &str| greeting.remembered.get(&format!("{OWN}{key}")).map(String::as_str);
         let remembered_incarnation = own("incarnation").and_then(|text| text.parse().ok());
         let incarnation = incarnation::next(&paths.state(), clock::wall_ms(), remembered_incarnation);
@@ -123,8 +125,14 @@ impl Shell {
             shell
                 .own_event("config_damaged", format!("stored configuration was damaged: set aside as {bad}"));
         }
-        let stored =
-            Start { document: found.document, lost: found.lost, added, next_operation, ..Start::default() };
+        let stored = Start {
+            document: found.document,
+            lost: found.lost,
+            added,
+            edited,
+            next_operation,
+            ..Start::default()
+        };
         shell.begin(stored, greeting);
         systemd::ready();
         Ok(shell)

@@ -54,6 +54,10 @@ impl Node {
             view.quorum = verdict;
         }
         self.remember_boot();
+        if standing::do_all_stand(&self.config, &self.quorum, &members) {
+            self.replica.disk.beside.standing_changed_in = Default::default();
+            self.persist_newest();
+        }
         let what = if !before.is_empty() && before.is_subset(nodes) {
             "the nodes that are back count again"
         } else {

@@ -122,10 +122,13 @@ impl Node {
             }
             if change.is_some() {
                 beside.standing_changed_in = view.id;
+            } else if standing::do_all_stand(&self.config, before, &view.ids()) {
+                beside.standing_changed_in = ViewId::default();
             }
             beside.holders.extend(view.members.keys());
             beside.holders.retain(|id| corosync.nodes.iter().any(|peer| peer.id == *id));
             beside.corosync = Some(corosync);
+            self.believe_corosync_conf();
         }
     }
 

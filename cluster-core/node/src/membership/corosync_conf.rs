@@ -3,10 +3,10 @@
 //! It is ordered in the view like everything else, so that all members take it at the same point;
 //! then a new view is formed, whose quorum is counted by it. A view has one corosync.conf: whoever has
 //! another does not promise. A node that missed the change shows it with its beats and is sent the
-//! newest by whoever hears it. Files that have come another way: [`rival_confs`](super::rival_confs).
+//! newest by whoever hears it. Files that have come another way: [`rival_confs`](super::rival_confs),
+//! [`conf_at_start`](super::conf_at_start).
 
 use super::Phase;
-use super::view::ViewId;
 use crate::channel::Channel;
 use crate::config::CorosyncConf;
 use crate::replica::entry::Entry;
@@ -22,7 +22,7 @@ const PATIENCE_MS: u64 = 30_000;
 const TELL_AGAIN_MS: u64 = 500;
 
 /// The status knows by this name that the file on a node's disk is not the one that counts.
-const OTHER_CONF: &str = "#other-corosync-conf";
+pub(super) const OTHER_CONF: &str = "#other-corosync-conf";
 
 #[derive(Default)]
 pub(crate) struct CorosyncConfs {
@@ -131,28 +131,6 @@ impl Node {
             before.push(old);
         }
         before
-    }
-
-    /// After a start: the file may have been changed since the last quorate view. Nodes that it leaves
-    /// out are gone, for whoever takes them out of the file of a stopped node says so; an older file says nothing.
-    pub(crate) fn compare_corosync_confs(&mut self) {
-        self.set_local_attribute(OTHER_CONF, None);
-        let Some(counted) = self.replica.disk.beside.corosync.clone() else { return };
-        let corosync = &self.config.corosync;
-        self.corosync_confs.agreed = counted.version == corosync.version;
-        // Who edits it by hand seldom raises its version.
-        let has_counted = self.quorum.latest != ViewId::default() && self.quorum.corosync == corosync.version;
-        let is_older = corosync.version < counted.version && !corosync.found;
-        if (counted.version != corosync.version && has_counted)
-            || (is_older && self.has_bug(Bug::TrustsOldFiles))
-        {
-            return;
-        }
-        let mut old = counted;
-        old.nodes.retain(|peer| is_older || corosync.nodes.iter().any(|here| here.id == peer.id));
-        let before = if old.counts_as(corosync) || old.nodes.is_empty() { Vec::new() } else { vec![old] };
-        let before = if self.has_bug(Bug::CountsByAnyFile) { Vec::new() } else { before };
-        self.quorum.before = before;
     }
 
     /// Ordered in the view: all members do the same.

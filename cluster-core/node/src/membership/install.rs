@@ -134,15 +134,14 @@ impl Node {
         // One has booted since, and the others are those who were given up: the last man may stand elsewhere.
         // Or they know too few of those who stand by now.
         let knows_more = |s: &FlushState| s.beside.standing_changed_in > memory.latest;
-        memory.waited &= !states.values().any(knows_more) || self.has_bug(Bug::ForgetsTheLastMan);
+        memory.standing_unknown = states.values().any(knows_more) && !self.has_bug(Bug::ForgetsTheLastMan);
+        memory.waited &= !memory.standing_unknown;
         // Likewise, and the tie has moved since all that the others remember.
         if states.values().any(|s| s.beside.tie_moved_in > memory.latest)
             && !self.has_bug(Bug::ForgetsThatTheTieMoved)
         {
             memory.last_quorate.clear();
         }
-        let booted = states.iter().filter(|(_, s)| s.quorum.latest == ViewId::default()).map(|(id, _)| *id);
-        quorum::standing::doubt(&self.config, &mut memory, &ids, &booted.collect());
         let doubtful = self.doubtful(states);
         let verdict = self.judge_members(&memory, &ids, &doubtful);
         let mut status = merge::status(view, states);

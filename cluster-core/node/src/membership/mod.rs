@@ -7,6 +7,7 @@
 
 mod begin;
 pub mod clique;
+mod conf_at_start;
 pub mod corosync_conf;
 pub mod exchange;
 mod hearing;

@@ -185,8 +185,9 @@ impl Node {
         self.restore_tickets(&start.remembered);
         self.restore_partner(&start.remembered);
         self.restore_the_away(&start.remembered);
+        let edited = start.edited;
         self.restore_local(start);
-        self.compare_corosync_confs();
+        self.compare_corosync_confs(edited);
         self.show_disk();
         let version = self.config.version.clone();
         self.set_local_attribute(PROGRAM, Some(&version));

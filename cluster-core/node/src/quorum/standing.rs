@@ -1,7 +1,7 @@
 //! last_man_standing: whose votes count. Only memories have that; a disk has the view in which it has changed
 //! last, so that a node that has booted knows when the others remember too little.
 
-use super::{Memory, Verdict, judge};
+use super::{Memory, Verdict};
 use crate::{Config, NodeId};
 use std::collections::BTreeSet;
 
@@ -33,12 +33,9 @@ pub fn change(
     (floor..verdict.expected).contains(&verdict.total).then(|| Change::GiveUp(members.clone()))
 }
 
-/// Without wait_for_all those who were given up can have quorum by themselves, and fence those who stood. So one of
-/// these that has `booted` does not bring the rest of them their quorum back: all votes count again, as in votequorum.
-pub fn doubt(config: &Config, memory: &mut Memory, members: &BTreeSet<NodeId>, booted: &BTreeSet<NodeId>) {
-    let is_sure = |id: &NodeId| !(booted.contains(id) && memory.standing.contains(id));
-    let sure: BTreeSet<NodeId> = members.iter().copied().filter(is_sure).collect();
-    if !config.corosync.quorum.waits_for_all() && sure != *members && !judge(config, memory, &sure).quorate {
-        memory.standing.clear();
-    }
+/// Nobody is given up, nor about to be: a node that boots need wait for no last man.
+pub fn do_all_stand(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> bool {
+    let are_all =
+        |nodes: &BTreeSet<NodeId>| config.corosync.nodes.iter().all(|peer| nodes.contains(&peer.id));
+    are_all(members) && (memory.standing.is_empty() || are_all(&memory.standing))
 }

@@ -156,18 +156,6 @@ fn those_who_were_given_up_help_out_when_half_of_those_who_stood_are_lost() {
 }
 
 #[test]
-fn who_has_booted_gives_those_who_stood_no_quorum_back_unless_all_are_waited_for() {
-    for (options, standing, quorate) in
-        [("7 lms", &[1, 2][..], false), ("7 lms wfa", &[1, 2], true), ("7 lms", &[1, 2, 3], true)]
-    {
-        let (config, members) = (config(options), standing.iter().copied().collect::<BTreeSet<_>>());
-        let mut memory = Memory { waited: true, standing: members.clone(), ..Memory::default() };
-        standing::doubt(&config, &mut memory, &members, &[2].into());
-        assert_eq!(judge(&config, &memory, &members).quorate, quorate, "{options} {standing:?}");
-    }
-}
-
-#[test]
 fn a_new_corosync_conf_counts_when_a_quorum_of_the_old_one_has_it() {
     let old = config("3").corosync;
     let mut config = config("3");

@@ -6,7 +6,7 @@ use super::config_update::{cipher_needs_hash, only_with_knet};
 use super::{setup_links, setup_nodes};
 use crate::conf::{ConfWork, Env, tables};
 use crate::options::{Check, FORBIDDEN, Options, Table};
-use crate::quorum::update::{warn_of_last_man, window_needs_last_man};
+use crate::quorum::update::window_needs_last_man;
 use crate::reports::Reports;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
@@ -80,7 +80,6 @@ pub fn plan(request: Request, env: &Env<'_>, reports: &mut Reports) -> Result<rh
         window_needs_last_man(last_man.map(String::as_str), reports);
     }
     reports.check()?;
-    warn_of_last_man(|name| request.quorum_options.get(name).map(String::as_str), reports);
     let pairs = |options: Options| options.into_iter().collect::<Vec<_>>();
     Ok(rhapsody_conf::Setup {
         cluster_name: request.cluster_name,

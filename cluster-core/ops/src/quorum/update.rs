@@ -42,7 +42,6 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
         window_needs_last_man(after("last_man_standing"), &mut work.reports);
     }
     work.reports.check()?;
-    warn_of_last_man(after, &mut work.reports);
     for (name, value) in &options {
         match value.as_str() {
             "" => {
@@ -57,12 +56,6 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
         work.reports.warning(messages::pair_without_waiting());
     }
     Ok(())
-}
-
-pub(crate) fn warn_of_last_man<'a>(option: impl Fn(&str) -> Option<&'a str>, reports: &mut Reports) {
-    if option("last_man_standing") == Some("1") && option("wait_for_all") != Some("1") {
-        reports.warning(messages::last_man_without_waiting());
-    }
 }
 
 pub(crate) fn window_needs_last_man(last_man_standing: Option<&str>, reports: &mut Reports) {

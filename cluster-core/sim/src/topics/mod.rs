@@ -64,6 +64,7 @@ const ALL: &[(&str, Topic)] = &[
     ("votes", votes::TOPIC),
     ("parameters", parameters::TOPIC),
     ("ties", ties::TOPIC),
+    ("impatience", votes::IMPATIENCE),
 ];
 
 /// The first so many.

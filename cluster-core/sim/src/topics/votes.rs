@@ -8,6 +8,16 @@ use rhapsody_node::config::TieBreaker;
 
 pub const TOPIC: Topic = Topic { acts: &["votes that shrink", "a crash tears a file"], draw, repair: |_| {} };
 
+/// `last_man_standing` is safe without `wait_for_all` too.
+pub const IMPATIENCE: Topic = Topic { acts: &["no wait for all"], draw: draw_impatience, repair: |_| {} };
+
+fn draw_impatience(plan: &mut Plan, rng: &mut Rng) {
+    if plan.quorum.last_man_standing && rng.percent(50) {
+        plan.quorum.wait_for_all = None;
+        plan.act(1, "no wait for all", |_| {});
+    }
+}
+
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if plan.faults.is_empty() || plan.nodes < 3 || plan.policy == "ignore" {
         return;

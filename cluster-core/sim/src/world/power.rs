@@ -134,6 +134,7 @@ impl World {
             document: machine.disk.stored.clone(),
             lost: machine.disk.lost,
             added: machine.disk.added,
+            edited: machine.disk.edited,
             remembered: machine.remembered.clone(),
             running: machine.running.keys().copied().chain(machine.unreported.iter().map(|e| e.id)).collect(),
             next_operation: machine.highest_operation,

@@ -101,3 +101,41 @@ fn an_old_file_that_is_put_back_gives_no_quorum() {
     }
     hold(world, Bug::TrustsOldFiles);
 }
+
+#[test]
+fn a_file_that_was_edited_on_a_stopped_node_gives_it_no_quorum_beside_the_others() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let nodes = 2 + seed as usize % 2;
+        let mut plan = Plan { fencing: false, ..quiet(seed, nodes, Rack::default(), bug) };
+        plan.quorum.two_node = nodes == 2;
+        plan.act(6000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
+        plan.act(9000, "it boots cut off, with a file by which it is enough", move |world| {
+            world.power_off(0, "crash");
+            world.isolate(0);
+            let machine = &mut world.machines[0];
+            (machine.enabled, machine.disk.edited) = (true, true);
+            machine.corosync.version += seed / 2 % 2;
+            machine.corosync.quorum.two_node = false;
+            if seed % 8 < 4 {
+                machine.corosync.nodes.truncate(1);
+            } else {
+                machine.corosync.nodes[0].votes = 3;
+            }
+            world.after(1000, Event::Boot { m: 0 });
+        });
+        plan.act(13_000, "its process starts anew", |world| {
+            world.machines[0].process = None;
+            start_again(world, 0);
+        });
+        plan.act(16_000, "somebody has found out", |world| {
+            world.power_off(0, "crash");
+            world.network.heal();
+            world.machines[0].corosync = world.plan.corosync();
+            world.after(2000, Event::Boot { m: 0 });
+        });
+        let report = run(seed, plan, true);
+        let is_beside = |(at, node): &(f64, &str)| *node == "n1" && (9.0..16.0).contains(at);
+        must(&report, !seen(&report, "quorum: quorum").iter().any(is_beside), "n1 has no quorum")
+    }
+    hold(world, Bug::TrustsEditedFiles);
+}

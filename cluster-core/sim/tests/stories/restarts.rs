@@ -139,7 +139,7 @@ fn who_has_booted_makes_no_quorum_with_those_whom_the_last_man_gave_up() {
         plan.quorum = QuorumConfig {
             last_man_standing: true,
             last_man_standing_window_ms: 1000,
-            wait_for_all: Some(true),
+            wait_for_all: Some(seed.is_multiple_of(2)),
             auto_tie_breaker: true,
             ..QuorumConfig::default()
         };
@@ -156,6 +156,25 @@ fn who_has_booted_makes_no_quorum_with_those_whom_the_last_man_gave_up() {
         must(&report, !quorate, "n1 alone has quorum")
     }
     hold(world, Bug::ForgetsTheLastMan);
+}
+
+#[test]
+fn once_all_stand_again_a_majority_that_boots_waits_for_nobody() {
+    for seed in 0..4 {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
+        (plan.quorum.last_man_standing, plan.quorum.last_man_standing_window_ms) = (true, 1000);
+        plan.act(6000, "n3 is given up", |world| world.isolate(2));
+        plan.act(10_000, "it is back", |world| world.network.heal());
+        plan.act(14_000, "all lose power", |world| {
+            (0..3).for_each(|m| world.power_off(m, "crash"));
+            [(0, 1000), (1, 1000), (2, 8000)]
+                .into_iter()
+                .for_each(|(m, off)| world.after(off, Event::Boot { m }));
+        });
+        let report = run(seed, plan, true);
+        let quorate = seen(&report, "quorum: quorum").iter().any(|(at, _)| (15.0..21.0).contains(at));
+        must(&report, quorate, "n1 and n2 have quorum").unwrap();
+    }
 }
 
 #[test]

@@ -10,6 +10,8 @@ const LOST_CONFIGURATION: &str = "#lost-configuration";
 const MISSED_CONFIGURATION: &str = "#missed-configuration";
 /// And with this one that the corosync.conf of a node is not the one that counts.
 const OTHER_CONF: &str = "#other-corosync-conf";
+/// And with this one that it was edited, and has not counted yet.
+const EDITED_CONF: &str = "#edited-corosync-conf";
 /// And with this one which links carry nothing to some other node.
 const LINKS_DOWN: &str = "#links-down";
 /// And with this one a node whose disk takes no changes.
@@ -118,6 +120,17 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
                 "corosync.conf on {} differs from the one in force. \
                  'rhapsody cluster sync corosync' on the node with the right one ends that",
                 others.join(", ")
+            ),
+        );
+    }
+    let edited = marked(EDITED_CONF);
+    if !edited.is_empty() && !cluster.quorate {
+        warn(
+            "COROSYNC_CONF_EDITED",
+            format!(
+                "corosync.conf on {} was edited in who has quorum: it counts when there is a quorum by the one \
+                 before too. Where the other nodes are down for certain, 'rhapsody quorum unblock' ends that",
+                edited.join(", ")
             ),
         );
     }

@@ -97,7 +97,7 @@ impl Had<'_> {
     /// destroyed, and of those that still have the new one.
     async fn give_back(&self, ctx: &Ctx, took: &[String], said: fn(&[String], &[String]) -> Message) {
         let mut left = Vec::new();
-        for (node, answer) in put(ctx, took, self.conf, false).await {
+        for (node, answer) in put(ctx, took, self.conf, &[]).await {
             left.extend(answer.is_err().then_some(node));
         }
         ctx.report(Report::error(said(&self.destroyed, &left)));
@@ -224,7 +224,8 @@ pub async fn send(
     ctx.report(Report::info(messages::corosync_config_distribution_started()));
     let mut written = Vec::new();
     let mut failed = false;
-    for (node, answer) in put(ctx, nodes, after, true).await {
+    let flags: &[&str] = if had.is_some() { &["if_newer"] } else { &["if_newer", "by_hand"] };
+    for (node, answer) in put(ctx, nodes, after, flags).await {
         match answer {
             Ok(_) => written.push(node),
             Err(report) => {
@@ -249,10 +250,12 @@ pub async fn send(
 }
 
 /// `if_newer`: a node that has something newer meanwhile, or something else that is as new, keeps it.
-async fn put(ctx: &Ctx, nodes: &[String], conf: &Conf, if_newer: bool) -> Vec<(String, Result<(), Report>)> {
+/// `by_hand`: it was not made of what the nodes had, so that those whom it leaves out were not asked.
+async fn put(ctx: &Ctx, nodes: &[String], conf: &Conf, flags: &[&str]) -> Vec<(String, Result<(), Report>)> {
     let text = conf.tidy();
-    let form = [("corosync_conf", text.as_str()), ("if_newer", "1")];
-    let ask = Ask::post("remote/set_corosync_conf", &ctx.user, &form[..if if_newer { 2 } else { 1 }]);
+    let mut form = vec![("corosync_conf", text.as_str())];
+    form.extend(flags.iter().map(|flag| (*flag, "1")));
+    let ask = Ask::post("remote/set_corosync_conf", &ctx.user, &form);
     let ask = ask.within(ctx.request_time(ASK_TIME));
     let answers = peers::ask_all(&ctx.app, nodes, &ask).await.into_iter();
     let answers = answers.map(|(node, answer)| {
