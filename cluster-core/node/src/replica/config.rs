@@ -78,6 +78,11 @@ impl Lineage {
         self.0.iter().any(|one| *one == wanted || (one.shares_view(&wanted) && one.version > wanted.version))
     }
 
+    /// The version that it had at the end of a view.
+    pub fn version_in(&self, view: ViewId) -> Option<(u64, u64)> {
+        self.0.iter().rev().find(|one| one.made_in <= view).map(|one| one.version)
+    }
+
     /// Whether a view has ended with it. Of an earlier one in a view nothing tells that it was not withdrawn.
     pub fn has_gone_on_from(&self, stamp: &Stamp) -> bool {
         self.0.contains(&Ancestor::of(stamp))

@@ -41,8 +41,9 @@ impl Rule {
 /// `None` if nobody has one (cannot happen: the proposer has).
 pub fn winner(rule: Rule, states: &BTreeMap<NodeId, FlushState>) -> Option<NodeId> {
     let rank = |s: &FlushState| match rule {
-        Rule::LatestQuorum => (false, s.beside.since),
-        _ => (s.was_active, ViewId::default()),
+        // A version that was raised afterwards, without quorum, by winning against a rival, has nothing more for it.
+        Rule::LatestQuorum => (false, s.beside.since, s.lineage.version_in(s.beside.since)),
+        _ => (s.was_active, ViewId::default(), None),
     };
     let best = |states: &mut dyn Iterator<Item = (&NodeId, &FlushState)>| {
         let best = states.max_by(|(ia, a), (ib, b)| {
@@ -52,24 +53,10 @@ pub fn winner(rule: Rule, states: &BTreeMap<NodeId, FlushState>) -> Option<NodeI
     };
     let standing = || states.iter().filter(|(_, s)| !is_withdrawn(s, states));
     let first = best(&mut standing()).or_else(|| best(&mut states.iter()))?;
-    let leader = states.get(&first)?;
-    let is_ahead =
-        |(_, s): &(&NodeId, &FlushState)| matches!(rule, Rule::LatestQuorum) && is_outnumbered(s, leader);
-    let first = best(&mut standing().filter(is_ahead)).unwrap_or(first);
     let base = &states.get(&first)?.stamp;
     let adds = |(_, s): &(&NodeId, &FlushState)| s.stamp != *base && s.lineage.contains(base);
     let heir = best(&mut standing().filter(adds)).filter(|_| !rule.is_mistaken());
     heir.or(Some(first))
-}
-
-/// Both are from one quorate view, of which this one has more: the other has got its higher version afterwards,
-/// without quorum, by winning against a rival.
-fn is_outnumbered(state: &FlushState, by: &FlushState) -> bool {
-    let since = state.beside.since;
-    by.beside.since == since
-        && by.stamp.made_in > since
-        && state.stamp.made_in == since
-        && !by.lineage.descends_from(&state.stamp)
 }
 
 /// It has missed that its change was taken back, and no later quorate view has put that in force.

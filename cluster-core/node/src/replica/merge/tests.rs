@@ -76,6 +76,18 @@ fn of_equals_the_higher_version_wins_then_the_later_view() {
 }
 
 #[test]
+fn a_version_that_was_raised_without_quorum_outranks_no_acknowledged_change() {
+    let old = held(4, 1, "old", None);
+    let acknowledged = held(5, 1, "acknowledged", Some(&old));
+    let raised = held(9, 3, "old", Some(&old));
+    for more in [acknowledged.clone(), held(7, 2, "acknowledged", Some(&acknowledged))] {
+        let states = BTreeMap::from([(1, state(&raised, false)), (2, state(&more, false))]);
+        let won = configuration(VIEW, RULE, &raised, &states).unwrap();
+        assert_eq!(test_name(&won.held), "acknowledged");
+    }
+}
+
+#[test]
 fn who_slept_through_a_change_does_not_undo_it() {
     let old = held(4, 1, "old", None);
     let (unacknowledged, acknowledged) = (held(6, 1, "n1", Some(&old)), held(5, 2, "n2", Some(&old)));
