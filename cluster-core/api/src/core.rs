@@ -125,6 +125,9 @@ pub enum Request {
     KeepStopped {
         resources: Vec<String>,
         for_ms: u64,
+        /// Any number, the same throughout one command: what another one keeps stopped stays so.
+        #[serde(default)]
+        holder: u64,
     },
     /// Returns when no transition is running and nothing is left to do.
     Wait {

@@ -6,24 +6,28 @@ use crate::{Bug, Cib, Node};
 use rhapsody_cib::nvpair;
 use std::collections::BTreeMap;
 
-/// Until when each of them is kept stopped, by the monotonic clock.
+/// Until when each of them is kept stopped by each holder, by the monotonic clock.
 #[derive(Default)]
-pub(crate) struct Removals(BTreeMap<String, u64>);
+pub(crate) struct Removals(BTreeMap<(String, u64), u64>);
 
 impl Removals {
     pub fn deadline(&self) -> Option<u64> {
         self.0.values().min().copied()
     }
+
+    fn have(&self, id: &str) -> bool {
+        self.0.range((id.to_owned(), 0)..=(id.to_owned(), u64::MAX)).next().is_some()
+    }
 }
 
 impl Node {
     /// Whoever removes them says so again and again, for as long as it takes.
-    pub(crate) fn keep_stopped(&mut self, resources: Vec<String>, for_ms: u64) {
+    pub(crate) fn keep_stopped(&mut self, resources: Vec<String>, for_ms: u64, holder: u64) {
         let until = self.now.mono_ms + if self.has_bug(Bug::DeletesWhatRuns) { 0 } else { for_ms };
         let Some(dc) = &mut self.dc else { return };
         let mut new = false;
         for resource in resources {
-            new |= dc.removals.0.insert(resource, until).is_none();
+            new |= dc.removals.0.insert((resource, holder), until).is_none();
         }
         if new {
             self.abort_transition("resources are to be stopped for a command");
@@ -50,7 +54,7 @@ impl Node {
                 .flat_map(|all| cib.descendants(all))
                 .filter_map(|e| cib.attr(e, "id"))
                 .collect();
-            dc.removals.0.retain(|id, _| ids.contains(&id.as_str()));
+            dc.removals.0.retain(|(id, _), _| ids.contains(&id.as_str()));
         }
     }
 
@@ -59,7 +63,7 @@ impl Node {
         let Some(dc) = self.dc.as_ref().filter(|dc| !dc.removals.0.is_empty()) else { return };
         let all: Vec<_> = cib.resources().into_iter().flat_map(|all| cib.descendants(all)).collect();
         for resource in all {
-            let Some(id) = cib.attr(resource, "id").filter(|id| dc.removals.0.contains_key(*id)) else {
+            let Some(id) = cib.attr(resource, "id").filter(|id| dc.removals.have(id)) else {
                 continue;
             };
             let id = format!("{id}-removal");

@@ -69,8 +69,8 @@ impl Node {
             Request::SetTicket { ticket, values } => {
                 self.set_ticket(origin, Entry::Ticket { ticket, values })
             }
-            Request::KeepStopped { resources, for_ms } => {
-                self.keep_stopped(resources, for_ms);
+            Request::KeepStopped { resources, for_ms, holder } => {
+                self.keep_stopped(resources, for_ms, holder);
                 self.answer(origin, Response::Done);
             }
             Request::Wait { timeout_ms } => self.wait_idle(origin, timeout_ms),

@@ -257,11 +257,16 @@ fn what_is_about_to_be_removed_is_stopped_for_the_scheduler_alone() {
     let mut one = One::new("<resources><group id='g'><primitive id='a'/></group></resources>");
     let stopped =
         |cib: &crate::Cib| cib.to_xml().contains("id=\"g-removal-target-role\" name=\"target-role\"");
-    let keep = Request::KeepStopped { resources: vec!["g".into()], for_ms: 1000 };
+    let keep = Request::KeepStopped { resources: vec!["g".into()], for_ms: 1000, holder: 1 };
     one.give(Input::Request { id: 1, request: keep });
     one.pass(10);
     assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| stopped(cib)));
     assert!(!stopped(&one.node.cib()));
+    one.plan(vec![]);
+    let another_ends = Request::KeepStopped { resources: vec!["g".into()], for_ms: 0, holder: 2 };
+    one.give(Input::Request { id: 2, request: another_ends });
+    one.pass(10);
+    assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| stopped(cib)), "this one says it yet");
     one.plan(vec![]);
     one.pass(1000);
     assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| !stopped(cib)), "nobody says it any more");

@@ -109,7 +109,10 @@ fn what_is_deleted_is_stopped_in_order_first() {
         let mut plan = arranged(seed, bug);
         let ids = ["g", "database-c"];
         plan.act(12_000, "stop", move |world| {
-            world.request(1, Request::KeepStopped { resources: ids.map(str::to_owned).into(), for_ms: 5000 });
+            world.request(
+                1,
+                Request::KeepStopped { resources: ids.map(str::to_owned).into(), for_ms: 5000, holder: 1 },
+            );
         });
         plan.act(14_000, "delete", move |world| {
             // Nobody expects them to run in the end.

@@ -1,7 +1,8 @@
 //! Before `cib.remove_elements` on a live cluster: what runs is stopped while the configuration still
 //! says how, a group from its end, a promoted instance demoted and with its notifications.
 
-use super::{Step, attempt, nodes_of, stopping};
+use super::stopping::Kept;
+use super::{Step, attempt, nodes_of};
 use crate::commands::cib::current;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::{Report, messages};
@@ -36,13 +37,13 @@ pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Result<(), Stop> {
         return Ok(());
     }
     ctx.info(messages::stopping_resources_before_deleting(&running));
-    let all = all(&trial.old, &trial.new);
-    let left = stopping::stop(ctx, &all, &running, TIME).await?;
+    let kept = Kept::new(all(&trial.old, &trial.new));
+    let left = kept.stop(ctx, &running, TIME).await?;
     if left.is_empty() {
         return Ok(());
     }
     // It is not removed, so nothing keeps it stopped any longer.
-    stopping::release(ctx, &all).await?;
+    kept.release(ctx).await?;
     let cib = current(ctx).await?;
     let nodes = left.iter().flat_map(|id| nodes_of(&cib, id, false)).collect();
     let message = messages::cannot_remove_resources_not_stopped(&left, &nodes);

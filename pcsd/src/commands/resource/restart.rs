@@ -1,7 +1,8 @@
 //! `resource.restart`: stop and start, everywhere or on one node, and leave the configuration as it was.
 
 use super::owed::Owed;
-use super::{Step, attempt, nodes_of, stopping};
+use super::stopping::Kept;
+use super::{Step, attempt, nodes_of};
 use crate::commands::cib::{self, current};
 use crate::commands::live::ATTEMPTS_MAX;
 use crate::commands::wait;
@@ -79,9 +80,9 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<B
         .collect();
     let running: Vec<String> =
         inner.iter().filter(|id| !nodes_of(cib, id, false).is_empty()).cloned().collect();
-    let all: Vec<String> = inner.into_iter().chain([id.to_owned()]).collect();
-    let left = stopping::stop(ctx, &all, &running, wait::at_most(wait)).await;
-    stopping::release(ctx, &all).await?;
+    let kept = Kept::new(inner.into_iter().chain([id.to_owned()]).collect());
+    let left = kept.stop(ctx, &running, wait::at_most(wait)).await;
+    kept.release(ctx).await?;
     if left?.is_empty() { Ok(BTreeSet::new()) } else { Ok(nodes_of(&current(ctx).await?, id, false)) }
 }
 

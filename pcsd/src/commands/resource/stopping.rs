@@ -16,36 +16,57 @@ const LOOK: Duration = Duration::from_millis(500);
 /// So long they stay stopped if nobody says so again.
 const KEEP: Duration = Duration::from_secs(5);
 
-/// Has the cluster stop `all`, until `running` have stopped or nothing more will be done; gives those
-/// that have not. They stay stopped for a moment more.
-pub async fn stop(
-    ctx: &Ctx,
-    all: &[String],
-    running: &[String],
-    patience: Duration,
-) -> Result<BTreeSet<String>, Stop> {
-    let give_up = Instant::now() + patience;
-    loop {
-        let keep = Request::KeepStopped { resources: all.to_vec(), for_ms: KEEP.as_millis() as u64 };
-        ctx.app.engine.request(keep, KEEP).await.map_err(|error| cluster::refused(ctx, &error))?;
-        let request = Request::Wait { timeout_ms: LOOK.as_millis() as u64 };
-        let idle = match ctx.app.engine.request(request, LOOK + Duration::from_secs(5)).await {
-            Ok(_) => true,
-            Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => false,
-            Err(error) => return Err(cluster::refused(ctx, &error)),
-        };
-        let cib = current(ctx).await?;
-        let left: BTreeSet<String> = running.iter().filter(|id| !has_stopped(&cib, id)).cloned().collect();
-        if idle || left.is_empty() || Instant::now() >= give_up {
-            return Ok(left);
-        }
-    }
+/// What one command keeps stopped.
+pub struct Kept {
+    all: Vec<String>,
+    holder: u64,
 }
 
-/// Nothing keeps them stopped any longer.
-pub async fn release(ctx: &Ctx, all: &[String]) -> Result<(), Stop> {
-    let free = Request::KeepStopped { resources: all.to_vec(), for_ms: 0 };
-    ctx.app.engine.request(free, KEEP).await.map(drop).map_err(|error| cluster::refused(ctx, &error))
+impl Kept {
+    pub fn new(all: Vec<String>) -> Kept {
+        // Half of the bits: every reader of JSON keeps so many.
+        Kept { all, holder: uuid::Uuid::new_v4().as_fields().0.into() }
+    }
+
+    /// Has the cluster stop all, until `running` have stopped or nothing more will be done; gives those
+    /// that have not. They stay stopped for a moment more.
+    pub async fn stop(
+        &self,
+        ctx: &Ctx,
+        running: &[String],
+        patience: Duration,
+    ) -> Result<BTreeSet<String>, Stop> {
+        let give_up = Instant::now() + patience;
+        let mut was_idle = false;
+        loop {
+            self.keep(ctx, KEEP).await?;
+            let request = Request::Wait { timeout_ms: LOOK.as_millis() as u64 };
+            let idle = match ctx.app.engine.request(request, LOOK + Duration::from_secs(5)).await {
+                Ok(_) => true,
+                Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => false,
+                Err(error) => return Err(cluster::refused(ctx, &error)),
+            };
+            let cib = current(ctx).await?;
+            let left: BTreeSet<String> =
+                running.iter().filter(|id| !has_stopped(&cib, id)).cloned().collect();
+            // The first time it may be a new coordinator, who has not been told.
+            if (idle && was_idle) || left.is_empty() || Instant::now() >= give_up {
+                return Ok(left);
+            }
+            was_idle = idle;
+        }
+    }
+
+    /// This command keeps them stopped no longer.
+    pub async fn release(&self, ctx: &Ctx) -> Result<(), Stop> {
+        self.keep(ctx, Duration::ZERO).await
+    }
+
+    async fn keep(&self, ctx: &Ctx, time: Duration) -> Result<(), Stop> {
+        let (resources, for_ms) = (self.all.clone(), time.as_millis() as u64);
+        let request = Request::KeepStopped { resources, for_ms, holder: self.holder };
+        ctx.app.engine.request(request, KEEP).await.map(drop).map_err(|error| cluster::refused(ctx, &error))
+    }
 }
 
 fn has_stopped(cib: &Cib, id: &str) -> bool {
