@@ -149,6 +149,12 @@ pub enum Bug {
     TrustsOldFiles,
     /// A node believes a corosync.conf that hands have edited while it was stopped.
     TrustsEditedFiles,
+    /// An operation is ordered for a member that has just been fenced, and noted as under way there.
+    OrdersTheFenced,
+    /// A node that boots faster than its device strikes is fenced in each life.
+    RebootsForEver,
+    /// A refresh erases what a member that has been let go leaves running.
+    RefreshesWhoLeaves,
     /// A node whose lives are numbered from further back stays in one that the others take for past.
     StaysInThePast,
     /// Between the halves of a migration a refresh erases what is known of the target, and monitors are started.

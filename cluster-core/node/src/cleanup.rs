@@ -5,7 +5,7 @@ use crate::local::started;
 use crate::replica::entry::Entry;
 use crate::replica::status::{History, OpRecord, Part};
 use crate::requests::Origin;
-use crate::{Cib, Node, NodeId};
+use crate::{Bug, Cib, Node, NodeId};
 use rhapsody_api::core::{CoreError, Response};
 use rhapsody_cib::{Element, boolean, nvpair};
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,7 +38,9 @@ impl Node {
         // What may still run on a node that is away is known from its history alone: without it the
         // cluster would start it elsewhere, too, and fence nobody.
         let mut here: BTreeSet<NodeId> = self.view().map(|view| view.ids()).unwrap_or_default();
-        here.retain(|id| self.replica.status.parts.get(id).is_none_or(|part| !part.away));
+        // One that has been let go is a member for a moment yet.
+        let stays = |part: &Part| !part.away && (part.expected || self.has_bug(Bug::RefreshesWhoLeaves));
+        here.retain(|id| self.replica.status.parts.get(id).is_none_or(stays));
         // But what it has stopped as it left is refreshed to end a shutdown lock.
         let is_locked = |id: &NodeId| {
             let part = self.replica.status.parts.get(id).filter(|part| !part.expected && !part.away);

@@ -93,6 +93,7 @@ impl Node {
                     let too_soon =
                         part.is_some_and(|part| self.may_yet_arrive(part, &resource.id) && self.may_decide());
                     if too_soon
+                        || self.is_as_good_as_gone(node)
                         || self.goes_to_the_doomed(&resource.id)
                         || self.awaits_related(action, node, &resource.id)
                         || self.awaits_unplanned(action, &resource.id)
@@ -118,6 +119,14 @@ impl Node {
             }
         }
         true
+    }
+
+    /// A member that was fenced, or let go: the next view is without it, and brings another plan.
+    fn is_as_good_as_gone(&self, node: NodeId) -> bool {
+        let Some(life) = self.view().and_then(|view| view.members.get(&node)) else { return false };
+        let is_over = self.fencing.over.get(&node).is_some_and(|over| over >= life);
+        let is_dismissed = self.replica.status.parts.get(&node).is_some_and(|part| !part.expected);
+        (is_over || is_dismissed) && !self.has_bug(Bug::OrdersTheFenced)
     }
 
     /// It stays where it is until it is known whether its next node lives on.

@@ -70,6 +70,9 @@ impl Node {
             self.answer(origin, Response::Done);
         }
         let node = self.id_of(&target);
+        if let (Some(node), Word::Reboot) = (node, word) {
+            self.note_reboot(node, life, took);
+        }
         let latest =
             node.and_then(|id| self.replica.status.parts.get(&id)).map_or(0, |part| part.incarnation);
         match node {

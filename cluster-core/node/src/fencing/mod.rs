@@ -23,6 +23,7 @@ mod giving_way;
 mod half_way;
 mod kept_out;
 mod levels;
+mod overtaking;
 mod panic;
 mod race;
 mod shut_out;
@@ -60,11 +61,12 @@ pub(crate) struct Fencing {
     /// Calls to this node itself that have ended.
     ended: Vec<(u64, End)>,
     /// Lives that are over for certain, until the status of a view says so.
-    over: BTreeMap<NodeId, Incarnation>,
+    pub over: BTreeMap<NodeId, Incarnation>,
     /// By target, and whether its life was to end: that one cannot be let in is no reason to wait with that.
     failures: BTreeMap<(String, bool), Failures>,
     /// By target: devices that have switched off for a level that did not come to its end.
     half_off: BTreeMap<String, BTreeSet<String>>,
+    rounds: BTreeMap<NodeId, overtaking::Round>,
     /// Of a pair, while the two are apart.
     race_unit_ms: Option<u64>,
     /// This node itself is held for fenced.
@@ -123,6 +125,7 @@ impl Node {
             let delay = action.meta("priority_fencing_delay").and_then(duration::parse_ms);
             let delay = delay.filter(|_| !self.has_bug(Bug::IgnoresDelays)).unwrap_or(0);
             wanted.wait_ms = self.race_wait_ms(&target, delay) + self.boot_wait_ms(&target);
+            wanted.wait_ms += self.overtaking_wait_ms(&target);
         }
         self.begin_fencing(wanted);
         true

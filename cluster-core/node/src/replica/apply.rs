@@ -7,7 +7,7 @@ use super::status::{OpRecord, PENDING, RC_PENDING};
 use super::tickets;
 use crate::dc::dampening::HELD;
 use crate::local::started;
-use crate::{Cib, Node};
+use crate::{Bug, Cib, Node};
 use rhapsody_api::core::FenceState;
 use rhapsody_cib::{Version, patch};
 use serde_json::json;
@@ -22,8 +22,10 @@ impl Node {
         let me = self.me();
         match &entry {
             Entry::Intent(intent) => {
-                if intent.recorded {
-                    let part = self.replica.status.parts.entry(intent.node).or_default();
+                let keeps_order = !self.has_bug(Bug::OrdersTheFenced);
+                let part = self.replica.status.parts.entry(intent.node).or_default();
+                // Of a life that is over nothing is under way: nobody would ever tell its end.
+                if intent.recorded && !(part.fenced && keeps_order) {
                     part.change(touched, |part| {
                         part.record(&intent.resource, pending_record(intent), false);
                     });

@@ -153,7 +153,8 @@ impl Node {
     /// Everything was stopped here: say good-bye and go.
     pub(crate) fn dismissed(&mut self) {
         if !self.local.leaving && !self.local.part.attributes.contains_key("shutdown") {
-            return;
+            // In a new view it is expected again.
+            return self.break_view("this node was let go, and stays".to_owned());
         }
         let peers: Vec<NodeId> =
             self.config.corosync.nodes.iter().map(|p| p.id).filter(|id| *id != self.me()).collect();

@@ -3,6 +3,7 @@
 mod agents;
 mod configuration;
 mod crashes;
+mod fencings;
 mod idle;
 mod quorum;
 mod settled;
@@ -27,6 +28,8 @@ pub struct Checks {
     lied: BTreeMap<usize, u64>,
     /// There was such a machine.
     pub has_lied: bool,
+    /// By each machine, since the last view with somebody new.
+    known_fenced: Vec<BTreeSet<String>>,
     views: Vec<ViewId>,
     /// In this boot the machine has been in a view with all nodes, or with one that had.
     has_waited: Vec<bool>,
@@ -85,6 +88,7 @@ impl Checks {
             gone: Vec::new(),
             lied: BTreeMap::new(),
             has_lied: false,
+            known_fenced: vec![BTreeSet::new(); n],
             views: vec![ViewId::default(); n],
             has_waited: vec![false; n],
             waited_in: None,

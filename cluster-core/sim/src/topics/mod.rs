@@ -22,6 +22,7 @@ pub mod parameters;
 mod racks;
 pub mod resources;
 mod slow_agents;
+mod slow_devices;
 mod ties;
 mod upgrades;
 mod votes;
@@ -65,6 +66,7 @@ const ALL: &[(&str, Topic)] = &[
     ("parameters", parameters::TOPIC),
     ("ties", ties::TOPIC),
     ("impatience", votes::IMPATIENCE),
+    ("slow devices", slow_devices::TOPIC),
 ];
 
 /// The first so many.

@@ -221,7 +221,10 @@ impl World {
             }
             Output::Reply { id, response } => self.reply(m, id, response),
             Output::Event(event) if event.fields["elsewhere"] == true => {}
-            Output::Event(event) => self.say(m, || format!("{}: {}", event.code, event.text)),
+            Output::Event(event) => {
+                self.say(m, || format!("{}: {}", event.code, event.text));
+                Checks::fences_once(self, m, &event);
+            }
             Output::Exit(Exit::Left) => {
                 self.say(m, || "left in order".to_owned());
                 let machine = &mut self.machines[m];

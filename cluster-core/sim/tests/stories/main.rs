@@ -6,6 +6,7 @@
 mod agents;
 mod confs;
 mod fencing;
+mod going;
 mod pairs;
 mod requests;
 mod restarts;

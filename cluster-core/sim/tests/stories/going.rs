@@ -1,0 +1,56 @@
+//! The moment in which a node has been fenced, or let go, and is a member yet.
+
+use crate::*;
+use rhapsody_sim::faults::start_again;
+use rhapsody_sim::topics::attribute;
+
+#[test]
+fn who_comes_back_while_a_device_is_at_work_is_fenced_once() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan =
+            Plan { policy: "stop", ..quiet(seed, 3, Rack::one(|device| device.slow_ms = 4000), bug) };
+        plan.add_resource("far", ("priority", "0"), "n3");
+        cut_off(&mut plan, 8000, 1500 + 30 * seed);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report) == ["n3"], "n3 is fenced once")
+    }
+    hold(world, Bug::OrdersTheFenced);
+}
+
+#[test]
+fn who_boots_faster_than_its_device_strikes_is_left_in_peace_at_last() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let rack = Rack::one(|device| (device.slow_ms, device.late_ms) = (6000, seed % 3 * 1000));
+        let mut plan = quiet(seed, 3, rack, bug);
+        plan.act(8000, "n3 boots", move |world| {
+            world.power_off(2, "crash");
+            world.after(1500 + 50 * seed, Event::Boot { m: 2 });
+        });
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() <= 3, "n3 is struck three times at most")
+    }
+    hold(world, Bug::RebootsForEver);
+}
+
+#[test]
+fn what_a_node_leaves_running_is_not_forgotten_as_it_goes() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.add_resource("far", ("priority", "0"), "n3");
+        plan.act(7000, "maintenance", |world| {
+            drop(world.change(0, |cib| attribute(cib, 2, "maintenance", true)))
+        });
+        plan.act(9000, "n3 is stopped", |world| {
+            // So that it is a member for a moment after it is let go.
+            world.network.link(2, 0).delay_ms = 20;
+            world.network.link(2, 1).delay_ms = 20;
+            world.request(2, Request::Stop);
+        });
+        plan.act(9000 + 3 * seed, "refresh", |world| {
+            world.request(0, Request::Refresh { resource: None, node: None, strict: false });
+        });
+        plan.act(16_000, "start", |world| start_again(world, 2));
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::RefreshesWhoLeaves);
+}
