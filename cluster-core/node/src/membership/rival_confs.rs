@@ -36,8 +36,13 @@ impl Node {
         let counts_by_it = |id: NodeId| {
             self.net.rows.get(&id).is_some_and(|row| row.beacon.counted && row.beacon.corosync == held)
         };
+        // Those are no such cluster who have no quorum together with this node: they may need the one that offers it.
+        let is_stuck = |id: NodeId| {
+            let view = self.membership.view.as_ref().filter(|view| view.corosync == held);
+            view.is_some_and(|view| !view.quorum.quorate && view.members.contains_key(&id))
+        };
         self.corosync_confs.went_back
-            && self.heard().into_iter().any(|id| id != self.me() && counts_by_it(id))
+            && self.heard().into_iter().any(|id| id != self.me() && counts_by_it(id) && !is_stuck(id))
             && !self.has_bug(Bug::GoesBackAndForth)
     }
 
