@@ -145,7 +145,9 @@ impl Node {
         let doubtful = self.doubtful(states);
         let verdict = self.judge_members(&memory, &ids, &doubtful);
         let mut status = merge::status(view, states);
-        status.parts.retain(|id, _| self.is_known(*id));
+        let unsure = merge::fenced_unwitnessed(states);
+        let is_sure = |id| !unsure.contains(&id) || self.has_bug(Bug::TrustsOldFencings);
+        status.parts.retain(|id, part| self.is_known(*id) && (!part.fenced || is_sure(*id)));
         let cannot_persist: BTreeSet<NodeId> =
             states.iter().filter(|(_, s)| s.cannot_persist).map(|(id, _)| *id).collect();
         Install {

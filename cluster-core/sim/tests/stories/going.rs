@@ -33,6 +33,28 @@ fn who_boots_faster_than_its_device_strikes_is_left_in_peace_at_last() {
 }
 
 #[test]
+fn who_was_fenced_without_quorum_may_be_back_by_the_time_there_is_one() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.add_resource("far", ("priority", "0"), "n3");
+        plan.act(6000, "n1 is cut off", |world| world.isolate(0));
+        plan.act(14_000, "it has n3 fenced", |world| {
+            world.request(0, Request::Fence { node: "n3".to_owned(), action: FenceAction::Reboot });
+        });
+        plan.act(23_000, "n2 goes over to it, and has forgotten all", move |world| {
+            world.split(&[0, 1]);
+            if seed.is_multiple_of(2) {
+                return restart(world, 1);
+            }
+            world.power_off(1, "crash");
+            world.after(500, Event::Boot { m: 1 });
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::TrustsOldFencings);
+}
+
+#[test]
 fn what_a_node_leaves_running_is_not_forgotten_as_it_goes() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default(), bug);
