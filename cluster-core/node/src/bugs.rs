@@ -151,6 +151,8 @@ pub enum Bug {
     TrustsEditedFiles,
     /// An operation is ordered for a member that has just been fenced, and noted as under way there.
     OrdersTheFenced,
+    /// A node counts as fenced although the `on` of an earlier act has come between the two `off`.
+    OverlooksLateOns,
     /// A fencing that no quorum has heard of counts also when the only witness of a later life has booted.
     TrustsOldFencings,
     /// A node that boots faster than its device strikes is fenced in each life.

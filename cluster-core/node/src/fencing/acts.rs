@@ -139,6 +139,7 @@ impl Node {
         }
         let mut course = Course::new(levels, word);
         course.in_turn = self.has_bug(Bug::RebootsInTurn);
+        course.repeats = self.may_yet_be_switched_on(target);
         self.counters.fencings += 1;
         let text = word.as_str();
         let done = word.done();

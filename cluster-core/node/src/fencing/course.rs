@@ -32,6 +32,8 @@ pub(crate) struct Course {
     /// A device of this level has switched off: to call it off now would leave the node with one supply.
     pub half_way: bool,
     pub error: String,
+    /// An `on` of an earlier act may yet arrive between two `off`: those before the last are repeated after it.
+    pub repeats: bool,
     /// As it was once, which the simulation notices.
     pub in_turn: bool,
 }
@@ -63,12 +65,24 @@ impl Course {
         while self.steps.is_empty() && !self.decided {
             self.half_way = false;
             match self.ahead.pop_front() {
-                Some(level) => self.steps = steps(&level, self.word?, self.in_turn),
+                Some(level) => {
+                    self.steps = steps(&level, self.word?, self.in_turn);
+                    if self.repeats {
+                        self.repeat_offs(level.len());
+                    }
+                }
                 None if std::mem::take(&mut self.failed_in_round) => self.ahead = self.levels.clone().into(),
                 None => return None,
             }
         }
         self.steps.front().cloned()
+    }
+
+    fn repeat_offs(&mut self, devices: usize) {
+        let first = self.steps.iter().take(devices.saturating_sub(1));
+        let again: Vec<Step> = first.filter(|step| step.word == Word::Off).cloned().collect();
+        let courtesies = self.steps.split_off(devices);
+        self.steps.extend(again.into_iter().chain(courtesies));
     }
 
     /// The device of the present step did it. True if that decided the act.

@@ -5,6 +5,9 @@ use super::{UNFENCED, devices};
 use crate::replica::entry::Entry;
 use crate::{Bug, Node};
 
+/// When it was last ordered that a member be switched on again, in seconds since 1970.
+const SWITCHED_ON: &str = "#switched-on";
+
 impl Node {
     /// A device has done its part with a lost node, and that has not decided the act.
     pub(super) fn note_half_way(&mut self, call: &Call) {
@@ -26,14 +29,25 @@ impl Node {
         }
     }
 
+    /// An `on` was ordered for it lately, after a reboot or a level that failed. It may be with a member that is lost by now.
+    pub(super) fn may_yet_be_switched_on(&self, target: &str) -> bool {
+        let since = self.wall_s() - (2 * self.fencing_timeout_ms() / 1000) as i64;
+        let status = &self.replica.status;
+        let part = self.id_of(target).and_then(|id| status.parts.get(&id));
+        let ordered = part.and_then(|part| part.attributes.get(SWITCHED_ON)?.parse().ok());
+        (ordered >= Some(since) || status.fencings.has_ended_since(target, since))
+            && !self.has_bug(Bug::OverlooksLateOns)
+    }
+
     pub(super) fn tick_half_way(&mut self) {
         // Not before the acts on it are over: their next device may yet take the rest.
         let is_back = |target: &&String| {
-            self.id_of(target).is_some_and(|id| self.is_member(id)) && !self.acts_on(target)
+            let is_free = self.is_dc() || !self.replica.status.fencings.is_pending(target);
+            self.id_of(target).is_some_and(|id| self.is_member(id)) && !self.acts_on(target) && is_free
         };
         let Some(target) = self.fencing.half_off.keys().find(is_back).cloned() else { return };
         // Another coordinator may be fencing it, and an `on` would undo a part of that.
-        let off = self.fencing.half_off.remove(&target).filter(|_| self.is_dc() && self.may_decide());
+        let off = self.fencing.half_off.remove(&target).filter(|_| self.may_decide());
         let Some((off, node)) = off.zip(self.id_of(&target)) else { return };
         let unfences = |id: &String| {
             devices::device(&self.replica.held.cib, id, self.wall_s()).is_some_and(|d| d.unfences)
@@ -41,11 +55,13 @@ impl Node {
         let (storage, power): (Vec<String>, Vec<String>) = off.into_iter().partition(unfences);
         if !storage.is_empty() {
             // The scheduler has it let in again, and restarts what has lost its storage.
-            self.order(Entry::Attribute { node, name: UNFENCED.to_owned(), value: None });
+            self.submit(Entry::Attribute { node, name: UNFENCED.to_owned(), value: None });
             // At once: starts there have only waited for the device.
             self.abort_transition(&format!("{target} may be shut out"));
         }
         if !power.is_empty() {
+            let value = Some(self.wall_s().to_string());
+            self.submit(Entry::Attribute { node, name: SWITCHED_ON.to_owned(), value });
             self.begin_courtesies(&target, 0, &power);
             self.advance_acts();
         }

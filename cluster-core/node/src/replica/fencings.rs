@@ -54,6 +54,15 @@ impl Fencings {
         self.tidy();
     }
 
+    pub fn is_pending(&self, target: &str) -> bool {
+        self.events.values().any(|event| event.target == target && event.state == FenceState::Pending)
+    }
+
+    /// `since`: in seconds since 1970.
+    pub fn has_ended_since(&self, target: &str, since: i64) -> bool {
+        self.events.values().any(|event| event.target == target && event.completed >= Some(since))
+    }
+
     /// A view begins.
     pub fn forget_pending(&mut self) {
         self.events.retain(|_, event| event.state != FenceState::Pending);

@@ -424,12 +424,14 @@ fn what_a_failed_level_has_switched_off_is_on_again_when_the_node_is_back() {
         let mut rack = Rack::two_switches();
         rack.devices[0].unfences = seed.is_multiple_of(2);
         rack.devices[1].broken = true;
-        let mut plan = quiet(seed, 3, rack, bug);
+        // Of a pair either may coordinate afterwards.
+        let nodes = if seed % 4 == 1 { 2 } else { 3 };
+        let mut plan = quiet(seed, nodes, rack, bug);
         cut_off(&mut plan, 8000, 3000 + 50 * seed);
         let report = run(seed, plan, true);
-        let last = |words| seen(&report, words).last().map(|(at, _)| *at);
-        let off = last("FENCE n3 off by switch-a");
-        must(&report, off.is_some() && last("FENCE n3 on by switch-a") > off, "it is on again")
+        let last =
+            |word| seen(&report, &format!("FENCE n{nodes} {word} by switch-a")).last().map(|(at, _)| *at);
+        must(&report, last("off").is_some() && last("on") > last("off"), "it is on again")
     }
     hold(world, Bug::LeavesHalfOff);
 }

@@ -1,4 +1,4 @@
-//! The moment in which a node has been fenced, or let go, and is a member yet.
+//! Nodes that are being fenced or let go, and what crosses that.
 
 use crate::*;
 use rhapsody_sim::faults::start_again;
@@ -52,6 +52,26 @@ fn who_was_fenced_without_quorum_may_be_back_by_the_time_there_is_one() {
         kept(&run(seed, plan, true))
     }
     hold(world, Bug::TrustsOldFencings);
+}
+
+#[test]
+fn an_earlier_on_that_arrives_between_two_offs_leaves_nobody_running() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut rack = Rack::two_switches();
+        (rack.devices[1].broken, rack.devices[1].slow_ms) = (true, 3000);
+        let mut plan = quiet(seed, 5, rack, bug);
+        plan.add_resource("far", ("priority", "0"), "n5");
+        cut_off(&mut plan, 8000, 3000);
+        plan.act(10_900, "the first switch takes its time", |world| {
+            world.plan.rack.devices[0].slow_ms = 4000
+        });
+        plan.act(12_000 + 20 * seed, "n4, which switches it on, is cut off with n5", |world| {
+            (world.plan.rack.devices[0].slow_ms, world.plan.rack.devices[1].broken) = (0, false);
+            world.split(&[3, 4]);
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::OverlooksLateOns);
 }
 
 #[test]
