@@ -153,7 +153,7 @@ pub enum Bug {
     OrdersTheFenced,
     /// A node counts as fenced although the `on` of an earlier act has come between the two `off`.
     OverlooksLateOns,
-    /// A fencing that no quorum has heard of counts also when the only witness of a later life has booted.
+    /// A fencing or stop that no quorum has heard of counts also when the only witness of a later life has booted.
     TrustsOldFencings,
     /// A node that boots faster than its device strikes is fenced in each life.
     RebootsForEver,

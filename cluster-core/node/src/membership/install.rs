@@ -4,6 +4,7 @@ use super::view::{View, ViewId};
 use super::{Members, Phase};
 use crate::replica::config::{Held, Stamp};
 use crate::replica::merge;
+use crate::replica::status::Part;
 use crate::wire::{FlushState, Install, Message};
 use crate::{Bug, Node, NodeId, quorum};
 use serde_json::json;
@@ -145,9 +146,17 @@ impl Node {
         let doubtful = self.doubtful(states);
         let verdict = self.judge_members(&memory, &ids, &doubtful);
         let mut status = merge::status(view, states);
-        let unsure = merge::fenced_unwitnessed(states);
-        let is_sure = |id| !unsure.contains(&id) || self.has_bug(Bug::TrustsOldFencings);
-        status.parts.retain(|id, part| self.is_known(*id) && (!part.fenced || is_sure(*id)));
+        status.parts.retain(|id, _| self.is_known(*id));
+        if !self.has_bug(Bug::TrustsOldFencings) {
+            let unsure = merge::down_unwitnessed(states);
+            // What it was left with stays known.
+            let is_idle = |part: &Part| {
+                !part.expected && !part.away && !part.resources.values().any(|h| h.shows_active())
+            };
+            status.parts.retain(|id, part| {
+                !(unsure.contains(id) && self.config.peer(*id).is_some() && is_idle(part))
+            });
+        }
         let cannot_persist: BTreeSet<NodeId> =
             states.iter().filter(|(_, s)| s.cannot_persist).map(|(id, _)| *id).collect();
         Install {

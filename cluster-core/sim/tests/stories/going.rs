@@ -55,6 +55,33 @@ fn who_was_fenced_without_quorum_may_be_back_by_the_time_there_is_one() {
 }
 
 #[test]
+fn who_was_stopped_without_quorum_may_be_back_by_the_time_there_is_one() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 5, Rack::default(), bug);
+        plan.add_resource("far", ("priority", "0"), "n5");
+        plan.act(5000, "n1 and n5 are cut off, and boot", |world| world.split(&[0, 4]));
+        plan.act(14_000, "n5 is stopped", |world| _ = world.request(4, Request::Stop));
+        plan.act(17_000, "it starts with the others", |world| {
+            world.split(&[0]);
+            start_again(world, 4);
+        });
+        plan.act(20_000, "n2 and n3 boot, and hear n1 alone", |world| {
+            world.split(&[0, 1, 2]);
+            for m in [1, 2] {
+                world.power_off(m, "crash");
+                world.after(500, Event::Boot { m });
+            }
+        });
+        plan.act(20_001, "n4 is down for certain", |world| {
+            world.power_off(3, "crash");
+            world.later(2500, |world| _ = world.request(0, Request::ConfirmFenced { node: "n4".to_owned() }));
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::TrustsOldFencings);
+}
+
+#[test]
 fn an_earlier_on_that_arrives_between_two_offs_leaves_nobody_running() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut rack = Rack::two_switches();
