@@ -8,7 +8,7 @@ use crate::config::CorosyncConf;
 use crate::heartbeat::Beacon;
 use crate::{Bug, Node, NodeId, quorum};
 use std::cmp::{Ordering, Reverse};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Node {
     /// From a peer that holds its own for the one that counts.
@@ -30,19 +30,19 @@ impl Node {
         }
     }
 
-    /// It has given a newer file up for a cluster that it still hears: another peer may offer that file again.
+    /// It has given a newer file up for a cluster that it still hears, and that needs none of those who have it:
+    /// another peer may offer that file again.
     fn has_gone_back(&self) -> bool {
         let held = self.config.corosync.version;
-        let counts_by_it = |id: NodeId| {
-            self.net.rows.get(&id).is_some_and(|row| row.beacon.counted && row.beacon.corosync == held)
-        };
-        // Those are no such cluster who have no quorum together with this node: they may need the one that offers it.
-        let is_stuck = |id: NodeId| {
-            let view = self.membership.view.as_ref().filter(|view| view.corosync == held);
-            view.is_some_and(|view| !view.quorum.quorate && view.members.contains_key(&id))
-        };
+        let peers = self.heard().into_iter().filter(|id| *id != self.me());
+        let rows = peers.filter_map(|id| Some((id, self.net.rows.get(&id)?)));
+        let counting = rows.filter(|(_, row)| row.beacon.counted && row.beacon.corosync == held);
+        let mut cluster: BTreeSet<NodeId> =
+            counting.flat_map(|(id, row)| row.hears.iter().copied().chain([id, self.me()])).collect();
+        cluster.retain(|id| !self.shows_unagreed_conf(*id));
+        let memory = quorum::Memory { waited: true, before: Vec::new(), ..self.quorum.clone() };
         self.corosync_confs.went_back
-            && self.heard().into_iter().any(|id| id != self.me() && counts_by_it(id) && !is_stuck(id))
+            && quorum::judge(&self.config, &memory, &cluster).quorate
             && !self.has_bug(Bug::GoesBackAndForth)
     }
 
