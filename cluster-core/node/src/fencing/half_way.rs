@@ -29,7 +29,8 @@ impl Node {
         }
     }
 
-    /// An `on` was ordered for it lately, after a reboot or a level that failed. It may be with a member that is lost by now.
+    /// An `on` was ordered for it lately, after a reboot or a level that failed. It may be with a member
+    /// that is lost by now.
     pub(super) fn may_yet_be_switched_on(&self, target: &str) -> bool {
         let since = self.wall_s() - (2 * self.fencing_timeout_ms() / 1000) as i64;
         let status = &self.replica.status;
