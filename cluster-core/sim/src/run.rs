@@ -73,6 +73,7 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         if world.now > LAST_MS + NOTICED_MS
             && world.checks.calm_for(world.now) >= CALM_MS
             && world.insisting == 0
+            && world.now > world.checks.blow_at
             && Checks::settled(&world).is_ok()
         {
             if !std::mem::take(&mut world.plan.ends_with_a_crash) {

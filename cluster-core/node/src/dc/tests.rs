@@ -129,6 +129,7 @@ fn who_leaves_waits_for_the_others_but_not_for_long() {
         let mut leave = action(2, "do_shutdown", "a", "");
         (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
         one.plan(vec![leave, action(1, "notify", "a", "")]);
+        one.node.local.leaving = true;
         let dismissed = |one: &One| !one.node.replica.status.parts[&1].expected;
         one.pass(100);
         assert!(!dismissed(&one));
@@ -163,6 +164,7 @@ fn who_leaves_has_ended_what_it_does_also_when_that_was_to_be_forgotten() {
     assert!(!dismissed(&one), "the stop is under way");
     assert_eq!(one.history("a_last_0").unwrap()["operation"], "stop");
     one.ends(0);
+    one.node.local.leaving = true;
     one.plan(leave());
     one.pass(100);
     assert!(dismissed(&one));
@@ -262,11 +264,11 @@ fn what_is_about_to_be_removed_is_stopped_for_the_scheduler_alone() {
     one.pass(10);
     assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| stopped(cib)));
     assert!(!stopped(&one.node.cib()));
-    one.plan(vec![]);
     let another_ends = Request::KeepStopped { resources: vec!["g".into()], for_ms: 0, holder: 2 };
     one.give(Input::Request { id: 2, request: another_ends });
-    one.pass(10);
-    assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| stopped(cib)), "this one says it yet");
+    let mut cib = one.node.cib();
+    one.node.stop_removals(&mut cib);
+    assert!(stopped(&cib), "this one says it yet");
     one.plan(vec![]);
     one.pass(1000);
     assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| !stopped(cib)), "nobody says it any more");

@@ -64,6 +64,8 @@ pub struct Checks {
     /// Without quorum nothing is started (freeze goes on with what its partition had).
     no_starts: bool,
     pub calm_since: Option<u64>,
+    /// When the last device that was asked does its work, also if nobody waits for it any more.
+    pub blow_at: u64,
     /// Since when two parts without a common member believe in their quorum.
     split_since: Option<u64>,
     /// When something last went wrong with the machine, or with the whole network.
@@ -111,6 +113,7 @@ impl Checks {
             reconfigured_at: 0,
             no_starts: !matches!(plan.policy, "ignore" | "freeze"),
             calm_since: None,
+            blow_at: 0,
             split_since: None,
             hurt_at: vec![0; n],
             network_hurt_at: 0,
