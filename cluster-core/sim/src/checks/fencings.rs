@@ -13,10 +13,13 @@ impl Checks {
         let is_planned = fields["action"] != "on" && fields["reason"] != "it was asked for";
         match &*event.code {
             "fenced" => _ = known.insert(node.to_owned()),
-            // Who joins may know of a later life.
+            // Who joins, or was away unnoticed, may know of a later life.
             "view_installed" => {
                 let mut members = fields["members"].as_array().into_iter().flatten();
-                if members.any(is_new) || fields["anew"].get(0).is_some() {
+                if members.any(is_new)
+                    || fields["members"] == fields["before"]
+                    || fields["anew"].get(0).is_some()
+                {
                     known.clear();
                 }
             }

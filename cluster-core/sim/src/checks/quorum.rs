@@ -86,6 +86,10 @@ impl Checks {
         let heard = machine.heard.iter().filter(|(_, at)| now.saturating_sub(**at) <= token + 20);
         let heard: Vec<usize> = heard.map(|(peer, _)| *peer).chain([m]).collect();
         let quorate = process.node.is_quorate();
+        // Its view counts by the one before, and is given up.
+        let is_between_files = || {
+            process.node.belief().view.is_some_and(|view| view.corosync != process.node.corosync().version)
+        };
         // Where fewer than half are enough, that is for a view to say: it has none with those who are gone.
         if world.checks.two_node || world.checks.shrinks {
             let view = process.node.belief().view.filter(|_| quorate && now > paused + 3 * token);
@@ -94,7 +98,7 @@ impl Checks {
             if let Some(gone) = view.and_then(|view| view.members.into_keys().find(is_gone)) {
                 Self::fail(world, format!("S2: n{} counts the vote of n{gone}, who is long silent", m + 1));
             }
-        } else if quorate && !Self::is_majority(world, m, &heard) {
+        } else if quorate && !Self::is_majority(world, m, &heard) && !is_between_files() {
             let peers = heard.len() - 1;
             Self::fail(world, format!("S2: n{} believes in a quorum and hears {peers} peers", m + 1));
         }
