@@ -213,11 +213,15 @@ impl Node {
         let mut entries = self.untold_attributes(known);
         for (id, history) in &self.local.part.resources {
             let resource = history.resource(id);
+            let mut monitors_end = false;
             for (name, record) in &history.ops {
                 let there = known.resources.get(id).and_then(|h| h.ops.get(name));
-                if there == Some(record) || record.is_pending() {
+                // A reload is kept as a promotion, and as that it ends monitors there which go on here.
+                let again = monitors_end && record.interval_ms > 0 && !record.has_failed();
+                if (there == Some(record) && !again) || record.is_pending() {
                     continue;
                 }
+                monitors_end |= record.ends_monitors();
                 let failed = name == "last_failure_0";
                 if failed && slot(&record.task, record.interval_ms) == "last_0" {
                     continue;

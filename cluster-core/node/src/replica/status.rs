@@ -124,6 +124,12 @@ impl OpRecord {
         matches!((known.task.as_str(), known.rc), ("promote", 0) | ("monitor", 8))
     }
 
+    /// As Pacemaker: what was known of recurring monitors ends with the role that they watched.
+    pub fn ends_monitors(&self) -> bool {
+        let changes_role = matches!(self.task.as_str(), "stop" | "demote" | "promote" | "migrate_to");
+        changes_role && !self.is_pending() && self.rc == 0
+    }
+
     /// Against what was expected. A probe that finds the resource active is no failure: whoever asked did
     /// not know.
     pub fn has_failed(&self) -> bool {
@@ -208,11 +214,7 @@ impl Part {
         if failed && !is_migration(&record.task) {
             history.ops.insert("last_failure_0".to_owned(), record.clone());
         }
-        // As Pacemaker: what was known of recurring monitors ends with the role that they watched.
-        if !record.is_pending()
-            && record.rc == 0
-            && matches!(record.task.as_str(), "stop" | "demote" | "promote" | "migrate_to")
-        {
+        if record.ends_monitors() {
             history.ops.retain(|slot, op| op.interval_ms == 0 || slot == "last_failure_0");
         }
         let name = slot(&record.task, record.interval_ms);
