@@ -155,6 +155,8 @@ pub enum Bug {
     OverlooksLateOns,
     /// A fencing or stop that no quorum has heard of counts also when the only witness of a later life has booted.
     TrustsOldFencings,
+    /// That a node is down counts also when a disk tells of a later quorum, which nobody remembers.
+    TrustsWhatWasHandedOn,
     /// A node that boots faster than its device strikes is fenced in each life.
     RebootsForEver,
     /// A refresh erases what a member that has been let go leaves running.
@@ -175,7 +177,7 @@ pub enum Bug {
     WatchesWithoutQuorum,
     /// A migration begins before its target has heard of it.
     MigratesUnexpected,
-    /// A node that has caught up while there was no quorum never votes again.
+    /// A node that has caught up never votes again.
     StaysInDoubt,
     /// The tie breaker counts in new hands before the disks have it.
     MovesTheTieAtOnce,

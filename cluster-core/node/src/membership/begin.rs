@@ -92,9 +92,7 @@ impl Node {
             self.take_submission(from, id, submission);
         }
         self.tell_stored_meanwhile();
-        if !self.has_bug(Bug::StaysInDoubt) {
-            self.end_doubt();
-        }
+        self.end_doubt();
         self.resend_own_part();
         self.catch_up_on_arrivals();
         self.tell_capacity();
@@ -112,11 +110,16 @@ impl Node {
         let change = standing::change(&self.config, before, &view.quorum, &view.ids()).filter(|change| {
             !(matches!(change, standing::Change::TakeBack(_)) && self.has_bug(Bug::ForgetsWhoCameBack))
         });
+        let was = self.membership.view.as_ref().filter(|was| was.quorum.quorate);
+        let has_come = |(id, life)| was.is_none_or(|was| was.members.get(id) != Some(life));
         let beside = &mut self.replica.disk.beside;
         beside.lost |= doubtful;
         beside.since = since;
         if view.quorum.quorate {
             beside.added = false;
+            if view.members.iter().any(has_come) {
+                beside.came_in = view.id;
+            }
             if quorum::moves_tie(&corosync.quorum, before, &view.ids()) || before.tie_unnoted {
                 beside.tie_moved_in = view.id;
             }

@@ -3,8 +3,8 @@
 use super::view::{View, ViewId};
 use super::{Members, Phase};
 use crate::replica::config::{Held, Stamp};
-use crate::replica::merge;
-use crate::replica::status::Part;
+use crate::replica::status::{Part, Status};
+use crate::replica::{merge, witnesses};
 use crate::wire::{FlushState, Install, Message};
 use crate::{Bug, Node, NodeId, quorum};
 use serde_json::json;
@@ -147,16 +147,7 @@ impl Node {
         let verdict = self.judge_members(&memory, &ids, &doubtful);
         let mut status = merge::status(view, states);
         status.parts.retain(|id, _| self.is_known(*id));
-        if !self.has_bug(Bug::TrustsOldFencings) {
-            let unsure = merge::down_unwitnessed(states);
-            // What it was left with stays known.
-            let is_idle = |part: &Part| {
-                !part.expected && !part.away && !part.resources.values().any(|h| h.shows_active())
-            };
-            status.parts.retain(|id, part| {
-                !(unsure.contains(id) && self.config.peer(*id).is_some() && is_idle(part))
-            });
-        }
+        self.forget_who_may_be_back(&mut status, states);
         let cannot_persist: BTreeSet<NodeId> =
             states.iter().filter(|(_, s)| s.cannot_persist).map(|(id, _)| *id).collect();
         Install {
@@ -182,6 +173,23 @@ impl Node {
             unnoted: false,
             updates: self.replica.updates + 1,
         }
+    }
+
+    /// They are fenced like any node that nobody has seen.
+    fn forget_who_may_be_back(&self, status: &mut Status, states: &BTreeMap<NodeId, FlushState>) {
+        let mut unsure = BTreeSet::new();
+        if !self.has_bug(Bug::TrustsOldFencings) {
+            unsure.extend(witnesses::unwitnessed(states));
+            if !self.has_bug(Bug::TrustsWhatWasHandedOn) {
+                unsure.extend(witnesses::outdated(states));
+            }
+        }
+        // What it was left with stays known.
+        let is_idle =
+            |part: &Part| !part.expected && !part.away && !part.resources.values().any(|h| h.shows_active());
+        status
+            .parts
+            .retain(|id, part| !(unsure.contains(id) && self.config.peer(*id).is_some() && is_idle(part)));
     }
 
     fn doubtful(&self, states: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {

@@ -127,6 +127,9 @@ pub struct Beside {
     /// auto_tie_breaker: the latest view in which the tie went to another node. To which is known in memory only.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub tie_moved_in: ViewId,
+    /// The latest quorate view to which a node has come. Which one is known in memory only.
+    #[serde(skip_serializing_if = "crate::format::is_default")]
+    pub came_in: ViewId,
     /// With devices that unfence: the number of the view in which each node was fenced last.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub shut_out: BTreeMap<NodeId, u64>,

@@ -61,6 +61,7 @@ impl Beside {
             || self.shut_out != stored.shut_out
             || self.standing_changed_in != stored.standing_changed_in
             || self.tie_moved_in != stored.tie_moved_in
+            || self.came_in != stored.came_in
     }
 }
 
@@ -210,7 +211,7 @@ impl Node {
         let disk = &self.replica.disk;
         let has_it =
             [&self.replica.held, self.newest()].iter().any(|h| disk.stored.as_ref() == Some(&h.stamp));
-        if disk.beside.lost && has_it && self.quorate() {
+        if disk.beside.lost && has_it && self.quorate() && !self.has_bug(Bug::StaysInDoubt) {
             self.replica.disk.beside.lost = false;
             self.persist_newest();
         }

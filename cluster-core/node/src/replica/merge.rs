@@ -77,22 +77,6 @@ pub fn doubtful(states: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
     states.iter().filter(lost).map(|(id, _)| *id).collect()
 }
 
-/// Nodes that were fenced or stopped where there was no quorum, and of which a member has forgotten everything. They
-/// may have come back since, and had quorum with that one. A stop is believed of whoever has had quorum in his life:
-/// no later quorum has gone on without fencing him.
-pub fn down_unwitnessed(states: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
-    let known = states.values().flat_map(|s| s.others.parts.iter().map(move |(id, part)| (*id, part, s)));
-    let down = known.filter(|(id, part, _)| !part.expected && !states.contains_key(id));
-    let (witnessed, not): (Vec<_>, Vec<_>) = down.partition(|(_, part, s)| {
-        part.touched.0 <= s.quorum.latest || (!part.fenced && s.quorum.latest != ViewId::default())
-    });
-    let is_witnessed =
-        |id: NodeId, life| witnessed.iter().any(|(other, part, _)| *other == id && part.incarnation >= life);
-    let is_forgotten = |id: &NodeId| states.values().any(|s| !s.others.parts.contains_key(id));
-    let open = not.iter().filter(|(id, part, _)| is_forgotten(id) && !is_witnessed(*id, part.incarnation));
-    open.map(|(id, ..)| *id).collect()
-}
-
 /// The configuration of a new view. With a rival among the others the winner becomes a new epoch,
 /// higher than any version that is known, so that nobody ever mistakes the one for the other.
 pub fn configuration(

@@ -15,6 +15,7 @@ pub mod shared;
 mod spent;
 pub mod status;
 pub mod tickets;
+pub mod witnesses;
 
 use crate::Cib;
 use config::Held;

@@ -2,7 +2,7 @@
 
 use crate::*;
 use rhapsody_sim::faults::start_again;
-use rhapsody_sim::topics::attribute;
+use rhapsody_sim::topics::{attribute, migration};
 
 #[test]
 fn who_comes_back_while_a_device_is_at_work_is_fenced_once() {
@@ -30,55 +30,6 @@ fn who_boots_faster_than_its_device_strikes_is_left_in_peace_at_last() {
         must(&report, fenced(&report).len() <= 3, "n3 is struck three times at most")
     }
     hold(world, Bug::RebootsForEver);
-}
-
-#[test]
-fn who_was_fenced_without_quorum_may_be_back_by_the_time_there_is_one() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bug);
-        plan.add_resource("far", ("priority", "0"), "n3");
-        plan.act(6000, "n1 is cut off", |world| world.isolate(0));
-        plan.act(14_000, "it has n3 fenced", |world| {
-            world.request(0, Request::Fence { node: "n3".to_owned(), action: FenceAction::Reboot });
-        });
-        plan.act(23_000, "n2 goes over to it, and has forgotten all", move |world| {
-            world.split(&[0, 1]);
-            if seed.is_multiple_of(2) {
-                return restart(world, 1);
-            }
-            world.power_off(1, "crash");
-            world.after(500, Event::Boot { m: 1 });
-        });
-        kept(&run(seed, plan, true))
-    }
-    hold(world, Bug::TrustsOldFencings);
-}
-
-#[test]
-fn who_was_stopped_without_quorum_may_be_back_by_the_time_there_is_one() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 5, Rack::default(), bug);
-        plan.add_resource("far", ("priority", "0"), "n5");
-        plan.act(5000, "n1 and n5 are cut off, and boot", |world| world.split(&[0, 4]));
-        plan.act(14_000, "n5 is stopped", |world| _ = world.request(4, Request::Stop));
-        plan.act(17_000, "it starts with the others", |world| {
-            world.split(&[0]);
-            start_again(world, 4);
-        });
-        plan.act(20_000, "n2 and n3 boot, and hear n1 alone", |world| {
-            world.split(&[0, 1, 2]);
-            for m in [1, 2] {
-                world.power_off(m, "crash");
-                world.after(500, Event::Boot { m });
-            }
-        });
-        plan.act(20_001, "n4 is down for certain", |world| {
-            world.power_off(3, "crash");
-            world.later(2500, |world| _ = world.request(0, Request::ConfirmFenced { node: "n4".to_owned() }));
-        });
-        kept(&run(seed, plan, true))
-    }
-    hold(world, Bug::TrustsOldFencings);
 }
 
 #[test]
@@ -122,4 +73,21 @@ fn what_a_node_leaves_running_is_not_forgotten_as_it_goes() {
         kept(&run(seed, plan, true))
     }
     hold(world, Bug::RefreshesWhoLeaves);
+}
+
+#[test]
+fn the_target_of_a_migration_is_cleared_when_its_source_is_back_at_once() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        migration::add_guest(&mut plan);
+        for (at, m) in [(8000, 1), (8100, 2)] {
+            plan.act(at, "migrate", move |world| drop(world.change(1, |cib| migration::prefer(cib, m))));
+        }
+        plan.act(8200, "the source boots", |world| {
+            world.power_off(0, "crash");
+            world.after(100, Event::Boot { m: 0 });
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::ForgetsArrivals);
 }

@@ -11,6 +11,7 @@ mod pairs;
 mod requests;
 mod restarts;
 mod storage;
+mod witnesses;
 
 use rhapsody_api::core::{FenceAction, Request};
 use rhapsody_node::Bug;

@@ -111,11 +111,6 @@ fn two_files_of_one_version_are_noticed() {
 }
 
 #[test]
-fn forgetting_the_target_of_a_migration_is_noticed() {
-    must_notice(Bug::ForgetsArrivals, "guest is active on", 872);
-}
-
-#[test]
 fn not_waiting_for_all_is_noticed() {
     must_notice(Bug::IgnoresWaitForAll, "wait_for_all", 4);
 }
