@@ -74,6 +74,17 @@ pub fn sanitized_part(text: &str) -> String {
     text.chars().filter(|c| may_follow(*c)).collect()
 }
 
+/// The id of a constraint that a command on `node` makes for as long as it runs, in place of `usual`.
+pub fn for_now(usual: &str, epoch: u64, node: &str) -> String {
+    format!("{usual}-for-now-{epoch}-by-{}", sanitized_part(node))
+}
+
+/// Whether `id` is [one of those](for_now), of a command on `node`.
+pub fn is_for_now(id: &str, node: &str) -> bool {
+    let end = id.rsplit_once("-for-now-").and_then(|(_, end)| end.split_once("-by-"));
+    end.is_some_and(|(epoch, by)| epoch.parse::<u64>().is_ok() && by == sanitized_part(node))
+}
+
 /// The first character that keeps `text` from being an id, and whether it is the first of all.
 pub fn invalid_character(text: &str) -> Option<(char, bool)> {
     let allowed = |(at, c): &(usize, char)| if *at == 0 { may_begin(*c) } else { may_follow(*c) };
@@ -83,6 +94,14 @@ pub fn invalid_character(text: &str) -> Option<(char, bool)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_constraint_for_now_tells_whose_it_is() {
+        let id = for_now("cli-ban-a-on-n1", 7, "stand-by-2");
+        assert!(is_for_now(&id, "stand-by-2"));
+        assert!(!is_for_now(&id, "2") && !is_for_now(&id, "n1"));
+        assert!(!is_for_now("away-for-now-asked-by-n1", "n1"));
+    }
 
     #[test]
     fn references_and_status_take_no_ids() {

@@ -157,6 +157,8 @@ pub enum Bug {
     TrustsOldFencings,
     /// That a node is down counts also when a disk tells of a later quorum, which nobody remembers.
     TrustsWhatWasHandedOn,
+    /// The constraint of a move stays while the node on which it was typed is gone.
+    KeepsBansOfTheGone,
     /// A node that boots faster than its device strikes is fenced in each life.
     RebootsForEver,
     /// A refresh erases what a member that has been let go leaves running.

@@ -1,9 +1,10 @@
-//! What tools expect to find in every CIB: the nodes, and who runs the cluster.
+//! What tools expect to find in every CIB: the nodes, and who runs the cluster. And what nobody is to find there:
+//! the constraints of commands that were cut short.
 
 use super::Dc;
 use super::changes::Wanted;
-use crate::{Cib, Node, NodeId};
-use rhapsody_cib::{nvpair, patch};
+use crate::{Bug, Cib, Node, NodeId};
+use rhapsody_cib::{Element, ids, nvpair, patch};
 
 /// A change may be refused, as by full disks.
 const LOOK_AGAIN_MS: u64 = 5_000;
@@ -22,6 +23,10 @@ impl Node {
             held.clear(section);
         }
         let mut next = held.clone();
+        for constraint in self.left_by_commands() {
+            let section = held.constraints_mut();
+            held.copy_from(section, usize::MAX, &self.replica.held.cib, constraint);
+        }
         self.complete(&mut next);
         let patch = patch::diff(&held, &next);
         if let Some(dc) = &mut self.dc {
@@ -37,6 +42,17 @@ impl Node {
             user: Some("hacluster".to_owned()),
             made: None,
         });
+    }
+
+    /// A move takes its ban back when it ends. If its node has gone, the ban would keep the resource from a node
+    /// for good, and that may be the last one.
+    fn left_by_commands(&self) -> Vec<Element> {
+        let cib = &self.replica.held.cib;
+        let gone = || self.config.corosync.nodes.iter().filter(|peer| !self.is_member(peer.id));
+        let is_left = |id: &str| gone().any(|peer| ids::is_for_now(id, &peer.name));
+        let all = cib.constraints().filter(|_| !self.has_bug(Bug::KeepsBansOfTheGone));
+        let all = all.into_iter().flat_map(|section| cib.children(section));
+        all.filter(|e| cib.attr(*e, "id").is_some_and(is_left)).collect()
     }
 
     /// Without quorum nobody can write a new member into the configuration. The scheduler has to see it,

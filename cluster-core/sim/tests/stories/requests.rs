@@ -124,3 +124,28 @@ fn transition_delay_gathers_what_happens_meanwhile_into_one_plan() {
     )
     .unwrap();
 }
+
+#[test]
+fn the_ban_of_a_move_goes_with_the_node_on_which_it_was_typed() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.add_resource("far", ("priority", "0"), "n3");
+        // The coordinator, or another one.
+        let asks = seed as usize % 2;
+        plan.act(8000, "move", move |world| {
+            world.change(asks, |cib| {
+                let id = rhapsody_cib::ids::for_now("cli-ban-far-on-n3", 1, &format!("n{}", asks + 1));
+                let section = cib.constraints_mut();
+                let ban = cib.append(section, "rsc_location");
+                for (name, value) in [("id", &*id), ("rsc", "far"), ("node", "n3"), ("score", "-INFINITY")] {
+                    cib.set_attr(ban, name, value);
+                }
+            });
+        });
+        plan.act(10_000, "its node dies", move |world| world.power_off(asks, "crash"));
+        let report = run(seed, plan, true);
+        let is_back = seen(&report, "far_start_0 on n3").iter().any(|(at, _)| (10.0..20.0).contains(at));
+        must(&report, is_back, "it runs on n3 again")
+    }
+    hold(world, Bug::KeepsBansOfTheGone);
+}

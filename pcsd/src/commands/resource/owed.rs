@@ -1,9 +1,11 @@
 //! What a command has changed for the moment only, it owes to take back. That is written down first: the
-//! command may be ended, and so may this daemon (an upgrade, a power cut); then the next one does it.
+//! command may be ended, and so may this daemon (an upgrade, a power cut); then the next one does it. While
+//! this node is no member, the coordinator of our own engine does not wait for that.
 
 use super::{Step, Trial, change};
 use crate::app::App;
 use crate::auth::User;
+use crate::cluster_files::own_name;
 use crate::commands::live::apply;
 use crate::commands::{Ctx, Sink, Stop};
 use rhapsody_api::task::CommandOptions;
@@ -37,7 +39,7 @@ impl Owed {
         again: bool,
     ) -> Result<Option<Owed>, Stop> {
         let Trial { old, mut new, .. } = trial;
-        let own = format!("{id}-for-now-{}-{}", old.version().epoch, std::process::id());
+        let own = rhapsody_cib::ids::for_now(id, old.version().epoch, &own_name(&ctx.app));
         if let Some(made) = ids::find(&new, id) {
             new.set_attr(made, "id", &own);
         }
