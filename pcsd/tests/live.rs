@@ -66,12 +66,16 @@ async fn the_cib_is_read_and_pushed() {
     assert_eq!(core.cib(), before);
 
     // A copy with as many changes of its own as the cluster has seen meanwhile.
-    let written =
-        |at: &str| before.replace("<cib ", &format!("<cib cib-last-written=\"Fri Dec 18 10:00:{at} 2026\" "));
-    core.state.lock().unwrap().cib = rhapsody_cib::Cib::parse(&written("05")).unwrap();
+    let written = |at: &str, epoch: u64| {
+        let write = format!("cib-last-written='Fri Dec 18 10:00:{at} 2026' update-client='rhapsody#{epoch}'");
+        before.replace("<cib ", &format!("<cib {write} "))
+    };
+    core.state.lock().unwrap().cib = rhapsody_cib::Cib::parse(&written("05", 7)).unwrap();
     core.state.lock().unwrap().event += 1;
-    assert_eq!(codes(&push(json!({"cib": written("00")})).await), ["CIB_PUSH_ERROR"]);
-    let answer = push(json!({"cib": with_stickiness(&written("05"))})).await;
+    for copy in [written("00", 7), written("05", 6)] {
+        assert_eq!(codes(&push(json!({"cib": copy})).await), ["CIB_PUSH_ERROR"]);
+    }
+    let answer = push(json!({"cib": with_stickiness(&written("05", 7))})).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer}");
 }
 

@@ -89,6 +89,20 @@ impl Cib {
         self.set_attr(root, "num_updates", &version.num_updates.to_string());
     }
 
+    /// Attributes of the root that tell one write of a cluster from every other, also in a copy that was edited.
+    pub const LAST_WRITE: [&str; 2] = ["cib-last-written", "update-client"];
+
+    /// Notes who has made this epoch. The number goes with the name, for times are in whole seconds.
+    pub fn set_client(&mut self, name: &str) {
+        let (root, epoch) = (self.root(), self.version().epoch);
+        self.set_attr(root, "update-client", &format!("{name}#{epoch}"));
+    }
+
+    /// The program that has made the last change.
+    pub fn client(&self) -> Option<&str> {
+        self.attr(self.root(), "update-client")?.split('#').next()
+    }
+
     /// `pacemaker-3.9` and the like.
     pub fn schema(&self) -> Option<&str> {
         self.attr(self.root(), "validate-with")

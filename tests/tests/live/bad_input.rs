@@ -40,6 +40,13 @@ fn refusals_help_and_change_nothing() {
     c.refused("n1", "rhapsody-pcsd", &["2224"]);
     assert_eq!(c.ok("n2", "rhapsody cluster cib --config"), before);
 
+    // a copy that has missed a change, mostly of the same second
+    let lines = "rhapsody node attribute n1 a=1 && rhapsody cluster cib /tmp/copy.xml && rhapsody node attribute n1 b=1";
+    c.ok("n1", lines);
+    c.ok("n1", "rhapsody -f /tmp/copy.xml node attribute n1 c=1");
+    c.refused("n1", "rhapsody cluster cib-push /tmp/copy.xml", &["Error", "would be undone"]);
+    c.ok("n1", "rm /tmp/copy.xml");
+
     // an unreadable key
     c.ok("n3", "rhapsody cluster stop");
     c.refused("n1", "rhapsody cluster stop n2", &["loss of the quorum", "--force"]);

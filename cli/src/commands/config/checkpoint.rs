@@ -66,8 +66,13 @@ pub fn restore(context: &mut Context, words: &[String]) -> Done {
     let mut cib = parse(&earlier)?;
     let present = parse(&cluster::cib_text(context)?)?;
     // All that was changed until now is to be undone, but nothing that is changed from here on.
-    let (root, written) = (cib.root(), present.attr(present.root(), "cib-last-written"));
-    cib.set_attr(root, "cib-last-written", written.unwrap_or_default());
+    let root = cib.root();
+    for name in Cib::LAST_WRITE {
+        match present.attr(present.root(), name) {
+            Some(value) => cib.set_attr(root, name, value),
+            None => _ = cib.remove_attr(root, name),
+        }
+    }
     let (then, now) = (cib.version(), present.version());
     let highest = (now.admin_epoch, now.epoch).max((then.admin_epoch, then.epoch));
     cib.set_version(Version { admin_epoch: highest.0, epoch: highest.1 + 1, num_updates: 0 });

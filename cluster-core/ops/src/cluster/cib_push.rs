@@ -136,11 +136,13 @@ fn whole(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
 }
 
 /// Changes of the copy raise its epoch as changes of the cluster raise that of the cluster, so epochs do not
-/// tell what the copy has missed. When the cluster last wrote its configuration does.
+/// tell what the copy has missed. The cluster's last write does.
 fn refuse_to_undo(work: &mut Work<'_>, new: &Cib, force: bool) -> Result<(), Stop> {
-    let written = |cib: &Cib| cib.attr(cib.root(), "cib-last-written").map(str::to_owned);
-    let (Some(copied), Some(now)) = (written(new), written(&work.cib)) else { return Ok(()) };
-    if !work.env.live || copied == now || force {
+    let write = |cib: &Cib| Cib::LAST_WRITE.map(|name| cib.attr(cib.root(), name).map(str::to_owned));
+    let ([Some(copied), copied_by], [Some(now), now_by]) = (write(new), write(&work.cib)) else {
+        return Ok(());
+    };
+    if !work.env.live || (copied == now && copied_by == now_by) || force {
         return Ok(());
     }
     work.forceable(false, messages::cib_push_error_changed_meanwhile(&now, &copied));

@@ -24,7 +24,7 @@ pub fn summary(cib: &Cib, cluster: &Cluster, now: i64) -> Summary {
         last_change: LastChange {
             time: attr("cib-last-written"),
             user: attr("update-user"),
-            client: attr("update-client"),
+            client: cib.client().unwrap_or_default().to_owned(),
             origin: attr("update-origin"),
         },
         nodes_configured: cluster.nodes.len(),

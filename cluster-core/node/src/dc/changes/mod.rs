@@ -247,7 +247,7 @@ impl Node {
         cib.set_attr(root, "cib-last-written", &time::format_ctime(self.wall_s(), 0));
         let node = origin.map_or(self.me(), |o| o.node);
         cib.set_attr(root, "update-origin", &self.name(node));
-        cib.set_attr(root, "update-client", "rhapsody");
+        cib.set_client("rhapsody");
         cib.set_attr(root, "update-user", user.unwrap_or("root"));
     }
 
