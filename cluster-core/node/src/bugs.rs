@@ -159,6 +159,8 @@ pub enum Bug {
     TrustsWhatWasHandedOn,
     /// The constraint of a move stays while the node on which it was typed is gone.
     KeepsBansOfTheGone,
+    /// Views are proposed again and again with a node that is held for fenced and still stops what it runs.
+    AwaitsTheCondemned,
     /// A node that boots faster than its device strikes is fenced in each life.
     RebootsForEver,
     /// A refresh erases what a member that has been let go leaves running.

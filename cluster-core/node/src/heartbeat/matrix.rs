@@ -49,6 +49,9 @@ pub struct Beacon {
     /// Its disk does not have the number of its view yet, or that the tie breaker or those who stand change in it.
     #[serde(rename = "n", default, skip_serializing_if = "format::is_default")]
     pub owes_note: bool,
+    /// It knows that it was fenced, and is in no view before it has stopped everything.
+    #[serde(rename = "f", default, skip_serializing_if = "format::is_default")]
+    pub condemned: bool,
 }
 
 /// One row of the matrix: a node and whom it hears.

@@ -182,6 +182,7 @@ impl Node {
             empty: self.is_empty(),
             later_lives: self.later_lives(),
             owes_note: view.is_some_and(|view| self.owes_note(view.id)),
+            condemned: self.is_condemned() && !self.has_bug(Bug::AwaitsTheCondemned),
         }
     }
 

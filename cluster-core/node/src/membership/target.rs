@@ -50,13 +50,11 @@ impl Node {
         self.net.rows.get(&id).map_or(0, |r| r.beacon.incarnation)
     }
 
-    /// The life that is heard of this node was confirmed as fenced.
+    /// The life that is heard of this node was confirmed as fenced, or says that an earlier one of its boot was.
     pub(crate) fn is_fenced_life(&self, id: NodeId) -> bool {
-        self.replica
-            .status
-            .parts
-            .get(&id)
-            .is_some_and(|p| p.fenced && p.incarnation >= self.incarnation_of(id))
+        let part = self.replica.status.parts.get(&id);
+        part.is_some_and(|p| p.fenced && p.incarnation >= self.incarnation_of(id))
+            || self.net.rows.get(&id).is_some_and(|row| row.beacon.condemned)
     }
 
     pub(super) fn retarget(&mut self) {

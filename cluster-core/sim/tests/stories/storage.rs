@@ -172,3 +172,21 @@ fn nor_does_one_whose_agents_fail_without_the_storage_or_whose_unfencing_hangs()
     }
     hold(world, Bug::BelievesBlindProbes);
 }
+
+#[test]
+fn who_was_shut_out_and_stops_slowly_leaves_the_others_in_peace() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::storage(), bug);
+        plan.add_resource("r9", ("priority", "0"), "n3");
+        cut_off(&mut plan, 8000, 4000);
+        plan.act(11_900, "its stops take their time, and its process begins anew", |world| {
+            world.slow_agents.extend([("stop", 4500); 3]);
+            restart(world, 2);
+        });
+        let report = run(seed, plan, true);
+        let views = seen(&report, "view_installed");
+        let views = views.iter().filter(|(at, node)| (12.0..16.4).contains(at) && *node == "n1");
+        must(&report, views.count() <= 1, "one view is enough to find that out")
+    }
+    hold(world, Bug::AwaitsTheCondemned);
+}
