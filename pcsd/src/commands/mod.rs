@@ -45,11 +45,25 @@ const ERRORS_MAX: usize = 100;
 
 /// Reports of a running command, readable while it runs.
 #[derive(Clone, Default)]
-pub struct Sink(Arc<Mutex<Vec<Report>>>, Arc<Mutex<Option<Arc<str>>>>);
+pub struct Sink {
+    reports: Arc<Mutex<Vec<Report>>>,
+    ready: Arc<Mutex<Option<Arc<str>>>>,
+    /// Closed when the client has gone away.
+    client: Option<tokio::sync::watch::Receiver<()>>,
+}
 
 impl Sink {
+    pub fn read_by(client: tokio::sync::watch::Receiver<()>) -> Sink {
+        Sink { client: Some(client), ..Sink::default() }
+    }
+
+    /// Whoever has asked has hung up, as by Ctrl-C.
+    pub fn is_abandoned(&self) -> bool {
+        self.client.as_ref().is_some_and(|client| client.has_changed().is_err())
+    }
+
     pub fn push(&self, report: Report) {
-        let mut reports = self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let mut reports = self.reports.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         let is_full = || reports.iter().filter(|report| report.is_error()).count() >= ERRORS_MAX;
         if !(report.is_error() && is_full()) {
             reports.push(report);
@@ -58,15 +72,15 @@ impl Sink {
 
     /// The result as JSON text that is kept ready: sent as it is, instead of the command's value.
     pub fn set_ready(&self, json: Arc<str>) {
-        *self.1.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(json);
+        *self.ready.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(json);
     }
 
     pub fn ready(&self) -> Option<Arc<str>> {
-        self.1.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
+        self.ready.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
     }
 
     pub fn list(&self) -> Vec<Report> {
-        self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
+        self.reports.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
     }
 }
 

@@ -10,7 +10,7 @@ const NO_JSON: &str = "Request body is missing, has wrong format or wrong/missin
 pub async fn run(call: Call) -> Reply {
     match command_of(&call) {
         Ok(command) => {
-            let reports = Sink::default();
+            let reports = Sink::read_by(call.waits.clone());
             let ident = uuid::Uuid::new_v4().to_string();
             let shown = commands::without_secrets(&command);
             let is_question = commands::is_question(&command.command_name);

@@ -9,7 +9,7 @@ const SLOW: &str = r#"#!/bin/sh
 state="/run/slow-$OCF_RESOURCE_INSTANCE"
 case "$1" in
 start) echo start >> /run/slow-calls; [ -e "$state" ] && exit 0; sleep 3; : > "$state"; exit 0 ;;
-stop) echo stop >> /run/slow-calls; rm -f "$state"; exit 0 ;;
+stop) echo stop >> /run/slow-calls; while [ -e /run/slow-held ]; do sleep 0.1; done; rm -f "$state"; exit 0 ;;
 monitor) [ -e "$state" ] && exit 0; exit 7 ;;
 meta-data) cat <<META
 <?xml version="1.0"?>
@@ -59,6 +59,14 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
     rhapsody_tests::until("its ban is gone", limit, || (bans() == 0).then_some(()).ok_or("it stays".into()));
     // What an operator has banned meanwhile is still there.
     c.ok(&other, &format!("rhapsody constraint delete cli-ban-slow-on-{holder}"));
+
+    // A deletion that is interrupted does not come later.
+    let holder = c.started_elsewhere(&other, "slow", "");
+    c.ok(&holder, "rhapsody status wait 30 && rm /run/slow-calls && touch /run/slow-held");
+    let stops = "timeout 20 sh -c 'until [ -e /run/slow-calls ]; do sleep 0.1; done'";
+    c.ok(&holder, &format!("rhapsody resource delete slow & {stops}; kill $!; wait; rm /run/slow-held"));
+    c.ok(&holder, "rhapsody status wait 30");
+    c.see(&other, "it runs again", 20, |v| v.running("slow").len() == 1);
 
     // What is not stopped with its node would run twice.
     let holder = c.started_elsewhere(&other, "slow", "");

@@ -29,7 +29,7 @@ impl Kept {
     }
 
     /// Has the cluster stop all, until `running` have stopped or nothing more will be done; gives those
-    /// that have not. They stay stopped for a moment more.
+    /// that have not. They stay stopped for a moment more. It ends when nobody waits for the command.
     pub async fn stop(
         &self,
         ctx: &Ctx,
@@ -46,6 +46,11 @@ impl Kept {
                 Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => false,
                 Err(error) => return Err(cluster::refused(ctx, &error)),
             };
+            if ctx.reports.is_abandoned() {
+                // Who has interrupted a deletion takes it for over, and may make something else of that name.
+                self.release(ctx).await?;
+                return Err(Stop);
+            }
             let cib = current(ctx).await?;
             let left: BTreeSet<String> =
                 running.iter().filter(|id| !has_stopped(&cib, id)).cloned().collect();
