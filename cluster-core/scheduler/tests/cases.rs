@@ -124,9 +124,9 @@ fn what_is_ordered_after_a_clone_awaits_the_instance_that_is_being_started() {
            score="INFINITY"/></constraints></configuration><status>{}</status></cib>"#,
         status.concat()
     );
-    let vip_starts = |source: &str, beside_starts| {
+    let vip_starts = |source: &str, live| {
         let cib = Cib::parse(source).unwrap();
-        let options = Options { now: NOW, beside_starts, ..Options::default() };
+        let options = Options { now: NOW, live, ..Options::default() };
         let lines = action_lines(&schedule(&cib, &options).transition, true);
         lines.lines().find(|line| line.contains("* vip_start_0 on n2")).unwrap_or_default().trim().to_owned()
     };

@@ -157,8 +157,7 @@ fn run_schedules(inputs: &SyncSender<String>, waiting: &Receiver<Schedule>, to_l
 }
 
 fn plan(cib: &Cib, now: i64) -> Transition {
-    let options =
-        rhapsody_scheduler::Options { now, beside_starts: true, ..rhapsody_scheduler::Options::default() };
+    let options = rhapsody_scheduler::Options { now, live: true, ..rhapsody_scheduler::Options::default() };
     rhapsody_scheduler::schedule(cib, &options).transition
 }
 

@@ -206,7 +206,7 @@ impl Plan<'_> {
             } else if entry.interval_ms > 0
                 || matches!(entry.task.as_str(), "monitor" | "start" | "promote" | "migrate_from")
                 // Otherwise an instance that was demoted last would never be restarted for its parameters.
-                || (self.beside_starts && entry.task == "demote")
+                || (self.live && entry.task == "demote")
             {
                 self.check_counted(rsc, node, entry);
             }
@@ -260,6 +260,10 @@ impl Plan<'_> {
 
     fn force_restart(&mut self, rsc: ResourceIdx, entry: &Entry, node: NodeIdx) {
         self.unfence_again(rsc, node, "Device parameters changed");
+        if self.live && entry.interval_ms == 0 && self.c[rsc].migration_target.is_none() {
+            // With the new parameters `migrate_to` would miss what runs, and the history would say that it has them.
+            self.c[rsc].clear(Flags::MIGRATABLE);
+        }
         let name = digest_task(&entry.task, entry.interval_ms).to_owned();
         let task = self.tasks.intern(&name);
         let interval_ms = entry.interval_ms;

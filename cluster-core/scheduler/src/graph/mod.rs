@@ -157,7 +157,7 @@ impl Plan<'_> {
     fn starts_that_go_on(&self, a: ActionIdx, before: &[Relation]) -> Vec<ActionIdx> {
         let then = self.action(a);
         let mut starts = Vec::new();
-        if !self.beside_starts || then.is(PSEUDO) || !matches!(then.task, Task::START | Task::PROMOTE) {
+        if !self.live || then.is(PSEUDO) || !matches!(then.task, Task::START | Task::PROMOTE) {
             return starts;
         }
         let is_behind = |first: &ActionIdx| {

@@ -162,11 +162,8 @@ impl World {
             }
             Output::Schedule { request, picture, basis, now } => {
                 self.checks.plans(m);
-                let options = rhapsody_scheduler::Options {
-                    now,
-                    beside_starts: true,
-                    ..rhapsody_scheduler::Options::default()
-                };
+                let options =
+                    rhapsody_scheduler::Options { now, live: true, ..rhapsody_scheduler::Options::default() };
                 let transition = self.aside(move || {
                     basis.prepare(rhapsody_scheduler::schedule(&picture.write(), &options).transition)
                 });

@@ -16,11 +16,6 @@ fn standby(world: &mut World, m: usize, on: bool) {
     world.change(m, |cib| attribute(cib, m, "standby", on));
 }
 
-/// When these words are in the log from that second on, while things still go wrong.
-fn after(report: &Report, second: f64, words: &str) -> Vec<f64> {
-    seen(report, words).into_iter().map(|(at, _)| at).filter(|at| (second..30.0).contains(at)).collect()
-}
-
 #[test]
 fn what_follows_a_slow_promotion_awaits_it_also_under_a_new_coordinator() {
     for seed in 1..=10 {
@@ -196,68 +191,6 @@ fn a_failure_counts_once_also_when_the_coordinator_is_dead() {
     hold(world, Bug::LosesFailCounts);
 }
 
-/// One in four fails.
-#[test]
-fn a_failed_migration_raises_no_fail_count() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bug);
-        migration::add_guest(&mut plan);
-        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
-        let report = run(seed, plan, true);
-        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
-    }
-    hold(world, Bug::CountsFailedMigrations);
-}
-
-#[test]
-fn what_is_changed_while_it_migrates_does_not_fail() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bug);
-        migration::add_guest(&mut plan);
-        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
-        plan.reloads = true;
-        let parameter = ["value", "reloadable"][seed as usize % 2];
-        plan.act(8030 + 5 * seed, "update", move |world| {
-            drop(world.change(1, |cib| migration::give_another(cib, parameter)))
-        });
-        let report = run(seed, plan, true);
-        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
-    }
-    hold(world, Bug::WatchesWithTheNew);
-}
-
-#[test]
-fn what_is_refreshed_while_it_migrates_does_not_fail() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bug);
-        migration::add_guest(&mut plan);
-        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
-        plan.act(8030 + 5 * seed, "refresh, and back", move |world| {
-            let node = seed.is_multiple_of(2).then(|| "n2".to_owned());
-            world.request(0, Request::Refresh { resource: Some("guest".to_owned()), node, strict: false });
-            world.change(0, |cib| migration::prefer(cib, 0));
-        });
-        let report = run(seed, plan, true);
-        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
-    }
-    hold(world, Bug::WatchesBothHalves);
-}
-
-#[test]
-fn what_is_unmanaged_while_it_migrates_does_not_fail() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bug);
-        migration::add_guest(&mut plan);
-        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
-        for (at, value) in [(8030 + 5 * seed, "false"), (10_500, "true")] {
-            plan.act(at, "manage", move |world| drop(world.change(1, |cib| migration::manage(cib, value))));
-        }
-        let report = run(seed, plan, true);
-        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
-    }
-    hold(world, Bug::WatchesBothHalves);
-}
-
 #[test]
 fn what_has_arrived_at_a_node_that_leaves_in_maintenance_starts_nowhere_else() {
     for seed in 1..=SEEDS {
@@ -376,23 +309,6 @@ fn a_stop_that_hangs_for_longer_than_its_failure_timeout_has_failed() {
     });
     let report = run(1, plan, true);
     must(&report, fenced(&report) == ["n2"], "n2 is fenced").unwrap();
-}
-
-#[test]
-fn no_migration_begins_before_its_target_has_heard_of_it() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bug);
-        migration::add_guest(&mut plan);
-        plan.act(8000, "migrate to a node that hears nothing for a while", |world| {
-            [0, 2].into_iter().for_each(|from| world.network.link(from, 1).loss_percent = 100);
-            world.change(0, |cib| migration::prefer(cib, 1));
-            world.later(500, |world| world.network.heal());
-        });
-        let report = run(seed, plan, true);
-        let begins = after(&report, 8.0, "EXEC migrate_to");
-        must(&report, begins.first().is_some_and(|at| *at >= 8.5), "it begins when the target hears again")
-    }
-    hold(world, Bug::MigratesUnexpected);
 }
 
 #[test]

@@ -295,21 +295,6 @@ fn halves_that_meet_again_fence_nobody() {
     hold(world, Bug::FencesWhoComes);
 }
 
-/// Until it is fenced a source that is cut off from the cluster may go on sending.
-#[test]
-fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
-    use rhapsody_sim::topics::migration::{add_guest, prefer};
-    for seed in 1..=20 {
-        let mut plan = Plan { token_ms: 300, ..quiet(seed, 3, Rack::default(), None) };
-        add_guest(&mut plan);
-        plan.faults = vec![Planned { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
-        plan.act(8000, "to the second", |world| drop(world.change(1, |cib| prefer(cib, 1))));
-        plan.act(8040, "cut off", |world| world.isolate(0));
-        plan.act(8600, "to the third", |world| drop(world.change(1, |cib| prefer(cib, 2))));
-        kept(&run(seed, plan, true)).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
-    }
-}
-
 /// As `fence_scsi`, the device takes no power away.
 #[test]
 fn who_was_shut_out_is_let_in_before_it_works_again() {

@@ -2,7 +2,7 @@
 
 use crate::*;
 use rhapsody_sim::faults::start_again;
-use rhapsody_sim::topics::{attribute, migration};
+use rhapsody_sim::topics::attribute;
 
 #[test]
 fn who_comes_back_while_a_device_is_at_work_is_fenced_once() {
@@ -73,21 +73,4 @@ fn what_a_node_leaves_running_is_not_forgotten_as_it_goes() {
         kept(&run(seed, plan, true))
     }
     hold(world, Bug::RefreshesWhoLeaves);
-}
-
-#[test]
-fn the_target_of_a_migration_is_cleared_when_its_source_is_back_at_once() {
-    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
-        let mut plan = quiet(seed, 3, Rack::default(), bug);
-        migration::add_guest(&mut plan);
-        for (at, m) in [(8000, 1), (8100, 2)] {
-            plan.act(at, "migrate", move |world| drop(world.change(1, |cib| migration::prefer(cib, m))));
-        }
-        plan.act(8200, "the source boots", |world| {
-            world.power_off(0, "crash");
-            world.after(100, Event::Boot { m: 0 });
-        });
-        kept(&run(seed, plan, true))
-    }
-    hold(world, Bug::ForgetsArrivals);
 }

@@ -7,6 +7,7 @@ mod agents;
 mod confs;
 mod fencing;
 mod going;
+mod migrations;
 mod pairs;
 mod requests;
 mod restarts;
@@ -100,6 +101,11 @@ fn restart(world: &mut World, m: usize) {
 fn seen<'a>(report: &'a Report, words: &str) -> Vec<(f64, &'a str)> {
     let lines = report.log.iter().filter(|line| line.contains(words)).map(|line| line.split_whitespace());
     lines.filter_map(|mut line| Some((line.next()?.parse().ok()?, line.next()?))).collect()
+}
+
+/// When these words are in the log from that second on, while things still go wrong.
+fn after(report: &Report, second: f64, words: &str) -> Vec<f64> {
+    seen(report, words).into_iter().map(|(at, _)| at).filter(|at| (second..30.0).contains(at)).collect()
 }
 
 /// The promises of every world are kept, and this one.

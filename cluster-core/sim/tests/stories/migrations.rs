@@ -1,0 +1,130 @@
+//! A machine that is moved while it runs, and what crosses that.
+
+use crate::*;
+use rhapsody_sim::topics::migration::{add_guest, give_another, manage, prefer};
+
+/// One in four fails.
+#[test]
+fn a_failed_migration_raises_no_fail_count() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        add_guest(&mut plan);
+        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
+    }
+    hold(world, Bug::CountsFailedMigrations);
+}
+
+#[test]
+fn what_is_changed_while_it_migrates_does_not_fail() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        add_guest(&mut plan);
+        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        plan.reloads = true;
+        let parameter = ["value", "reloadable"][seed as usize % 2];
+        plan.act(8030 + 5 * seed, "update", move |world| {
+            drop(world.change(1, |cib| give_another(cib, parameter)))
+        });
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
+    }
+    hold(world, Bug::WatchesWithTheNew);
+}
+
+#[test]
+fn what_is_refreshed_while_it_migrates_does_not_fail() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        add_guest(&mut plan);
+        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        plan.act(8030 + 5 * seed, "refresh, and back", move |world| {
+            let node = seed.is_multiple_of(2).then(|| "n2".to_owned());
+            world.request(0, Request::Refresh { resource: Some("guest".to_owned()), node, strict: false });
+            world.change(0, |cib| prefer(cib, 0));
+        });
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
+    }
+    hold(world, Bug::WatchesBothHalves);
+}
+
+#[test]
+fn what_is_unmanaged_while_it_migrates_does_not_fail() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        add_guest(&mut plan);
+        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        for (at, value) in [(8030 + 5 * seed, "false"), (10_500, "true")] {
+            plan.act(at, "manage", move |world| drop(world.change(1, |cib| manage(cib, value))));
+        }
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
+    }
+    hold(world, Bug::WatchesBothHalves);
+}
+
+#[test]
+fn no_migration_begins_before_its_target_has_heard_of_it() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        add_guest(&mut plan);
+        plan.act(8000, "migrate to a node that hears nothing for a while", |world| {
+            [0, 2].into_iter().for_each(|from| world.network.link(from, 1).loss_percent = 100);
+            world.change(0, |cib| prefer(cib, 1));
+            world.later(500, |world| world.network.heal());
+        });
+        let report = run(seed, plan, true);
+        let begins = after(&report, 8.0, "EXEC migrate_to");
+        must(&report, begins.first().is_some_and(|at| *at >= 8.5), "it begins when the target hears again")
+    }
+    hold(world, Bug::MigratesUnexpected);
+}
+
+/// Until it is fenced a source that is cut off from the cluster may go on sending.
+#[test]
+fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
+    for seed in 1..=20 {
+        let mut plan = Plan { token_ms: 300, ..quiet(seed, 3, Rack::default(), None) };
+        add_guest(&mut plan);
+        plan.faults = vec![Planned { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
+        plan.act(8000, "to the second", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        plan.act(8040, "cut off", |world| world.isolate(0));
+        plan.act(8600, "to the third", |world| drop(world.change(1, |cib| prefer(cib, 2))));
+        kept(&run(seed, plan, true)).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    }
+}
+
+#[test]
+fn the_target_of_a_migration_is_cleared_when_its_source_is_back_at_once() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        add_guest(&mut plan);
+        for (at, m) in [(8000, 1), (8100, 2)] {
+            plan.act(at, "migrate", move |world| drop(world.change(1, |cib| prefer(cib, m))));
+        }
+        plan.act(8200, "the source boots", |world| {
+            world.power_off(0, "crash");
+            world.after(100, Event::Boot { m: 0 });
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::ForgetsArrivals);
+}
+
+#[test]
+fn what_has_to_be_restarted_for_its_parameters_is_not_migrated() {
+    for (parameter, migrations) in [("value", 0), ("reloadable", 1)] {
+        let mut plan = Plan { reloads: true, ..quiet(1, 3, Rack::default(), None) };
+        add_guest(&mut plan);
+        plan.act(8000, "update and move", move |world| {
+            world.change(1, |cib| {
+                give_another(cib, parameter);
+                prefer(cib, 1);
+            });
+        });
+        let report = run(1, plan, true);
+        must(&report, seen(&report, "EXEC migrate_to").len() == migrations, parameter).unwrap();
+    }
+}
