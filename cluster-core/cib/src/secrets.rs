@@ -53,7 +53,7 @@ fn hidden(name: &str, value: &str) -> Option<(String, String)> {
     if is_secret(name) {
         return Some((HIDDEN.to_owned(), value.to_owned()));
     }
-    let password = password_in_address(value)?;
+    let password = password_in_address(value).or_else(|| secrets_in_options(value))?;
     let shown = [&value[..password.start], HIDDEN, &value[password.end..]].concat();
     Some((shown, value[password].to_owned()))
 }
@@ -65,6 +65,22 @@ fn password_in_address(value: &str) -> Option<Range<usize>> {
     let end = start + authority.rfind('@')?;
     let password = start + value[start..end].find(':')? + 1;
     (password < end).then_some(password..end)
+}
+
+/// From the first secret to the last in `user=joe,password=x` or `host=db password='x y'`.
+fn secrets_in_options(value: &str) -> Option<Range<usize>> {
+    const BETWEEN: [char; 4] = [',', ' ', ';', '&'];
+    let mut found = value.match_indices('=').filter_map(|(at, _)| {
+        let name = value[..at].rsplit(|c: char| !(c.is_alphanumeric() || c == '_' || c == '-')).next()?;
+        let rest = Some(&value[at + 1..]).filter(|_| is_secret(name))?;
+        let length = match rest.chars().next()? {
+            quote @ ('\'' | '"') => rest[1..].find(quote).map(|end| end + 2),
+            _ => rest.find(BETWEEN),
+        };
+        Some(at + 1..at + 1 + length.unwrap_or(rest.len())).filter(|secret| !secret.is_empty())
+    });
+    let first = found.next()?;
+    Some(first.start..found.map(|secret| secret.end).fold(first.end, usize::max))
 }
 
 /// Elements that may hold a secret, with the name and the value that say so.
@@ -251,6 +267,20 @@ mod tests {
             ["https://hook/a:b@c", "https://joe@hook/", "https://joe:@hook", "joe:pw@hook", "", "://"]
         {
             assert_eq!(shown(plain), None, "{plain}");
+        }
+    }
+
+    #[test]
+    fn a_password_among_options_is_hidden() {
+        for (value, want) in [
+            ("username=a,password=x=y,vers=3", Some("username=a,password=****,vers=3")),
+            ("host=db password='x y' port=1", Some("host=db password=**** port=1")),
+            ("pass=a,user=b,password2=c", Some("pass=****")),
+            ("https://hook/?token=t&to=me", Some("https://hook/?token=****&to=me")),
+            ("bypass=1,password=,x", None),
+        ] {
+            assert_eq!(hidden("options", value).map(|(shown, _)| shown).as_deref(), want);
+            assert!(want.is_none_or(|shown| is_hidden("options", shown)));
         }
     }
 
