@@ -79,10 +79,10 @@ pub fn for_now(usual: &str, epoch: u64, node: &str) -> String {
     format!("{usual}-for-now-{epoch}-by-{}", sanitized_part(node))
 }
 
-/// Whether `id` is [one of those](for_now), of a command on `node`.
-pub fn is_for_now(id: &str, node: &str) -> bool {
-    let end = id.rsplit_once("-for-now-").and_then(|(_, end)| end.split_once("-by-"));
-    end.is_some_and(|(epoch, by)| epoch.parse::<u64>().is_ok() && by == sanitized_part(node))
+/// The node, as [a part of an id](sanitized_part), if this is [one of those](for_now).
+pub fn for_now_by(id: &str) -> Option<&str> {
+    let (epoch, node) = id.rsplit_once("-for-now-")?.1.split_once("-by-")?;
+    epoch.parse::<u64>().is_ok().then_some(node)
 }
 
 /// The first character that keeps `text` from being an id, and whether it is the first of all.
@@ -98,9 +98,8 @@ mod tests {
     #[test]
     fn a_constraint_for_now_tells_whose_it_is() {
         let id = for_now("cli-ban-a-on-n1", 7, "stand-by-2");
-        assert!(is_for_now(&id, "stand-by-2"));
-        assert!(!is_for_now(&id, "2") && !is_for_now(&id, "n1"));
-        assert!(!is_for_now("away-for-now-asked-by-n1", "n1"));
+        assert_eq!(for_now_by(&id), Some("stand-by-2"));
+        assert_eq!(for_now_by("away-for-now-asked-by-n1"), None);
     }
 
     #[test]

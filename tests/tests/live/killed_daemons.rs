@@ -51,12 +51,15 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
         };
         rhapsody_tests::until("the move begins", limit, begins);
         c.ok(&other, &format!("rhapsody resource ban slow {holder}"));
+        c.ok(&other, "rhapsody cluster cib > /run/while-it-moves.xml");
         kill(c, &holder, "pcsd");
         assert_eq!(state().trim(), "S_TRANSITION_ENGINE");
         let moved = moving.join().expect("an answer");
         assert_eq!(moved.code, 1, "{}", moved.all());
     });
     rhapsody_tests::until("its ban is gone", limit, || (bans() == 0).then_some(()).ok_or("it stays".into()));
+    c.ok(&other, "rhapsody cluster cib-push /run/while-it-moves.xml --config");
+    assert_eq!(bans(), 0, "no copy brings it back");
     // What an operator has banned meanwhile is still there.
     c.ok(&other, &format!("rhapsody constraint delete cli-ban-slow-on-{holder}"));
 

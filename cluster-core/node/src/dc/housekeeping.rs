@@ -49,10 +49,10 @@ impl Node {
     fn left_by_commands(&self) -> Vec<Element> {
         let cib = &self.replica.held.cib;
         let gone = || self.config.corosync.nodes.iter().filter(|peer| !self.is_member(peer.id));
-        let is_left = |id: &str| gone().any(|peer| ids::is_for_now(id, &peer.name));
+        let is_gone = |by: &str| gone().any(|peer| ids::sanitized_part(&peer.name) == by);
         let all = cib.constraints().filter(|_| !self.has_bug(Bug::KeepsBansOfTheGone));
         let all = all.into_iter().flat_map(|section| cib.children(section));
-        all.filter(|e| cib.attr(*e, "id").is_some_and(is_left)).collect()
+        all.filter(|e| cib.attr(*e, "id").and_then(ids::for_now_by).is_some_and(is_gone)).collect()
     }
 
     /// Without quorum nobody can write a new member into the configuration. The scheduler has to see it,

@@ -4,7 +4,7 @@ use crate::property::set::warn_of_quorum_policy;
 use crate::sections;
 use crate::work::{ForceFlags, Stop, Work};
 use rhapsody_api::{Report, messages};
-use rhapsody_cib::{Cib, Version, patch};
+use rhapsody_cib::{Cib, Version, ids, patch};
 use rhapsody_xml::{Document, Element};
 use serde::{Deserialize, Serialize};
 use std::fmt::Display;
@@ -51,6 +51,9 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
             true
         }
     };
+    if work.env.live {
+        drop_what_was_for_now(&mut work.cib, &old);
+    }
     check_structure(work, &old)?;
     let policy = work.cib.property("no-quorum-policy").map(str::to_owned);
     if policy.as_deref() != old.property("no-quorum-policy") {
@@ -147,6 +150,15 @@ fn refuse_to_undo(work: &mut Work<'_>, new: &Cib, force: bool) -> Result<(), Sto
     }
     work.forceable(false, messages::cib_push_error_changed_meanwhile(&now, &copied));
     Err(Stop)
+}
+
+/// A copy or a checkpoint from the time of a move has its ban, and no command would take that back again.
+fn drop_what_was_for_now(new: &mut Cib, old: &Cib) {
+    let is_over = |id: &str| ids::for_now_by(id).is_some() && ids::find(old, id).is_none();
+    let all = new.constraints().into_iter().flat_map(|section| new.children(section));
+    for constraint in all.filter(|e| new.attr(*e, "id").is_some_and(is_over)).collect::<Vec<_>>() {
+        new.remove(constraint);
+    }
 }
 
 /// Refuses what Pacemaker's schemas would refuse, unless the CIB has that mistake already.

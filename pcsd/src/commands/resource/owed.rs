@@ -2,11 +2,11 @@
 //! command may be ended, and so may this daemon (an upgrade, a power cut); then the next one does it. While
 //! this node is no member, the coordinator of our own engine does not wait for that.
 
-use super::{Step, Trial, change};
+use super::{Step, Trial, attempt, change};
 use crate::app::App;
 use crate::auth::User;
 use crate::cluster_files::own_name;
-use crate::commands::live::apply;
+use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::{Ctx, Sink, Stop};
 use rhapsody_api::task::CommandOptions;
 use rhapsody_host::{files, unix_seconds};
@@ -29,6 +29,17 @@ pub struct Owed {
 }
 
 impl Owed {
+    /// Runs an operation that makes the constraint `id`.
+    pub(super) async fn by(ctx: &Ctx, step: &Step, id: &str) -> Result<Owed, Stop> {
+        for n in 1..=ATTEMPTS_MAX {
+            if let Some(owed) = Owed::constraint(ctx, attempt(ctx, step).await?, id, n < ATTEMPTS_MAX).await?
+            {
+                return Ok(owed);
+            }
+        }
+        Err(Stop)
+    }
+
     /// Applies a change that makes the constraint `id`; `None` if another change was first and `again` is allowed.
     /// The constraint gets a name of its own: under the usual one an operator may ban the same for good before this
     /// is taken back, or have done so.

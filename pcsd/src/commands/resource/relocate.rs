@@ -1,5 +1,6 @@
 //! `resource relocate run`: resources to where they would be if nothing kept them where they are.
 
+use super::owed::Owed;
 use super::{Step, change, simulate};
 use crate::commands::cib::current;
 use crate::commands::wait;
@@ -33,7 +34,6 @@ pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
         return Ok(());
     }
     let mut made = Vec::new();
-    let mut constrained = Ok(());
     for found in &plan {
         for node in found.to.difference(&found.from) {
             let constraint = format!("{PREFIX}{}-{node}", found.resource);
@@ -44,40 +44,29 @@ pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
                 id: Some(constraint.clone()),
                 ..Request::default()
             };
-            constrained = change(ctx, &Step::new(table::CONSTRAINT_LOCATION_ADD, &request)).await;
-            if constrained.is_err() {
-                break;
-            }
-            made.push(constraint);
+            made.push(
+                Owed::by(ctx, &Step::new(table::CONSTRAINT_LOCATION_ADD, &request), &constraint).await?,
+            );
         }
     }
     ctx.info(messages::wait_for_idle_started(None));
-    let arrived = match constrained {
-        Ok(()) => wait::quietly(ctx, Wait::AsLongAsUsual).await,
-        refused => refused,
-    };
-    remove(ctx, made).await?;
+    let arrived = wait::quietly(ctx, Wait::AsLongAsUsual).await;
+    for owed in made {
+        owed.pay(ctx).await?;
+    }
     arrived?;
     wait::quietly(ctx, Wait::AsLongAsUsual).await?;
     Ok(())
 }
 
-/// Removes what a `run` that was cut short has left behind.
+/// Removes the constraints of a `run`, also of one by pcs that was cut short.
 pub async fn clear(ctx: &Ctx, _: Nothing) -> Done {
     let cib = current(ctx).await?;
     let section =
         cib.constraints().map(|section| cib.children(section).collect::<Vec<_>>()).unwrap_or_default();
     let ids = section.into_iter().filter_map(|found| cib.attr(found, "id"));
     let left: Vec<String> = ids.filter(|id| id.starts_with(PREFIX)).map(str::to_owned).collect();
-    remove(ctx, left).await?;
-    Ok(())
-}
-
-async fn remove(ctx: &Ctx, ids: Vec<String>) -> Result<(), Stop> {
-    if ids.is_empty() {
-        return Ok(());
-    }
-    change(ctx, &Step::remove_constraints(ids)).await
+    if left.is_empty() { Ok(()) } else { change(ctx, &Step::remove_constraints(left)).await }
 }
 
 async fn plan(ctx: &Ctx, cib: Cib, ids: Vec<String>) -> Result<Vec<Relocation>, Stop> {

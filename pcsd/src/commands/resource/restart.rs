@@ -4,7 +4,6 @@ use super::owed::Owed;
 use super::stopping::Kept;
 use super::{Step, attempt, nodes_of};
 use crate::commands::cib::{self, current};
-use crate::commands::live::ATTEMPTS_MAX;
 use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
@@ -90,14 +89,7 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<B
 async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
     let ban = Request { resource_id: id.to_owned(), node: Some(node.to_owned()), ..Request::default() };
     let (step, name) = (Step::new(table::RESOURCE_BAN, &ban), format!("cli-ban-{id}-on-{node}"));
-    let mut owed = None;
-    for n in 1..=ATTEMPTS_MAX {
-        owed = Owed::constraint(ctx, attempt(ctx, &step).await?, &name, n < ATTEMPTS_MAX).await?;
-        if owed.is_some() {
-            break;
-        }
-    }
-    let owed = owed.ok_or(Stop)?;
+    let owed = Owed::by(ctx, &step, &name).await?;
     let stopped = wait::quietly(ctx, wait).await;
     let left = current(ctx).await.map(|cib| nodes_of(&cib, id, false));
     owed.pay(ctx).await?;
