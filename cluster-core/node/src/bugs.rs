@@ -161,6 +161,8 @@ pub enum Bug {
     KeepsBansOfTheGone,
     /// Views are proposed again and again with a node that is held for fenced and still stops what it runs.
     AwaitsTheCondemned,
+    /// A node that was shut out and is back is let in only when something is to start there.
+    IsLetInWhenNeeded,
     /// A node that boots faster than its device strikes is fenced in each life.
     RebootsForEver,
     /// A refresh erases what a member that has been let go leaves running.

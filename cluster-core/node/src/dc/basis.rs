@@ -26,6 +26,7 @@ impl Basis {
         hold::promotions(&mut transition);
         hold::promotions_beside(&mut transition, &self.of_unknown_role());
         hold::shutdowns(&mut transition);
+        hold::migrations(&mut transition);
         hold::stops(&mut transition, |action| self.is_under_way(action));
         if !self.flights.is_empty() {
             hold::announce_once(&mut transition, |action| self.is_under_way(action));

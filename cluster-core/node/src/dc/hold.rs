@@ -11,11 +11,7 @@ pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) 
     let actions = &transition.actions;
     let begun: Vec<ActionId> = actions
         .iter()
-        .filter(|a| match a.task.as_str() {
-            "start" | "promote" => is_under_way(a),
-            "stonith" => !crate::fencing::word_of(a).ends_a_life(),
-            _ => false,
-        })
+        .filter(|a| is_unfencing(a) || (matches!(a.task.as_str(), "start" | "promote") && is_under_way(a)))
         .map(|a| a.id)
         .collect();
     if begun.is_empty() {
@@ -41,6 +37,27 @@ pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) 
     for (stop, start) in waits {
         if let Some(action) = transition.actions.iter_mut().find(|a| a.id == stop) {
             action.inputs.push(start);
+        }
+    }
+}
+
+fn is_unfencing(action: &Action) -> bool {
+    action.task == "stonith" && !crate::fencing::word_of(action).ends_a_life()
+}
+
+/// The scheduler has only the start await an unfencing, and of a migration that is the last step and does nothing.
+pub(super) fn migrations(transition: &mut Transition) {
+    let actions = &mut transition.actions;
+    let unfencings: Vec<_> =
+        actions.iter().filter(|a| is_unfencing(a)).map(|a| (a.id, a.node.clone())).collect();
+    for (unfencing, node) in unfencings {
+        let goes_there = |a: &Action| a.task == "migrate_to" && a.meta("migrate_target") == node.as_deref();
+        if actions.iter().any(goes_there) {
+            // Where two change places, one has to be first.
+            let before = actions.iter().map(|action| (action.id, action.inputs.clone())).collect();
+            let earlier = reached(&before, [unfencing]);
+            let later = actions.iter_mut().filter(|a| goes_there(a) && !earlier.contains(&a.id));
+            later.for_each(|migration| migration.inputs.push(unfencing));
         }
     }
 }

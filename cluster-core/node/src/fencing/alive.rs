@@ -135,8 +135,14 @@ impl Node {
         self.event("fence", text, json!({"node": self.name(self.me()), "resources": left}));
     }
 
-    /// A device that cuts off storage leaves the machine running: its next life has to be let in anew.
+    /// A device that cuts off storage leaves the machine running: its next life has to be let in anew. Plans do
+    /// that for the sake of probes.
     fn forget_being_let_in(&mut self) {
+        if self.local.part.attributes.contains_key(super::UNFENCED) && !self.has_bug(Bug::IsLetInWhenNeeded) {
+            for resource in self.local.part.resources.keys().cloned().collect::<Vec<_>>() {
+                self.forget_local(&resource, None);
+            }
+        }
         if !self.has_bug(Bug::StaysLetIn) {
             self.set_local_attribute(super::UNFENCED, None);
         }

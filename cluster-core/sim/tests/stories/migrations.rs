@@ -128,3 +128,16 @@ fn what_has_to_be_restarted_for_its_parameters_is_not_migrated() {
         must(&report, seen(&report, "EXEC migrate_to").len() == migrations, parameter).unwrap();
     }
 }
+
+#[test]
+fn no_migration_begins_before_its_target_is_let_in() {
+    // By a mistake, as the shortest way to a node that is not let in and needs no probes.
+    let mut plan = quiet(1, 3, Rack::storage(), Some(Bug::IsLetInWhenNeeded));
+    add_guest(&mut plan);
+    plan.act(5000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 2))));
+    cut_off(&mut plan, 8000, 4000);
+    plan.act(11_900, "the device takes its time", |world| world.plan.rack.devices[0].slow_ms = 3000);
+    let report = run(1, plan, true);
+    let (let_in, begins) = (after(&report, 12.0, "STORAGE on"), after(&report, 12.0, "EXEC migrate_to"));
+    must(&report, !let_in.is_empty() && begins.first() >= let_in.first(), "it waits").unwrap();
+}

@@ -190,3 +190,14 @@ fn who_was_shut_out_and_stops_slowly_leaves_the_others_in_peace() {
     }
     hold(world, Bug::AwaitsTheCondemned);
 }
+
+#[test]
+fn who_was_shut_out_is_let_in_as_soon_as_it_is_back() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::storage(), bug);
+        plan.resources.truncate(1);
+        cut_off(&mut plan, 8000, 4000);
+        is_let_in_again(&run(seed, plan, true))
+    }
+    hold(world, Bug::IsLetInWhenNeeded);
+}
