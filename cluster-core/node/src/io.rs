@@ -116,6 +116,8 @@ pub enum Output {
     Execute(Box<Operation>),
     /// End an operation early (its process group is killed; it is still answered).
     Cancel(OperationId),
+    /// It may run on, and is the cluster's no longer.
+    LeftAlone(Box<ActionResource>),
     /// Run a fence agent.
     Fence(Box<FenceRequest>),
     /// To be kept by the executor process until the machine or the executor ends; `None` forgets. What

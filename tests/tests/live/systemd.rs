@@ -126,7 +126,12 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.shows("n1", "systemctl show -p Restart -p ActiveState early", &["Restart=no", "=active"]);
     // It is ordered before the core now; were the core before that target, a shutdown would have a cycle.
     c.ok("n1", "! systemctl show -P After multi-user.target | grep rhapsody-core");
-    c.ok("n1", "rhapsody resource delete early");
+    // And systemd's again when it is given up while it runs.
+    c.ok("n1", "rhapsody status wait 30 && rhapsody property set maintenance-mode=true");
+    c.ok("n1", "rhapsody resource delete early --force && rhapsody tools crm_resource --refresh -r early");
+    c.ok("n1", "rhapsody property set maintenance-mode=false");
+    c.shows("n1", "systemctl show -p Restart -p ActiveState early", &["Restart=always", "=active"]);
+    c.ok("n1", "systemctl stop early");
 
     // One that ends soon without an error has not started either, from the second time on.
     service(&c, "n1", "brief", "ExecStart=/bin/sleep 0.5\n");

@@ -47,6 +47,11 @@ impl Shell {
                 Some(answer) => self.at_once.push_back(answer),
                 None => self.executor.cancel(id),
             },
+            Output::LeftAlone(resource) => {
+                if matches!(resource.class.as_str(), "systemd" | "service") {
+                    crate::systemd::unit::leave_alone(&resource.agent);
+                }
+            }
             Output::Fence(request) => self.begin_run(|agents| agents.fence(&request)),
             Output::Remember { key, value } => {
                 self.executor.remember(key, value.map(|bytes| BASE64_STANDARD.encode(bytes)));

@@ -69,6 +69,13 @@ pub fn run(action: &str, name: &str, limit: Duration) -> i32 {
     code
 }
 
+/// A unit that may run is systemd's again.
+pub fn leave_alone(name: &str) {
+    if forget_drop_in(&full_name(name)) {
+        let _ = std::thread::Builder::new().spawn(|| daemon_reload().status());
+    }
+}
+
 /// `nginx` is nginx.service, and so is `db@10.2`.
 pub fn full_name(name: &str) -> String {
     if UNIT_KINDS.iter().any(|kind| name.ends_with(kind)) {
@@ -315,9 +322,14 @@ fn forget_drop_in(unit: &str) -> bool {
 
 /// Nobody waits for it: the service is up, or down, already.
 fn read_units_again() {
+    let _ = daemon_reload().spawn();
+}
+
+fn daemon_reload() -> Command {
     let mut systemctl = Command::new("systemctl");
     systemctl.arg("daemon-reload").process_group(0);
-    let _ = systemctl.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
+    systemctl.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    systemctl
 }
 
 fn drop_in(unit: &str) -> String {

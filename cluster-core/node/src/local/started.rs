@@ -261,6 +261,18 @@ impl Node {
         }
     }
 
+    /// Its [`SLOT`] is forgotten. Under another name it may be the cluster's still.
+    pub(crate) fn give_up_started(&mut self, id: &str) {
+        let Some(resource) = self.local.started.get(id).map(|started| started.resource.clone()) else {
+            return;
+        };
+        self.remember_started(id, None);
+        let is_renamed = self.local.started.values().any(|other| other.is_same_agent(&resource));
+        if !is_renamed && !crate::cleanup::is_configured(&self.replica.held.cib, id) {
+            self.put(Output::LeftAlone(Box::new(resource)));
+        }
+    }
+
     pub(crate) fn remember_started(&mut self, resource: &str, started: Option<Started>) {
         let value = started.as_ref().map(crate::kept::write);
         self.put(Output::Remember { key: format!("{KEY}{resource}"), value });

@@ -56,7 +56,7 @@ impl Node {
                     part.change(touched, |part| part.forget(resource, slot.as_deref()));
                 }
                 if *node == me && slot.as_deref() == Some(started::SLOT) {
-                    self.remember_started(resource, None);
+                    self.give_up_started(resource);
                 } else if *node == me {
                     self.forget_local(resource, slot.as_deref());
                 }

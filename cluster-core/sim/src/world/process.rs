@@ -193,6 +193,7 @@ impl World {
                     Event::Stored { m, boot, life, seq, document: Box::new(document), ok: !refuses },
                 );
             }
+            Output::LeftAlone(resource) => self.say(m, || format!("leaves {} alone", resource.id)),
             Output::KeepLoser { origin, document } => {
                 self.say(m, || format!("keeps a loser: {origin}"));
                 self.kept.push(document.xml);
