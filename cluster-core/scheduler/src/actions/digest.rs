@@ -122,7 +122,8 @@ impl Plan<'_> {
         }
         for node in self.c.node_order.clone() {
             let Some(state) = states.get(&node).copied() else { continue };
-            if !self.c[node].maintenance && !self.is_available(node, None, false) {
+            let may_stay = self.c[node].maintenance || self.is_available(node, None, false);
+            if !may_stay && !self.live {
                 continue;
             }
             let Some(list) = doc.child(state, "lrm").and_then(|l| doc.child(l, "lrm_resources")) else {
@@ -134,7 +135,13 @@ impl Plan<'_> {
                 }
                 let Some(found) = doc.attr(e, "id").and_then(|i| known.get(i)) else { continue };
                 for rsc in found.clone() {
-                    self.check_history(rsc, node, e);
+                    if self.live && self.c[rsc].is(Flags::MIGRATABLE) && self.needs_restart(rsc, node, e) {
+                        // With the new parameters `migrate_to` would miss what runs, and no restart would follow.
+                        self.c[rsc].clear(Flags::MIGRATABLE);
+                    }
+                    if may_stay {
+                        self.check_history(rsc, node, e);
+                    }
                 }
             }
         }
@@ -170,6 +177,21 @@ impl Plan<'_> {
         differs("class", Some(d.class.as_str()))
             || differs("provider", d.provider.as_deref())
             || differs("type", Some(d.agent.as_str()))
+    }
+
+    /// It runs there with another agent, or with parameters that no reload can change. A migration that has begun ends first.
+    fn needs_restart(&self, rsc: ResourceIdx, node: NodeIdx, e: rhapsody_xml::Element) -> bool {
+        if !self.c[rsc].active.contains(&node) || self.c[rsc].migration_target.is_some() {
+            return false;
+        }
+        let entries = sorted_entries(self.env.doc, e);
+        let tells = |entry: &&Entry| entry.interval_ms == 0 && digest_task(&entry.task, 0) == "start";
+        let differs = |entry: &Entry| match compare(self.env, &self.c, rsc, node, entry, self.env.sanitized) {
+            Changed::Restart => true,
+            Changed::Reloadable => !self.env.doc.has_attr(entry.element, "op-restart-digest"),
+            Changed::Match | Changed::Unknown => false,
+        };
+        self.agent_changed(rsc, e) || entries.iter().rfind(tells).is_some_and(differs)
     }
 
     fn check_history(&mut self, rsc: ResourceIdx, node: NodeIdx, e: rhapsody_xml::Element) {
@@ -260,10 +282,6 @@ impl Plan<'_> {
 
     fn force_restart(&mut self, rsc: ResourceIdx, entry: &Entry, node: NodeIdx) {
         self.unfence_again(rsc, node, "Device parameters changed");
-        if self.live && entry.interval_ms == 0 && self.c[rsc].migration_target.is_none() {
-            // With the new parameters `migrate_to` would miss what runs, and the history would say that it has them.
-            self.c[rsc].clear(Flags::MIGRATABLE);
-        }
         let name = digest_task(&entry.task, entry.interval_ms).to_owned();
         let task = self.tasks.intern(&name);
         let interval_ms = entry.interval_ms;

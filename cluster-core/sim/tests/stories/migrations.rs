@@ -1,6 +1,7 @@
 //! A machine that is moved while it runs, and what crosses that.
 
 use crate::*;
+use rhapsody_sim::topics::attribute;
 use rhapsody_sim::topics::migration::{add_guest, give_another, manage, prefer};
 
 /// One in four fails.
@@ -115,17 +116,20 @@ fn the_target_of_a_migration_is_cleared_when_its_source_is_back_at_once() {
 
 #[test]
 fn what_has_to_be_restarted_for_its_parameters_is_not_migrated() {
-    for (parameter, migrations) in [("value", 0), ("reloadable", 1)] {
+    let cases = [("value", 0), ("reloadable", 1)];
+    for ((parameter, migrations), by_standby) in
+        cases.into_iter().flat_map(|case| [(case, false), (case, true)])
+    {
         let mut plan = Plan { reloads: true, ..quiet(1, 3, Rack::default(), None) };
         add_guest(&mut plan);
         plan.act(8000, "update and move", move |world| {
             world.change(1, |cib| {
                 give_another(cib, parameter);
-                prefer(cib, 1);
+                if by_standby { attribute(cib, 0, "standby", true) } else { prefer(cib, 1) }
             });
         });
         let report = run(1, plan, true);
-        must(&report, seen(&report, "EXEC migrate_to").len() == migrations, parameter).unwrap();
+        must(&report, after(&report, 8.0, "EXEC migrate_to").len() == migrations, parameter).unwrap();
     }
 }
 
