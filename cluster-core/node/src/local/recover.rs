@@ -303,3 +303,24 @@ impl Node {
         self.give_up_waiting("it is about a node that is gone", |_, job| is_vain(job));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::{One, action};
+
+    #[test]
+    fn a_reload_that_is_told_late_leaves_the_monitors_known() {
+        let mut one = One::new("<resources><primitive id='a'/></resources>");
+        for task in ["promote", "monitor 10000"] {
+            one.plan(vec![action(1, task, "a", "")]);
+            one.ends(0);
+        }
+        // It has ended while a view was agreed upon, and is kept as the promotion.
+        let history = one.node.local.part.resources.get_mut("a").unwrap();
+        history.ops.get_mut("last_0").unwrap().digest = "reloaded".to_owned();
+        one.node.resend_own_part();
+        one.pass(1);
+        assert_eq!(one.history("a_last_0").unwrap()["op-digest"], "reloaded");
+        assert!(one.history("a_monitor_10000").is_some());
+    }
+}
