@@ -163,6 +163,8 @@ pub enum Bug {
     AwaitsTheCondemned,
     /// A node that was shut out and is back is let in only when something is to start there.
     IsLetInWhenNeeded,
+    /// A change to what is so already leaves no trace, and loses against what a lost node had only prepared.
+    WritesNothingForNothing,
     /// A node that boots faster than its device strikes is fenced in each life.
     RebootsForEver,
     /// A refresh erases what a member that has been let go leaves running.

@@ -1,6 +1,9 @@
 //! Who asks gets an answer, and it is true.
 
 use crate::*;
+use rhapsody_api::core::ConfigVersion;
+use rhapsody_sim::checks::Checks;
+use rhapsody_sim::topics::attribute;
 
 #[test]
 fn who_asks_while_a_node_joins_is_answered() {
@@ -148,4 +151,32 @@ fn the_ban_of_a_move_goes_with_the_node_on_which_it_was_typed() {
         must(&report, is_back, "it runs on n3 again")
     }
     hold(world, Bug::KeepsBansOfTheGone);
+}
+
+#[test]
+fn what_is_so_already_stays_so_when_a_lost_node_is_back() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 2 + seed as usize % 2, Rack::default(), bug);
+        plan.act(8000, "n1 is cut off, prepares a change, and dies", |world| {
+            world.isolate(0);
+            world.change(0, |cib| attribute(cib, 1, "unheard", true));
+            world.later(300, |world| world.power_off(0, "crash"));
+            world.after(1000, Event::Boot { m: 0 });
+        });
+        plan.act(20_000, "n2 is told to leave all as it is", |world| {
+            let Some(process) = &world.machines[1].process else { return };
+            let (admin_epoch, epoch) = process.node.belief().config;
+            let (patch, base) = (String::new(), ConfigVersion { admin_epoch, epoch });
+            world.request(1, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
+        });
+        plan.act(22_000, "n1 is heard again", |world| world.network.heal());
+        plan.act(26_000, "a look", |world| {
+            let process = world.machines[1].process.as_ref();
+            if process.is_none_or(|process| process.node.configuration().to_xml().contains("unheard")) {
+                Checks::fail(world, "the change has come into force".to_owned());
+            }
+        });
+        kept(&run(seed, plan, true))
+    }
+    hold(world, Bug::WritesNothingForNothing);
 }

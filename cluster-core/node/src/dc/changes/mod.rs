@@ -155,7 +155,7 @@ impl Node {
         let Some(view) = self.view().map(|v| v.id) else {
             return Err(CoreError::NotReady { text: "no view is installed; try again".to_owned() });
         };
-        if let Some(origin) = wanted.origin.filter(|_| wanted.patch.is_empty()) {
+        if let Some(origin) = wanted.origin.filter(|_| wanted.patch.is_empty() && !self.may_be_outbid()) {
             let refusal =
                 self.duel_forbids(&held.cib).map(|text| Response::Error(CoreError::Refused { text }));
             self.answer(origin, refusal.unwrap_or(Response::Done));
@@ -171,7 +171,7 @@ impl Node {
             return Ok(());
         }
         let mut cib = held.cib.clone();
-        if !is_made {
+        if !is_made && !wanted.patch.is_empty() {
             patch::apply(&mut cib, &wanted.patch).map_err(|e| CoreError::Invalid { text: e.to_string() })?;
         }
         self.keep_members(&mut cib);
@@ -188,6 +188,19 @@ impl Node {
             dc.changes.queue.push_front(wanted);
         }
         Ok(())
+    }
+
+    /// A node that is gone may have prepared a change that nobody was told of. Having all of this configuration and more,
+    /// it would bring that into force: so what is "so already" has to be written, once in a view. Not by nodes that may
+    /// have missed what was acknowledged, for that would be lost to them for nothing.
+    fn may_be_outbid(&self) -> bool {
+        let Some(view) = self.view().filter(|_| self.quorate()) else { return false };
+        let knows_all = self.quorum.ordered == 0
+            && self.partner().is_none_or(|other| self.quorum.met.contains(&other) && self.replica.fences());
+        knows_all
+            && view.members.len() < self.config.corosync.nodes.len()
+            && self.replica.held.stamp.made_in != view.id
+            && !self.has_bug(Bug::WritesNothingForNothing)
     }
 
     fn prepare_change(&mut self, wanted: &Wanted, mut cib: Cib, view: ViewId) {
