@@ -5,8 +5,10 @@ use rhapsody_tests::{Cluster, can_run_live, has};
 
 const VIP: &str = "10.77.0.100";
 
-fn cli(c: &Cluster, node: &str, words: &str) -> String {
-    c.on(node, &format!("redis-cli -h {VIP} {words}")).stdout.trim().to_owned()
+/// The answers to these lines, which are said in one connection.
+fn cli(c: &Cluster, node: &str, lines: &str) -> String {
+    c.shows(node, &format!("redis-cli -h {VIP} ping"), &["PONG"]);
+    c.ok(node, &format!("printf '{lines}\\n' | redis-cli -h {VIP}")).trim().to_owned()
 }
 
 #[test]
@@ -48,8 +50,8 @@ fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
         let info = c.on(&replica, "redis-cli info replication").stdout;
         if info.contains("role:slave") && info.contains("master_link_status:up") { Ok(()) } else { Err(info) }
     });
-    assert_eq!(cli(&c, &replica, "set song rhapsody"), "OK");
-    assert_eq!(cli(&c, &replica, "wait 1 5000"), "1");
+    // `wait` is about the writes of its own connection.
+    assert_eq!(cli(&c, &replica, "set song rhapsody\\nwait 1 20000"), "OK\n1");
 
     c.must(&["crash", &promoted]);
     c.see(&replica, "the replica was promoted and has the address", 60, |v| {
