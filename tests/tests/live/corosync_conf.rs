@@ -292,6 +292,8 @@ fn a_node_gets_another_number_when_no_quorum_goes_on_by_the_old_one() {
     c.started_elsewhere("n1", "r", "n3");
     c.ok("n1", "rhapsody status wait 30");
     assert_eq!(fencings(), 1);
+    // It has never had the old number in its file.
+    c.shows("n2", "rhapsody status", &["OFFLINE: [ n3 ]"]);
     rhapsody_tests::until("n3 has booted", std::time::Duration::from_secs(30), || {
         let out = c.on("n1", "rhapsody cluster start n3 --wait=30");
         if out.code == 0 { Ok(()) } else { Err(out.all()) }

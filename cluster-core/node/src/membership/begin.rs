@@ -62,6 +62,7 @@ impl Node {
         }
         let before = std::mem::replace(&mut self.replica.status, install.status);
         self.replica.spent.take(before, &self.replica.status);
+        self.name_the_unlisted();
         // The view may know of shutdown locks from before this life.
         if let Some(known) = self.replica.status.parts.get(&me) {
             self.local.part.inherit_locks(known);

@@ -86,6 +86,16 @@ impl Node {
         self.config.peer(id).is_some() || lists(&self.replica.held.cib, id)
     }
 
+    /// A node that has started since a corosync.conf has left another out knows that one's name from the CIB alone.
+    pub(super) fn name_the_unlisted(&mut self) {
+        let cib = &self.replica.held.cib;
+        let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
+        let named = nodes.filter_map(|e| Some((cib.attr(e, "id")?.parse().ok()?, cib.attr(e, "uname")?)));
+        for (id, name) in named.filter(|(id, _)| self.replica.status.parts.contains_key(id)) {
+            self.names.entry(id).or_insert_with(|| name.to_owned());
+        }
+    }
+
     /// Numbers that this machine had by an earlier corosync.conf, with its last life under each. A fencing goes by the
     /// name, and ends those lives too.
     pub(crate) fn former_numbers(&self, id: NodeId) -> Vec<(NodeId, Incarnation)> {
