@@ -143,6 +143,8 @@ pub enum Bug {
     CountsAnewUnnoted,
     /// A cluster with quorum takes the corosync.conf of whoever comes with a greater version.
     TakesAnyNewerFile,
+    /// The first beats of a life say that a quorum has agreed on its corosync.conf, whichever that is.
+    VouchesAtOnce,
     /// Who has gone back to the corosync.conf of a cluster takes the newer one again from the next.
     GoesBackAndForth,
     /// A node counts by a corosync.conf that is older than the one that it has counted by.

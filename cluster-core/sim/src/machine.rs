@@ -21,6 +21,8 @@ pub struct Machine {
     pub paused_until: u64,
     /// Only the node process stands still until then.
     pub process_paused_until: u64,
+    /// Until then its beats say what they did when the process began.
+    pub advertises_from: u64,
     pub wall_skew: i64,
     pub process: Option<Process>,
     /// It dies when it has said so many words about the next result.
@@ -153,6 +155,7 @@ impl Machine {
             booted_at: 0,
             paused_until: 0,
             process_paused_until: 0,
+            advertises_from: 0,
             wall_skew: 0,
             process: None,
             dies_after: None,

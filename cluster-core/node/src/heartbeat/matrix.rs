@@ -1,7 +1,8 @@
 //! What beats carry, and what a node makes of them: the matrix of who hears whom.
 
 use crate::format::{self, Versions};
-use crate::{Incarnation, NodeId};
+use crate::membership::corosync_conf::CorosyncConfs;
+use crate::{Bug, Config, Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -52,6 +53,20 @@ pub struct Beacon {
     /// It knows that it was fenced, and is in no view before it has stopped everything.
     #[serde(rename = "f", default, skip_serializing_if = "format::is_default")]
     pub condemned: bool,
+}
+
+impl Beacon {
+    /// Beats begin before the node has looked at its disk: these claim nothing that only the disk knows.
+    pub(crate) fn first(config: &Config) -> Beacon {
+        Beacon {
+            incarnation: config.incarnation,
+            corosync: config.corosync.version,
+            mark: CorosyncConfs::of(config).mark,
+            unagreed: !config.corosync.found && !config.has_bug(Bug::VouchesAtOnce),
+            speaks: config.speaks,
+            ..Beacon::default()
+        }
+    }
 }
 
 /// One row of the matrix: a node and whom it hears.

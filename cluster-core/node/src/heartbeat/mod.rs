@@ -108,15 +108,7 @@ impl Heartbeat {
             interval_ms: interval_ms(config.corosync.token_ms),
             excuses_silence: config.has_bug(Bug::ExcusesSilence),
             believes_at_once: config.has_bug(Bug::CountsTurnsAnew),
-            own: Arc::new(Row {
-                hears: BTreeSet::new(),
-                beacon: Beacon {
-                    incarnation: config.incarnation,
-                    corosync: config.corosync.version,
-                    speaks: config.speaks,
-                    ..Beacon::default()
-                },
-            }),
+            own: Arc::new(Row { hears: BTreeSet::new(), beacon: Beacon::first(config) }),
             sequence: 0,
             sent: VecDeque::new(),
             next_beat: 0,

@@ -85,12 +85,6 @@ impl Node {
         let names = config.corosync.nodes.iter().map(|p| (p.id, p.name.clone())).collect();
         let peers = config.corosync.nodes.iter().filter(|p| p.id != config.id);
         let channels = peers.map(|p| (p.id, Channel::new(config.incarnation))).collect();
-        let beacon = Beacon {
-            incarnation: config.incarnation,
-            corosync: config.corosync.version,
-            speaks: config.speaks,
-            ..Beacon::default()
-        };
         Node {
             names,
             now: Now { mono_ms: 0, wall_ms: 0 },
@@ -99,7 +93,7 @@ impl Node {
             exited: false,
             channels,
             net: Connectivity::default(),
-            beacon,
+            beacon: Beacon::first(&config),
             membership: Membership::default(),
             quorum: Memory::default(),
             replica: Replica::empty(),

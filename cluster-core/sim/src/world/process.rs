@@ -155,6 +155,13 @@ impl World {
                 let bytes = self.said(m, false, bytes, 1);
                 self.send(m, to as usize - 1, Packet::Datagram(bytes));
             }
+            Output::Advertise(_) if self.now < self.machines[m].advertises_from => {
+                self.later(self.machines[m].advertises_from - self.now, move |world| {
+                    if world.machines[m].life == life {
+                        world.output(m, output);
+                    }
+                });
+            }
             Output::Advertise(beacon) => {
                 if let Some(process) = &mut self.machines[m].process {
                     process.heartbeat.advertise(beacon);

@@ -44,6 +44,25 @@ fn a_file_that_a_stopped_node_was_given_takes_no_member_out() {
 }
 
 #[test]
+fn a_file_does_not_count_for_what_the_first_beats_of_its_node_leave_unsaid() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default(), bug);
+        plan.act(6000, "n2 is stopped", |world| _ = world.request(1, Request::Stop));
+        plan.act(10_000 + 13 * seed, "it starts slowly, with a file without n3", move |world| {
+            let machine = &mut world.machines[1];
+            machine.advertises_from = world.now + 10 * seed;
+            machine.corosync.version += 1;
+            machine.corosync.nodes.pop();
+            start_again(world, 1);
+        });
+        end_by(&mut plan, 1);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).is_empty(), "nobody is fenced")
+    }
+    hold(world, Bug::VouchesAtOnce);
+}
+
+#[test]
 fn a_file_that_a_part_without_quorum_has_taken_replaces_none_of_the_others() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default(), bug) };
