@@ -21,7 +21,7 @@ fn down_by_hearsay(states: &States, counts: impl Fn(NodeId, &Part, &FlushState) 
 }
 
 /// Fenced or stopped where there was no quorum, and a member knows nothing of them. A stop is believed of whoever
-/// remembers a quorum: no later one has gone on without fencing him.
+/// remembers a quorum; whether a later one has gone on without him is the question of [`outdated`].
 pub fn unwitnessed(states: &States) -> BTreeSet<NodeId> {
     down_by_hearsay(states, |id, part, s| {
         part.touched.0 <= s.quorum.latest
