@@ -31,6 +31,11 @@ const SECRET: &[&str] = &[
     "applicationkey",
     "consumerkey",
     "bindpw",
+    // Redis's.
+    "requirepass",
+    "masterauth",
+    // Of the alert agent for SNMP: `-A PASSWORD`.
+    "trap_options",
     // The key of an IPMI board.
     "hexadecimal_kg",
 ];
@@ -256,7 +261,9 @@ mod tests {
         );
         assert!(!shown.contains("digest=\"d\"") && shown.contains("op-digest=\"e\""), "{shown}");
         assert_eq!(hide(&mut doc), BTreeSet::new(), "nothing is left to hide");
-        assert!(is_secret("db_pass") && !is_secret("bypass"));
+        assert!(
+            ["db_pass", "requirepass", "trap_options"].into_iter().all(is_secret) && !is_secret("bypass")
+        );
     }
 
     #[test]
