@@ -40,9 +40,12 @@ impl Node {
 
     fn open_duel(&self) -> Option<String> {
         let name = self.name(self.rival().filter(|rival| self.quorum.met.contains(rival))?);
+        let rests =
+            self.replica.held.cib.property("maintenance-mode").is_some_and(rhapsody_cib::boolean::is_true);
+        let way = if rests { "End maintenance-mode, in which nobody is fenced" } else { "Mend the fencing" };
         Some(format!(
             "{name} is lost and not fenced: it may be taking changes too, and those of one of the two would be \
-             lost. Mend the fencing (changes of that are taken), or if it is down for certain say so with \
+             lost. {way} (changes of that are taken), or if it is down for certain say so with \
              'rhapsody stonith confirm {name}'"
         ))
     }
