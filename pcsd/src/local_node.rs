@@ -3,6 +3,7 @@
 use crate::app::App;
 use crate::cluster_files;
 use crate::engine::EngineError;
+use crate::unit::Unit;
 use rhapsody_host::files;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -62,6 +63,11 @@ pub async fn destroy(app: &App) -> Result<(), String> {
                 DESTROY_STOP_TIME.as_secs()
             ));
         }
+    }
+    if let Some(unit) = Unit::find(&app.paths)
+        && let Err(error) = unit.give_up_resources().await
+    {
+        tracing::warn!("systemd has not read its units again: {error}");
     }
     cluster_files::remove_all(app).map_err(|error| {
         tracing::error!("{error:#}");

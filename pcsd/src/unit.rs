@@ -10,7 +10,7 @@ use tokio::process::Command;
 const NAME: &str = "rhapsody-core.service";
 const FOLDERS: [&str; 5] = [
     system::ADMIN_UNITS,
-    "/run/systemd/system",
+    system::RUNTIME_UNITS,
     "/usr/local/lib/systemd/system",
     "/usr/lib/systemd/system",
     "/lib/systemd/system",
@@ -25,7 +25,7 @@ impl Unit {
     /// Where systemd runs and knows the unit.
     pub fn find(paths: &Paths) -> Option<Unit> {
         let installed = || FOLDERS.iter().any(|folder| Path::new(folder).join(NAME).exists());
-        (paths.is_system() && Path::new("/run/systemd/system").is_dir() && installed()).then_some(Unit)
+        (paths.is_system() && Path::new(system::RUNTIME_UNITS).is_dir() && installed()).then_some(Unit)
     }
 
     pub async fn start(self) -> Result<(), String> {
@@ -37,6 +37,19 @@ impl Unit {
     /// Done when the core has left in order.
     pub async fn stop(self, time: Duration) -> Result<(), String> {
         systemctl(&["stop", NAME], time).await.map(drop)
+    }
+
+    /// The units that the core has left running are systemd's again.
+    pub async fn give_up_resources(self) -> Result<(), String> {
+        let mut any = false;
+        for folder in std::fs::read_dir(system::RUNTIME_UNITS).into_iter().flatten().flatten() {
+            if std::fs::remove_file(folder.path().join(system::DROP_IN)).is_ok() {
+                // Others may have theirs in it.
+                let _ = std::fs::remove_dir(folder.path());
+                any = true;
+            }
+        }
+        if any { systemctl(&["daemon-reload"], ANSWER_TIME).await.map(drop) } else { Ok(()) }
     }
 
     pub fn is_enabled(self) -> bool {

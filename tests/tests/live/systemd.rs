@@ -176,6 +176,12 @@ fn units_are_the_clusters_while_it_runs_them() {
     }
     c.ok(&holder, "timeout 30 rhapsody cluster start --wait=30");
     c.ok(&holder, "timeout 30 rhapsody cluster disable && ! systemctl is-enabled rhapsody-core");
+
+    // What outlives the cluster is systemd's again.
+    let holder = c.started_elsewhere("n1", "work", "n2");
+    c.ok(&holder, "rhapsody status wait 30 && rhapsody property set maintenance-mode=true");
+    c.ok(&holder, "rhapsody cluster destroy --all --yes");
+    c.shows(&holder, "systemctl show -p Restart -p ActiveState work", &["Restart=always", "=active"]);
 }
 
 #[test]

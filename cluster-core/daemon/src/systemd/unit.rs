@@ -14,6 +14,7 @@ use super::bus::{Bus, Message, Object, Refused};
 use super::state::{End, State, is_settled, judge, serves};
 use crate::agent::rc;
 use rhapsody_agents_run::installed::UNIT_KINDS;
+use rhapsody_host::system::{DROP_IN, RUNTIME_UNITS};
 use rhapsody_host::{Paths, files};
 use std::fs;
 use std::os::unix::process::CommandExt;
@@ -23,10 +24,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 const SOCKET: &str = "/run/systemd/private";
-const UNITS: &str = "/run/systemd/system";
-/// Of two that say the same the later name counts, and administrators call theirs `override.conf`.
-const DROP_IN: &str = "zz-rhapsody.conf";
-/// As versions before this one called it; a running unit may have it still.
+/// As versions before this one called the drop-in; a running unit may have it still.
 const DROP_IN_BEFORE: &str = "50-rhapsody.conf";
 /// Active since the core was first started: it ends after the core, and has a job at a shutdown only.
 const RESOURCES: &str = "rhapsody-resources.target";
@@ -308,7 +306,7 @@ fn write_drop_in(unit: &str) -> Result<(), End> {
 }
 
 fn drop_in_folder(unit: &str) -> PathBuf {
-    Path::new(UNITS).join(format!("{unit}.d"))
+    Path::new(RUNTIME_UNITS).join(format!("{unit}.d"))
 }
 
 /// Whether there was one.
