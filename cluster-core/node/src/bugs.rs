@@ -143,6 +143,8 @@ pub enum Bug {
     CountsAnewUnnoted,
     /// A cluster with quorum takes the corosync.conf of whoever comes with a greater version.
     TakesAnyNewerFile,
+    /// No plan follows the one that forgets a failed probe.
+    RestsAfterFailedProbes,
     /// The first beats of a life say that a quorum has agreed on its corosync.conf, whichever that is.
     VouchesAtOnce,
     /// Who has gone back to the corosync.conf of a cluster takes the newer one again from the next.

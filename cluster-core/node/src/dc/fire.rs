@@ -76,6 +76,14 @@ impl Node {
                     for entry in self.failures_of(node, &resource.id, None) {
                         self.order_own(entry);
                     }
+                    let history =
+                        self.replica.status.parts.get(&node).and_then(|p| p.resources.get(&resource.id));
+                    // A failed probe has no fail count, whose end would bring the plan that tries it again.
+                    if history.is_some_and(|history| history.ops.contains_key("last_failure_0"))
+                        && !self.has_bug(Bug::RestsAfterFailedProbes)
+                    {
+                        self.plan_again();
+                    }
                     let (resource, slot) = (resource.id.clone(), Some("last_failure_0".to_owned()));
                     self.order_own(Entry::Forget { node, resource, slot, transition_key: None });
                 }

@@ -136,6 +136,8 @@ pub struct Cluster {
     /// Where `now` came from: `execution-date` of the CIB.
     pub execution_date: Option<i64>,
     pub recheck_at: Option<i64>,
+    /// When failures end that have no fail count, as those of probes. Pacemaker does not look again for them.
+    pub uncounted_ends: Vec<i64>,
     pub has_fence_device: bool,
     pub has_remote_nodes: bool,
     pub enable_unfencing: bool,

@@ -36,6 +36,8 @@ impl Reader<'_> {
                 // In the very second in which it ends the failure still counts.
                 let ends = counted.last + timeout;
                 self.c.recheck(if now < ends { ends } else { ends + 1 });
+            } else if last_failure_entry {
+                self.c.uncounted_ends.push(last + timeout);
             }
         }
         let mut clear = None;

@@ -73,6 +73,10 @@ impl World {
                 Some(_) => rc = Some(1),
                 None => {}
             }
+            let is_probe = task == "monitor" && operation.interval_ms == 0;
+            if self.refuses_probe.take_if(|at| *at == m && is_probe).is_some() {
+                rc = Some(6);
+            }
             if let Some(at) = wrong {
                 let (_, fault) = self.agent_faults.remove(at);
                 self.tally.count(fault);

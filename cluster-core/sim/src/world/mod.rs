@@ -126,6 +126,8 @@ pub struct World {
     pub checks: Checks,
     pub fence_mode: FenceMode,
     pub slow_schedules: bool,
+    /// The next probe on this machine says that its resource is not configured.
+    pub refuses_probe: Option<usize>,
     /// Operations that go wrong next, by machine.
     pub agent_faults: Vec<(usize, Fault)>,
     /// The next operation of that kind takes so long, wherever it is.
@@ -164,6 +166,7 @@ impl World {
             checks,
             fence_mode: FenceMode::Works,
             slow_schedules: false,
+            refuses_probe: None,
             agent_faults: Vec::new(),
             slow_agents: Vec::new(),
             kept: Vec::new(),

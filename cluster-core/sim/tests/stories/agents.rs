@@ -147,6 +147,30 @@ fn what_has_failed_is_tried_again_when_its_failure_timeout_ends() {
 }
 
 #[test]
+fn what_a_probe_has_refused_is_started_when_that_is_forgotten() {
+    fn correct(cib: &mut Cib) {
+        let shy = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some("shy")).unwrap();
+        let attributes = cib.append(shy, "instance_attributes");
+        cib.set_attr(attributes, "id", "shy-i");
+        rhapsody_cib::nvpair::set(cib, attributes, "fake", "right");
+    }
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let mut plan = Plan { resources: Vec::new(), ..quiet(seed, 3, Rack::default(), bug) };
+        let is_corrected = seed.is_multiple_of(2);
+        plan.add_resource("shy", ("failure-timeout", if is_corrected { "0" } else { "5s" }), "n2");
+        plan.act(1, "a probe fails", move |world| world.refuses_probe = Some(seed as usize % 3));
+        if is_corrected {
+            plan.act(5000, "corrected", |world| drop(world.change(0, correct)));
+        }
+        let report = run(seed, plan, true);
+        let failed = seen(&report, ": rc 6").first().map_or(f64::MAX, |(at, _)| *at);
+        let starts = seen(&report, "EXEC start shy");
+        must(&report, starts.iter().any(|(at, _)| (4.0..7.5).contains(&(at - failed))), "it starts in time")
+    }
+    hold(world, Bug::RestsAfterFailedProbes);
+}
+
+#[test]
 fn a_reloadable_parameter_restarts_nothing() {
     fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default(), bug);
