@@ -145,6 +145,8 @@ pub enum Bug {
     TakesAnyNewerFile,
     /// No plan follows the one that forgets a failed probe.
     RestsAfterFailedProbes,
+    /// One of a pair counts its turns from the first beat after a gap, of which the other one may know nothing.
+    CountsFromGaps,
     /// The first beats of a life say that a quorum has agreed on its corosync.conf, whichever that is.
     VouchesAtOnce,
     /// Who has gone back to the corosync.conf of a cluster takes the newer one again from the next.

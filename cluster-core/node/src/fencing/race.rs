@@ -108,9 +108,8 @@ impl Node {
     /// When the first of the two has missed the other.
     pub(super) fn race_began(&self, rival: NodeId) -> u64 {
         let token_ms = self.config.corosync.token_ms;
-        let echo = self.net.last_echo.get(&rival).map(|at| at + interval_ms(token_ms));
-        match self.net.last_heard.get(&rival).copied().zip(echo) {
-            Some((heard, echo)) => heard.min(echo) + suspect_after_ms(token_ms),
+        match self.net.last_heard.get(&rival).zip(self.net.in_touch.get(&rival)) {
+            Some((heard, in_touch)) => heard.min(in_touch) + suspect_after_ms(token_ms),
             // This process has begun since: the other has its first turns alone, be it in the same plight.
             None if self.quorum.met.contains(&rival) => {
                 self.membership.installed_at + self.race_unit_ms() * if self.me() < rival { 4 } else { 8 }

@@ -84,8 +84,8 @@ pub struct Connectivity {
     /// When each peer was last heard directly, monotonic. Not over a link that has yet to prove itself: the peer
     /// must be able to know this time, and has only the echo of its beats.
     pub last_heard: BTreeMap<NodeId, u64>,
-    /// When this node sent the latest beat that each peer has shown to have heard; with few peers only.
-    pub last_echo: BTreeMap<NodeId, u64>,
+    /// Until when beats went both ways, as the peer can know it too; with few peers only.
+    pub in_touch: BTreeMap<NodeId, u64>,
     /// Peers whose last beat was of an earlier life than has been heard, with that later one.
     pub later_lives: BTreeMap<NodeId, Incarnation>,
     /// The longest time this machine did not run since the last report; 0 if it was on time.

@@ -14,6 +14,7 @@
 //! everybody else it is a link that is missing, and no view is disturbed by it.
 
 mod matrix;
+mod touch;
 mod wire;
 
 use crate::config::CorosyncConf;
@@ -21,6 +22,7 @@ use crate::{Bug, Config, Incarnation, NodeId};
 pub use matrix::{Beacon, Connectivity, Row};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
+use touch::Touch;
 pub use wire::Beat;
 
 /// With more peers a beat passes on only the rows of nodes that somebody does not hear himself: all rows to all
@@ -40,6 +42,8 @@ pub struct Heartbeat {
     excuses_silence: bool,
     /// [`Bug::CountsTurnsAnew`].
     believes_at_once: bool,
+    /// [`Bug::CountsFromGaps`].
+    jumps_gaps: bool,
     /// What this node says of itself.
     own: Arc<Row>,
     sequence: u64,
@@ -64,6 +68,7 @@ struct PeerState {
     heard_before_loss: Option<u64>,
     /// The latest of our beats that it has passed on, and when that was sent.
     echo: Option<(u64, u64)>,
+    touch: Touch,
     /// Not counted as heard before this: a link that was lost must hold for a while.
     trusted_from: u64,
     heard: bool,
@@ -108,6 +113,7 @@ impl Heartbeat {
             interval_ms: interval_ms(config.corosync.token_ms),
             excuses_silence: config.has_bug(Bug::ExcusesSilence),
             believes_at_once: config.has_bug(Bug::CountsTurnsAnew),
+            jumps_gaps: config.has_bug(Bug::CountsFromGaps),
             own: Arc::new(Row { hears: BTreeSet::new(), beacon: Beacon::first(config) }),
             sequence: 0,
             sent: VecDeque::new(),
@@ -188,6 +194,15 @@ impl Heartbeat {
             }
         }
         self.heard(now_ms, from);
+        // Not over a link that has yet to prove itself: the peer gets no echo over that.
+        if let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.heard || self.believes_at_once)
+            && let Some((_, sent)) = peer.echo
+        {
+            if self.jumps_gaps {
+                peer.touch.forget_gaps();
+            }
+            peer.touch.renew(now_ms.min(sent + self.interval_ms), self.token_ms);
+        }
     }
 
     /// Any other authenticated packet of that peer's present incarnation is a sign of life too.
@@ -276,8 +291,8 @@ impl Heartbeat {
         let counted =
             |p: &PeerState| if p.heard || self.believes_at_once { p.last_heard } else { p.heard_before_loss };
         let last_heard = self.peers.iter().filter_map(|(id, p)| Some((*id, counted(p)?))).collect();
-        let last_echo = self.peers.iter().filter_map(|(id, p)| Some((*id, p.echo?.1))).collect();
-        Some(Connectivity { rows, last_heard, last_echo, later_lives: self.later_lives.clone(), late_ms })
+        let in_touch = self.peers.iter().filter_map(|(id, p)| Some((*id, p.touch.until()?))).collect();
+        Some(Connectivity { rows, last_heard, in_touch, later_lives: self.later_lives.clone(), late_ms })
     }
 
     fn learn(&mut self, now_ms: u64, id: NodeId, sequence: u64, row: &Arc<Row>) {
@@ -291,6 +306,7 @@ impl Heartbeat {
         {
             // A new life has nothing to do with how the link fared in the old one, whoever tells of it first.
             peer.trusted_from = peer.trusted_from.min(now_ms);
+            peer.touch.forget_gaps();
         }
         if (row.beacon.incarnation, sequence) > (old.row.beacon.incarnation, old.sequence) {
             self.dirty |= now_ms.saturating_sub(old.seen) > self.token_ms;

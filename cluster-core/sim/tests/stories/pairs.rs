@@ -41,6 +41,31 @@ fn one_survives_also_where_the_link_fails_by_halves_or_the_device_is_busy() {
     (SEEDS + 1..=200).for_each(|seed| world(seed, None).unwrap());
 }
 
+/// Of the first beats after a gap some arrive, and their echo does not.
+#[test]
+fn one_survives_also_where_a_pause_or_losses_come_before_the_split() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let rack = Rack::one(|device| device.slow_ms = 500);
+        let mut plan = Plan { token_ms: 3000, ..quiet(seed, 2, rack, bug) };
+        for name in ["one", "two", "three"] {
+            plan.add_resource(name, ("priority", "0"), ["n1", "n2"][seed as usize / 8 % 2]);
+        }
+        let (at, gap, m) = (14_000 + 13 * seed % 1000, 900 + seed * 97 % 1400, seed as usize % 2);
+        match seed / 2 % 4 {
+            0 => cut_off(&mut plan, at - gap, gap),
+            1 => {
+                plan.act(at - 3 * gap, "losses", move |world| world.network.link(m, 1 - m).loss_percent = 40)
+            }
+            _ => plan.act(at - gap, "a pause", move |world| world.pause(m, gap, false)),
+        }
+        cut_off(&mut plan, at + 5 + seed * 37 % 600, 14_000);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() == 1, "one is fenced")
+    }
+    hold(world, Bug::CountsFromGaps);
+    (SEEDS + 1..=200).for_each(|seed| world(seed, None).unwrap());
+}
+
 /// Each trusts the link again after a time of its own, which grows with the losses that it has seen.
 #[test]
 fn not_both_are_fenced_where_the_link_comes_back_soon() {
