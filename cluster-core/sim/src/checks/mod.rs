@@ -177,6 +177,13 @@ impl Checks {
         self.given_up.extend(self.digests.keys().map(|key| key.1).filter(|version| *version > safe));
     }
 
+    /// All are without power, and no disk has a later version than this one. Disks that took nothing do not know
+    /// the numbers of the last views either, so that even a view's version may be given again.
+    pub fn forget_what_nobody_has(&mut self, newest: (u64, u64)) {
+        let safe = newest.max(self.highest_acknowledged);
+        self.digests.retain(|(_, version), _| *version <= safe);
+    }
+
     pub fn left(&mut self, m: usize) {
         self.has_waited[m] = false;
         self.views[m] = ViewId::default();

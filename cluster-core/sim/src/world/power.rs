@@ -61,8 +61,9 @@ impl World {
         if self.machines.iter().all(|machine| !machine.powered) {
             // Nor is one safe that only some disks have: the others may be the first to come back.
             let stored = self.machines.iter().filter_map(|machine| machine.disk.stored.as_ref());
-            self.checks
-                .forget_versions_above(stored.map(|d| (d.admin_epoch, d.epoch)).min().unwrap_or_default());
+            let versions = stored.map(|d| (d.admin_epoch, d.epoch));
+            self.checks.forget_versions_above(versions.clone().min().unwrap_or_default());
+            self.checks.forget_what_nobody_has(versions.max().unwrap_or_default());
         }
     }
 
