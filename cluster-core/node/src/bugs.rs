@@ -47,6 +47,8 @@ pub enum Bug {
     /// Of two configurations the one of the side that was quorate last as far as it knows wins, also
     /// when it slept meanwhile.
     BelievesSleepers,
+    /// The one that acted until now wins also where only one of the two can have quorum alone.
+    TakesAnyTwoForEquals,
     /// Numbers of views begin anew after a power cut.
     ForgetsViewNumbers,
     /// A node whose disk has lost a configuration votes with the one before.

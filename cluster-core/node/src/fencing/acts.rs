@@ -290,8 +290,7 @@ impl Node {
 
     /// Members are fenced without quorum, too (`no-quorum-policy=fence`), and others by policy.
     fn may_plan_fencing(&self) -> bool {
-        let ignores = self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
-        self.quorate() || (ignores && self.view().is_some())
+        self.quorate() || (self.ignores_quorum() && self.view().is_some())
     }
 
     /// It is a member again, in this life or a later one.

@@ -20,8 +20,7 @@ impl Node {
     /// The other one of a pair, if it is to be fenced and may go on by itself until it is.
     pub(crate) fn rival(&self) -> Option<NodeId> {
         let (view, other) = (self.membership.view.as_ref()?, self.partner()?);
-        let acts =
-            || view.quorum.quorate || self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
+        let acts = || view.quorum.quorate || self.ignores_quorum();
         let part = self.replica.status.parts.get(&other);
         // One that was added and has not come yet has no quorum, and is not fenced.
         let was_here = || self.quorum.met.contains(&other) || lists(&self.replica.held.cib, other);

@@ -47,10 +47,7 @@ impl Node {
 
     /// The other one of a pair, if it may be fencing this node just now.
     pub(super) fn contender(&self) -> Option<NodeId> {
-        let ignores = || self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
-        // Otherwise at most one of them has quorum.
-        self.partner()
-            .filter(|id| !self.is_member(*id) && (self.config.corosync.quorum.two_node || ignores()))
+        self.partner().filter(|id| !self.is_member(*id) && self.each_acts_alone())
     }
 
     /// The target, if it is that one, and no delays of devices keep the two apart.

@@ -38,9 +38,8 @@ impl Node {
         // Who slept does not know what he was when the others went on.
         let awake = !self.membership.overslept || self.has_bug(Bug::BelievesSleepers);
         let was_quorate = awake && view.is_some_and(|v| v.quorum.quorate) && !self.membership.quorum_lost;
-        let ignores = self.replica.held.cib.property("no-quorum-policy") == Some("ignore");
         let at_rest = part.pending().next().is_none();
-        let acts = was_quorate || (awake && view.is_some() && ignores);
+        let acts = was_quorate || (awake && view.is_some() && self.ignores_quorum());
         FlushState {
             last_view: view.map(|v| v.id).unwrap_or_default(),
             was_quorate,
@@ -108,7 +107,8 @@ impl Node {
         if self.has_bug(Bug::BelievesSleepers) {
             return merge::Rule::BelievesSleepers;
         }
-        let pair = self.config.corosync.nodes.len() == 2;
+        let pair =
+            self.each_acts_alone() || (self.partner().is_some() && self.has_bug(Bug::TakesAnyTwoForEquals));
         if pair { merge::Rule::LastActive } else { merge::Rule::LatestQuorum }
     }
 

@@ -158,6 +158,10 @@ impl Node {
         !self.membership.quorum_lost && self.view().is_some_and(|v| v.quorum.quorate)
     }
 
+    pub(crate) fn ignores_quorum(&self) -> bool {
+        self.replica.held.cib.property("no-quorum-policy") == Some("ignore")
+    }
+
     /// Who agrees on a new view still belongs to the members of the last one.
     fn left_view(&self) -> (u64, NodeId) {
         let last =

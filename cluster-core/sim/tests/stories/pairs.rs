@@ -148,6 +148,26 @@ fn what_a_pair_acknowledges_no_fencing_takes_away() {
     hold(world, Bug::AcknowledgesInDuels);
 }
 
+/// n1 has the tie breaker. n2 comes to with the belief that it has been quorate all the time.
+#[test]
+fn one_that_stood_still_does_not_undo_what_the_holder_of_the_tie_acknowledged() {
+    fn world(seed: u64, bug: Option<Bug>) -> Result<(), String> {
+        let quorum = QuorumConfig { auto_tie_breaker: true, ..QuorumConfig::default() };
+        let mut plan = Plan { quorum, fencing: false, ..quiet(seed, 2, Rack::default(), bug) };
+        plan.act(4000, "n2 is to coordinate", |world| restart(world, 0));
+        cut_off(&mut plan, 7999, 4000);
+        plan.act(8000, "n2 prepares a change, and its clocks stand still", |world| {
+            world.change(1, |_| {});
+            world.later(50, |world: &mut World| world.freeze(1, 4000));
+        });
+        plan.act(10_000, "a change on n1", |world| drop(world.change(0, |_| {})));
+        plan.act(11_500 + 10 * seed, "the process of n1 crashes", |world| restart(world, 0));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "ACKNOWLEDGED").iter().any(|(_, by)| *by == "n1"), "n1 acknowledges")
+    }
+    hold(world, Bug::TakesAnyTwoForEquals);
+}
+
 /// `disable` waits for the end of the duel, and `enable` finds the resource enabled meanwhile.
 #[test]
 fn who_finds_nothing_to_change_waits_behind_a_change_under_way() {

@@ -94,7 +94,7 @@ impl Node {
 
     /// For the whole cluster, not only for the nodes that are here.
     pub(crate) fn may_decide(&self) -> bool {
-        self.quorate() || self.replica.held.cib.property("no-quorum-policy") == Some("ignore")
+        self.quorate() || self.ignores_quorum()
     }
 
     pub(crate) fn want_change(&mut self, wanted: Wanted) {
