@@ -109,7 +109,11 @@ impl Node {
         }
         let pair =
             self.each_acts_alone() || (self.partner().is_some() && self.has_bug(Bug::TakesAnyTwoForEquals));
-        if pair { merge::Rule::LastActive } else { merge::Rule::LatestQuorum }
+        match (pair, self.ignores_quorum()) {
+            (true, false) => merge::Rule::LastActive,
+            (true, true) => merge::Rule::LastActiveWithoutQuorum,
+            (false, _) => merge::Rule::LatestQuorum,
+        }
     }
 
     /// Enough votes of nodes that remember everything; where all are here nobody remembers more.

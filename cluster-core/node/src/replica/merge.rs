@@ -23,15 +23,18 @@ pub enum Rule {
     /// The latest quorate view that it is from. Each quorate view shares a member with the one before,
     /// so that this one has all that was acknowledged, whoever was asleep or without power meanwhile.
     LatestQuorum,
-    /// Of a pair of nodes each may be quorate without the other: the one that acted until now.
+    /// Of a pair of nodes each may be quorate without the other: the one that acted until now, then the one
+    /// that got further with quorum. What was forced without it outranks nothing.
     LastActive,
+    /// A pair that ignores quorum: the one that acted until now, and every change counts alike.
+    LastActiveWithoutQuorum,
     /// The one that acted until now, as far as it knows: a mistake that the simulation notices.
     BelievesSleepers,
 }
 
 impl Rule {
     fn is_mistaken(self) -> bool {
-        !matches!(self, Rule::LatestQuorum | Rule::LastActive)
+        self == Rule::BelievesSleepers
     }
 }
 
@@ -43,6 +46,7 @@ pub fn winner(rule: Rule, states: &BTreeMap<NodeId, FlushState>) -> Option<NodeI
     let rank = |s: &FlushState| match rule {
         // A version that was raised afterwards, without quorum, by winning against a rival, has nothing more for it.
         Rule::LatestQuorum => (false, s.beside.since, s.lineage.version_in(s.beside.since)),
+        Rule::LastActive => (s.was_active, ViewId::default(), s.lineage.version_in(s.beside.since)),
         _ => (s.was_active, ViewId::default(), None),
     };
     let best = |states: &mut dyn Iterator<Item = (&NodeId, &FlushState)>| {

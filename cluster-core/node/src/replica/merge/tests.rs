@@ -87,6 +87,20 @@ fn a_version_that_was_raised_without_quorum_outranks_no_acknowledged_change() {
     }
 }
 
+/// n2 has worked alone and is started again; n1 has been waiting for it, and was changed by force.
+#[test]
+fn what_one_of_a_pair_was_forced_to_outranks_no_acknowledged_change() {
+    let old = held(4, 1, "old", None);
+    let forced = held(9, 3, "forced", Some(&old));
+    let acknowledged = held(5, 2, "acknowledged", Some(&old));
+    for (n2, wins) in [(&acknowledged, "acknowledged"), (&old, "forced")] {
+        let n2 = FlushState { was_quorate: false, was_active: false, ..state(n2, true) };
+        let states = BTreeMap::from([(1, state(&forced, false)), (2, n2)]);
+        let won = configuration(VIEW, Rule::LastActive, &forced, &states).unwrap();
+        assert_eq!(test_name(&won.held), wins);
+    }
+}
+
 #[test]
 fn who_slept_through_a_change_does_not_undo_it() {
     let old = held(4, 1, "old", None);
