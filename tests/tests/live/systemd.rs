@@ -159,6 +159,31 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.ok("n1", "! timeout 2 rhapsody-core unit stop stuck 5000");
     c.ok("n1", "kill -9 $(systemctl show -P ExecMainPID stuck) && rhapsody-core unit stop stuck 5000");
 
+    // Nor has one that only its ExecStop could have undone. One whose processes are gone has, however they went.
+    let oneshot = "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n";
+    let forking = "Type=forking\nExecStart=/bin/sh -c 'sleep 60 & sleep 60 &'\n";
+    for (name, lines, stops) in [
+        ("hangs", format!("{oneshot}ExecStop=/bin/sleep 60\nTimeoutStopSec=200ms\n"), false),
+        ("spared", format!("{forking}ExecStop=/bin/false\nKillMode=process\n"), false),
+        ("killed", format!("{forking}ExecStop=/bin/false\n"), true),
+        ("undone", format!("{oneshot}ExecStop=/bin/true\n"), true),
+    ] {
+        service(&c, "n1", name, &lines);
+        c.ok("n1", &format!("systemctl start {name}"));
+        let stop = format!("rhapsody-core unit stop {name} 9000");
+        if !stops {
+            c.refused("n1", &stop, &["ExecStop"]);
+        }
+        // After a failed one: as by a cleanup, with which the operator says that he has looked after it.
+        c.ok("n1", &stop);
+    }
+
+    // Systemd starts nothing again, whatever else the unit says.
+    service(&c, "n1", "forced", "ExecStart=/bin/sleep infinity\nRestartForceExitStatus=SIGKILL\n");
+    c.ok("n1", "rhapsody-core unit start forced 9000 && systemctl daemon-reload");
+    c.ok("n1", "systemctl kill --signal=KILL forced");
+    c.shows("n1", "systemctl show -p ActiveState -p NRestarts forced", &["=failed", "NRestarts=0"]);
+
     // One that is killed comes back by the cluster; one whose core is stopped goes with it.
     c.ok(&holder, "systemctl kill --signal=KILL work");
     until("another process of the service", Duration::from_secs(20), || {

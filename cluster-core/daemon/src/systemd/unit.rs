@@ -169,6 +169,7 @@ impl Systemd {
     }
 
     fn stop(&mut self, unit: &str) -> Result<End, End> {
+        let rests_on_command = self.only_its_command_stops(unit)?;
         let mut state = self.stop_once(unit)?;
         // A start that comes meanwhile, as by a socket or another unit, takes the place of the stop.
         while !matches!(state.active.as_str(), "inactive" | "failed") {
@@ -178,8 +179,29 @@ impl Systemd {
         while let Some(why) = self.survivor(unit, &state)? {
             self.wait(LOOK.1, &why)?;
         }
+        if rests_on_command && state.active == "failed" {
+            return Ok((
+                rc::GENERIC,
+                format!("the ExecStop of {unit} has failed, see 'journalctl -u {unit}'"),
+            ));
+        }
         self.hand_back(unit)?;
         Ok((rc::OK, String::new()))
+    }
+
+    /// A service that serves, and of which systemd will kill nothing: what it has set up or started stays if its
+    /// `ExecStop` fails. Of any other a failure at its end only says how its processes went.
+    fn only_its_command_stops(&mut self, unit: &str) -> Result<bool, End> {
+        let state = match self.state(unit) {
+            Err((rc::INSTALLED, _)) => return Ok(false),
+            state => state?,
+        };
+        if !unit.ends_with(".service") || !serves(&state) {
+            return Ok(false);
+        }
+        let kills_all =
+            !matches!(self.get(unit, "Service", "KillMode")?.text().as_deref(), Some("none" | "process"));
+        Ok(state.sub == "exited" || (!kills_all && self.get(unit, "Service", "MainPID")?.number() == Some(0)))
     }
 
     fn stop_once(&mut self, unit: &str) -> Result<State, End> {
@@ -335,7 +357,7 @@ fn drop_in(unit: &str) -> String {
         "# Written by rhapsody-core while the cluster manages this unit.\n[Unit]\nBefore={RESOURCES}\n"
     );
     if unit.ends_with(".service") {
-        text += "\n[Service]\nRestart=no\n";
+        text += "\n[Service]\nRestart=no\nRestartForceExitStatus=\n";
     }
     text
 }
