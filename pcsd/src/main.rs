@@ -35,6 +35,7 @@ mod tasks;
 mod testing;
 mod tls;
 mod unit;
+mod weight;
 
 use anyhow::Context;
 use std::process::ExitCode;

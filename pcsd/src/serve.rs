@@ -7,6 +7,7 @@ use crate::http::{Call, Reply};
 use crate::permissions::{Access, Permission};
 use crate::places::{Place, Places};
 use crate::routes::{self, Route};
+use crate::weight::{is_intricate, weight};
 use anyhow::{Context, anyhow, bail};
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, Request, Response, StatusCode, header};
@@ -399,30 +400,6 @@ pub fn kib(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX)
 }
 
-/// Each element, attribute and value takes more memory than its text: a request of nothing but the
-/// smallest of them would take fifty times its length. No CIB is like that.
-fn is_intricate(body: &[u8]) -> bool {
-    weight(body) > (2 << 20) + body.len() / 2 * 7
-}
-
-/// About the bytes that its parts take in memory.
-fn weight(body: &[u8]) -> usize {
-    let (mut weight, mut in_text, mut escaped) = (0, false, false);
-    for byte in body {
-        weight += match (in_text, byte) {
-            // Of XML in a string; `\u003c` may be one, too.
-            (true, b'<') => 60,
-            (true, b'=') => 24,
-            (true, b'u') if escaped => 60,
-            (false, b'{' | b'[' | b',' | b':') => 40,
-            _ => 0,
-        };
-        in_text ^= *byte == b'"' && !escaped;
-        escaped = *byte == b'\\' && !escaped;
-    }
-    weight
-}
-
 /// The headers that every answer carries.
 fn dress(reply: &Reply, body: Body) -> Response<Body> {
     let mut response = Response::new(body);
@@ -442,23 +419,4 @@ fn dress(reply: &Reply, body: Body) -> Response<Body> {
         headers.insert(name, HeaderValue::from_static(value));
     }
     response
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_cib_is_not_too_intricate_and_nonsense_is() {
-        let task =
-            |text: &str, times: usize| format!("{{\"cib\": {}}}", serde_json::json!(text.repeat(times)));
-        let pair = "<nvpair id=\"a-i-ip\" name=\"ip\" value=\"1\"/>";
-        let operation =
-            "<lrm_rsc_op id=\"a_last_0\" transition-magic=\"0:0;5:2:0:2c5f\" call-id=\"9\" rc-code=\"0\"/>";
-        assert!(!is_intricate(task(pair, 100_000).as_bytes()));
-        assert!(!is_intricate(task(operation, 50_000).as_bytes()));
-        assert!(is_intricate(task("<a/>", 500_000).as_bytes()));
-        assert!(is_intricate(task("<a/>", 500_000).replace('<', "\\u003c").as_bytes()));
-        assert!(is_intricate(format!("[{}0]", "0,".repeat(500_000)).as_bytes()));
-    }
 }
