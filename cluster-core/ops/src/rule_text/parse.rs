@@ -14,6 +14,9 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
     let mut chars = text.chars().enumerate().peekable();
     while let Some(&(at, c)) = chars.peek() {
         let column = at + 1;
+        if found.len() > WORDS_MAX {
+            return Err(ParseError { column });
+        }
         match c {
             c if c.is_whitespace() => {
                 chars.next();
@@ -62,6 +65,8 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
 
 /// Nesting beyond this is nobody's rule.
 const DEPTH_MAX: usize = 64;
+/// Nor are more words. To find free ids for its parts takes the square of their number.
+const WORDS_MAX: usize = 5000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Joint {
@@ -362,6 +367,8 @@ mod tests {
         assert_eq!(column("resource ocf:a:b:c"), 10);
         assert_eq!(column("op monitor interval=soon"), 12);
         assert_eq!(column(""), 1);
-        assert!(parse(&"(".repeat(10_000)).is_err());
+        assert!(parse(&"(".repeat(1000)).is_err());
+        let chain = |parts| parse(&vec!["defined a"; parts].join(" or "));
+        assert!(chain(1000).is_ok() && chain(2000).is_err());
     }
 }
