@@ -166,6 +166,7 @@ fn units_are_the_clusters_while_it_runs_them() {
         ("hangs", format!("{oneshot}ExecStop=/bin/sleep 60\nTimeoutStopSec=200ms\n"), false),
         ("spared", format!("{forking}ExecStop=/bin/false\nKillMode=process\n"), false),
         ("killed", format!("{forking}ExecStop=/bin/false\n"), true),
+        ("afterwards", format!("{oneshot}ExecStop=/bin/true\nExecStopPost=/bin/false\n"), true),
         ("undone", format!("{oneshot}ExecStop=/bin/true\n"), true),
     ] {
         service(&c, "n1", name, &lines);
@@ -177,6 +178,22 @@ fn units_are_the_clusters_while_it_runs_them() {
         // After a failed one: as by a cleanup, with which the operator says that he has looked after it.
         c.ok("n1", &stop);
     }
+
+    // The stop waits for a main process that systemd leaves alone, and for the parts of a unit.
+    service(&c, "n1", "unkilled", "ExecStart=/bin/sleep 1.51\nKillMode=none\n");
+    c.ok(
+        "n1",
+        "systemctl start unkilled && rhapsody-core unit stop unkilled 9000 && ! pgrep -xf '/bin/sleep 1.51'",
+    );
+    service(
+        &c,
+        "n1",
+        "part",
+        "ExecStart=/bin/sleep infinity\nExecStop=/bin/sleep 1\n[Unit]\nPartOf=whole.service\nBefore=whole.service\n",
+    );
+    service(&c, "n1", "whole", &format!("{oneshot}[Unit]\nWants=part.service\n"));
+    c.ok("n1", "systemctl start whole && rhapsody-core unit stop whole 9000");
+    c.ok("n1", "test $(systemctl show -P ActiveState part) = inactive");
 
     // Systemd starts nothing again, whatever else the unit says.
     service(&c, "n1", "forced", "ExecStart=/bin/sleep infinity\nRestartForceExitStatus=SIGKILL\n");

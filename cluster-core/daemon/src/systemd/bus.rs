@@ -188,6 +188,13 @@ impl Message {
         matches!(signature.as_str(), "s" | "o").then(|| reader.text()).flatten()
     }
 
+    /// The texts of a variant that is a list of them.
+    pub fn texts(&self) -> Option<Vec<String>> {
+        let (mut reader, _) = self.reader().filter(|(_, signature)| signature == "as")?;
+        let end = reader.number()? as usize + reader.at;
+        std::iter::from_fn(|| (reader.at < end).then(|| reader.text())).collect()
+    }
+
     /// The first value where it is a number or a truth, also as a variant or first in a structure.
     pub fn number(&self) -> Option<u32> {
         let (mut reader, signature) = self.reader()?;
@@ -338,7 +345,10 @@ mod tests {
         assert_eq!(variant("s", b"\x02\0\0\0ab\0").text().as_deref(), Some("ab"));
         assert_eq!(variant("(uo)", b"\x05\0\0\0\x01\0\0\0/\0").number(), Some(5));
         assert_eq!(variant("b", b"\x01\0\0\0").number(), Some(1));
+        let list = b"\x0e\0\0\0\x02\0\0\0ab\0\0\x01\0\0\0c\0";
+        assert_eq!(variant("as", list).texts().unwrap(), ["ab", "c"]);
         // Cut short: no value, no panic.
+        assert_eq!(variant("as", &list[..14]).texts(), None);
         assert_eq!(variant("s", b"\xff\xff\xff\xffab\0").text(), None);
         assert_eq!(variant("u", b"\x01").number(), None);
     }

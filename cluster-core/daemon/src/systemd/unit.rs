@@ -10,6 +10,8 @@
 //! Systemd is asked over its own socket, which works without a D-Bus daemon. While it executes itself
 //! anew nobody answers for a moment; then it is asked again, until the executor ends the operation.
 
+mod stop;
+
 use super::bus::{Bus, Message, Object, Refused};
 use super::state::{End, State, is_settled, judge, serves};
 use crate::agent::rc;
@@ -99,9 +101,7 @@ impl Systemd {
             return Ok(None);
         }
         let pid = self.get(unit, "Service", "ExecMainPID")?.number().unwrap_or(0);
-        let groups = fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
-        let lives = groups.split(['/', '\n']).any(|group| group == unit);
-        Ok(lives.then(|| format!("{unit} has failed, and its main process {pid} runs on")))
+        Ok(lives_in(pid, unit).then(|| format!("{unit} has failed, and its main process {pid} runs on")))
     }
 
     fn reload(&mut self, unit: &str) -> Result<End, End> {
@@ -166,57 +166,6 @@ impl Systemd {
         Ok(format!(
             "{unit} did not start: 'journalctl -u {unit}' says why, if a Condition...= of it does not"
         ))
-    }
-
-    fn stop(&mut self, unit: &str) -> Result<End, End> {
-        let rests_on_command = self.only_its_command_stops(unit)?;
-        let mut state = self.stop_once(unit)?;
-        // A start that comes meanwhile, as by a socket or another unit, takes the place of the stop.
-        while !matches!(state.active.as_str(), "inactive" | "failed") {
-            self.wait(LOOK.1, &format!("{unit} was stopped and is {} ({})", state.active, state.sub))?;
-            state = self.stop_once(unit)?;
-        }
-        while let Some(why) = self.survivor(unit, &state)? {
-            self.wait(LOOK.1, &why)?;
-        }
-        if rests_on_command && state.active == "failed" {
-            return Ok((
-                rc::GENERIC,
-                format!("the ExecStop of {unit} has failed, see 'journalctl -u {unit}'"),
-            ));
-        }
-        self.hand_back(unit)?;
-        Ok((rc::OK, String::new()))
-    }
-
-    /// A service that serves, and of which systemd will kill nothing: what it has set up or started stays if its
-    /// `ExecStop` fails. Of any other a failure at its end only says how its processes went.
-    fn only_its_command_stops(&mut self, unit: &str) -> Result<bool, End> {
-        let state = match self.state(unit) {
-            Err((rc::INSTALLED, _)) => return Ok(false),
-            state => state?,
-        };
-        if !unit.ends_with(".service") || !serves(&state) {
-            return Ok(false);
-        }
-        let kills_all =
-            !matches!(self.get(unit, "Service", "KillMode")?.text().as_deref(), Some("none" | "process"));
-        Ok(state.sub == "exited" || (!kills_all && self.get(unit, "Service", "MainPID")?.number() == Some(0)))
-    }
-
-    fn stop_once(&mut self, unit: &str) -> Result<State, End> {
-        let shuts_down = self.state(RESOURCES)?.job;
-        if shuts_down {
-            self.release(unit)?;
-        }
-        // Mounts and sockets come before all services: at a shutdown their stop would wait for the end of ours.
-        let mode = if shuts_down && !unit.ends_with(".service") { "ignore-dependencies" } else { "replace" };
-        match self.manager("StopUnit", &[unit, mode])?.map_err(failed) {
-            Err((rc::INSTALLED, _)) => {
-                Ok(State { active: "inactive".into(), sub: String::new(), job: false })
-            }
-            done => done.and_then(|_| self.settled(unit)),
-        }
     }
 
     /// The unit is stopped without regard to ours from here on.
@@ -307,6 +256,11 @@ impl Systemd {
         sleep(pause);
         Ok(())
     }
+}
+
+fn lives_in(pid: u32, unit: &str) -> bool {
+    let groups = fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
+    groups.split(['/', '\n']).any(|group| group == unit)
 }
 
 /// Of a unit that ends without an error systemd keeps nothing, and its next start has to know.
