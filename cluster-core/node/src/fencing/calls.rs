@@ -164,14 +164,15 @@ impl Node {
                 _ => return Next::Ask(Question::List, Box::new(device), agent),
             },
         }
-        let busy = calls.uses.iter().filter(|u| u.running.is_some() && u.call.device == device.id).count();
-        if busy >= device.limit() {
-            return Next::Wait;
-        }
+        // Also while it waits for the device: until that is free the target may have left again, in order.
         if call.unless_back && self.is_back(&call.target, call.life) {
             // A try that has failed may have done something.
             let failed = || End::Failed(format!("{} failed, and is not tried again", device.id));
             return Next::End(if one.tries == 0 { End::NotNow } else { failed() });
+        }
+        let busy = calls.uses.iter().filter(|u| u.running.is_some() && u.call.device == device.id).count();
+        if busy >= device.limit() {
+            return Next::Wait;
         }
         if call.word.ends_a_life() && self.is_condemned() {
             return cannot("this node is fenced itself".to_owned());
