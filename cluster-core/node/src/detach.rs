@@ -71,7 +71,10 @@ impl Node {
             return;
         }
         let others = self.view().map(|view| view.ids()).unwrap_or_default();
-        let others: BTreeSet<NodeId> = others.into_iter().filter(|id| *id != self.me()).collect();
+        let parts = &self.replica.status.parts;
+        let leaves = |id: &NodeId| parts.get(id).is_some_and(|part| part.attributes.contains_key("shutdown"));
+        let others: BTreeSet<NodeId> =
+            others.into_iter().filter(|id| *id != self.me() && !leaves(id)).collect();
         let is_needed = self.quorate()
             && !others.is_empty()
             && !quorum::judge(&self.config, &self.quorum, &others).quorate;
