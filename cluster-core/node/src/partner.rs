@@ -14,11 +14,6 @@ impl Node {
         Some(if one.id == self.me() { other.id } else { one.id })
     }
 
-    /// There are two, and neither needs the other. With a tie breaker or unequal votes at most one has quorum.
-    pub(crate) fn each_acts_alone(&self) -> bool {
-        self.partner().is_some() && (self.config.corosync.quorum.two_node || self.ignores_quorum())
-    }
-
     pub(crate) fn keep_that_partner_is_down(&mut self) {
         let Some(id) = self.partner() else { return };
         let life = self.channels.get(&id).map_or(0, |channel| channel.peer());

@@ -77,6 +77,11 @@ impl QuorumConfig {
     }
 }
 
+/// `no-quorum-policy=ignore`
+pub(crate) fn is_ignored(cib: &crate::Cib) -> bool {
+    cib.property("no-quorum-policy") == Some("ignore")
+}
+
 /// The votes of the nodelist.
 pub fn votes(config: &Config) -> BTreeMap<NodeId, u32> {
     config.corosync.nodes.iter().map(|p| (p.id, p.votes)).collect()
@@ -156,7 +161,9 @@ impl Count {
             (total, configured.max(total))
         };
         let expected = voters.max(total);
-        let two_node = options.two_node && expected == 2;
+        // Whatever their votes: votequorum(5) sets the quorum of such a pair to 1.
+        let is_pair = expected == 2 || (corosync.nodes.len() == 2 && expected == votes(&|_| true));
+        let two_node = options.two_node && is_pair;
         let tie = options.auto_tie_breaker
             && !two_node
             && here * 2 == voters

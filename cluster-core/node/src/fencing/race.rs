@@ -47,7 +47,9 @@ impl Node {
 
     /// The other one of a pair, if it may be fencing this node just now.
     pub(super) fn contender(&self) -> Option<NodeId> {
-        self.partner().filter(|id| !self.is_member(*id) && self.each_acts_alone())
+        // Otherwise at most one of them has quorum.
+        let acts_alone = || self.config.corosync.quorum.two_node || self.ignores_quorum();
+        self.partner().filter(|id| !self.is_member(*id) && acts_alone())
     }
 
     /// The target, if it is that one, and no delays of devices keep the two apart.

@@ -74,7 +74,7 @@ impl Node {
         if self.finds_fenced(&states) {
             return;
         }
-        let won = match merge::configuration(view, self.merge_rule(), self.brings(), &states) {
+        let won = match merge::configuration(view, self.merge_rule(&states), self.brings(), &states) {
             Ok(won) => won,
             Err(text) => {
                 self.event("view", format!("view {view} failed: {text}"), json!({}));
@@ -103,16 +103,21 @@ impl Node {
         self.begin_view(Install { status, ..install }, Some(won.held));
     }
 
-    fn merge_rule(&self) -> merge::Rule {
+    fn merge_rule(&self, states: &BTreeMap<NodeId, FlushState>) -> merge::Rule {
         if self.has_bug(Bug::BelievesSleepers) {
             return merge::Rule::BelievesSleepers;
         }
-        let pair =
-            self.each_acts_alone() || (self.partner().is_some() && self.has_bug(Bug::TakesAnyTwoForEquals));
-        match (pair, self.ignores_quorum()) {
-            (true, false) => merge::Rule::LastActive,
-            (true, true) => merge::Rule::LastActiveWithoutQuorum,
-            (false, _) => merge::Rule::LatestQuorum,
+        if self.partner().is_none() {
+            return merge::Rule::LatestQuorum;
+        }
+        // Where only one of them does, that may have been forced on it.
+        let ignores = |xml: &str| crate::Cib::parse(xml).is_ok_and(|cib| quorum::is_ignored(&cib));
+        if self.ignores_quorum() && states.values().all(|s| s.xml.as_deref().is_none_or(ignores)) {
+            merge::Rule::LastActiveWithoutQuorum
+        } else if self.config.corosync.quorum.two_node || self.has_bug(Bug::TakesAnyTwoForEquals) {
+            merge::Rule::LastActive
+        } else {
+            merge::Rule::LatestQuorum
         }
     }
 

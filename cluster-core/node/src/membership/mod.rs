@@ -159,7 +159,7 @@ impl Node {
     }
 
     pub(crate) fn ignores_quorum(&self) -> bool {
-        self.replica.held.cib.property("no-quorum-policy") == Some("ignore")
+        crate::quorum::is_ignored(&self.replica.held.cib)
     }
 
     /// Who agrees on a new view still belongs to the members of the last one.

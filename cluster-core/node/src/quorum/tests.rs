@@ -216,3 +216,11 @@ fn flags_are_spelled_as_quorumtool_spells_them() {
     let verdict = judge(&config("2 two_node"), &Memory { waited: true, ..Memory::default() }, &[1].into());
     assert_eq!(verdict.flags, ["2Node", "Quorate", "WaitForAll"]);
 }
+
+#[test]
+fn each_of_a_pair_has_quorum_whatever_its_votes() {
+    let mut pair = config("2 two_node wfa=0");
+    pair.corosync.nodes[1].votes = 2;
+    let verdict = judge(&pair, &Memory::default(), &[1].into());
+    assert_eq!((verdict.quorate, verdict.quorum, verdict.expected), (true, 1, 3));
+}

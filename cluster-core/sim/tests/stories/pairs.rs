@@ -2,6 +2,7 @@
 
 use crate::*;
 use rhapsody_api::core::{ConfigVersion, Request};
+use rhapsody_cib::{nvpair, patch};
 use rhapsody_node::Input;
 use rhapsody_node::config::CorosyncConf;
 
@@ -166,6 +167,34 @@ fn one_that_stood_still_does_not_undo_what_the_holder_of_the_tie_acknowledged() 
         must(&report, seen(&report, "ACKNOWLEDGED").iter().any(|(_, by)| *by == "n1"), "n1 acknowledges")
     }
     hold(world, Bug::TakesAnyTwoForEquals);
+}
+
+#[test]
+fn what_is_forced_on_one_that_waits_loses_against_what_the_other_acknowledged() {
+    for (name, value) in [("batch-limit", "1"), ("no-quorum-policy", "ignore")] {
+        let mut plan = quiet(1, 2, Rack::default(), None);
+        plan.act(6000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
+        plan.act(9000, "a change on n2", |world| drop(world.change(1, |_| {})));
+        plan.act(10_000, "n1 alone comes back from a power cut", |world| {
+            (0..2).for_each(|m| world.power_off(m, "power cut"));
+            world.machines[0].enabled = true;
+            world.boot(0);
+        });
+        plan.act(13_000, "a change is forced on it, and n2 comes", move |world| {
+            let node = &world.machines[0].process.as_ref().unwrap().node;
+            let (old, (admin_epoch, epoch)) = (node.configuration(), node.belief().config);
+            let mut new = old.clone();
+            let config = new.crm_config_mut();
+            let set = new.children(config).next().unwrap();
+            nvpair::set(&mut new, set, name, value);
+            let (patch, base) = (patch::diff(old, &new).unwrap(), ConfigVersion { admin_epoch, epoch });
+            world.request(0, Request::Apply { patch, base, force: true, user: None, groups: Vec::new() });
+            world.later(100, |world: &mut World| world.boot(1));
+        });
+        let report = run(1, plan, true);
+        let losers: Vec<_> = seen(&report, "keeps a loser").into_iter().map(|(_, node)| node).collect();
+        must(&report, losers == ["n1"], "the forced change loses").unwrap();
+    }
 }
 
 /// `disable` waits for the end of the duel, and `enable` finds the resource enabled meanwhile.
