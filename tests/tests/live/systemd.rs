@@ -199,7 +199,7 @@ fn units_are_the_clusters_while_it_runs_them() {
     service(&c, "n1", "forced", "ExecStart=/bin/sleep infinity\nRestartForceExitStatus=SIGKILL\n");
     c.ok("n1", "rhapsody-core unit start forced 9000 && systemctl daemon-reload");
     c.ok("n1", "systemctl kill --signal=KILL forced");
-    c.shows("n1", "systemctl show -p ActiveState -p NRestarts forced", &["=failed", "NRestarts=0"]);
+    c.shows("n1", "systemctl show -p ActiveState -p NRestarts forced", &["NRestarts=0", "=failed"]);
 
     // One that is killed comes back by the cluster; one whose core is stopped goes with it.
     c.ok(&holder, "systemctl kill --signal=KILL work");
