@@ -204,7 +204,7 @@ fn attend(
                 waits.push(PollFd::from_borrowed_fd(fd, flags));
             }
         }
-        let left = deadline.map(|at| at.saturating_duration_since(Instant::now()));
+        let left = deadline.map(|at| at.saturating_duration_since(Instant::now()).min(WAIT_MAX));
         let timespec = left
             .map(|left| Timespec { tv_sec: left.as_secs() as i64, tv_nsec: i64::from(left.subsec_nanos()) });
         match poll(&mut waits, timespec.as_ref()) {
@@ -258,6 +258,8 @@ fn attend(
     }
 }
 
+/// The kernel does not count against a wait the time for which this process is stopped; the agent's timeout does.
+const WAIT_MAX: Duration = Duration::from_millis(500);
 /// So much is read from one stream before the others and the clock get their turn.
 const READ_ROUND: usize = 256 << 10;
 /// So much at most is taken after the end (a pipe holds 64 KiB, by an administrator's will 1 MiB).
