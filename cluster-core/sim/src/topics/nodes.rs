@@ -113,6 +113,10 @@ fn put_in(world: &mut World, m: usize) {
 
 /// To a coordinator with quorum that has nothing left to do.
 fn is_known_to_be_down(world: &World, m: usize) -> bool {
+    // What a slow device was told, nobody takes back.
+    if world.now <= world.checks.blow_at {
+        return false;
+    }
     let name = Some(world.machines[m].name.as_str());
     let nodes = world.machines.iter().flat_map(|machine| &machine.process).map(|process| &process.node);
     nodes.filter(|node| node.is_quorate() && node.belief().idle).any(|node| {
