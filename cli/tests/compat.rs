@@ -6,6 +6,9 @@
 //! otherwise by Pacemaker before 3.0. `UPDATE=1` writes the
 //! transcript anew from ours.
 
+#[path = "compat/agent_calls.rs"]
+mod agent_calls;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -19,6 +19,9 @@ pub enum Arg {
 /// One option: its letter (`\0` for none), its long name, what it takes.
 pub type Opt = (char, &'static str, Arg);
 
+/// Anywhere on a command line, it replaces what the other options ask for.
+pub const VERSION: Opt = ('$', "version", Arg::No);
+
 /// What was given, by long name, in the order of the command line.
 #[derive(Debug, Default)]
 pub struct Args {
@@ -45,6 +48,9 @@ impl Args {
         let mut args = Args { in_order: placed.into_values().collect(), ..Args::default() };
         for (name, value) in &args.in_order {
             args.given.entry(name).or_default().push(value.clone());
+        }
+        if args.has("version") && table.contains(&VERSION) {
+            return Err(Problem::version_asked());
         }
         args.rest = matches.get_many(REST).into_iter().flatten().cloned().collect();
         Ok(args)

@@ -34,7 +34,9 @@ const OPTIONS: &[Opt] = &[
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
-        say!("Usage: attrd_updater -n NAME [-N NODE] [-d SECONDS | -p] -U VALUE | -B VALUE | -Q [-A] | -D");
+        say!(
+            "Usage: attrd_updater -n NAME [-N NODE] [-d SECONDS | -p] -U VALUE | -B VALUE | -Y | -Q [-A] | -D"
+        );
         return Ok(Exit::Ok);
     }
     if args.has("refresh") {
@@ -44,8 +46,8 @@ pub fn run(words: &[String]) -> Outcome {
     let Some(name) = args.value("name") else {
         return Err(Problem::usage("Command requires --name argument"));
     };
-    if args.has("pattern") || args.has("update-delay") {
-        return Err(Problem::not_there_yet("--pattern and --update-delay"));
+    if args.has("pattern") {
+        return Err(Problem::not_there_yet("--pattern"));
     }
     let dampen_ms = match args.value("delay") {
         None => None,
@@ -63,22 +65,30 @@ pub fn run(words: &[String]) -> Outcome {
         return query(&mut store, name, wanted, args.value("output-as") == Some("xml"), words);
     }
     let value = ["update", "attr-value", "update-both"].iter().find_map(|option| args.value(option));
-    let value = match (value, args.has("delete")) {
-        (Some(value), _) => Some(value.to_owned()),
-        (None, true) => None,
-        (None, false) => {
-            return Err(Problem::usage("one of --update, --update-both, --query and --delete is needed"));
+    let (value, dampen_ms) = match value {
+        Some(value) => (Some(expanded(&mut store, name, &node, value)?), dampen_ms),
+        None if args.has("delete") => (None, dampen_ms),
+        None if args.has("update-delay") && !args.has("delay") => {
+            return Err(Problem::usage("--update-delay needs --delay"));
         }
-    };
-    let value = match value {
-        Some(value) => Some(match increment(&value) {
-            Some(more) => counted_up(current(&mut store, name, &node)?.as_deref(), more),
-            None => value,
-        }),
-        None => None,
+        // A delay belongs to one update here. What remains of changing it is that a held value is written at once.
+        None if args.has("update-delay") => (current(&mut store, name, &node)?, None),
+        None => {
+            return Err(Problem::usage(
+                "one of --update, --update-both, --update-delay, --query and --delete is needed",
+            ));
+        }
     };
     store.request(Request::SetAttribute { node: Some(node), name: name.to_owned(), value, dampen_ms })?;
     Ok(Exit::Ok)
+}
+
+/// The value to set for a transient attribute of a live node: `text`, or the sum that it stands for.
+pub fn expanded(store: &mut Store, name: &str, node: &str, text: &str) -> Result<String, Problem> {
+    Ok(match increment(text) {
+        Some(more) => counted_up(current(store, name, node)?.as_deref(), more),
+        None => text.to_owned(),
+    })
 }
 
 /// `value++` and `value+=5` stand for what is there and so much more.

@@ -1,6 +1,7 @@
-//! `crm_attribute`, and `crm_master` and `crm_standby`, which are other words for it.
+//! `crm_attribute`: cluster options and node attributes.
 
 use super::args::{Arg, Args, Opt};
+use super::attrd_updater;
 use super::attributes::{self, Found, Place};
 use super::exit::{Exit, Outcome, Problem};
 use super::option_lists;
@@ -86,9 +87,6 @@ pub fn run(words: &[String]) -> Outcome {
     if args.has("help") || args.has("help-all") {
         say!("{HELP}");
         return Ok(Exit::Ok);
-    }
-    if args.has("version") {
-        return super::version();
     }
     if let Some(kind) = args.value("list-options") {
         if kind != "cluster" {
@@ -221,7 +219,7 @@ fn update(store: &mut Store, wish: &Wish, value: &str) -> Outcome {
         let request = Request::SetAttribute {
             node: Some(node.clone()),
             name: name.to_owned(),
-            value: Some(value.to_owned()),
+            value: Some(attrd_updater::expanded(store, name, node, value)?),
             dampen_ms: None,
         };
         store.request(request)?;
@@ -360,96 +358,4 @@ fn current(store: &mut Store, wish: &Wish) -> Result<Vec<(String, String)>, Prob
     check_node(&cib, &wish.place)?;
     let found = wish.find(&cib);
     Ok(found.into_iter().map(|Found { name, value, .. }| (name, value)).collect())
-}
-
-/// `crm_master`: the promotion score of the resource whose agent calls.
-pub fn master(words: &[String]) -> Outcome {
-    const MASTER: &[Opt] = &[
-        ('G', "query", Arg::No),
-        ('v', "update", Arg::Yes),
-        ('D', "delete", Arg::No),
-        ('q', "quiet", Arg::No),
-        ('Q', "Quiet", Arg::No),
-        ('V', "verbose", Arg::No),
-        ('N', "node", Arg::Yes),
-        ('U', "uname", Arg::Yes),
-        ('r', "resource", Arg::Yes),
-        ('l', "lifetime", Arg::Yes),
-        ('i', "id", Arg::Yes),
-        ('h', "help", Arg::No),
-    ];
-    let args = Args::parse(MASTER, words)?;
-    if args.has("help") {
-        say!("Usage: crm_master [-N NODE] [-r RESOURCE] [-l reboot|forever] -G | -v VALUE | -D");
-        return Ok(Exit::Ok);
-    }
-    let resource = args.value("resource").map(str::to_owned);
-    let resource = resource.or_else(|| std::env::var("OCF_RESOURCE_INSTANCE").ok()).unwrap_or_default();
-    if resource.is_empty() {
-        return Err(Problem::usage(
-            "crm_master must be called from an OCF resource agent, or with -r RESOURCE",
-        ));
-    }
-    let mut line = vec![format!("--promotion={resource}")];
-    for name in ["node", "uname", "update"] {
-        if let Some(value) = args.value(name) {
-            line.push(format!("--{name}={value}"));
-        }
-    }
-    // The script's own default is a permanent score; agents say `-l reboot`.
-    line.push(format!("--lifetime={}", args.value("lifetime").unwrap_or("forever")));
-    for name in ["query", "delete", "quiet", "Quiet"] {
-        if args.has(name) {
-            line.push(format!("--{name}"));
-        }
-    }
-    run(&line)
-}
-
-/// `crm_standby`: the attribute that keeps resources off a node.
-pub fn standby(words: &[String]) -> Outcome {
-    const STANDBY: &[Opt] = &[
-        ('G', "query", Arg::No),
-        ('v', "update", Arg::Yes),
-        ('D', "delete", Arg::No),
-        ('q', "quiet", Arg::No),
-        ('Q', "Quiet", Arg::No),
-        ('V', "verbose", Arg::No),
-        ('N', "node", Arg::Yes),
-        ('U', "uname", Arg::Yes),
-        ('l', "lifetime", Arg::Yes),
-        ('i', "id", Arg::Yes),
-        ('h', "help", Arg::No),
-    ];
-    let args = Args::parse(STANDBY, words)?;
-    if args.has("help") {
-        say!("Usage: crm_standby [-N NODE] [-l reboot|forever] -G | -v on|off | -D");
-        return Ok(Exit::Ok);
-    }
-    let node = match args.value("node").or(args.value("uname")) {
-        Some(node) => node.to_owned(),
-        None => Store::open("crm_standby")?.local_node()?,
-    };
-    let line = |lifetime: &str, rest: &[&str]| -> Vec<String> {
-        let head = ["--name=standby".to_owned(), format!("--node={node}"), format!("--lifetime={lifetime}")];
-        head.into_iter().chain(rest.iter().map(|word| (*word).to_owned())).collect()
-    };
-    if let Some(value) = args.value("update") {
-        return run(&line(args.value("lifetime").unwrap_or("forever"), &[&format!("--update={value}")]));
-    }
-    if args.has("delete") {
-        for lifetime in ["forever", "reboot"] {
-            if args.value("lifetime").is_none_or(|wanted| wanted == lifetime) {
-                run(&line(lifetime, &["--delete"]))?;
-            }
-        }
-        return Ok(Exit::Ok);
-    }
-    let quiet: &[&str] = if args.has("quiet") || args.has("Quiet") { &["--quiet"] } else { &[] };
-    match run(&line("forever", &[&["--query"], quiet].concat())) {
-        Err(problem) if problem.exit == Exit::NoSuch && !problem.text.starts_with("Could not map") => {
-            run(&line("reboot", &[&["--query", "--default=off"], quiet].concat()))
-        }
-        other => other,
-    }
 }

@@ -9,7 +9,13 @@ use rhapsody_cib::duration;
 
 const OPTIONS: &[Opt] = &[
     ('G', "query", Arg::No),
+    ('\0', "get-value", Arg::No),
     ('D', "delete", Arg::No),
+    ('\0', "delete-attr", Arg::No),
+    ('\0', "resource-id", Arg::Yes),
+    // Accepted without effect, as by Pacemaker.
+    ('i', "attr-id", Arg::Yes),
+    ('l', "lifetime", Arg::Yes),
     ('v', "attr-value", Arg::Yes),
     ('r', "resource", Arg::Yes),
     ('n', "operation", Arg::Yes),
@@ -29,7 +35,9 @@ pub fn run(words: &[String]) -> Outcome {
         say!("Usage: crm_failcount -r RESOURCE [-N NODE] [-n OPERATION [-I INTERVAL]] -G | -D");
         return Ok(Exit::Ok);
     }
-    let Some(resource) = args.value("resource") else { return Err(Problem::usage("resource name required")) };
+    let Some(resource) = args.value("resource").or(args.value("resource-id")) else {
+        return Err(Problem::usage("resource name required"));
+    };
     let interval_ms = match args.value("interval") {
         None => None,
         Some(text) => {
@@ -42,7 +50,7 @@ pub fn run(words: &[String]) -> Outcome {
         Some(node) => node.to_owned(),
         None => store.local_node()?,
     };
-    if args.has("delete") || args.value("attr-value") == Some("0") {
+    if args.has("delete") || args.has("delete-attr") || args.value("attr-value") == Some("0") {
         store.request(Request::Cleanup {
             resource: Some(resource.to_owned()),
             node: Some(node.clone()),

@@ -82,6 +82,11 @@ impl Problem {
         Problem { unread: true, ..Self::usage(text) }
     }
 
+    /// Ends the tool before it has done anything; the caller prints the version.
+    pub fn version_asked() -> Self {
+        Self::new(Exit::Ok, "")
+    }
+
     /// "No such device or address": what scripts of agents look for on a missing attribute.
     pub fn no_such_attribute() -> Self {
         Self::new(Exit::NoSuch, "Error performing operation: No such device or address")

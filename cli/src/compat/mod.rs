@@ -33,9 +33,12 @@ mod option_lists;
 mod stonith_admin;
 pub mod store;
 mod tickets;
+mod wrappers;
 mod xml;
 
-use exit::{Exit, Outcome};
+use exit::{Exit, Outcome, Problem};
+use rhapsody_api::core::Request;
+use rhapsody_client::Client;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -55,14 +58,14 @@ const TOOLS: &[(&str, Tool)] = &[
     ("crm_diff", crm_diff::run),
     ("crm_error", crm_error::run),
     ("crm_failcount", crm_failcount::run),
-    ("crm_master", crm_attribute::master),
+    ("crm_master", wrappers::crm_master),
     ("crm_mon", crm_mon::run),
     ("crm_node", crm_node::run),
     ("crm_resource", crm_resource::run),
     ("crm_rule", crm_rule::run),
     ("crm_shadow", crm_shadow::run),
     ("crm_simulate", crm_simulate::run),
-    ("crm_standby", crm_attribute::standby),
+    ("crm_standby", wrappers::crm_standby),
     ("crm_ticket", crm_ticket::run),
     ("crm_verify", crm_verify::run),
     ("crmadmin", crmadmin::run),
@@ -124,9 +127,24 @@ fn call(name: &str, tool: Tool, words: &[String]) -> u8 {
         [word] if is_of_family && (word == "-h" || word.starts_with("--help-")) => {
             tool(&["--help".to_owned()])
         }
-        _ => tool(words),
+        _ => tool(words).or_else(|problem| if problem.exit == Exit::Ok { version() } else { Err(problem) }),
     };
+    if let Err(problem) = &outcome
+        && (problem.unread || problem.exit == Exit::Usage)
+    {
+        log_refusal(name, problem);
+    }
     finish(name, words, outcome)
+}
+
+/// Agents discard the stderr of most calls, so a command line that we refuse would fail unnoticed.
+fn log_refusal(tool: &str, problem: &Problem) {
+    let Ok(resource) = std::env::var("OCF_RESOURCE_INSTANCE") else { return };
+    // The arguments stay out of the log: they may hold secrets.
+    let reason = problem.text.lines().next().unwrap_or_default().to_owned();
+    if let Ok(mut core) = Client::connect(tool) {
+        let _ = core.request(Request::LogRefusedCall { resource, tool: tool.to_owned(), reason });
+    }
 }
 
 fn version() -> Outcome {

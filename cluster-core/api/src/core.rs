@@ -157,6 +157,12 @@ pub enum Request {
         user: String,
         text: String,
     },
+    /// A line for the journal: a cluster tool has refused the command line that an agent gave it.
+    LogRefusedCall {
+        resource: String,
+        tool: String,
+        reason: String,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -288,6 +294,10 @@ pub struct QuorumMember {
 
 /// As the delay of an attribute: it is known to all members, and kept out of the CIB.
 pub const PRIVATE: u64 = u64::MAX;
+
+/// Followed by a resource id, the name of a transient attribute that makes its node record a failure of that
+/// resource. The node deletes the attribute again.
+pub const REPORT_FAILURE: &str = "#report-failure-";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AttributeValue {

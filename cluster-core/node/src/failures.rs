@@ -3,6 +3,7 @@
 //! The coordinator counts. One that is dead and not missed yet does not, so that the node where it failed keeps the
 //! count ready, and brings it into the next view together with the failure.
 
+use crate::local::reported_failure;
 use crate::replica::entry::{Entry, Outcome};
 use crate::{Bug, Node};
 
@@ -15,7 +16,10 @@ impl Node {
     ) -> Vec<(String, String)> {
         let record = &outcome.record;
         let counts = record.interval_ms > 0
-            || matches!(record.task.as_str(), "start" | "stop" | "promote" | "demote")
+            || matches!(
+                record.task.as_str(),
+                "start" | "stop" | "promote" | "demote" | reported_failure::TASK
+            )
             || self.has_bug(Bug::CountsFailedMigrations);
         // Degraded: it is shown as a failure, and runs as it should.
         let runs = record.status == 0 && matches!((record.rc, record.target_rc()), (190, 0) | (191, 0 | 8));

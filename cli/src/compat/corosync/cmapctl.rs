@@ -58,6 +58,21 @@ const NUMBERS: &[&str] = &[
 ];
 const FLAGS: &[&str] =
     &["allow_downscale", "auto_tie_breaker", "last_man_standing", "two_node", "wait_for_all"];
+/// Those that do not depend on the token timeout.
+const TOTEM_DEFAULTS: &[(&str, u64)] = &[
+    ("downcheck", 1000),
+    ("fail_recv_const", 2500),
+    ("heartbeat_failures_allowed", 0),
+    ("join", 50),
+    ("max_messages", 17),
+    ("max_network_delay", 50),
+    ("merge", 200),
+    ("miss_count_const", 5),
+    ("send_join", 0),
+    ("seqno_unchanged_const", 30),
+    ("token_warning", 75),
+    ("window_size", 50),
+];
 
 /// By key: type and value.
 type Map = BTreeMap<String, (&'static str, String)>;
@@ -123,7 +138,7 @@ fn read() -> Result<Map, Problem> {
     let conf = conf.ok_or_else(|| failed("corosync.conf of this node cannot be read".to_owned()))?;
     let mut map = configured(&conf);
     runtime(&mut map, &members.0, &members.1, &quorum);
-    map.insert("runtime.config.totem.token".into(), ("u32", conf.settings().token_ms.to_string()));
+    totem_timings(&mut map, conf.settings().token_ms);
     Ok(map)
 }
 
@@ -162,6 +177,26 @@ fn section_keys(section: &Section, prefix: &str, map: &mut Map) {
     }
 }
 
+/// `runtime.config.totem.*`: the configured value, else the default of corosync.conf(5).
+fn totem_timings(map: &mut Map, token_ms: u64) {
+    let mut set = |name: &str, default: u64| {
+        let configured = map.get(&format!("totem.{name}")).and_then(|(_, value)| value.parse().ok());
+        let value = configured.unwrap_or(default);
+        map.insert(format!("runtime.config.totem.{name}"), ("u32", value.to_string()));
+        value
+    };
+    for (name, default) in TOTEM_DEFAULTS {
+        set(name, *default);
+    }
+    set("consensus", token_ms * 6 / 5);
+    let retransmits = set("token_retransmits_before_loss_const", 4);
+    let retransmit_ms =
+        set("token_retransmit", token_ms * 5 / retransmits.saturating_mul(5).saturating_add(1));
+    set("hold", (retransmit_ms.saturating_mul(4) / 5).saturating_sub(10));
+    // Not the configured one: `token_coefficient` is part of it.
+    map.insert("runtime.config.totem.token".into(), ("u32", token_ms.to_string()));
+}
+
 fn runtime(map: &mut Map, local: &str, members: &[Member], quorum: &Quorum) {
     let mut set = |key: String, kind: &'static str, value: String| map.insert(key, (kind, value));
     if let Some(at) = members.iter().position(|member| member.name == local) {
@@ -183,6 +218,15 @@ fn runtime(map: &mut Map, local: &str, members: &[Member], quorum: &Quorum) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn runtime_timings_are_the_configured_ones_or_the_defaults() {
+        let mut map = configured(&Conf::parse("totem {\n  join: 60\n}\n").unwrap());
+        totem_timings(&mut map, 1000);
+        let names = ["token", "consensus", "join", "max_messages", "token_retransmit", "hold"];
+        let values = names.map(|name| map[&format!("runtime.config.totem.{name}")].1.as_str());
+        assert_eq!(values, ["1000", "1200", "60", "17", "238", "180"]);
+    }
 
     #[test]
     fn corosync_conf_as_keys() {

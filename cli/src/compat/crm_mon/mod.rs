@@ -17,7 +17,6 @@ pub fn run(words: &[String]) -> Outcome {
             say!("{HELP}");
             return Ok(Exit::Ok);
         }
-        Wish::Version => return super::version(),
         Wish::Status(asked) => asked,
     };
     if !asked.once && !asked.simple {

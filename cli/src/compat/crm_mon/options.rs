@@ -111,7 +111,6 @@ pub struct Asked {
 
 pub enum Wish {
     Help,
-    Version,
     Status(Box<Asked>),
 }
 
@@ -119,9 +118,6 @@ pub fn parse(words: &[String]) -> Result<Wish, Problem> {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
         return Ok(Wish::Help);
-    }
-    if args.has("version") {
-        return Ok(Wish::Version);
     }
     let own = |name: &str| args.value(name).map(str::to_owned);
     let form = match args.value("output-as") {

@@ -9,7 +9,7 @@ mod settings;
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
-use rhapsody_api::core::Request;
+use rhapsody_api::core::{REPORT_FAILURE, Request};
 use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_status::Status;
 
@@ -139,6 +139,7 @@ Agents:
                   (runs the agent on this node, whatever the cluster thinks of it)
 What has happened to it:
     -C, --cleanup | -R, --refresh [-r RESOURCE] [-N NODE] [-n OPERATION [-I INTERVAL]] [--force]
+    -F, --fail -r RESOURCE [-N NODE]   (records a failure, so that the cluster recovers it)
     --wait [-T TIMEOUT]   --restart -r RESOURCE [-N NODE] [-T TIMEOUT]";
 
 /// A command line, and where it is carried out.
@@ -222,6 +223,7 @@ pub fn run(words: &[String]) -> Outcome {
         "ban" => placing::ban(&mut call),
         "move" => placing::move_to(&mut call),
         "clear" => placing::clear(&mut call),
+        "fail" => fail(&mut call, &cib),
         "restart" => restart(&call),
         "force-start" => by_hand(&call, "debug-start"),
         "force-stop" => by_hand(&call, "debug-stop"),
@@ -243,6 +245,26 @@ fn command(call: &Call, words: Vec<String>) -> Result<u8, Problem> {
 fn by_hand(call: &Call, verb: &str) -> Outcome {
     let words = ["resource", verb, call.resource()?].map(str::to_owned);
     Ok(Exit::of_agent(command(call, words.to_vec())?))
+}
+
+/// Reports a failure that no operation has found; the cluster recovers the resource.
+fn fail(call: &mut Call, cib: &Cib) -> Outcome {
+    let id = call.resource()?.to_owned();
+    let node = match call.node() {
+        Some(node) => node.to_owned(),
+        None => call.store.local_node()?,
+    };
+    if find(cib, &id).is_some_and(|resource| cib.name(resource) != "primitive") {
+        return Err(Problem::usage(format!("'{id}' is not a primitive: name the member that has failed")));
+    }
+    // The number that an agent knows for an anonymous instance need not be the one in the status.
+    let base = id.rsplit_once(':').map_or(id.as_str(), |(base, _)| base);
+    if ![id.as_str(), base].iter().any(|id| query::active_nodes(cib, id, false).contains(&node)) {
+        return Err(Problem::new(Exit::NotRunning, format!("resource {id} is not running on {node}")));
+    }
+    let (name, value) = (format!("{REPORT_FAILURE}{id}"), Some(super::now().to_string()));
+    call.store.request(Request::SetAttribute { node: Some(node), name, value, dampen_ms: None })?;
+    Ok(Exit::Ok)
 }
 
 fn restart(call: &Call) -> Outcome {

@@ -61,6 +61,15 @@ impl Shell {
                 self.answer(client, id, Response::Done);
                 None
             }
+            Request::LogRefusedCall { resource, tool, reason } => {
+                self.tell(
+                    "refused",
+                    format!("a call of {tool} by the agent of {resource} was refused: {reason}"),
+                    serde_json::json!({"resource": resource, "tool": tool, "reason": reason}),
+                );
+                self.answer(client, id, Response::Done);
+                None
+            }
             Request::Reload => self.reload(client, id),
             request => {
                 let request = self.snapshots.judge(&self.machine, (client, id), request)?;

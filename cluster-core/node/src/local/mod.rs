@@ -8,6 +8,7 @@ pub(crate) mod agents;
 pub mod queue;
 pub mod recover;
 pub mod recurring;
+pub(crate) mod reported_failure;
 pub(crate) mod started;
 pub(crate) mod stopping_alone;
 pub(crate) mod tended;
@@ -97,9 +98,10 @@ impl Local {
 /// failed recurring operation is only kept as the last failure.
 pub(crate) fn record_outcome(part: &mut Part, outcome: &Outcome) {
     let record = &outcome.record;
-    if outcome.failed && record.interval_ms > 0 {
+    if outcome.failed && (record.interval_ms > 0 || record.task == reported_failure::TASK) {
         let name = slot(&record.task, record.interval_ms);
         if let Some(history) = part.resources.get_mut(&outcome.resource.id)
+            && record.interval_ms > 0
             && history.ops.get(&name).is_some_and(OpRecord::is_pending)
         {
             history.ops.remove(&name);

@@ -8,7 +8,7 @@ use super::tickets;
 use crate::dc::dampening::HELD;
 use crate::local::started;
 use crate::{Bug, Cib, Node};
-use rhapsody_api::core::FenceState;
+use rhapsody_api::core::{FenceState, REPORT_FAILURE};
 use rhapsody_cib::{Version, patch};
 use serde_json::json;
 
@@ -65,7 +65,8 @@ impl Node {
                 let part = self.replica.status.parts.entry(*node).or_default();
                 let is_news = part.attributes.get(name) != value.as_ref();
                 part.change(touched, |part| part.set_attribute(name, value.as_deref()));
-                if is_news && !name.starts_with(ARRIVING) && !name.starts_with(HELD) {
+                if is_news && ![ARRIVING, HELD, REPORT_FAILURE].iter().any(|prefix| name.starts_with(prefix))
+                {
                     let node = self.name(*node);
                     let text = format!("{name} of {node} is {} now", value.as_deref().unwrap_or("not set"));
                     self.event_of(dc, "attribute", text, json!({"node": node, "name": name, "value": value}));
@@ -73,6 +74,12 @@ impl Node {
                 // Of an arrival this node may know more by now than it has said.
                 if *node == me && !name.starts_with(ARRIVING) {
                     self.set_local_attribute(name, value.as_deref());
+                }
+                if let Some(resource) = name.strip_prefix(REPORT_FAILURE)
+                    && *node == me
+                    && value.is_some()
+                {
+                    self.record_reported_failure(resource);
                 }
                 if let Some(resource) = name.strip_prefix(ARRIVING) {
                     self.run_queue(resource.to_owned());

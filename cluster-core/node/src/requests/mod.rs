@@ -35,9 +35,10 @@ impl Node {
                 self.begin_detaching(id);
                 return;
             }
-            Request::Events { .. } | Request::Reload | Request::Note { .. } => {
-                Response::Error(CoreError::Unsupported)
-            }
+            Request::Events { .. }
+            | Request::Reload
+            | Request::Note { .. }
+            | Request::LogRefusedCall { .. } => Response::Error(CoreError::Unsupported),
             Request::SetAttribute { node, name, value, dampen_ms } if self.is_alone_with(node.as_deref()) => {
                 for (name, value) in self.local.part.changes(&name, value.as_deref(), dampen_ms.unwrap_or(0))
                 {

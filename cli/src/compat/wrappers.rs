@@ -1,0 +1,92 @@
+//! `crm_master` and `crm_standby`: `crm_attribute` with a fixed attribute name.
+
+use super::args::{Arg, Args, Opt, VERSION};
+use super::crm_attribute::run;
+use super::exit::{Exit, Outcome, Problem};
+use super::store::Store;
+
+/// Both tools take these. The names without a letter are those of Pacemaker 1.0, which agents still use.
+const COMMON: &[Opt] = &[
+    ('G', "query", Arg::No),
+    ('\0', "get-value", Arg::No),
+    ('v', "update", Arg::Yes),
+    ('\0', "attr-value", Arg::Yes),
+    ('D', "delete", Arg::No),
+    ('\0', "delete-attr", Arg::No),
+    ('i', "id", Arg::Yes),
+    ('\0', "attr-id", Arg::Yes),
+    ('q', "quiet", Arg::No),
+    ('Q', "Quiet", Arg::No),
+    ('V', "verbose", Arg::No),
+    ('N', "node", Arg::Yes),
+    ('U', "uname", Arg::Yes),
+    ('l', "lifetime", Arg::Yes),
+    ('h', "help", Arg::No),
+    VERSION,
+];
+
+/// The options that were given, except `own`, as arguments of `crm_attribute`.
+fn passed_on(args: &Args, own: &[&str]) -> Vec<String> {
+    let passed = args.in_order.iter().filter(|(name, _)| !own.contains(name));
+    passed
+        .map(|(name, value)| value.as_ref().map_or(format!("--{name}"), |value| format!("--{name}={value}")))
+        .collect()
+}
+
+/// The promotion score of the resource whose agent calls.
+pub fn crm_master(words: &[String]) -> Outcome {
+    let args = Args::parse(&[COMMON, &[('r', "resource", Arg::Yes)]].concat(), words)?;
+    if args.has("help") {
+        say!("Usage: crm_master [-N NODE] [-r RESOURCE] [-l reboot|forever] -G | -v VALUE | -D");
+        return Ok(Exit::Ok);
+    }
+    let resource = args.value("resource").map(str::to_owned);
+    let resource = resource.or_else(|| std::env::var("OCF_RESOURCE_INSTANCE").ok()).unwrap_or_default();
+    if resource.is_empty() {
+        return Err(Problem::usage(
+            "crm_master must be called from an OCF resource agent, or with -r RESOURCE",
+        ));
+    }
+    // Unlike `crm_attribute --promotion`, it sets a permanent score unless the caller says otherwise.
+    let fixed = vec![format!("--promotion={resource}"), "--lifetime=forever".to_owned()];
+    run(&[fixed, passed_on(&args, &["resource"])].concat())
+}
+
+/// The attribute that keeps resources off a node.
+pub fn crm_standby(words: &[String]) -> Outcome {
+    let args = Args::parse(COMMON, words)?;
+    if args.has("help") {
+        say!("Usage: crm_standby [-N NODE] [-l reboot|forever] -G | -v on|off | -D");
+        return Ok(Exit::Ok);
+    }
+    let node = match args.value("node").or(args.value("uname")) {
+        Some(node) => node.to_owned(),
+        None => Store::open("crm_standby")?.local_node()?,
+    };
+    let with = |lifetime: &str, more: &[&str]| {
+        let mut line =
+            vec!["--name=standby".to_owned(), format!("--node={node}"), format!("--lifetime={lifetime}")];
+        line.extend(passed_on(&args, &["node", "uname", "lifetime"]));
+        line.extend(more.iter().map(|word| (*word).to_owned()));
+        run(&line)
+    };
+    let lifetime = args.value("lifetime");
+    if args.has("update") || args.has("attr-value") {
+        return with(lifetime.unwrap_or("forever"), &[]);
+    }
+    if args.has("delete") || args.has("delete-attr") {
+        return match lifetime {
+            Some(lifetime) => with(lifetime, &[]),
+            None => with("forever", &[]).and_then(|_| with("reboot", &[])),
+        };
+    }
+    if let Some(lifetime) = lifetime {
+        return with(lifetime, &["--default=off"]);
+    }
+    match with("forever", &[]) {
+        Err(problem) if problem.exit == Exit::NoSuch && !problem.text.starts_with("Could not map") => {
+            with("reboot", &["--default=off"])
+        }
+        other => other,
+    }
+}

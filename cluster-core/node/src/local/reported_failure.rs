@@ -1,0 +1,86 @@
+//! Failures that no operation has found: a daemon or an administrator reports them with `crm_resource --fail`.
+
+use crate::Node;
+use crate::replica::entry::{Entry, Outcome};
+use crate::replica::status::OpRecord;
+use rhapsody_api::core::REPORT_FAILURE;
+use rhapsody_transition::ActionResource;
+
+/// The operation's name in the history and in the fail count, as Pacemaker's tools expect it.
+pub(crate) const TASK: &str = "asyncmon";
+/// Belongs to no transition, and expects exit code 0.
+const TRANSITION_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+
+impl Node {
+    /// Handles the attribute that asks this node to record a failure of `resource`.
+    pub(crate) fn record_reported_failure(&mut self, resource: &str) {
+        if let Some(outcome) = self.failure_of(resource) {
+            self.local.call_id = outcome.record.call_id;
+            self.keep_outcome(outcome);
+        }
+        let name = format!("{REPORT_FAILURE}{resource}");
+        // At once, so that the next view does not bring the request back.
+        self.set_local_attribute(&name, None);
+        self.submit(Entry::Attribute { node: self.me(), name, value: None });
+    }
+
+    /// `None` if the resource has no history on this node.
+    fn failure_of(&self, name: &str) -> Option<Outcome> {
+        let histories = &self.local.part.resources;
+        // The history of an anonymous clone has no instance number.
+        let (id, history) =
+            histories.get_key_value(name).or_else(|| histories.get_key_value(name.rsplit_once(':')?.0))?;
+        let last = history.ops.get("last_0")?;
+        let record = OpRecord {
+            key: format!("{id}_{TASK}_0"),
+            task: TASK.to_owned(),
+            transition_key: TRANSITION_KEY.to_owned(),
+            call_id: self.local.call_id + 1,
+            rc: 1,
+            last_rc_change: self.wall_s(),
+            // With other digests the failure would count as one of earlier parameters, and be cleared.
+            digest: last.digest.clone(),
+            restart: last.restart.clone(),
+            secure: last.secure.clone(),
+            exit_reason: "reported by crm_resource --fail".to_owned(),
+            ..OpRecord::default()
+        };
+        let resource = ActionResource {
+            id: id.clone(),
+            long_id: None,
+            class: history.class.clone(),
+            provider: history.provider.clone(),
+            agent: history.agent.clone(),
+        };
+        let (node, incarnation) = (self.me(), self.config.incarnation);
+        Some(Outcome { node, incarnation, resource, record, failed: true, recorded: true, answers: false })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::REPORT_FAILURE;
+    use crate::Input;
+    use crate::testing::{One, action};
+    use rhapsody_api::core::Request;
+
+    #[test]
+    fn each_reported_failure_is_recorded_and_counted() {
+        let mut one = One::new(
+            "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
+        );
+        one.plan(vec![action(1, "start", "a", "")]);
+        one.ends(0);
+        for id in [1, 2] {
+            let (name, value) = (format!("{REPORT_FAILURE}a"), Some("1".to_owned()));
+            let request = Request::SetAttribute { node: None, name, value, dampen_ms: None };
+            one.give(Input::Request { id, request });
+        }
+        let failure = one.history("a_last_failure_0").unwrap();
+        assert_eq!((failure["operation"].as_str(), failure["rc-code"].as_str()), ("asyncmon", "1"));
+        assert_eq!(one.history("a_last_0").unwrap()["operation"], "start");
+        let attributes = &one.node.local.part.attributes;
+        assert_eq!(attributes["fail-count-a#asyncmon_0"], "2");
+        assert!(!attributes.keys().any(|name| name.starts_with(REPORT_FAILURE)));
+    }
+}
