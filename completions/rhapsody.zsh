@@ -2,15 +2,21 @@
 # zsh completion of rhapsody: the program itself knows the words.
 
 _rhapsody() {
-    local -a found
+    local -a found names
     local line
     for line in ${(f)"$(rhapsody completion words -- ${(@)words[2,CURRENT-1]} "${words[CURRENT]}" 2>/dev/null)"}; do
         if [[ $line == @files ]]; then
             _files
             continue
         fi
-        found+=("${${line%%$'\t'*}//:/\\:}:${line#*$'\t'}")
+        if [[ ${line%%$'\t'*} == *= ]]; then
+            names+=("${${line%%$'\t'*}//:/\\:}:${line#*$'\t'}")
+        else
+            found+=("${${line%%$'\t'*}//:/\\:}:${line#*$'\t'}")
+        fi
     done
+    # The value follows `name=` without a space.
+    (( $#names )) && _describe parameter names -S ''
     (( $#found )) && _describe rhapsody found
 }
 

@@ -5,6 +5,7 @@
 //!
 //! - [`options`]: the global options, found anywhere on the command line
 //! - [`commands`]: one table of nouns, a folder for each, a file for each verb
+//! - [`help`]: `--help`, manual pages and the command reference, from the texts in `cli/help`
 //! - [`target`]: where a command acts: a file (`-f`), the local pcsd, another host
 //! - [`hold`]: changes kept in memory until all have succeeded: dry runs, batches, plans
 //! - [`grammar`]: `name=value` groups and keyword groups
@@ -14,6 +15,7 @@
 mod say;
 
 mod agents_dir;
+mod colour;
 mod commands;
 mod compat;
 mod completion;
@@ -24,13 +26,14 @@ mod dry_run;
 mod explain;
 mod failure;
 mod grammar;
+mod help;
 mod hold;
 mod live;
-mod man;
 mod options;
 mod output;
 mod plan;
 mod program;
+mod progress;
 #[cfg(test)]
 mod proofs;
 mod settings;
@@ -77,7 +80,7 @@ fn run(words: Vec<String>) -> u8 {
         Some("crm") => return crm::run(None, &words[1..]),
         Some("simulate") => return commands::simulate::run(&words[1..]),
         Some("completion") => return completion::run(&words[1..]),
-        Some("man") => return man::run(&words[1..]),
+        Some("man") => return help::man::run(&words[1..]),
         _ => {}
     }
     let (options, words) = match Options::parse(words) {

@@ -3,6 +3,7 @@
 use crate::failure::Failure;
 use crate::live::Live;
 use crate::options::Options;
+use crate::progress;
 use crate::target::Answer;
 use rhapsody_api::task::{CommandOptions, TaskFinish};
 use rhapsody_ops::Call;
@@ -11,7 +12,7 @@ use serde_json::Value;
 use std::time::Duration;
 
 /// Commands end by themselves; this only bounds the wait for a pcsd that hangs.
-const PATIENCE: Duration = Duration::from_secs(20 * 60);
+const TIMEOUT: Duration = Duration::from_secs(20 * 60);
 
 pub struct LiveTarget {
     /// `--host`, if another cluster is meant.
@@ -26,9 +27,9 @@ pub struct LiveTarget {
 impl LiveTarget {
     /// Opens nothing yet: a command that is refused for its words must not need a daemon.
     pub fn new(options: &Options) -> Result<Self, Failure> {
-        // `--wait=n` may ask for more patience than ours.
+        // `--wait=n` may ask for a longer time.
         let wait = options.wait_seconds().map_err(Failure::Message)?.unwrap_or(0);
-        let timeout = PATIENCE + Duration::from_secs(wait.min(24 * 3600));
+        let timeout = TIMEOUT + Duration::from_secs(wait.min(24 * 3600));
         let request_timeout = options.request_timeout().map_err(Failure::Message)?;
         let host = options.value("--host").map(str::to_owned);
         Ok(LiveTarget { host, timeout, request_timeout, live: None })
@@ -53,7 +54,11 @@ impl LiveTarget {
     pub fn run_command(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
         let timeout = self.timeout;
         let options = CommandOptions { request_timeout: self.request_timeout, ..CommandOptions::default() };
-        let task = self.live()?.run_with(name, params, options, timeout);
+        let awaited = progress::Awaited::of(name, &params);
+        let host = self.host.clone();
+        let live = self.live()?;
+        let task =
+            progress::during(awaited, host.as_deref(), || live.run_with(name, params, options, timeout));
         let task = task.map_err(|e| Failure::Message(e.to_string()))?;
         let done = task.task_finish_type == TaskFinish::Success;
         if !done && task.reports.iter().all(|report| !report.is_error()) {

@@ -6,6 +6,11 @@
 //! before lines that the file holds afterwards (somewhere, in this order). `= file` shows another file
 //! as it is by then. `UPDATE=1` writes what came back; the files are then read by people.
 
+#[path = "help/completion.rs"]
+mod completion;
+#[path = "help/examples.rs"]
+mod help_examples;
+
 use std::fmt::Write;
 use std::fs;
 use std::io::Write as _;

@@ -16,17 +16,7 @@ const OF_THE_BATCH: &[&str] = &["-f", "--host", "--dry-run", "--wait", "--reques
 
 pub const NOUN: Noun = Noun {
     name: "batch",
-    about: "Run many commands, all or nothing",
-    verbs: &[Verb {
-        words: "",
-        usage: "[--dry-run] [--force] [--wait[=<n>]] < <file>
-            Run the commands on standard input, one a line, quoted as in a shell; # begins a comment.
-            The configuration changes when all of them have succeeded, at once; otherwise not at all.
-            Resources that are deleted are stopped before that, but for --force.
-            What 'config --output-format cmd' prints can be given to it.",
-        options: &["-f", "--dry-run", "--force", "--wait"],
-        run,
-    }],
+    verbs: &[Verb { words: "", options: &["-f", "--dry-run", "--force", "--wait"], run }],
 };
 
 fn run(context: &mut Context, words: &[String]) -> Done {

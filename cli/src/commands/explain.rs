@@ -9,17 +9,8 @@ use crate::output::json;
 use crate::suggest;
 use serde_json::json;
 
-pub const NOUN: Noun = Noun {
-    name: "explain",
-    about: "Say what the code of a report means",
-    verbs: &[Verb {
-        words: "",
-        usage: "<code>... | --list [--output-format text|json]
-            Say what happened when a report has this code, why, and what to do.",
-        options: &["--list", "--output-format"],
-        run,
-    }],
-};
+pub const NOUN: Noun =
+    Noun { name: "explain", verbs: &[Verb { words: "", options: &["--list", "--output-format"], run }] };
 
 fn run(context: &mut Context, words: &[String]) -> Done {
     let list = context.options.has("--list");

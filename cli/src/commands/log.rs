@@ -19,18 +19,17 @@ use std::time::Duration;
 
 pub const NOUN: Noun = Noun {
     name: "log",
-    about: "Show what happened in the cluster",
     verbs: &[Verb {
         words: "",
-        usage: "[--since <time>] [--until <time>] [--node <node>] [--resource <resource>] [--all] [--follow] [--output-format text|json]
-            Show what happened, one line an event: nodes, resources, fencing, changes
-            and who made them. A time is \"YYYY-M-D H:M:S\", H:M of today, yesterday,
-            or how long ago it was (2h). A group or clone stands for all that is in it.
-            Without --since it begins a day ago. --all asks all nodes, --follow goes on
-            with what happens on this one. The newest 5000 events of a node are told.
-            json is an object a line.",
         options: &[
-            "--since", "--until", "--node", "--resource", "--all", "--follow", "--output-format", "--request-timeout",
+            "--since",
+            "--until",
+            "--node",
+            "--resource",
+            "--all",
+            "--follow",
+            "--output-format",
+            "--request-timeout",
         ],
         run,
     }],

@@ -1,6 +1,6 @@
 //! Commands of pcs that are not built, and words that nobody knows.
 
-use super::{NOUNS, Noun, Verb, nearest_verb, usage_of};
+use super::{NOUNS, Noun, Verb, nearest_verb};
 use crate::failure::Failure;
 use crate::suggest;
 
@@ -90,7 +90,7 @@ pub fn answer(words: &[String]) -> Failure {
             let near = near.map(|near| format!("{name} {near}"));
             unknown(&format!("{name} {verb}"), near.as_deref(), &format!("rhapsody {name} --help"))
         }
-        None if built.is_some() => Failure::Usage { problem: None, usage: usage_of(&[name]) },
+        None if built.is_some() => Failure::Usage { problem: None, usage: crate::help::text::help(&[name]) },
         None => Failure::Message(format!("'rhapsody {name}' is not there yet")),
     }
 }

@@ -35,16 +35,14 @@ pub mod wait;
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::help::{Topic, text};
 use crate::suggest;
-use std::fmt::Write;
 
-/// One command.
+/// One command. Its synopsis, description and examples are in `cli/help/NOUN.txt`, under `## WORDS`.
 pub struct Verb {
     /// The words after the noun, separated by blanks; empty for the noun alone. The last one may have
     /// several spellings: `delete|remove`.
     pub words: &'static str,
-    /// What follows the words, and after a newline what it does.
-    pub usage: &'static str,
     /// Options that mean something here, besides those that mean something everywhere.
     pub options: &'static [&'static str],
     pub run: fn(&mut Context, &[String]) -> Done,
@@ -61,7 +59,6 @@ impl Verb {
 /// All commands that begin with one word.
 pub struct Noun {
     pub name: &'static str,
-    pub about: &'static str,
     pub verbs: &'static [Verb],
 }
 
@@ -104,12 +101,13 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
     }
     let help = context.options.has("--help") || words.first().is_some_and(|word| word == "help");
     if help {
-        let words: Vec<&str> = words.iter().map(String::as_str).filter(|word| *word != "help").collect();
-        context.line(usage_of(&words).trim_end());
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        let words = words.strip_prefix(&["help"]).unwrap_or(&words);
+        context.line(text::help(words).trim_end());
         return Ok(());
     }
     let Some(name) = words.first() else {
-        return Err(Failure::Usage { problem: None, usage: usage_of(&[]) });
+        return Err(Failure::Usage { problem: None, usage: text::help(&[]) });
     };
     let Some(noun) = NOUNS.iter().find(|noun| noun.name == name) else {
         return Err(missing::answer(words));
@@ -133,7 +131,7 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
     result.map_err(|failure| match failure {
         Failure::Usage { problem, usage } if usage.is_empty() => {
             let problem = problem.or_else(|| missing::nearly_another(noun, verb, words));
-            Failure::Usage { problem, usage: usage_line(noun.name, verb) }
+            Failure::Usage { problem, usage: text::usage(&Topic::of(noun, verb)) }
         }
         other => other,
     })
@@ -162,57 +160,6 @@ fn longest<'a>(noun: &'a Noun, words: &[String]) -> Option<(&'a Verb, usize)> {
             fits.then_some((verb, verb_words.len()))
         })
         .max_by_key(|(_, used)| *used)
-}
-
-fn usage_line(noun: &str, verb: &Verb) -> String {
-    let mut lines = verb.usage.lines();
-    let mut text = format!("Usage: rhapsody {noun}");
-    for part in [verb.words, lines.next().unwrap_or("")] {
-        if !part.is_empty() {
-            let _ = write!(text, " {part}");
-        }
-    }
-    text.push('\n');
-    for line in lines {
-        let _ = writeln!(text, "    {}", line.trim());
-    }
-    text
-}
-
-/// Help for everything, for a noun, or for a verb.
-pub fn usage_of(words: &[&str]) -> String {
-    let noun = words.first().and_then(|name| NOUNS.iter().find(|noun| noun.name == *name));
-    let Some(noun) = noun else {
-        let mut text = String::from("Usage: rhapsody [-f file] [-h] [commands]...\n\nCommands:\n");
-        for noun in NOUNS {
-            let _ = writeln!(text, "    {:<12}{}", noun.name, noun.about);
-        }
-        text.push_str("    lab         a cluster on this machine, for trying and testing\n");
-        text.push_str("    simulate    what the scheduler would do\n\nOptions:\n");
-        text.push_str("    -f FILE              act on the CIB in this file, without a cluster\n");
-        text.push_str("    -u USER, -p PASSWORD\n");
-        for (name, _, takes, about) in crate::options::OPTIONS.iter().take(12) {
-            let name = match takes {
-                crate::options::Takes::Nothing => (*name).to_owned(),
-                crate::options::Takes::Value => format!("{name} VALUE"),
-                crate::options::Takes::Maybe => format!("{name}[=n]"),
-            };
-            let _ = writeln!(text, "    {name:<24} {about}");
-        }
-        return text;
-    };
-    let rest: Vec<String> = words[1..].iter().map(|word| (*word).to_owned()).collect();
-    if !rest.is_empty()
-        && let Some((verb, _)) = longest(noun, &rest)
-    {
-        return usage_line(noun.name, verb);
-    }
-    let mut text = format!("Usage: rhapsody {} ...\n{}\n\n", noun.name, noun.about);
-    for verb in noun.verbs {
-        let usage = usage_line(noun.name, verb);
-        let _ = writeln!(text, "{}", usage.trim_start_matches("Usage: rhapsody ").trim_end());
-    }
-    text
 }
 
 /// The known first words after a noun, nearest to what was typed.

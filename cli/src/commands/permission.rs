@@ -9,27 +9,11 @@ use rhapsody_rest::permissions::Entry;
 
 pub const NOUN: Noun = Noun {
     name: "permission",
-    about: "Manage who may do what",
     verbs: &[
-        Verb { words: "", usage: "\nShow what users and groups may do.", options: &[], run: config },
-        Verb { words: "config", usage: "\nShow what users and groups may do.", options: &[], run: config },
-        Verb {
-            words: "set",
-            usage: "user|group <name> (read|write|grant|full)...
-                Let a user, or the members of a group, do this and nothing else: 'read' sees the state and
-                the configuration without passwords, 'write' changes resources and nodes (and so has any
-                agent run as root, with any parameters), 'grant' changes permissions and ACLs (and so may
-                give himself 'write'), 'full' also keys and membership. All nodes are told.",
-            options: &[],
-            run: set,
-        },
-        Verb {
-            words: "remove",
-            usage: "user|group <name>
-                Take all permissions from a user or a group. Those of his groups stay with a user.",
-            options: &[],
-            run: remove,
-        },
+        Verb { words: "", options: &[], run: config },
+        Verb { words: "config", options: &[], run: config },
+        Verb { words: "set", options: &[], run: set },
+        Verb { words: "remove", options: &[], run: remove },
     ],
 };
 

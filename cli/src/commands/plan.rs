@@ -7,27 +7,13 @@ use crate::output::{cib_diff, json};
 use crate::{dry_run, plan};
 use serde_json::json;
 
-pub const PLAN: Noun = Noun {
-    name: "plan",
-    about: "Show how to come to the configuration in a file",
-    verbs: &[Verb {
-        words: "",
-        usage: "<file> [--output-format text|json]
-            Compare the configuration with the file (- is standard input), which is written as
-            'config --output-format json' writes it; sections that it does not have are left alone.
-            Shows the commands that lead there, what they change and what the scheduler would do.",
-        options: &["-f", "--output-format"],
-        run: show,
-    }],
-};
+pub const PLAN: Noun =
+    Noun { name: "plan", verbs: &[Verb { words: "", options: &["-f", "--output-format"], run: show }] };
 
 pub const APPLY: Noun = Noun {
     name: "apply",
-    about: "Bring the configuration to what a file says",
     verbs: &[Verb {
         words: "",
-        usage: "<file> [--dry-run] [--force] [--wait[=<n>]] [--output-format text|json]
-            Do what 'plan' shows, at once or not at all. The second time there is nothing to do.",
         options: &["-f", "--dry-run", "--force", "--output-format", "--wait"],
         run: apply,
     }],

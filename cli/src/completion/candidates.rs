@@ -1,21 +1,26 @@
 //! What may stand where somebody is typing: commands, options, names, each with what it is.
 
-use super::{kinds, live, names};
-use crate::commands::{NOUNS, Verb};
+use super::{cib, is_one_line, names, parameters};
+use crate::commands::{NOUNS, Noun, Verb};
+use crate::help::{self, Topic};
 use crate::options::{LETTERS, OPTIONS, Takes};
-use rhapsody_cib::Cib;
-
-/// What the program takes before its options are read.
-const OTHERS: &[(&str, &str)] = &[
-    ("completion", "completion scripts for shells"),
-    ("help", "how commands are written"),
-    ("lab", "a cluster on this machine, for trying and testing"),
-    ("man", "the manual page"),
-    ("simulate", "what the scheduler would do"),
-];
 
 /// A word, and a few words about it.
-type Candidate = (String, String);
+pub type Candidate = (String, String);
+
+/// The placeholders of a synopsis that stand for existing things, and the kind of their names.
+const KINDS: &[(&str, &str)] = &[
+    ("<resource id>", "resources"),
+    ("<resource or pattern>", "resources"),
+    ("<node>", "nodes"),
+    ("<target>", "nodes"),
+    ("<stonith id>", "stonith"),
+    ("<group id>", "groups"),
+    ("<tag id>", "tags"),
+    ("<constraint id>", "constraints"),
+    ("<file>", "files"),
+    ("<certificate file>", "files"),
+];
 
 /// Prints candidates for the last word, a line each; `@files` asks the shell for file names.
 pub fn print(words: &[&str]) {
@@ -25,23 +30,33 @@ pub fn print(words: &[&str]) {
         say!("@files");
         return;
     }
-    let mut found = if current.starts_with('-') { options(&line) } else { next(&line) };
-    if !current.starts_with('-') && !line.wants_value {
-        for kind in line.kinds() {
-            if kind == "files" {
-                say!("@files");
-                continue;
-            }
-            let cib = line.file.map_or_else(live, |path| std::fs::read_to_string(path).ok());
-            let cib = cib.and_then(|text| Cib::parse(&text).ok());
-            let about = kind.trim_end_matches('s').to_owned();
-            found.extend(cib.iter().flat_map(|cib| names(cib, kind)).map(|name| (name, about.clone())));
+    let mut found = if line.wants_value {
+        Vec::new()
+    } else if current.starts_with('-') {
+        options(&line)
+    } else if let Some(found) = parameters::candidates(&line.words, current, line.file) {
+        found
+    } else {
+        let kinds = line.kinds();
+        if kinds.contains(&"files") {
+            say!("@files");
         }
-    }
+        let mut found = next(&line);
+        let kinds: Vec<&str> = kinds.into_iter().filter(|kind| *kind != "files").collect();
+        if let Some(cib) = (!kinds.is_empty()).then(|| cib(line.file)).flatten() {
+            for kind in kinds {
+                let about = kind.trim_end_matches('s');
+                found.extend(names(&cib, kind).into_iter().map(|name| (name, about.to_owned())));
+            }
+        }
+        found
+    };
     found.sort();
-    found.dedup();
-    for (word, about) in found.iter().filter(|(word, _)| word.starts_with(current)) {
-        say!("{word}\t{about}");
+    found.dedup_by(|a, b| a.0 == b.0);
+    for (word, about) in found.iter().filter(|(word, _)| word.starts_with(current) && is_one_line(word)) {
+        let about: Vec<&str> =
+            about.split(|c: char| c.is_control() || c == ' ').filter(|word| !word.is_empty()).collect();
+        say!("{word}\t{}", about.join(" "));
     }
 }
 
@@ -64,7 +79,7 @@ impl<'a> Line<'a> {
                 line.words.push(word);
                 continue;
             }
-            let long = OPTIONS.iter().any(|(name, _, takes, _)| *name == word && *takes == Takes::Value);
+            let long = OPTIONS.iter().any(|(name, _, takes)| *name == word && *takes == Takes::Value);
             let short = LETTERS.iter().any(|(letter, takes)| {
                 *takes == Takes::Value && word.strip_prefix('-') == Some(letter.to_string().as_str())
             });
@@ -82,10 +97,14 @@ impl<'a> Line<'a> {
         line
     }
 
+    fn noun(&self) -> Option<&'static Noun> {
+        NOUNS.iter().find(|noun| Some(&noun.name) == self.words.first())
+    }
+
     /// Verbs that begin with the words typed, and how many of those words are theirs.
     fn verbs(&self) -> impl Iterator<Item = (&'static Verb, Vec<&'static str>)> {
-        let noun = NOUNS.iter().find(|noun| Some(&noun.name) == self.words.first());
-        noun.into_iter()
+        self.noun()
+            .into_iter()
             .flat_map(|noun| noun.verbs)
             .flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
     }
@@ -103,41 +122,39 @@ impl<'a> Line<'a> {
 
     /// Kinds of names that the command wants.
     fn kinds(&self) -> Vec<&'static str> {
-        self.verb().map(|verb| kinds(verb.usage)).unwrap_or_default()
+        let synopsis = self.verb().map_or("", |verb| help::synopsis(self.words[0], verb));
+        KINDS
+            .iter()
+            .filter(|(placeholder, _)| synopsis.contains(placeholder))
+            .map(|(_, kind)| *kind)
+            .collect()
     }
 }
 
 /// The words that commands go on with.
 fn next(line: &Line<'_>) -> Vec<Candidate> {
-    if line.wants_value {
-        return Vec::new();
-    }
     if line.words.is_empty() {
-        let nouns = NOUNS.iter().map(|noun| (noun.name, noun.about));
-        return nouns
-            .chain(OTHERS.iter().copied())
-            .map(|(word, about)| (word.to_owned(), about.to_owned()))
+        return help::first_words()
+            .iter()
+            .map(|(word, about)| ((*word).to_owned(), (*about).to_owned()))
             .collect();
     }
+    let Some(noun) = line.noun() else { return Vec::new() };
     let typed = &line.words[1..];
     line.verbs()
         .filter(|(_, words)| words.len() > typed.len() && words.iter().zip(typed).all(|(a, b)| a == b))
         .map(|(verb, words)| {
-            let last = words.len() == typed.len() + 1;
-            let about = verb.usage.lines().nth(1).map_or("", str::trim);
-            (words[typed.len()].to_owned(), if last { about.to_owned() } else { "...".to_owned() })
+            let about = if words.len() == typed.len() + 1 { Topic::of(noun, verb).summary() } else { "..." };
+            (words[typed.len()].to_owned(), about.to_owned())
         })
         .collect()
 }
 
 fn options(line: &Line<'_>) -> Vec<Candidate> {
-    const EVERYWHERE: &[&str] = &["--help", "--host", "--debug"];
-    let of_verb = line.verb().map_or(&[][..], |verb| verb.options);
-    let known = OPTIONS.iter().filter(|(name, ..)| of_verb.contains(name) || EVERYWHERE.contains(name));
-    let mut found: Vec<Candidate> =
-        known.map(|(name, _, _, about)| ((*name).to_owned(), (*about).to_owned())).collect();
-    found.push(("-f".to_owned(), "act on the CIB in this file".to_owned()));
-    found
+    let own = line.noun().zip(line.verb()).map(|(noun, verb)| Topic::of(noun, verb).options);
+    let everywhere = ["--help", "--host", "--debug", "-f"].into_iter().filter_map(help::option);
+    let all = own.into_iter().flatten().chain(everywhere);
+    all.map(|(name, about)| (help::name_of(name).to_owned(), about.to_owned())).collect()
 }
 
 #[cfg(test)]

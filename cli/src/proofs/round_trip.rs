@@ -182,7 +182,9 @@ fn commands_that_are_printed_make_the_same_again() {
     for noun in NOUNS {
         for verb in noun.verbs {
             // One thing by its name, or another noun's command under a second name.
-            let named = verb.words.is_empty() || verb.usage.starts_with(['<', '.']);
+            let named = verb.words.is_empty()
+                || crate::help::synopsis(noun.name, verb).starts_with('<')
+                || crate::help::synopsis(noun.name, verb) == "[<command>]";
             if named || !verb.options.contains(&"--output-format") || !verb.options.contains(&"-f") {
                 continue;
             }

@@ -16,47 +16,16 @@ const FORCE: &[&str] = &["-f", "--dry-run", "--force"];
 
 pub const NOUN: Noun = Noun {
     name: "alert",
-    about: "manage alerts, programs that are told about events",
     verbs: &[
-        Verb { words: "", usage: "\nShow alerts.", options: CONFIG, run: config::run },
-        Verb {
-            words: "config",
-            usage: "[--output-format text|cmd|json]\nShow alerts.",
-            options: CONFIG,
-            run: config::run,
-        },
-        Verb { words: "show", usage: "\nShow alerts.", options: CONFIG, run: config::run },
-        Verb {
-            words: "create",
-            usage: "path=<path> [id=<alert id>] [description=<description>] [options [<option>=<value>]...] [meta [<meta option>=<value>]...]\nMake an alert.",
-            options: F,
-            run: create,
-        },
-        Verb {
-            words: "update",
-            usage: "<alert id> [path=<path>] [description=<description>] [options [<option>=<value>]...] [meta [<meta option>=<value>]...]\nChange an alert.",
-            options: F,
-            run: update,
-        },
-        Verb { words: "delete|remove", usage: "<alert id>...\nRemove alerts.", options: F, run: remove },
-        Verb {
-            words: "recipient add",
-            usage: "<alert id> value=<recipient value> [id=<recipient id>] [description=<description>] [options ...] [meta ...]\nAdd a recipient.",
-            options: FORCE,
-            run: recipient_add,
-        },
-        Verb {
-            words: "recipient update",
-            usage: "<recipient id> [value=<recipient value>] [description=<description>] [options ...] [meta ...]\nChange a recipient.",
-            options: FORCE,
-            run: recipient_update,
-        },
-        Verb {
-            words: "recipient delete|remove",
-            usage: "<recipient id>...\nRemove recipients.",
-            options: F,
-            run: recipient_remove,
-        },
+        Verb { words: "", options: CONFIG, run: config::run },
+        Verb { words: "config", options: CONFIG, run: config::run },
+        Verb { words: "show", options: CONFIG, run: config::run },
+        Verb { words: "create", options: F, run: create },
+        Verb { words: "update", options: F, run: update },
+        Verb { words: "delete|remove", options: F, run: remove },
+        Verb { words: "recipient add", options: FORCE, run: recipient_add },
+        Verb { words: "recipient update", options: FORCE, run: recipient_update },
+        Verb { words: "recipient delete|remove", options: F, run: recipient_remove },
     ],
 };
 

@@ -8,13 +8,7 @@ use rhapsody_ops::table;
 
 pub const NOUN: Noun = Noun {
     name: "cib",
-    about: "edit elements of the CIB",
-    verbs: &[Verb {
-        words: "element description",
-        usage: "<element id> [<text>]\nShow or set the description of an element; an empty text removes it.",
-        options: &["-f", "--dry-run"],
-        run: description,
-    }],
+    verbs: &[Verb { words: "element description", options: &["-f", "--dry-run"], run: description }],
 };
 
 fn description(context: &mut Context, words: &[String]) -> Done {

@@ -10,15 +10,7 @@ use crate::live::known_hosts::Destination;
 
 pub const NOUN: Noun = Noun {
     name: "client",
-    about: "Manage pcsd client configuration",
-    verbs: &[Verb {
-        words: "local-auth",
-        usage: "[<port>] [-u <username>] [-p <password>]
-            Authenticate this user to the local rhapsody-pcsd: what root may do without asking, others
-            do through it. The port is 2224 if nothing else is said.",
-        options: &["-u", "-p", "--force"],
-        run: local_auth,
-    }],
+    verbs: &[Verb { words: "local-auth", options: &["-u", "-p", "--force"], run: local_auth }],
 };
 
 fn local_auth(context: &mut Context, words: &[String]) -> Done {

@@ -1,6 +1,5 @@
 //! `cluster start`, `stop`, `enable`, `disable`: the same words, four commands.
 
-use super::patience::told_meanwhile;
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -10,14 +9,13 @@ use rhapsody_rest::cluster::Where;
 pub fn start(context: &mut Context, words: &[String]) -> Done {
     let mut request = targets(context, words)?;
     request.wait = context.wait()?;
-    // A node that is still stopping starts only after that.
-    told_meanwhile(context, |context| context.run(rest::CLUSTER_START, &request))
+    context.run(rest::CLUSTER_START, &request)
 }
 
 pub fn stop(context: &mut Context, words: &[String]) -> Done {
     let mut request = targets(context, words)?;
     request.force_flags = context.force_flags();
-    told_meanwhile(context, |context| context.run(rest::CLUSTER_STOP, &request))
+    context.run(rest::CLUSTER_STOP, &request)
 }
 
 pub fn enable(context: &mut Context, words: &[String]) -> Done {

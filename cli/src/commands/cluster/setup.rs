@@ -10,20 +10,6 @@ use rhapsody_ops::conf;
 use rhapsody_rest as rest;
 use rhapsody_rest::cluster::Setup;
 
-pub const USAGE: &str = "<cluster name> (<node name> [addr=<node address>]...)...
-    [transport knet|udp|udpu [<transport options>] [link <link options>]...
-        [compression <compression options>] [crypto <crypto options>]]
-    [totem <totem options>] [quorum <quorum options>]
-    [--no-cluster-uuid] [--force]
-    ([--enable] [--start [--wait[=<n>]]]) | [--corosync_conf <path> [--overwrite]]
-    Make a cluster of the nodes, which must be known (see 'host auth'), and send its configuration
-    and keys to all of them. A node that is in a cluster already, or runs one, is refused unless
-    --force is given: its old cluster is destroyed then. With --corosync_conf only the file is
-    written, no node is asked for anything.
-    Quorum options: auto_tie_breaker, last_man_standing, last_man_standing_window, wait_for_all.
-    Crypto options: cipher, hash, model. Link options: linknumber, link_priority, mcastport,
-    ping_interval, ping_timeout, ping_precision, pong_count, transport.";
-
 pub const OPTIONS: &[&str] = &[
     "--start",
     "--enable",

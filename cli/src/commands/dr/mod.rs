@@ -11,36 +11,11 @@ use rhapsody_rest::state::StatusOf;
 
 pub const NOUN: Noun = Noun {
     name: "dr",
-    about: "Manage disaster recovery configuration",
     verbs: &[
-        Verb {
-            words: "config",
-            usage: "
-                Show the disaster-recovery configuration of this node.",
-            options: &[],
-            run: config,
-        },
-        Verb {
-            words: "status",
-            usage: "[--full] [--hide-inactive]
-                Show the status of this cluster and of the one on the other site.",
-            options: &["--full", "--hide-inactive"],
-            run: status,
-        },
-        Verb {
-            words: "set-recovery-site",
-            usage: "<node of the recovery site>
-                Make this cluster the primary site, and the cluster of the node its recovery site.",
-            options: &[],
-            run: set_recovery_site,
-        },
-        Verb {
-            words: "destroy",
-            usage: "
-                Remove the disaster-recovery configuration from all nodes of both sites.",
-            options: &[],
-            run: destroy,
-        },
+        Verb { words: "config", options: &[], run: config },
+        Verb { words: "status", options: &["--full", "--hide-inactive"], run: status },
+        Verb { words: "set-recovery-site", options: &[], run: set_recovery_site },
+        Verb { words: "destroy", options: &[], run: destroy },
     ],
 };
 

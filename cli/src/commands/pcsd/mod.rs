@@ -14,45 +14,12 @@ pub use tokens::read_token;
 
 pub const NOUN: Noun = Noun {
     name: "pcsd",
-    about: "Manage pcs daemon",
     verbs: &[
-        Verb {
-            words: "status",
-            usage: "[<node>]...
-                Show whether rhapsody-pcsd answers on the nodes, or on all nodes of the cluster.",
-            options: &[],
-            run: status,
-        },
-        Verb {
-            words: "certkey",
-            usage: "<certificate file> <key file> --force
-                Use this certificate and its key. There is a pair already, so --force is needed. The
-                other nodes of the cluster are told; others must run 'host auth' again.",
-            options: &["--force"],
-            run: certificate::certkey,
-        },
-        Verb {
-            words: "sync-certificates",
-            usage: "
-                Send the certificate and the key of this node to all nodes of the cluster.",
-            options: &[],
-            run: certificate::sync,
-        },
-        Verb {
-            words: "deauth",
-            usage: "[<token>]...
-                Make tokens worthless with which others connect to this host, or all of them when none
-                is given. Who had one must authenticate to this host again.",
-            options: &[],
-            run: tokens::deauth,
-        },
-        Verb {
-            words: "accept_token",
-            usage: "<file>
-                Let the token in the file open this host, as one of hacluster.",
-            options: &[],
-            run: tokens::accept_token,
-        },
+        Verb { words: "status", options: &[], run: status },
+        Verb { words: "certkey", options: &["--force"], run: certificate::certkey },
+        Verb { words: "sync-certificates", options: &[], run: certificate::sync },
+        Verb { words: "deauth", options: &[], run: tokens::deauth },
+        Verb { words: "accept_token", options: &[], run: tokens::accept_token },
     ],
 };
 

@@ -1,6 +1,7 @@
 //! `resource status`, `stonith status`, `status resources`
 
 use crate::Done;
+use crate::colour;
 use crate::commands::{status, usage};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -11,13 +12,12 @@ use rhapsody_status::{Entry, Status};
 
 pub fn resources(context: &mut Context, words: &[String]) -> Done {
     let text = text(context, words, false)?;
-    context.line(text.trim_end());
-    Ok(())
+    colour::status(context, text.trim_end())
 }
 
 pub fn stonith(context: &mut Context, words: &[String]) -> Done {
     let text = text(context, words, true)?;
-    context.line(text.trim_end());
+    colour::status(context, text.trim_end())?;
     if words.is_empty() {
         crate::commands::stonith::print_levels_after(context)?;
     }

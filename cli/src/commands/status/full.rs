@@ -2,6 +2,7 @@
 
 use super::model;
 use crate::Done;
+use crate::colour;
 use crate::commands::{cluster, usage};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -31,8 +32,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         (false, false) => {}
     }
     let answer = context.run(rest::STATUS, &StatusOf { full, hide_inactive })?;
-    context.line(answer.text.trim_end());
-    Ok(())
+    colour::status(context, answer.text.trim_end())
 }
 
 pub fn xml(context: &mut Context, words: &[String]) -> Done {
@@ -68,8 +68,7 @@ fn of_files(context: &mut Context, options: PcsOptions) -> Done {
     status.warnings = warnings.into_iter().map(|text| Warning { code: "VERIFY", text }).collect();
     let around =
         Surroundings { cluster_name: membership.map(|found| found.cluster_name), ..Surroundings::default() };
-    context.line(status.pcs_text(&around, options).trim_end());
-    Ok(())
+    colour::status(context, status.pcs_text(&around, options).trim_end())
 }
 
 /// Options of fence devices that are taken and should not be used.

@@ -12,34 +12,13 @@ const CONFIG: &[&str] = &["-f", "--output-format"];
 
 pub const NOUN: Noun = Noun {
     name: "tag",
-    about: "manage tags, names for sets of resources",
     verbs: &[
-        Verb { words: "", usage: "\nShow tags.", options: CONFIG, run: config },
-        Verb {
-            words: "config",
-            usage: "[<tag id>]... [--output-format text|cmd|json]\nShow tags.",
-            options: CONFIG,
-            run: config,
-        },
-        Verb { words: "list", usage: "[<tag id>]...\nShow tags.", options: CONFIG, run: config },
-        Verb {
-            words: "create",
-            usage: "<tag id> <id> [<id>]...\nMake a tag.",
-            options: &["-f", "--dry-run"],
-            run: create,
-        },
-        Verb {
-            words: "delete|remove",
-            usage: "<tag id>...\nRemove tags.",
-            options: &["-f", "--dry-run"],
-            run: remove,
-        },
-        Verb {
-            words: "update",
-            usage: "<tag id> [add <id>... [--before <id> | --after <id>]] [remove <id>...]\nChange the members of a tag.",
-            options: &["-f", "--after", "--before", "--dry-run"],
-            run: update,
-        },
+        Verb { words: "", options: CONFIG, run: config },
+        Verb { words: "config", options: CONFIG, run: config },
+        Verb { words: "list", options: CONFIG, run: config },
+        Verb { words: "create", options: &["-f", "--dry-run"], run: create },
+        Verb { words: "delete|remove", options: &["-f", "--dry-run"], run: remove },
+        Verb { words: "update", options: &["-f", "--after", "--before", "--dry-run"], run: update },
     ],
 };
 

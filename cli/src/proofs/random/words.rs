@@ -263,7 +263,7 @@ pub fn words(random: &mut Random, noun: &str, verb: &Verb) -> Vec<String> {
     }
     let mut words: Vec<String> =
         std::iter::once(noun).chain(verb.spellings().next().unwrap_or_default()).map(str::to_owned).collect();
-    let usage: Vec<&str> = verb.usage.lines().next().unwrap_or("").split_whitespace().collect();
+    let usage: Vec<&str> = crate::help::synopsis(noun, verb).split_whitespace().collect();
     let strange = random.one_in(4);
     if !strange {
         for part in usage {

@@ -72,7 +72,7 @@ pub fn run(asked: Asked, words: &[String]) -> Outcome {
         is_away: false,
         choosing: false,
     };
-    watch.asked.show.colours = matches!(watch.to, To::Screen(_));
+    watch.asked.show.colours = matches!(watch.to, To::Screen(_)) && crate::colour::is_wanted();
     watch.until_told(&news)
 }
 

@@ -1,0 +1,35 @@
+# bash completion of rhapsody: the program itself knows the words.
+# shellcheck shell=bash
+
+_rhapsody() {
+    local words=() rest=${COMP_LINE-} word current typed i
+    # bash splits at '=' and ':'; join what stood together on the line.
+    for ((i = 0; i <= COMP_CWORD; i++)); do
+        word=${COMP_WORDS[i]}
+        if ((i > 0)) && [[ -n $word && $rest == "$word"* ]]; then
+            words[-1]+=$word
+        else
+            words+=("$word")
+        fi
+        rest=${rest#*"$word"}
+    done
+    current=${words[-1]}
+    # bash replaces only what follows the last of them.
+    typed=${current%"${current##*[=:]}"}
+    COMPREPLY=()
+    # Candidates come from the CIB. They are quoted and never expanded, which `compgen -W` would do.
+    while IFS=$'\t' read -r word _; do
+        if [[ $word == @files ]]; then
+            mapfile -t -O "${#COMPREPLY[@]}" COMPREPLY < <(compgen -f -- "$current")
+            compopt -o filenames 2>/dev/null
+        elif [[ $word == "$typed"?* ]]; then
+            printf -v word %q "${word#"$typed"}"
+            COMPREPLY+=("$word")
+        fi
+    done < <(rhapsody completion words -- "${words[@]:1}" 2>/dev/null)
+    if [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} == *= ]]; then
+        compopt -o nospace 2>/dev/null
+    fi
+    return 0
+}
+complete -F _rhapsody rhapsody
