@@ -12,7 +12,7 @@ RELEASE := target/release
 SHARED  := ../shared
 
 .DEFAULT_GOAL := help
-.PHONY: help build programs demo quick test test-all format lint test-unit test-live setup bench conformance differential soak fuzz completions rest man install install-files deb clean
+.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential soak fuzz completions rest man install install-files deb clean
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -36,12 +36,15 @@ quick: ## format, lints and unit tests of the crates that you changed (BASE=REV)
 	@tests/quick
 
 test: setup ## everything: format, lints, unit tests, simulation, live clusters
-	@tests/run $(MAKE) --no-print-directory format test-all
+	@tests/run $(MAKE) --no-print-directory format lint-scripts test-all
 
 format:
 	$(CARGO) fmt --all --check
 
-lint: format
+lint-scripts:
+	@tests/lint-scripts
+
+lint: format lint-scripts
 	$(CARGO) clippy -q --workspace --all-targets -- -D warnings
 
 # One build for all of them: other selections of packages would build many crates again.
