@@ -77,6 +77,20 @@ fn a_socket_is_stopped_at_a_shutdown_that_does_not_ask_logind() {
     c.on("n2", "systemctl start --no-block --job-mode=replace-irreversibly poweroff.target");
     c.started_elsewhere("n1", "door", "n2");
     c.shows("n1", "rhapsody log", &["Resource door stopped on n2"]);
+
+    // The same while the socket is still starting: the shutdown replaces its start job.
+    c.write(
+        "n3",
+        "/etc/systemd/system/gate.socket",
+        "[Socket]\nListenStream=7778\nExecStartPost=/bin/sleep 2\n",
+    );
+    service(&c, "n3", "gate", "ExecStart=/bin/sleep infinity\n");
+    c.ok("n1", "rhapsody resource create gate systemd:gate.socket --disabled --force");
+    c.ok("n1", "rhapsody constraint location gate prefers n3 && rhapsody resource enable gate");
+    let starting = "until systemctl is-active gate.socket | grep -q activating; do sleep 0.02; done";
+    let poweroff = "systemctl start --no-block --job-mode=replace-irreversibly poweroff.target";
+    c.on("n3", &format!("timeout 30 sh -c '{starting}'; {poweroff}"));
+    c.shows("n1", "rhapsody log", &["Resource gate stopped on n3"]);
 }
 
 #[test]

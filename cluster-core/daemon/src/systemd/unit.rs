@@ -106,7 +106,7 @@ impl Systemd {
 
     fn reload(&mut self, unit: &str) -> Result<End, End> {
         self.job("ReloadUnit", unit)?;
-        Ok(judge(unit, &self.settled(unit)?))
+        Ok(judge(unit, &self.after_job(unit)?))
     }
 
     /// Is it there? If not, systemd may have it back: who was killed while it stopped the unit has left the
@@ -138,7 +138,7 @@ impl Systemd {
         // How often it may be started is the cluster's to say; systemd counts as well.
         let _ = self.manager("ResetFailedUnit", &[unit])?;
         self.job("StartUnit", unit)?;
-        let mut state = self.settled(unit)?;
+        let mut state = self.after_job(unit)?;
         if outdated {
             read_units_again();
         }
@@ -146,7 +146,7 @@ impl Systemd {
         let proven = now + PROBATION.min(self.give_up.saturating_duration_since(now) / 2);
         while had_failed && state.active == "active" && Instant::now() < proven {
             sleep(LOOK.1);
-            state = self.settled(unit)?;
+            state = self.after_job(unit)?;
         }
         Ok(match judge(unit, &state) {
             (rc::NOT_RUNNING, why) if why.is_empty() => (rc::GENERIC, self.why_not_started(unit)?),
@@ -189,6 +189,20 @@ impl Systemd {
 
     fn settled(&mut self, unit: &str) -> Result<State, End> {
         self.until(unit, is_settled)
+    }
+
+    /// Waits for a start or reload. A shutdown replaces its job with a stop job, which may be ordered after the
+    /// core's own stop (as for every socket), so then only the state of the unit counts.
+    fn after_job(&mut self, unit: &str) -> Result<State, End> {
+        let mut pause = LOOK.0;
+        loop {
+            let state = self.until(unit, |state| is_settled(&State { job: false, ..state.clone() }))?;
+            if !state.job || self.state(RESOURCES)?.job {
+                return Ok(state);
+            }
+            self.wait(pause, &format!("{unit} is {} ({})", state.active, state.sub))?;
+            pause = (pause * 2).min(LOOK.1);
+        }
     }
 
     /// The first state of the unit that `will_do`.
