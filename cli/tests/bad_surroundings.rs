@@ -2,6 +2,7 @@
 //! cannot be written, a disk that is full, others who write the same file. A clear answer, exit 1,
 //! and the file as it was or as it should be.
 
+use rhapsody_needs::PublicCopy;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
@@ -73,9 +74,15 @@ fn refused(output: &Output, why: &str) {
     assert!(!told.contains("panicked"), "{told}");
 }
 
-/// Somebody without rights, as far as we can be somebody else.
-fn as_nobody(command: &mut Command) -> &mut Command {
-    if is_root() { command.uid(65534).gid(65534) } else { command }
+/// Runs a command line as an unprivileged user, who may have no access to the checkout.
+fn as_nobody(program: &PublicCopy, file: &Path, line: &str) -> Output {
+    let mut command = Command::new(program.path());
+    command.arg("-f").arg(file).args(line.split_whitespace()).stdin(Stdio::null());
+    command.current_dir("/").env("RHAPSODY_AGENTS_DIR", program.path().with_file_name("no-agents"));
+    if is_root() {
+        command.uid(65534).gid(65534);
+    }
+    command.output().unwrap()
 }
 
 fn is_root() -> bool {
@@ -110,16 +117,17 @@ fn closed_and_full_streams() {
 fn a_file_that_may_not_be_read_or_written() {
     let place = Place::new("rights");
     let (file, mode) = (place.file(), |mode| fs::Permissions::from_mode(mode));
+    let program = PublicCopy::of(Path::new(env!("CARGO_BIN_EXE_rhapsody")));
     fs::set_permissions(&file, mode(0o000)).unwrap();
-    refused(&as_nobody(&mut rhapsody(&file, "resource config")).output().unwrap(), "Permission denied");
+    refused(&as_nobody(&program, &file, "resource config"), "Permission denied");
     fs::set_permissions(&file, mode(0o444)).unwrap();
     fs::set_permissions(&place.0, mode(0o555)).unwrap();
-    let output = as_nobody(&mut rhapsody(&file, CHANGE)).output().unwrap();
+    let output = as_nobody(&program, &file, CHANGE);
     refused(&output, "Permission denied");
     assert!(place.text() == CIB && place.is_alone());
     // The file may be written, its folder not: it is written where it is.
     fs::set_permissions(&file, mode(0o666)).unwrap();
-    let output = as_nobody(&mut rhapsody(&file, CHANGE)).output().unwrap();
+    let output = as_nobody(&program, &file, CHANGE);
     assert!(output.status.success(), "{output:?}");
     assert!(place.text() != CIB && place.is_alone());
 }

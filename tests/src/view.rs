@@ -32,6 +32,7 @@ impl View {
                     if up { &mut view.online } else { &mut view.offline }.push(attr("name").to_owned());
                 }
                 // what is still starting does not run yet
+                "resource" if attr("role") == "Starting" => {}
                 "resource" if attr("active") == "true" && attr("pending").is_empty() => view.add(&doc, e),
                 "failure" => view.failed_actions += 1,
                 _ => {}
@@ -78,12 +79,13 @@ mod tests {
             r#"<pacemaker-result><summary><current_dc present="true" name="n1" with_quorum="true"/></summary>
                <nodes><node name="n2" online="true"/><node name="n1" online="true"/><node name="n3" online="false"/></nodes>
                <resources><clone><resource id="r:0" active="true" role="Promoted"><node name="n2"/></resource></clone>
+               <resource id="web" active="true" role="Starting"><node name="n1"/></resource>
                <resource id="vip" active="false"/></resources></pacemaker-result>"#,
         )
         .expect("well formed");
         assert_eq!(view.dc.as_deref(), Some("n1"));
         assert_eq!((view.online.len(), view.offline.len()), (2, 1));
         assert_eq!(view.in_role("r", "Promoted"), ["n2"]);
-        assert!(view.running("vip").is_empty());
+        assert!(view.running("vip").is_empty() && view.running("web").is_empty());
     }
 }

@@ -371,7 +371,7 @@ fn folders_that_nodes_have_for_themselves() {
 /// An ordinary user's lab, where the kernel lets ordinary users have namespaces.
 #[test]
 fn without_root() {
-    let program = program();
+    let program = rhapsody_needs::PublicCopy::of(&program());
     let name = format!("u-{}", std::process::id());
     let runtime = std::env::temp_dir().join(format!("rhapsody-lab-test-{name}"));
     std::fs::create_dir_all(&runtime).unwrap();
@@ -396,14 +396,14 @@ fn without_root() {
          $L probe --name {name} 10.77.0.12 --count 10; \
          $L down --name {name}; test ! -e {runtime}/rhapsody-lab",
         runtime = runtime.display(),
-        program = program.display(),
+        program = program.path().display(),
     );
     let mut command = Command::new("sh");
     if rustix::process::geteuid().is_root() {
         command = Command::new("setpriv");
         command.args(["--reuid", "65534", "--regid", "65534", "--clear-groups", "sh"]);
     }
-    let out = command.args(["-c", &script]).output().unwrap();
+    let out = command.args(["-c", &script]).current_dir("/").output().unwrap();
     let said = String::from_utf8_lossy(&out.stdout).into_owned() + &String::from_utf8_lossy(&out.stderr);
     std::fs::remove_dir_all(&runtime).unwrap();
     assert!(out.status.success(), "{said}");

@@ -1,6 +1,9 @@
 //! A test that cannot run here says so, in one way: `make test` repeats it in its last line, and fails
 //! where the machine could have run it.
 
+mod public_copy;
+
+pub use public_copy::PublicCopy;
 use std::io::Write;
 
 /// Root, a package, a program of ours: what `make test` as root brings by itself. It sets

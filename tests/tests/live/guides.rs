@@ -51,7 +51,7 @@ fn ubuntu_14_04_apache_by_its_init_script() {
     c.ok("n1", "crm configure property stonith-enabled=false");
     c.ok("n1", "crm configure property no-quorum-policy=ignore");
     c.shows("n1", "crm configure show", &["stonith-enabled=false", "no-quorum-policy=ignore"]);
-    c.shows("n1", "crm ra classes", &["lsb ocf / heartbeat", "stonith"]);
+    c.shows("n1", "crm ra classes", &["lsb ocf /", " heartbeat", "stonith"]);
     c.shows("n1", "crm ra list lsb", &["apache2"]);
     c.shows("n1", "crm ra list ocf heartbeat", &["IPaddr "]);
     c.shows("n1", "crm ra info ocf:heartbeat:IPaddr", &["ip* (string)"]);

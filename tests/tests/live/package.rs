@@ -66,6 +66,8 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     a_start_by_the_known_names_waits_and_tells_a_failure(&c, "n2");
     both("n1");
 
+    c.on_each(|node| remove_dependants(&c, node));
+
     // A newer version, node by node: nothing is started anew. Where it was removed before, what is enabled starts.
     c.give_packages(2);
     let process = || c.ok("n1", "systemctl show -P MainPID nginx");
@@ -140,6 +142,15 @@ fn a_start_by_the_known_names_waits_and_tells_a_failure(c: &Cluster, node: &str)
     let old = c.ok(node, &format!("{core} && systemctl kill --signal=KILL rhapsody-core"));
     let all = "for unit in rhapsody-core corosync pacemaker; do systemctl is-active $unit || exit; done";
     eventually(c, node, &format!("test $({core}) != {} && {all}", old.trim()));
+}
+
+/// Removes from a node the machine's packages that need a cluster stack (resource-agents-paf, corosync-qdevice).
+/// Ours have satisfied them so far, and could not be removed while they are there.
+fn remove_dependants(c: &Cluster, node: &str) {
+    let simulate =
+        "apt-get -s -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts=/dev/null purge 'rhapsody*'";
+    let others = "awk '/^(Remv|Purg) / && $2 !~ /^rhapsody/ { print $2 }'";
+    c.ok(node, &format!("{simulate} | {others} | xargs -r dpkg --purge"));
 }
 
 fn eventually(c: &Cluster, node: &str, command: &str) {
