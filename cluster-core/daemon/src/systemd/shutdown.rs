@@ -24,16 +24,21 @@ const BUS: Object = Object {
     path: "/org/freedesktop/DBus",
     interface: "org.freedesktop.DBus",
 };
-/// Read like logind's own configuration; an administrator's file of a later name counts more.
-const PATIENCE: &str = "/run/systemd/logind.conf.d/50-rhapsody.conf";
-const PATIENCE_TEXT: &str = "[Login]\nInhibitDelayMaxSec=10min\n";
+/// logind sorts the drop-ins of all directories by name, and the last value wins. Ours must follow those of
+/// other packages: unattended-upgrades sets 30 seconds.
+const DROP_IN: &str = "/run/systemd/logind.conf.d/zz-rhapsody.conf";
+/// The name that earlier versions used.
+const OLD_NAME: &str = "50-rhapsody.conf";
+const ADMIN_DROP_INS: &str = "/etc/systemd/logind.conf.d";
+const SETTING: &str = "InhibitDelayMaxSec";
+const DELAY: &str = "10min";
 /// logind may come later, or come back.
 const RETRY: Duration = Duration::from_secs(5);
 
 /// Calls `begins` when a shutdown begins, which then waits for the end of this process.
 pub fn watch(begins: impl Fn() + Send + 'static) -> std::io::Result<()> {
     let work = move || {
-        if let Err(error) = ask_for_patience() {
+        if let Err(error) = raise_inhibit_delay() {
             log::warning(format!(
                 "a shutdown of this machine will wait for us for a short time only: {error:#}"
             ));
@@ -53,18 +58,34 @@ pub fn watch(begins: impl Fn() + Send + 'static) -> std::io::Result<()> {
     thread::Builder::new().name("shutdown".to_owned()).stack_size(128 << 10).spawn(work).map(drop)
 }
 
-fn ask_for_patience() -> anyhow::Result<()> {
-    let path = Path::new(PATIENCE);
-    if fs::read_to_string(path).is_ok_and(|text| text == PATIENCE_TEXT) {
+fn raise_inhibit_delay() -> anyhow::Result<()> {
+    let (path, wanted) = (Path::new(DROP_IN), drop_in(Path::new(ADMIN_DROP_INS)));
+    if fs::read_to_string(path).is_ok_and(|text| text == wanted) {
         return Ok(());
     }
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    fs::write(path, PATIENCE_TEXT)?;
+    fs::write(path, wanted)?;
+    let _ = fs::remove_file(path.with_file_name(OLD_NAME));
     let logind = ["kill", "--signal=HUP", "systemd-logind.service"];
     let out = Command::new("systemctl").args(logind).stdin(Stdio::null()).output()?;
     // One that does not run yet will read it.
     anyhow::ensure!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr).trim());
     Ok(())
+}
+
+/// The text of our drop-in. It repeats the value of an administrator's drop-in that sorts after [`OLD_NAME`], which
+/// is the documented way to choose another delay.
+fn drop_in(admin_drop_ins: &Path) -> String {
+    let entries = fs::read_dir(admin_drop_ins).into_iter().flatten().flatten();
+    let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    names.retain(|name| name.ends_with(".conf") && name.as_str() > OLD_NAME);
+    names.sort_unstable();
+    let chosen = names.iter().rev().find_map(|name| {
+        let text = fs::read_to_string(admin_drop_ins.join(name)).ok()?;
+        let mut settings = text.lines().rev().filter_map(|line| line.split_once('='));
+        settings.find(|(key, _)| key.trim() == SETTING).map(|(_, value)| value.trim().to_owned())
+    });
+    format!("[Login]\n{SETTING}={}\n", chosen.as_deref().unwrap_or(DELAY))
 }
 
 fn listen(begins: &impl Fn()) -> anyhow::Result<()> {
@@ -82,5 +103,24 @@ fn listen(begins: &impl Fn()) -> anyhow::Result<()> {
             log::info("this machine is going to shut down");
             begins();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn drop_in_overrides_other_packages_but_not_the_administrator() {
+        let name = Path::new(DROP_IN).file_name().unwrap();
+        assert!(name > std::ffi::OsStr::new("unattended-upgrades-logind-maxdelay.conf"));
+        let directory = std::env::temp_dir().join(format!("rhapsody-logind-{}", std::process::id()));
+        fs::create_dir_all(&directory).unwrap();
+        fs::write(directory.join("10-early.conf"), "[Login]\nInhibitDelayMaxSec=7\n").unwrap();
+        fs::write(directory.join("70-lid.conf"), "[Login]\n#InhibitDelayMaxSec=5\n").unwrap();
+        assert_eq!(drop_in(&directory), "[Login]\nInhibitDelayMaxSec=10min\n");
+        fs::write(directory.join("60-database.conf"), "[Login]\nInhibitDelayMaxSec = 1h\n").unwrap();
+        assert_eq!(drop_in(&directory), "[Login]\nInhibitDelayMaxSec=1h\n");
+        fs::remove_dir_all(directory).unwrap();
     }
 }
