@@ -4,6 +4,7 @@ use anyhow::{Context, anyhow, bail};
 use rhapsody_host::{Paths, files};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::path::PathBuf;
 use std::sync::{Arc, RwLock};
 
@@ -28,7 +29,7 @@ impl Tls {
             (None, None) => {
                 let (key, certificate) = generate(host)?;
                 write(paths, &certificate, &key)?;
-                tracing::info!("made a new key and certificate for {host}");
+                tracing::info!("generated a new key and certificate for {host}");
                 (key, certificate)
             }
             (Some(_), None) => bail!(
@@ -96,14 +97,23 @@ fn config_of(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerCon
         .collect::<Result<_, _>>()
         .map_err(|error| anyhow!("the certificate is not PEM: {error}"))?;
     if chain.is_empty() {
-        bail!("the certificate file holds no certificate");
+        bail!("the certificate file contains no certificate");
     }
     let key = PrivateKeyDer::from_pem_slice(key)
         .map_err(|error| anyhow!("the key is not a PEM private key: {error}"))?;
+    let key = rhapsody_tls::provider().key_provider.load_private_key(key).map_err(|_| {
+        anyhow!("the key is of an unsupported kind; use RSA (2048 to 4096 bits), ECDSA (P-256 or P-384) or Ed25519")
+    })?;
+    // Compared here because rustls's own check refuses X.509 version 1.
+    let certified =
+        rhapsody_tls::public_key(&chain[0]).map_err(|_| anyhow!("the certificate is not X.509"))?;
+    if key.public_key().is_some_and(|public| public != certified) {
+        bail!("the key does not belong to the certificate");
+    }
     let mut config = rustls::ServerConfig::builder_with_provider(rhapsody_tls::provider())
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
         .with_no_client_auth()
-        .with_single_cert(chain, key)?;
+        .with_cert_resolver(Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key))));
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     Ok(config)
 }
@@ -158,5 +168,51 @@ mod tests {
         assert!(refused(&paths).contains("is not;"));
         std::fs::write(paths.pcsd("pcsd.crt"), "").unwrap();
         Tls::load(&paths, "n1").unwrap();
+    }
+
+    /// A handshake in memory with a client that pins the certificate.
+    fn handshake(
+        certificate: &[u8],
+        key: &[u8],
+        version: &'static rustls::SupportedProtocolVersion,
+    ) -> Result<(), rustls::Error> {
+        let key = PrivateKeyDer::from_pem_slice(key).unwrap();
+        let key = rhapsody_tls::provider().key_provider.load_private_key(key)?;
+        let pair = CertifiedKey::new(vec![CertificateDer::from_pem_slice(certificate).unwrap()], key);
+        let server = rustls::ServerConfig::builder_with_provider(rhapsody_tls::provider())
+            .with_protocol_versions(&[version])?
+            .with_no_client_auth()
+            .with_cert_resolver(Arc::new(SingleCertAndKey::from(pair)));
+        let (client, _) = rhapsody_tls::tls_config(fingerprint(certificate).as_deref())?;
+        let client = rustls::ClientConnection::new(Arc::new(client), "n1".try_into().unwrap())?;
+        let mut from = rustls::Connection::from(client);
+        let mut to = rustls::Connection::from(rustls::ServerConnection::new(Arc::new(server))?);
+        for _ in 0..6 {
+            let mut bytes = Vec::new();
+            while from.wants_write() {
+                from.write_tls(&mut bytes).unwrap();
+            }
+            let mut bytes = bytes.as_slice();
+            while !bytes.is_empty() {
+                to.read_tls(&mut bytes).unwrap();
+                to.process_new_packets()?;
+            }
+            std::mem::swap(&mut from, &mut to);
+        }
+        assert!(!from.is_handshaking() && !to.is_handshaking());
+        Ok(())
+    }
+
+    #[test]
+    fn version_1_certificate_is_served_and_verified() {
+        let (certificate, key) = (include_bytes!("../testdata/v1.crt"), include_bytes!("../testdata/v1.key"));
+        let (other_key, _) = generate("n1").unwrap();
+        config_of(certificate, key).unwrap();
+        assert!(config_of(certificate, &other_key).unwrap_err().to_string().contains("does not belong"));
+        for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
+            handshake(certificate, key, version).unwrap();
+            let impostor = handshake(certificate, &other_key, version);
+            assert_eq!(impostor, Err(rustls::CertificateError::BadSignature.into()));
+        }
     }
 }
