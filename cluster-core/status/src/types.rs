@@ -164,6 +164,8 @@ pub struct Resource {
     /// An operation in flight: `Starting`, `Stopping`, `Monitoring`, ...
     pub pending: Option<&'static str>,
     pub locked_to: Option<String>,
+    /// It is active on a node that is offline and unclean.
+    pub unclean: bool,
     /// Why the last probe says it cannot run, when it is stopped because of that.
     pub probe_failure: Option<String>,
     pub nodes: Vec<Place>,
@@ -244,6 +246,8 @@ pub struct Clone_ {
     pub target_role: Option<String>,
     pub instances: Vec<Instance>,
     pub max: i32,
+    /// The nodes where an instance may run, each with the reason of a failed probe there.
+    pub allowed: Vec<(String, Option<String>)>,
     /// Where an instance might run and none does: the node, and what keeps it from there.
     pub stopped_on: Vec<(String, Option<String>)>,
     pub all_active: bool,

@@ -309,3 +309,26 @@ fn links_are_attributes_and_a_dead_one_is_shown_unasked() {
     assert!(text(ONLINE, Sections::DEFAULT).contains("Node: n1: * n2-eth2 : dead"));
     assert!(!text(LOST, Sections::ALL).contains("n2-eth"));
 }
+
+/// `unclean` and `allowed` are released fields of `rhapsody.status`.
+#[test]
+fn resources_report_unclean_and_allowed_nodes() {
+    use rhapsody_status::Entry;
+    let resources = format!(
+        r#"{VIP}<clone id="c"><primitive id="d" class="ocf" provider="heartbeat" type="Dummy"/></clone>
+           <primitive id="fence" class="stonith" type="fence_x"/>"#
+    );
+    for (n2, is_unclean) in [(ONLINE, false), (LOST, true)] {
+        let history = format!(
+            "><lrm id='2'><lrm_resources>{}</lrm_resources></lrm></node_state>",
+            started("vip", "IPaddr2")
+        );
+        let status =
+            read(&cib("", &resources, "", n2).replace("/></status>", &format!("{history}</status>")));
+        let [Entry::Resource(vip), Entry::Clone(clone), _] = &status.resources[..] else {
+            panic!("{status:?}")
+        };
+        assert_eq!(vip.unclean, is_unclean);
+        assert_eq!(clone.allowed, [("n1".to_owned(), None), ("n2".to_owned(), None)]);
+    }
+}

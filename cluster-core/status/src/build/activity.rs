@@ -97,7 +97,7 @@ pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<
     free.map(|node| (cluster[node].name.to_string(), why(node))).collect()
 }
 
-fn failed_probe_below(cluster: &Cluster, at: ResourceIdx, node: NodeIdx) -> Option<&str> {
+pub fn failed_probe_below(cluster: &Cluster, at: ResourceIdx, node: NodeIdx) -> Option<&str> {
     if cluster[at].is_primitive() {
         return failed_probe(cluster, at, Some(node));
     }

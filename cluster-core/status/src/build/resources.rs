@@ -1,6 +1,6 @@
 //! The resource tree as status shows it.
 
-use super::activity::{failed_probe, is_active, stopped_on, told};
+use super::activity::{failed_probe, failed_probe_below, is_active, stopped_on, told};
 use crate::types::{Bundle, Clone_, Entry, Group, Instance, Place, Replica, Resource, Told};
 use rhapsody_scheduler::model::{self, Cluster, Flags, NodeIdx, ResourceIdx, Role, Variant};
 use rhapsody_xml::Document;
@@ -108,6 +108,7 @@ impl Build<'_> {
             capped: rsc.target_role() == Some(Role::Unpromoted) && self.is_promotable(at),
             pending: pending(rsc),
             locked_to: rsc.lock_node.map(|node| self.cluster[node].name.to_string()),
+            unclean: rsc.active.iter().any(|&node| self.cluster[node].unclean && !self.cluster[node].online),
             probe_failure: probe.map(str::to_owned),
             nodes: rsc.active.iter().map(|&node| self.place(node)).collect(),
             expected_on: expected.map(|node| self.place(node)),
@@ -144,6 +145,8 @@ impl Build<'_> {
             }
         };
         let child = rsc.children.first().map(|&c| self.cluster[c].definition.id.to_string());
+        let allowed = self.cluster.node_order.iter().filter(|&&node| rsc.allowed.contains(node));
+        let probe = |node| failed_probe_below(self.cluster, at, node).map(str::to_owned);
         Clone_ {
             id: rsc.id.to_string(),
             child: child.unwrap_or_default(),
@@ -158,6 +161,7 @@ impl Build<'_> {
             target_role: rsc.meta("target-role").map(str::to_owned),
             instances: rsc.children.iter().map(|&child| instance(child)).collect(),
             max: rsc.clone.as_ref().map_or(0, |data| data.max),
+            allowed: allowed.map(|&node| (self.cluster[node].name.to_string(), probe(node))).collect(),
             stopped_on: stopped_on(self.cluster, at),
             all_active: is_active(self.cluster, at, true),
             any_active: is_active(self.cluster, at, false),
