@@ -18,6 +18,7 @@ mod known_hosts;
 mod local_node;
 mod outbox;
 mod passwd;
+mod pcs_defaults;
 mod peers;
 mod permissions;
 mod places;
@@ -146,7 +147,7 @@ fn serve() -> anyhow::Result<()> {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
-        tracing::info!("ending");
+        tracing::info!("shutting down");
         let _ = stop.send(true);
         let _ = serving.await;
         Ok(())

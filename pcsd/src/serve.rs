@@ -94,7 +94,16 @@ fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
     if address.is_ipv6() {
         sockopt::set_ipv6_v6only(&socket, true)?;
     }
-    net::bind(&socket, &address).map_err(|errno| {
+    let mut bound = net::bind(&socket, &address);
+    // It may come later: from DHCP, after duplicate address detection, or as a resource of the cluster.
+    if bound == Err(rustix::io::Errno::ADDRNOTAVAIL) && !address.ip().is_unspecified() {
+        tracing::warn!(
+            "{} is not an address of this host yet; if it is wrong, correct 'addresses' in pcsd.toml or PCSD_BIND_ADDR",
+            address.ip()
+        );
+        bound = sockopt::set_ip_freebind(&socket, true).and_then(|()| net::bind(&socket, &address));
+    }
+    bound.map_err(|errno| {
         let port = address.port();
         match errno {
             rustix::io::Errno::ADDRINUSE => anyhow!(
@@ -363,7 +372,7 @@ async fn admit(
         false => None,
         true => match tokio::time::timeout(time, app.room.clone().acquire_many_owned(kib(bytes))).await {
             Ok(Ok(room)) => Some(room),
-            _ => return Err(error(503, "Too many long requests are under way; try again later")),
+            _ => return Err(error(503, "Too many long requests are in progress; try again later")),
         },
     };
     let reading = axum::body::to_bytes(Body::new(body), bytes_max);
@@ -419,4 +428,13 @@ fn dress(reply: &Reply, body: Body) -> Response<Body> {
         headers.insert(name, HeaderValue::from_static(value));
     }
     response
+}
+
+#[cfg(test)]
+mod tests {
+    #[tokio::test]
+    async fn listens_on_an_address_that_the_host_does_not_have_yet() {
+        let listener = super::listen("192.0.2.77:0".parse().unwrap()).unwrap();
+        assert_eq!(listener.local_addr().unwrap().ip().to_string(), "192.0.2.77");
+    }
 }

@@ -1,5 +1,7 @@
-//! `/etc/rhapsody/pcsd.toml`: port, addresses, limits. No file means the defaults.
+//! `/etc/rhapsody/pcsd.toml`: port, addresses, limits. Where it sets no port or addresses, those of
+//! [`PcsDefaults`] apply.
 
+use crate::pcs_defaults::PcsDefaults;
 use anyhow::{Context, bail};
 use rhapsody_host::Paths;
 use serde::Deserialize;
@@ -91,14 +93,21 @@ impl Default for Limits {
 impl Settings {
     pub fn load(paths: &Paths) -> anyhow::Result<Settings> {
         let path = paths.pcsd_toml();
-        let Some(bytes) = rhapsody_host::files::read_optional(&path)
-            .with_context(|| format!("cannot read {}", path.display()))?
-        else {
-            return Ok(Settings::default());
-        };
-        let text =
-            String::from_utf8(bytes).with_context(|| format!("{} is not UTF-8 text", path.display()))?;
-        Self::parse(&text).with_context(|| format!("bad settings in {}", path.display()))
+        let bytes = rhapsody_host::files::read_optional(&path)
+            .with_context(|| format!("cannot read {}", path.display()))?;
+        let text = String::from_utf8(bytes.unwrap_or_default())
+            .with_context(|| format!("{} is not UTF-8 text", path.display()))?;
+        let mut settings =
+            Self::parse(&text).with_context(|| format!("bad settings in {}", path.display()))?;
+        let (given, defaults) = (toml::from_str::<toml::Table>(&text)?, PcsDefaults::load(paths)?);
+        let context = "bad settings in /etc/default/pcsd or /etc/sysconfig/pcsd";
+        if !given.contains_key("port") {
+            settings.port = defaults.port().context(context)?.unwrap_or(settings.port);
+        }
+        if !given.contains_key("addresses") {
+            settings.addresses = defaults.addresses().context(context)?;
+        }
+        Ok(settings)
     }
 
     fn parse(text: &str) -> anyhow::Result<Settings> {
@@ -140,5 +149,26 @@ mod tests {
             let error = format!("{:#}", Settings::parse(text).unwrap_err());
             assert!(error.contains(word), "{error}");
         }
+    }
+
+    #[test]
+    fn port_and_addresses_of_pcs_apply_unless_overridden() {
+        let paths = Paths::below(crate::testing::folder("pcs-defaults"));
+        let write = |path: &std::path::Path, text: &str| {
+            rhapsody_host::files::write_volatile(path, text.as_bytes(), 0o644).unwrap();
+        };
+        let load = |text: &str| {
+            write(&paths.at("/etc/default/pcsd"), text);
+            let settings = Settings::load(&paths).map_err(|error| format!("{error:#}"))?;
+            Ok::<_, String>(format!("{:?} {}", settings.addresses, settings.port))
+        };
+        assert_eq!(load("#PCSD_PORT=1\nPCSD_BIND_ADDR='::'\n").unwrap(), "[] 2224");
+        let bound = "PCSD_BIND_ADDR=\"192.0.2.1, ::1\"\r\nPCSD_PORT=3000\n";
+        assert_eq!(load(bound).unwrap(), "[192.0.2.1, ::1] 3000");
+        assert!(load("PCSD_PORT=many").unwrap_err().contains("PCSD_PORT 'many'"));
+        write(&paths.pcsd_toml(), "port = 2224");
+        assert_eq!(load(bound).unwrap(), "[192.0.2.1, ::1] 2224");
+        write(&paths.pcsd_toml(), "addresses = []");
+        assert_eq!(load(bound).unwrap(), "[] 3000");
     }
 }

@@ -65,6 +65,10 @@ impl Paths {
     pub fn pcsd_toml(&self) -> PathBuf {
         self.at("/etc/rhapsody/pcsd.toml")
     }
+    /// The settings of pcs's pcsd: Red Hat's file, and Debian's.
+    pub fn pcsd_defaults(&self) -> [PathBuf; 2] {
+        ["/etc/sysconfig/pcsd", "/etc/default/pcsd"].map(|path| self.at(path))
+    }
     /// What survives a power cut.
     pub fn state(&self) -> PathBuf {
         self.at("/var/lib/rhapsody")

@@ -12,14 +12,29 @@ pub fn of(paths: &Paths, user: &str) -> Option<String> {
         return local::secret_of(paths, user).map(|secret| fingerprint(secret.as_bytes()));
     }
     accounts::user_ids(user)?;
-    let shadow = std::fs::read_to_string(rhapsody_host::system::SHADOW).unwrap_or_default();
-    of_account(user, &accounts::groups_of(user), &shadow)
+    of_account(user, &accounts::groups_of(user), &shadow())
+}
+
+/// The value to record for a token that was issued without one; `None` if the account is locked. It does not ask
+/// the name service, which may be unreachable at startup: [`of`] checks the account at each request.
+pub fn for_old_token(paths: &Paths, user: &str) -> Option<String> {
+    if !uses_pam(paths) {
+        return of(paths, user);
+    }
+    let shadow = shadow();
+    let is_locked = shadow.lines().any(|line| line.starts_with(&format!("{user}:!$")));
+    of_password(user, &shadow).filter(|_| !is_locked)
+}
+
+fn shadow() -> String {
+    std::fs::read_to_string(rhapsody_host::system::SHADOW).unwrap_or_default()
 }
 
 fn of_account(user: &str, groups: &[String], shadow: &str) -> Option<String> {
-    if !may_log_in(user, groups) {
-        return None;
-    }
+    of_password(user, shadow).filter(|_| may_log_in(user, groups))
+}
+
+fn of_password(user: &str, shadow: &str) -> Option<String> {
     match shadow.lines().find(|line| line.split(':').next() == Some(user)) {
         Some(line) => in_shadow(line, rhapsody_host::unix_seconds() / 86_400),
         // Kept elsewhere (a directory server): the account is all that is seen of it.
@@ -29,7 +44,9 @@ fn of_account(user: &str, groups: &[String], shadow: &str) -> Option<String> {
 
 fn in_shadow(line: &str, today: u64) -> Option<String> {
     let fields: Vec<&str> = line.split(':').collect();
-    let password = fields.get(1).filter(|password| !password.starts_with(['!', '*']))?;
+    // `*` and `!` rule out a Unix password, but another PAM module may accept the user. Locking an account still
+    // ends its tokens, because it changes this field.
+    let password = fields.get(1)?;
     let days = |field: usize| fields.get(field)?.parse::<u32>().ok().map(u64::from);
     // shadow(5): the last change, how long a password holds, and how long it can be changed after that.
     let inactive = || Some(days(2).filter(|day| *day > 0)? + days(4)? + days(6)? + 1);
@@ -63,10 +80,17 @@ mod tests {
         assert_eq!(of("joe:$y$a:19001:0:99999:7::20001:"), Some(before.clone()));
         assert_ne!(of("joe:$y$b:19000:0:99999:7:::"), Some(before));
         assert!(of("joe:$y$a:19990:0:5:7:5::").is_some() && of("joe:$y$a:19990:0:5:7:4::").is_none());
-        for line in
-            ["joe:!$y$a:19000:0:99999:7:::", "joe:*:1::::::", "joe:$y$a:19000:0:99999:7::20000:", "joe"]
-        {
+        assert_ne!(of("joe:!$y$a:19000:0:99999:7:::"), of("joe:$y$a:19000:0:99999:7:::"));
+        for line in ["joe:*:1:::::20000:", "joe:$y$a:19000:0:99999:7::20000:", "joe"] {
             assert_eq!(of(line), None, "{line}");
         }
+    }
+
+    #[test]
+    fn account_without_a_unix_password_can_hold_a_token() {
+        for field in ["*", "!", "!!", "!*"] {
+            assert!(in_shadow(&format!("anna:{field}:19000:0:99999:7:::"), 20_000).is_some(), "{field}");
+        }
+        assert_ne!(in_shadow("anna:*:1::::::", 20_000), in_shadow("anna:!*:1::::::", 20_000));
     }
 }
