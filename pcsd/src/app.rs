@@ -47,6 +47,7 @@ pub struct App {
 
 impl App {
     pub fn new(paths: Paths, settings: Settings) -> anyhow::Result<Arc<App>> {
+        rhapsody_host::format::check_directories(&paths)?;
         // Keys, tokens and hashes: nobody else even sees their names.
         let own = paths.pcsd("");
         std::fs::DirBuilder::new()
@@ -60,6 +61,7 @@ impl App {
         std::fs::create_dir_all(&logs)
             .and_then(|()| std::fs::set_permissions(&logs, std::fs::Permissions::from_mode(0o750)))
             .with_context(|| format!("cannot make {}", logs.display()))?;
+        rhapsody_host::format::mark_directories(&paths);
         let known_hosts = KnownHosts::new(paths.pcsd("known-hosts"));
         let core = Arc::new(CoreProcess::new(paths.clone()));
         let host = rustix::system::uname().nodename().to_string_lossy().into_owned();

@@ -88,7 +88,7 @@ impl Backup {
         let reader: Box<dyn Read> = match bytes {
             [] => bail!("the tarball is empty"),
             [b'B', b'Z', b'h', ..] => Box::new(bzip2::read::MultiBzDecoder::new(bytes)),
-            [0x1f, 0x8b, ..] => bail!("the tarball is packed with gzip; pack it with bzip2, or not at all"),
+            [0x1f, 0x8b, ..] => bail!("the tarball is compressed with gzip; use bzip2 or no compression"),
             _ => Box::new(bytes),
         };
         reader.take(BYTES_MAX + 1).read_to_end(&mut plain).context("the tarball cannot be unpacked")?;
@@ -98,17 +98,17 @@ impl Backup {
         let mut backup = Backup::default();
         let mut version = None;
         for entry in tar::Archive::new(plain.as_slice()).entries()? {
-            let mut entry = entry.context("this is no tarball")?;
+            let mut entry = entry.context("the file is not a tarball")?;
             if !entry.header().entry_type().is_file() {
                 continue;
             }
             let name = entry.path()?.to_string_lossy().trim_start_matches("./").to_owned();
             let mut content = Vec::new();
-            entry.read_to_end(&mut content).context("the tarball is cut short")?;
+            entry.read_to_end(&mut content).context("the tarball is truncated")?;
             if name == "version.txt" {
                 let text = String::from_utf8_lossy(&content);
                 let number = text.trim().parse::<u64>();
-                version = Some(number.map_err(|_| anyhow!("version.txt holds no number"))?);
+                version = Some(number.map_err(|_| anyhow!("version.txt does not contain a number"))?);
             } else if let Some(item) = ITEMS.iter().find(|item| item.name == name) {
                 backup.files.insert(item.name, content);
             } else if let Some(name) = name.strip_prefix(UIDGID)
@@ -130,7 +130,7 @@ impl Backup {
         }
         match version {
             Some(version) if version > VERSION => {
-                bail!("the backup has version {version}, this program knows {VERSION} and older ones")
+                bail!("the backup has version {version}, this program reads versions up to {VERSION}")
             }
             // Written before there was a version.
             Some(_) | None => {}
@@ -249,7 +249,7 @@ mod tests {
     #[test]
     fn what_no_node_could_be_started_from_is_refused() {
         assert_eq!(refused(b""), "the tarball is empty");
-        assert!(refused(b"hello").contains("this is no tarball"));
+        assert!(refused(b"hello").contains("the file is not a tarball"));
         assert_eq!(refused(&tarball(&[])), "missing files in backup: cib.xml, corosync.conf");
         let whole = [("version.txt", "2"), (CIB, CIB_TEXT), (CONF, CONF_TEXT)];
         assert!(refused(&tarball(&whole)).contains("version 2"));

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, bail};
 use rhapsody_cib::Cib;
-use rhapsody_cib::stored::Stored;
+use rhapsody_cib::stored::{Stored, StoredError};
 use rhapsody_host::{Paths, files};
 use rhapsody_rest::files::Checkpoint;
 use std::path::PathBuf;
@@ -48,10 +48,16 @@ fn stored(paths: &Paths, number: u64) -> anyhow::Result<Option<Stored>> {
 
 /// The newest that is readable.
 pub fn newest(paths: &Paths) -> anyhow::Result<Option<String>> {
+    Ok(newest_stored(paths)?.map(|stored| stored.xml))
+}
+
+/// Skips damaged files, but not one of a newer format: the files before it are out of date.
+fn newest_stored(paths: &Paths) -> anyhow::Result<Option<Stored>> {
     for checkpoint in list(paths)?.iter().rev() {
-        match read(paths, checkpoint.number) {
-            Ok(Some(xml)) => return Ok(Some(xml)),
+        match stored(paths, checkpoint.number) {
+            Ok(Some(stored)) => return Ok(Some(stored)),
             Ok(None) => {}
+            Err(error) if matches!(error.downcast_ref(), Some(StoredError::Newer(_))) => return Err(error),
             Err(error) => tracing::warn!("{error:#}"),
         }
     }
@@ -66,7 +72,7 @@ pub fn add(paths: &Paths, xml: &str) -> anyhow::Result<()> {
     };
     let files = list(paths)?;
     // The notes of the core go on, and so do the versions: otherwise a node that was away would know better.
-    let before = files.iter().rev().find_map(|file| stored(paths, file.number).ok().flatten());
+    let before = newest_stored(paths)?;
     let mut version = cib.version();
     if let Some(before) = &before
         && (version.admin_epoch, version.epoch) <= (before.admin_epoch, before.epoch)

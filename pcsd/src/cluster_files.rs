@@ -111,7 +111,7 @@ fn give_to_hacluster(path: &Path) {
 }
 
 /// Why a file that is only to replace an older one was not taken.
-pub const NOT_NEWER: &str = "somebody else has changed the corosync.conf of this node; repeat the command";
+pub const NOT_NEWER: &str = "corosync.conf was changed concurrently on this node; retry the command";
 
 /// Replaces corosync.conf, keeping the old one as `corosync.conf.UNIXTIME`. `if_newer`: only an older one.
 pub fn replace_corosync_conf(app: &App, text: &str, if_newer: bool) -> anyhow::Result<()> {

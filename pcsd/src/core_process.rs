@@ -208,7 +208,7 @@ impl CoreProcess {
         std::thread::Builder::new().name("core-wait".to_owned()).spawn(move || {
             let text = match child.wait() {
                 Ok(status) => format!("the core ended: {status}"),
-                Err(error) => format!("the core is gone: {error}"),
+                Err(error) => format!("lost track of the core process: {error}"),
             };
             tracing::warn!("{text}");
             *ended.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(text);

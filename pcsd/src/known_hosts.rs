@@ -53,7 +53,7 @@ impl KnownHosts {
         let before = file.known_hosts.clone();
         edit(&mut file.known_hosts);
         if file.known_hosts.len() > HOSTS_MAX {
-            bail!("more than {HOSTS_MAX} hosts cannot be known");
+            bail!("the limit of {HOSTS_MAX} known hosts is reached");
         }
         if file.known_hosts != before {
             file.data_version += 1;

@@ -22,8 +22,8 @@ async fn return_to_what_was_left(app: &App) -> Result<(), String> {
     }
     app.engine.start().await.map_err(|error| {
         format!(
-            "the cluster does not run on this node, but what it has started here goes on, and only a cluster that \
-             runs can stop it: {error}"
+            "the cluster is not running on this node, but its resources still are, and it must be started to \
+             stop them: {error}"
         )
     })
 }
@@ -32,8 +32,8 @@ pub async fn stop(app: &App) -> Result<(), String> {
     return_to_what_was_left(app).await?;
     app.engine.stop().await.map_err(|error| error.to_string())?;
     if app.core.was_cut_short() {
-        let text = "the cluster on this node was ended before it had stopped its resources, and they may run on; \
-                    'rhapsody cluster stop' once more stops them";
+        let text = "the cluster on this node was terminated before it stopped its resources, which may still be running; \
+                    run 'rhapsody cluster stop' again to stop them";
         return Err(text.to_owned());
     }
     Ok(())
@@ -44,7 +44,7 @@ pub async fn stop_all(app: &App) -> Result<(), String> {
     stop(app).await?;
     if app.core.has_left_something() {
         let text = "resources that are unmanaged or in maintenance were not stopped on this node, and the other \
-                    nodes would run them once more; it is stopped and not removed: start it and have them managed, \
+                    nodes would start them a second time; the node is stopped but not removed: start it and manage them, \
                     or use --force";
         return Err(text.to_owned());
     }
@@ -56,7 +56,7 @@ pub async fn destroy(app: &App) -> Result<(), String> {
     return_to_what_was_left(app).await?;
     match tokio::time::timeout(DESTROY_STOP_TIME, app.engine.stop()).await {
         Ok(Ok(())) => {}
-        Ok(Err(error)) => return Err(format!("the cluster on this node does not stop: {error}")),
+        Ok(Err(error)) => return Err(format!("cannot stop the cluster on this node: {error}")),
         Err(_) => {
             return Err(format!(
                 "the cluster on this node did not stop within {} s; nothing was removed",
@@ -67,7 +67,7 @@ pub async fn destroy(app: &App) -> Result<(), String> {
     if let Some(unit) = Unit::find(&app.paths)
         && let Err(error) = unit.give_up_resources().await
     {
-        tracing::warn!("systemd has not read its units again: {error}");
+        tracing::warn!("systemd daemon-reload failed: {error}");
     }
     cluster_files::remove_all(app).map_err(|error| {
         tracing::error!("{error:#}");

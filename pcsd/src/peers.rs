@@ -116,7 +116,7 @@ impl Ask {
 }
 
 fn not_understood() -> PeerError {
-    PeerError::Refused("an answer that is not understood".to_owned())
+    PeerError::Refused("unrecognized response".to_owned())
 }
 
 /// The result of [`Ask::command`]; its first error otherwise.
@@ -201,7 +201,7 @@ async fn read(mut response: reqwest::Response, time: Duration) -> Result<String,
     let mut bytes = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(|error| error_of(&error, time))? {
         if bytes.len() + chunk.len() > ANSWER_BYTES_MAX {
-            return Err(PeerError::Refused("the answer is too long".to_owned()));
+            return Err(PeerError::Refused("the response is too long".to_owned()));
         }
         bytes.extend_from_slice(&chunk);
     }

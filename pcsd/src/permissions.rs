@@ -37,7 +37,7 @@ fn granted(user: &User, wanted: Permission, paths: &Paths) -> bool {
     let entries = match list(paths) {
         Ok(list) => list.permissions,
         Err(error) => {
-            tracing::error!("nobody but {} is permitted: {error:#}", auth::SUPERUSER);
+            tracing::error!("access is denied to all users except {}: {error:#}", auth::SUPERUSER);
             return false;
         }
     };
@@ -61,6 +61,9 @@ fn includes(level: &str, wanted: Permission) -> bool {
         _ => false,
     }
 }
+
+/// The `format_version` of `pcs_settings.conf`, as pcs numbers it.
+const FORMAT: u32 = 2;
 
 /// The words of the list, as pcs writes them.
 pub const LEVELS: &[&str] = &["read", "write", "grant", "full"];
@@ -107,7 +110,13 @@ pub fn list(paths: &Paths) -> anyhow::Result<List> {
         let members = Entry { kind: "group".to_owned(), name: auth::GROUP.to_owned(), allow };
         return Ok(List { permissions: vec![members], data_version: 0 });
     };
+    check_format(paths, &bytes)?;
     Ok(parse(&bytes))
+}
+
+fn check_format(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
+    let checked = rhapsody_host::format::check_json(bytes, FORMAT);
+    checked.map(drop).with_context(|| format!("cannot use {}", path(paths).display()))
 }
 
 fn parse(bytes: &[u8]) -> List {
@@ -151,8 +160,9 @@ pub fn text(paths: &Paths) -> anyhow::Result<String> {
 /// As pcs writes it, with what it has there besides.
 fn text_of(paths: &Paths, list: &List) -> anyhow::Result<String> {
     let old = files::read_optional(&path(paths))?.unwrap_or_default();
+    check_format(paths, &old)?;
     let mut file: Value = serde_json::from_slice(&old).unwrap_or_else(|_| json!({"clusters": []}));
-    file["format_version"] = json!(2);
+    file["format_version"] = json!(FORMAT);
     file["data_version"] = json!(list.data_version);
     file["permissions"] = json!({ "local_cluster": list.permissions });
     Ok(serde_json::to_string_pretty(&file)? + "\n")

@@ -51,6 +51,6 @@ async fn once(app: &Arc<App>) {
             let ctx = Ctx::new(app.clone(), user, options, reports);
             hosts::spread(&ctx, file).await;
         }
-        Err(error) => tracing::error!("renewed tokens cannot be kept: {error:#}"),
+        Err(error) => tracing::error!("cannot save the renewed tokens: {error:#}"),
     }
 }

@@ -45,7 +45,7 @@ pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<Stri
         // Better nothing than something that should have been hidden.
         return BTreeMap::from([(
             "errors.txt".to_owned(),
-            b"what is secret here could not be read".to_vec(),
+            b"the secrets to redact could not be read".to_vec(),
         )]);
     };
     put("cib.xml", cib.map(|xml| without_secrets(&xml, &mut known)));
@@ -175,6 +175,11 @@ fn logs(folder: &Path, time: &RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> 
 
 /// The events of the time that tell something, oldest first. `folder`: that of the logs.
 pub fn story(folder: &Path, time: &RangeInclusive<u64>) -> Vec<Event> {
+    journal(folder, time, rhapsody_story::concerns)
+}
+
+/// The journal's events of a period (in seconds since 1970) that `filter` accepts, oldest first.
+pub fn journal(folder: &Path, time: &RangeInclusive<u64>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
     let mut names: Vec<String> =
         names_in(folder).into_iter().filter(|name| name.starts_with("journal.jsonl")).collect();
     // The newest has no number, the oldest the highest.
@@ -185,8 +190,7 @@ pub fn story(folder: &Path, time: &RangeInclusive<u64>) -> Vec<Event> {
             let bytes = tail(&path).unwrap_or_default();
             let events =
                 bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
-            let wanted =
-                |event: &Event| time.contains(&(event.wall_ms / 1000)) && rhapsody_story::concerns(event);
+            let wanted = |event: &Event| time.contains(&(event.wall_ms / 1000)) && filter(event);
             found.extend(events.filter(wanted));
         }
     }

@@ -74,7 +74,7 @@ pub fn may_change(app: &App, user: &User, cib: &Cib, old: &Cib, new: &Cib) -> Re
     let mut changed = cib.clone();
     patch::Patch::parse(&difference)
         .and_then(|difference| difference.apply_unchecked(&mut changed))
-        .map_err(|error| format!("the configuration has changed meanwhile: {error}"))?;
+        .map_err(|error| format!("the configuration was changed concurrently: {error}"))?;
     let groups = user.groups(&app.paths);
     acl::check(cib, &changed, Who { user: &user.name, groups: &groups }).map_err(|denied| denied.to_string())
 }

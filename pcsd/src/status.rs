@@ -134,7 +134,7 @@ pub async fn get(
     });
     let rendered = making
         .await
-        .unwrap_or_else(|_| Err(EngineError::Failed("the status cannot be made of this CIB".to_owned())))?;
+        .unwrap_or_else(|_| Err(EngineError::Failed("cannot compute the status from this CIB".to_owned())))?;
     if pcsd.is_empty() && rendered.made_of.is_some() && (rendered.for_all || may_keep) {
         app.status.keep(rendered.clone());
     }

@@ -76,7 +76,7 @@ async fn a_backup_makes_another_host_the_same_node() {
     let other = Pcsd::start("restore");
     let token = other.token().await;
     let restore = |params: Value| other.run_command(&token, "rhapsody.config.restore", params);
-    for (tarball, why) in [("aGVsbG8=", "no tarball"), ("%", "base64"), ("", "empty")] {
+    for (tarball, why) in [("aGVsbG8=", "not a tarball"), ("%", "base64"), ("", "empty")] {
         let refused = restore(json!({"tarball": tarball, "local": true})).await;
         assert_eq!(codes(&refused), ["CONFIG_RESTORE_FAILED"]);
         assert!(said(&refused).contains(why), "{}", said(&refused));

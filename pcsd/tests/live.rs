@@ -280,3 +280,34 @@ async fn a_start_does_not_overtake_a_stop() {
         }
     }
 }
+
+#[tokio::test]
+async fn fencing_history_is_read_and_forgotten_per_node() {
+    use rhapsody_api::core::{FenceEvent, FenceState};
+    let (pcsd, core, token) = with_core("history-part").await;
+    let mut journal = String::new();
+    for (number, target, at) in [(1, "n4", 500), (2, "n2", 1000), (3, "n3", 2000), (4, "n2", 3000)] {
+        let event = json!({"number": number, "wall_ms": at * 1000, "mono_ms": 0, "code": "fenced", "text": "",
+                           "fields": {"node": target}});
+        journal += &format!("{event}\n");
+        // The entry of n4 has been cleaned up.
+        if target != "n4" {
+            let (target, state, completed) = (target.into(), FenceState::Success, Some(at));
+            let entry = FenceEvent { target, state, completed, ..FenceEvent::default() };
+            core.state.lock().unwrap().fence_history.push(entry);
+        }
+    }
+    std::fs::write(pcsd.root.join("var/log/rhapsody/journal.jsonl"), journal).unwrap();
+    let numbers = async || -> Vec<u64> {
+        let part = pcsd.run_command(&token, "rhapsody.stonith.history_part", json!({})).await;
+        part["result"].as_array().unwrap().iter().filter_map(|event| event["number"].as_u64()).collect()
+    };
+    assert_eq!(numbers().await, [2, 3, 4]);
+
+    let params = json!({"node": null, "until_ms": 2_500_000});
+    let answer = pcsd.run_command(&token, "rhapsody.stonith.history_forget", params).await;
+    assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer}");
+    assert_eq!(numbers().await, [4]);
+    let asked = core.state.lock().unwrap().asked.clone();
+    assert_eq!(asked, [Request::CleanFenceHistory { node: Some("n3".into()) }], "n2 has a later entry");
+}

@@ -1,6 +1,7 @@
 //! The daemon as a process: starting, listening, logging in, ending.
 
 mod common;
+mod upgrade;
 
 use common::*;
 use serde_json::json;

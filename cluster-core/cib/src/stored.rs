@@ -5,6 +5,9 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+/// The format that is written, and the newest that is read. Files without a marker have format 0 or 1.
+const FORMAT: u32 = 1;
+
 /// The contents of one file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Stored {
@@ -24,10 +27,23 @@ pub enum StoredError {
     Head,
     #[error("the checksum is wrong")]
     Checksum,
+    #[error(
+        "it has format {0}, and this program reads formats up to {FORMAT}; install the newer version of Rhapsody again"
+    )]
+    Newer(u32),
+}
+
+/// Read before the rest of the head, which a newer format may have changed.
+#[derive(Deserialize)]
+struct Marker {
+    #[serde(default)]
+    format_version: u32,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Head {
+    #[serde(default)]
+    format_version: u32,
     /// Over meta and XML.
     sha256: String,
     admin_epoch: u64,
@@ -40,6 +56,7 @@ struct Head {
 impl Stored {
     pub fn render(&self) -> String {
         let head = Head {
+            format_version: FORMAT,
             sha256: checksum(&self.meta, &self.xml),
             admin_epoch: self.admin_epoch,
             epoch: self.epoch,
@@ -56,8 +73,12 @@ impl Stored {
     pub fn parse(text: &str) -> Result<Stored, StoredError> {
         let (head, xml) = text.split_once('\n').ok_or(StoredError::Head)?;
         let head = head.strip_prefix("<!-- rhapsody ").and_then(|head| head.strip_suffix(" -->"));
-        let head: Head =
-            serde_json::from_str(head.ok_or(StoredError::Head)?).map_err(|_| StoredError::Head)?;
+        let head = head.ok_or(StoredError::Head)?;
+        let Marker { format_version } = serde_json::from_str(head).map_err(|_| StoredError::Head)?;
+        if format_version > FORMAT {
+            return Err(StoredError::Newer(format_version));
+        }
+        let head: Head = serde_json::from_str(head).map_err(|_| StoredError::Head)?;
         let meta = BASE64_STANDARD.decode(&head.meta).map_err(|_| StoredError::Head)?;
         if checksum(&meta, xml) != head.sha256 {
             return Err(StoredError::Checksum);
@@ -101,5 +122,11 @@ mod tests {
         for other in ["", "<cib/>", "<!-- rhapsody {} -->\n<cib/>"] {
             assert_eq!(Stored::parse(other), Err(StoredError::Head));
         }
+    }
+
+    #[test]
+    fn newer_format_is_not_mistaken_for_damage() {
+        let text = "<!-- rhapsody {\"format_version\":2} -->\n<cib/>";
+        assert_eq!(Stored::parse(text), Err(StoredError::Newer(2)));
     }
 }

@@ -11,6 +11,7 @@ mod node_process;
 mod store;
 mod sys;
 mod systemd;
+mod upgrade;
 
 use rhapsody_api::core::Request;
 use rhapsody_client::Client;
@@ -26,6 +27,8 @@ Usage: rhapsody-core [--node-name NAME]     run in the foreground until the node
                                             pass signals on to it and end with it
        rhapsody-core stop [--timeout S]     leave in order: stop or move resources, then end
        rhapsody-core detach                 end, and leave resources running (package upgrade)
+       rhapsody-core check-upgrade          whether this program can replace the running core and read
+                                            the stored data: exit code 0, or 1 with the reason
        rhapsody-core status                 whether it runs: exit code 0, or 3 if not
        rhapsody-core unit ACTION UNIT MS    what the cluster does with a unit of systemd: start, stop,
                                             monitor, reload; ends like an agent
@@ -84,6 +87,7 @@ fn parse(args: impl Iterator<Item = String>) -> Result<Arguments, String> {
             "--successor" => parsed.successor = true,
             "--follow" => parsed.follow = true,
             "--help" | "-h" | "--version" | "-V" | "node" | "stop" | "detach" | "status"
+            | "check-upgrade"
                 if parsed.command.is_none() =>
             {
                 parsed.command = Some(arg);
@@ -101,6 +105,7 @@ fn run(arguments: Arguments) -> anyhow::Result<i32> {
     match arguments.command.as_deref() {
         None => {
             let Arguments { successor, follow, .. } = arguments;
+            upgrade::check_stored(&paths)?;
             executor::run(executor::Options { paths, node_args, successor, follow })
         }
         Some("node") => {
@@ -111,7 +116,11 @@ fn run(arguments: Arguments) -> anyhow::Result<i32> {
             let timeout = arguments.timeout.map_or(STOP_TIMEOUT, Duration::from_secs);
             end(&paths, Request::Stop, timeout)
         }
-        Some("detach") => end(&paths, Request::Detach, Duration::from_secs(arguments.timeout.unwrap_or(10))),
+        Some("detach") => {
+            upgrade::check(&paths)?;
+            end(&paths, Request::Detach, Duration::from_secs(arguments.timeout.unwrap_or(10)))
+        }
+        Some("check-upgrade") => upgrade::check(&paths).map(|()| 0),
         Some("status") => Ok(match executor::lock::owner(&paths.core_lock()) {
             Some(process) => {
                 println!("running, process {}", process.pid);

@@ -5,6 +5,7 @@
 //! the monotonic clock.
 
 mod support;
+mod upgrade;
 
 use rhapsody_api::core::{Request, Response};
 use std::path::{Path, PathBuf};

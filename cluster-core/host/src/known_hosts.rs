@@ -84,7 +84,7 @@ impl Default for HostsFile {
 }
 
 impl HostsFile {
-    /// Empty where there is no file; what is no such file is `InvalidData`.
+    /// Empty where there is no file; what is no such file is `InvalidData`, a newer format `Unsupported`.
     pub fn read(path: &Path) -> Result<HostsFile> {
         match files::read_optional(path)? {
             Some(bytes) => HostsFile::parse(&String::from_utf8_lossy(&bytes)),
@@ -93,6 +93,7 @@ impl HostsFile {
     }
 
     pub fn parse(text: &str) -> Result<HostsFile> {
+        crate::format::check_json(text.as_bytes(), 1)?;
         let file: HostsFile = serde_json::from_str(text)?;
         let wrong = |text: String| Err(Error::new(ErrorKind::InvalidData, text));
         match () {

@@ -3,7 +3,9 @@
 //!
 //! Nothing here knows what the files mean, and nothing is async.
 
+pub mod fence_marks;
 pub mod files;
+pub mod format;
 pub mod known_hosts;
 mod paths;
 mod process;

@@ -79,6 +79,8 @@ pub struct Start {
     pub running: Vec<OperationId>,
     /// Greater than every operation number of this boot.
     pub next_operation: OperationId,
+    /// The fencing history imported from format 0, by a number that is unique on this node.
+    pub fence_history: BTreeMap<u64, rhapsody_api::core::FenceEvent>,
 }
 
 /// What a node wants.

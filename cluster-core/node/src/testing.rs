@@ -101,6 +101,7 @@ impl One {
             lost: false,
             added: false,
             edited: false,
+            fence_history: BTreeMap::new(),
         };
         one.give(Input::Start(Box::new(start)));
         one.pass(2 * TOKEN_MS);

@@ -30,6 +30,16 @@ pub struct CleanHistory {
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+pub struct ForgetHistory {
+    /// `None`: all targets.
+    #[serde(default)]
+    pub node: Option<String>,
+    /// Milliseconds since 1970.
+    pub until_ms: u64,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct DisableSbd {
     #[serde(default)]
     pub ignore_offline_nodes: bool,

@@ -100,6 +100,8 @@ commands! {
     RESOURCE_RELOCATE_RUN "rhapsody.resource.relocate_run" Write: resource::Relocate => ();
     RESOURCE_RELOCATE_CLEAR "rhapsody.resource.relocate_clear" Write: Nothing => ();
     STONITH_HISTORY "rhapsody.stonith.history" Read: Nothing => Vec<FenceEvent>;
+    STONITH_HISTORY_PART "rhapsody.stonith.history_part" Read: Nothing => Vec<Event>;
+    STONITH_HISTORY_FORGET "rhapsody.stonith.history_forget" Write: fencing::ForgetHistory => ();
     STONITH_HISTORY_CLEANUP "rhapsody.stonith.history_cleanup" Write: fencing::CleanHistory => ();
     STONITH_FENCE "rhapsody.stonith.fence" Write: fencing::Fence => ();
     STONITH_CONFIRM "rhapsody.stonith.confirm" Write: fencing::Confirm => ();

@@ -58,7 +58,7 @@ pub fn groups_of(name: &str) -> Vec<String> {
     // SAFETY: `ids` has room for `count` numbers, and the call says how many it wrote.
     let written = unsafe { libc::getgrouplist(name.as_ptr(), primary, ids.as_mut_ptr(), &mut count) };
     if written < 0 {
-        tracing::warn!("user {name:?} is in more than {GROUPS_MAX} groups; none is counted");
+        tracing::warn!("user {name:?} is in more than {GROUPS_MAX} groups; all of them are ignored");
         return Vec::new();
     }
     ids.truncate(written as usize);

@@ -5,7 +5,7 @@ use anyhow::{Context, bail};
 use argon2::{Algorithm, Argon2, Params, Version};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
-use rhapsody_host::{Paths, files};
+use rhapsody_host::{Paths, files, format};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use subtle::ConstantTimeEq;
@@ -18,6 +18,8 @@ const SALT_BYTES: usize = 16;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Users {
+    #[serde(default)]
+    format_version: u32,
     users: BTreeMap<String, Account>,
 }
 
@@ -36,6 +38,8 @@ fn load(paths: &Paths) -> anyhow::Result<Users> {
     match files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))? {
         None => Ok(Users::default()),
         Some(bytes) => {
+            format::check_json(&bytes, format::CURRENT)
+                .with_context(|| format!("cannot use {}", path.display()))?;
             serde_json::from_slice(&bytes).with_context(|| format!("{} is damaged", path.display()))
         }
     }
@@ -54,7 +58,7 @@ pub fn secret_of(paths: &Paths, user: &str) -> Option<String> {
 /// Unknown and locked users cost one hash, as everybody does.
 pub fn check(paths: &Paths, user: &str, password: &str) -> bool {
     let users = load(paths).unwrap_or_else(|error| {
-        tracing::error!("no login is possible: {error:#}");
+        tracing::error!("all logins are refused: {error:#}");
         Users::default()
     });
     let account = users.users.get(user);
@@ -92,7 +96,7 @@ pub fn set_password(paths: &Paths, user: &str, password: &str) -> anyhow::Result
         bail!("the password is longer than {} bytes", super::CREDENTIAL_BYTES_MAX);
     }
     let mut salt = [0; SALT_BYTES];
-    getrandom::fill(&mut salt).context("no random numbers from the system")?;
+    getrandom::fill(&mut salt).context("cannot get random numbers from the kernel")?;
     let mut account = Account {
         salt: STANDARD_NO_PAD.encode(salt),
         hash: String::new(),
@@ -122,6 +126,7 @@ pub fn lock(paths: &Paths, user: &str) -> anyhow::Result<()> {
 fn change(paths: &Paths, edit: impl FnOnce(&mut Users) -> anyhow::Result<()>) -> anyhow::Result<()> {
     let mut users = load(paths)?;
     edit(&mut users)?;
+    users.format_version = format::CURRENT;
     let path = paths.pcsd("users.json");
     let bytes = serde_json::to_vec_pretty(&users)?;
     files::write_whole(&path, &bytes, 0o600).with_context(|| format!("cannot write {}", path.display()))

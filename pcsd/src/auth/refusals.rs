@@ -39,7 +39,7 @@ impl Refusals {
             true => {
                 let others = match std::mem::take(&mut after.untold) {
                     0 => String::new(),
-                    count => format!(" ({count} more were refused before it)"),
+                    count => format!(" ({count} earlier refusals were not logged)"),
                 };
                 Some(format!("login of {} from {from} refused{others}", short(user)))
             }
@@ -68,7 +68,7 @@ mod tests {
         assert_eq!(lines.len(), 20);
         assert!(lines.iter().all(|line| line.len() < 200 && !line.contains('\n')), "{}", lines[0]);
         let next = refusals.line("joe", "192.0.2.1", now + MINUTE).unwrap();
-        assert_eq!(next, "login of \"joe\" from 192.0.2.1 refused (980 more were refused before it)");
-        assert!(!refusals.line("joe", "192.0.2.1", now + MINUTE).unwrap().contains("more"));
+        assert_eq!(next, "login of \"joe\" from 192.0.2.1 refused (980 earlier refusals were not logged)");
+        assert!(!refusals.line("joe", "192.0.2.1", now + MINUTE).unwrap().contains("earlier"));
     }
 }

@@ -6,7 +6,7 @@
 use super::standing;
 use crate::settings;
 use anyhow::Context;
-use rhapsody_host::{Paths, files};
+use rhapsody_host::{Paths, files, format};
 use rhapsody_tls::hex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -23,6 +23,8 @@ const SECONDS_A_DAY: u64 = 86_400;
 
 #[derive(Serialize, Deserialize)]
 struct OnDisk {
+    #[serde(default)]
+    format_version: u32,
     tokens: Vec<Line>,
     /// Of the tokens as compact JSON.
     sha256: String,
@@ -60,7 +62,9 @@ impl Tokens {
     pub fn load(paths: &Paths, hold: settings::Tokens) -> anyhow::Result<Tokens> {
         let path = paths.pcsd("tokens.json");
         let bytes = files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
-        let known = match bytes.map(|bytes| read(&bytes)) {
+        let marker = format::check_json(bytes.as_deref().unwrap_or_default(), format::CURRENT)
+            .with_context(|| format!("cannot use {}", path.display()))?;
+        let mut known = match bytes.map(|bytes| read(&bytes)) {
             None => HashMap::new(),
             Some(Some(known)) => known,
             Some(None) => {
@@ -73,12 +77,22 @@ impl Tokens {
                 HashMap::new()
             }
         };
-        Ok(Tokens { path, hold, known: RwLock::new(known), writing: Mutex::new(()) })
+        // Format 1 had no marker at first; it differs from format 0 by the `standing` of users' tokens.
+        let is_format_0 =
+            marker.is_none() && !known.is_empty() && known.values().all(|token| token.standing.is_empty());
+        if is_format_0 {
+            migrate(&mut known, paths, &hold);
+        }
+        let tokens = Tokens { path, hold, known: RwLock::new(known), writing: Mutex::new(()) };
+        if is_format_0 && let Err(error) = tokens.store() {
+            tracing::warn!("the tokens will be migrated again at the next start: {error:#}");
+        }
+        Ok(tokens)
     }
 
     /// A new token for a person; it works once this returns and after a restart.
     pub fn create(&self, user: &str, paths: &Paths) -> anyhow::Result<String> {
-        let standing = standing::of(paths, user).context("the account has changed meanwhile")?;
+        let standing = standing::of(paths, user).context("the account changed during the login")?;
         let token = random()?;
         self.add(&token, user, standing)?;
         Ok(token)
@@ -209,15 +223,34 @@ impl Tokens {
             .collect();
         tokens.sort_by(|a, b| (a.created, &a.sha256).cmp(&(b.created, &b.sha256)));
         let sha256 = checksum(&tokens)?;
-        let bytes = serde_json::to_vec_pretty(&OnDisk { tokens, sha256 })?;
+        let bytes = serde_json::to_vec_pretty(&OnDisk { format_version: format::CURRENT, tokens, sha256 })?;
         files::write_whole(&self.path, &bytes, 0o600)
             .with_context(|| format!("cannot write {}", self.path.display()))
     }
 }
 
+/// In format 0 tokens neither expired nor depended on a password. Their lifetime starts now, and those of users are
+/// bound to the present password. Hosts' tokens cannot be told from those of the superuser, which stay unbound.
+fn migrate(known: &mut HashMap<[u8; 32], Token>, paths: &Paths, hold: &settings::Tokens) {
+    // Format 0 had no setting for lifetimes: with one, these are hosts' tokens of format 1 and keep their age.
+    let restarts_hosts = *hold == settings::Tokens::default();
+    let now = rhapsody_host::unix_seconds();
+    known.retain(|_, token| {
+        let is_host = &*token.user == super::SUPERUSER;
+        if !is_host {
+            let Some(standing) = standing::for_old_token(paths, &token.user) else { return false };
+            token.standing = standing;
+        }
+        if !is_host || restarts_hosts {
+            token.created = now;
+        }
+        true
+    });
+}
+
 fn random() -> anyhow::Result<String> {
     let mut random = [0; 32];
-    getrandom::fill(&mut random).context("no random numbers from the system")?;
+    getrandom::fill(&mut random).context("cannot get random numbers from the kernel")?;
     Ok(hex(&random))
 }
 

@@ -14,7 +14,7 @@ async fn ask(ctx: &Ctx, of: &BoothOf) -> Result<Instance, Stop> {
     let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
     for (node, answer) in peers::ask_all(&ctx.app, std::slice::from_ref(&of.node), &ask).await {
         let answer = answer.and_then(|text| {
-            let odd = |_| PeerError::Refused("an answer that is not understood".to_owned());
+            let odd = |_| PeerError::Refused("unrecognized response".to_owned());
             serde_json::from_str::<Instance>(&text).map_err(odd)
         });
         match answer {

@@ -34,7 +34,7 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     let (certificate, key) =
         ctx.app.tls.pair().map_err(|error| ctx.stop(messages::invalid_certificate(error)))?;
     let fingerprint = tls::fingerprint(certificate.as_bytes()).ok_or_else(|| {
-        ctx.stop(messages::invalid_certificate("the certificate file holds no certificate"))
+        ctx.stop(messages::invalid_certificate("the certificate file contains no certificate"))
     })?;
     let form = [("ssl_cert", certificate.as_str()), ("ssl_key", key.as_str())];
     let ask = Ask::post("remote/set_certs", &ctx.user, &form);

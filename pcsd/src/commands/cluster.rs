@@ -110,7 +110,7 @@ pub async fn events(ctx: &Ctx, params: Events) -> Done<Page> {
 pub async fn statistics(ctx: &Ctx, _: Nothing) -> Done<Value> {
     match request(ctx, Request::Statistics, REQUEST_TIME).await? {
         Response::Statistics { values } => Ok(values),
-        _ => Err(ctx.stop(messages::cluster_request_failed("an odd answer of the core"))),
+        _ => Err(ctx.stop(messages::cluster_request_failed("unexpected response from the core"))),
     }
 }
 

@@ -72,7 +72,7 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
             let whole = cib::whole(ctx).await?;
             if crate::sight::of(&ctx.app, &ctx.user, whole.clone()).map(count) != Some(count(whole)) {
                 return Err(
-                    ctx.stop(messages::not_authorized_by_acls("they hide attributes of nodes".to_owned()))
+                    ctx.stop(messages::not_authorized_by_acls("they hide node attributes".to_owned()))
                 );
             }
         }

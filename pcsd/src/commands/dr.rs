@@ -86,7 +86,7 @@ async fn tell(ctx: &Ctx, nodes: &[String], ask: &Ask, done: fn() -> Message, cod
             }
             Ok(answer) => {
                 well = false;
-                let why = answer["files"]["dr"]["message"].as_str().unwrap_or("an odd answer");
+                let why = answer["files"]["dr"]["message"].as_str().unwrap_or("unexpected response");
                 ctx.report(Report::error(messages::file_distribution_error_dr(why)).on_node(node));
             }
             Err(error) => {

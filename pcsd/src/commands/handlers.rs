@@ -116,6 +116,8 @@ handlers! {
     RESOURCE_RELOCATE_RUN => resource::relocate::run;
     RESOURCE_RELOCATE_CLEAR => resource::relocate::clear;
     STONITH_HISTORY => history::show;
+    STONITH_HISTORY_PART => history::part;
+    STONITH_HISTORY_FORGET => history::forget;
     STONITH_HISTORY_CLEANUP => history::cleanup;
     STONITH_FENCE => cluster::fence;
     STONITH_CONFIRM => cluster::confirm;

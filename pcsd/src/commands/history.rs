@@ -1,10 +1,16 @@
-//! `stonith history`: the cluster itself remembers.
+//! `stonith history`. The core keeps the history for the whole cluster.
 
 use super::{Ctx, Done, cluster};
-use rhapsody_api::core::{FenceEvent, Request};
+use crate::report;
+use rhapsody_api::core::{Event, FenceEvent, Request};
 use rhapsody_api::messages;
+use rhapsody_host::fence_marks::FenceMarks;
 use rhapsody_rest::Nothing;
-use rhapsody_rest::fencing::CleanHistory;
+use rhapsody_rest::fencing::{CleanHistory, ForgetHistory};
+use std::collections::BTreeSet;
+
+/// The journal's time of a fencing differs from the history's by no more than this, clock skew included.
+const SKEW_S: u64 = 30;
 
 pub async fn show(ctx: &Ctx, _: Nothing) -> Done<Vec<FenceEvent>> {
     ctx.app.engine.fence_history().await.map_err(|error| cluster::refused(ctx, &error))
@@ -13,9 +19,54 @@ pub async fn show(ctx: &Ctx, _: Nothing) -> Done<Vec<FenceEvent>> {
 pub async fn cleanup(ctx: &Ctx, params: CleanHistory) -> Done {
     cluster::check_acls(ctx).await?;
     let cleaned = messages::fence_history_cleaned_up(params.node.as_deref());
-    let request = Request::CleanFenceHistory { node: params.node };
-    let done = ctx.app.engine.request(request, ctx.request_time(super::core::TIME)).await;
-    done.map_err(|error| cluster::refused(ctx, &error))?;
+    clean(ctx, params.node).await?;
     ctx.info(cleaned);
+    Ok(())
+}
+
+async fn clean(ctx: &Ctx, node: Option<String>) -> Done {
+    let request = Request::CleanFenceHistory { node };
+    let done = ctx.app.engine.request(request, ctx.request_time(super::core::TIME)).await;
+    done.map(drop).map_err(|error| cluster::refused(ctx, &error))
+}
+
+/// The events of this node's journal that ended a fencing operation which is still in the history.
+pub async fn part(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
+    let history = show(ctx, nothing).await?;
+    let ended: Vec<(String, u64)> = history
+        .into_iter()
+        .filter_map(|entry| Some((entry.target, u64::try_from(entry.completed?).ok()?)))
+        .collect();
+    let Some(first) = ended.iter().map(|(_, at)| at.saturating_sub(SKEW_S)).min() else {
+        return Ok(Vec::new());
+    };
+    let is_listed = move |event: &Event| {
+        let is_end = event.code == "fenced" || (event.code == "fence" && event.fields["result"].is_string());
+        let matches = |(target, at): &(String, u64)| {
+            event.fields["node"] == target.as_str() && at.abs_diff(event.wall_ms / 1000) <= SKEW_S
+        };
+        is_end && ended.iter().any(matches)
+    };
+    let _reading = super::log::READING.acquire().await;
+    let directory = ctx.app.paths.log();
+    let read = move || report::journal(&directory, &(first..=u64::MAX), is_listed);
+    Ok(tokio::task::spawn_blocking(read).await.unwrap_or_default())
+}
+
+/// Hides the history up to a time on this node. The core can only remove all entries of a target, so it is asked
+/// for the targets that have no later entry.
+pub async fn forget(ctx: &Ctx, params: ForgetHistory) -> Done {
+    cluster::check_acls(ctx).await?;
+    // The mark can be set while the core is stopped.
+    let targets = |history: Vec<FenceEvent>| history.into_iter().map(|entry| entry.target).collect();
+    let visible = async || ctx.app.engine.fence_history().await.ok().map(targets);
+    let before: Option<BTreeSet<String>> = visible().await;
+    FenceMarks::add(&ctx.app.paths, params.node.as_deref(), params.until_ms)
+        .map_err(|error| ctx.stop(messages::fence_history_command_error(error)))?;
+    if let Some((before, after)) = before.zip(visible().await) {
+        for target in before.difference(&after) {
+            clean(ctx, Some(target.clone())).await?;
+        }
+    }
     Ok(())
 }

@@ -151,7 +151,7 @@ pub async fn spread(ctx: &Ctx, file: HostsFile) {
         match answer.as_deref().map(outcome_of) {
             Ok(Some("accepted")) => {}
             Ok(Some("rejected")) => rejected = true,
-            Ok(_) => ctx.report(not_spread(&node, "it did not take them")),
+            Ok(_) => ctx.report(not_spread(&node, "the node rejected them")),
             Err(error) => ctx.report(not_spread(&node, &error.to_string())),
         }
     }
@@ -181,7 +181,7 @@ pub async fn spread(ctx: &Ctx, file: HostsFile) {
     for (node, answer) in peers::ask_all(&ctx.app, &nodes, &send(&sum, false)).await {
         match answer.as_deref().map(outcome_of) {
             Ok(Some("accepted")) => {}
-            Ok(_) => ctx.report(not_spread(&node, "it did not take them")),
+            Ok(_) => ctx.report(not_spread(&node, "the node rejected them")),
             Err(error) => ctx.report(not_spread(&node, &error.to_string())),
         }
     }

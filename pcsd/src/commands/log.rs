@@ -19,7 +19,7 @@ const TIME: Duration = Duration::from_secs(30);
 /// Of each node, the newest: whoever asks often must not fill the memory.
 const EVENTS_MAX: usize = 5000;
 /// Files are read for one asker at a time, for the same reason.
-static READING: Semaphore = Semaphore::const_new(1);
+pub static READING: Semaphore = Semaphore::const_new(1);
 
 pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
     let mut hidden = BTreeSet::new();

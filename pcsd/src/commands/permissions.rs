@@ -117,8 +117,8 @@ pub async fn catch_up(app: &Arc<App>) {
     let is_still = permissions::list(&app.paths).is_ok_and(|now| now == own);
     let Some(agreed) = agreed.filter(|agreed| *agreed != own && is_still) else { return };
     match permissions::write(&app.paths, &agreed) {
-        Ok(_) => tracing::warn!("other nodes had other permissions; see 'rhapsody permission'"),
-        Err(error) => tracing::error!("the permissions of the cluster are not taken over: {error:#}"),
+        Ok(_) => tracing::warn!("the permissions differed between nodes; see 'rhapsody permission'"),
+        Err(error) => tracing::error!("cannot synchronize the permissions with the cluster: {error:#}"),
     }
 }
 
@@ -136,8 +136,12 @@ async fn spread(ctx: &Ctx, text: &str) {
             let file = &answer["files"]["permissions"];
             match file["code"].as_str().unwrap_or_default() {
                 "written" | "rewritten" | "same_content" => Ok(()),
-                "conflict" => Err(PeerError::Refused("somebody else has changed them there".to_owned())),
-                _ => Err(PeerError::Refused(file["message"].as_str().unwrap_or("an odd answer").to_owned())),
+                "conflict" => {
+                    Err(PeerError::Refused("they were changed concurrently on that node".to_owned()))
+                }
+                _ => Err(PeerError::Refused(
+                    file["message"].as_str().unwrap_or("unexpected response").to_owned(),
+                )),
             }
         });
         if let Err(error) = answer {

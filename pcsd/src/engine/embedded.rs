@@ -28,6 +28,7 @@ const STREAMS_MAX: usize = 4;
 const EVENTS_QUIET: Duration = Duration::from_millis(50);
 
 pub struct Embedded {
+    paths: Paths,
     socket: PathBuf,
     link: tokio::sync::Mutex<Option<Arc<Link>>>,
     core: Arc<CoreProcess>,
@@ -47,6 +48,7 @@ pub struct Embedded {
 impl Embedded {
     pub fn new(paths: &Paths, core: Arc<CoreProcess>) -> Self {
         Embedded {
+            paths: paths.clone(),
             socket: paths.core_socket(),
             link: tokio::sync::Mutex::default(),
             core,
@@ -108,7 +110,7 @@ impl Embedded {
         let deadline = Instant::now() + STOP_TIME;
         while leaves && self.core.is_running() {
             if Instant::now() >= deadline {
-                return Err(EngineError::Failed("the cluster still stops on this node".to_owned()));
+                return Err(EngineError::Failed("the cluster is still stopping on this node".to_owned()));
             }
             tokio::time::sleep(START_POLL).await;
         }
@@ -165,7 +167,7 @@ impl Embedded {
 fn unexpected(response: &Response) -> EngineError {
     let text = format!("{response:?}");
     let short: String = text.chars().take(60).collect();
-    EngineError::Failed(format!("the core answered something else than was asked: {short}"))
+    EngineError::Failed(format!("unexpected response from the core: {short}"))
 }
 
 impl Engine for Embedded {
@@ -210,7 +212,7 @@ impl Engine for Embedded {
                     | EngineError::Timeout(_)
                     | EngineError::Core(CoreError::Timeout)),
                 ) if !is_empty => {
-                    let text = format!("{error}; look whether it is done");
+                    let text = format!("{error}; check whether the request took effect");
                     Err(EngineError::Core(CoreError::Uncertain { text }))
                 }
                 other => Err(unexpected(&other?)),
@@ -245,7 +247,13 @@ impl Engine for Embedded {
     fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>> {
         Box::pin(async move {
             match self.call(Request::FenceHistory, READ_TIME).await {
-                Ok(Response::FenceHistory { events }) => Ok(events),
+                Ok(Response::FenceHistory { mut events }) => {
+                    let marks = rhapsody_host::fence_marks::FenceMarks::read(&self.paths);
+                    let ended_ms =
+                        |event: &FenceEvent| u64::try_from(event.completed?).ok()?.checked_mul(1000);
+                    events.retain(|event| !ended_ms(event).is_some_and(|at| marks.hides(&event.target, at)));
+                    Ok(events)
+                }
                 // While the machine is upgraded, an older core knows of none.
                 Err(EngineError::Core(CoreError::Unsupported)) => Ok(Vec::new()),
                 other => Err(unexpected(&other?)),

@@ -121,7 +121,7 @@ impl Link {
         match tokio::time::timeout(time, answer).await {
             Ok(Ok(Response::Error(error))) => Err(EngineError::Core(error)),
             Ok(Ok(response)) => Ok(response),
-            Ok(Err(_)) => Err(EngineError::Lost("the core closed it".to_owned())),
+            Ok(Err(_)) => Err(EngineError::Lost("closed by the core".to_owned())),
             Err(_) => Err(EngineError::Timeout(time)),
         }
     }
@@ -134,7 +134,7 @@ impl Link {
     }
 
     async fn send(&self, request: Request, waiter: Waiter) -> Result<u64, EngineError> {
-        let lost = || EngineError::Lost("the core closed it".to_owned());
+        let lost = || EngineError::Lost("closed by the core".to_owned());
         let id = self.shared.next_id.fetch_add(1, Ordering::Relaxed);
         let frame = encode(&RequestFrame { id, request })
             .map_err(|error| EngineError::Failed(format!("cannot encode the request: {error}")))?;

@@ -123,7 +123,7 @@ pub fn of_cluster(paths: &Paths, core: Arc<CoreProcess>) -> anyhow::Result<Arc<d
         // A power cut may leave a file without anything in it.
         None | Some("" | "embedded") => Ok(Arc::new(embedded::Embedded::new(paths, core))),
         Some(other) => bail!(
-            "{} names the engine '{other}', which this version does not have; 'embedded' is there",
+            "{} names the engine '{other}', which this version does not support; only 'embedded' is available",
             path.display()
         ),
     }

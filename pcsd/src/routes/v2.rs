@@ -19,7 +19,7 @@ pub async fn run(call: Call) -> Reply {
             let (finish, result) = tokio::select! {
                 done = running => done,
                 // A change goes on; a question without anybody who wants the answer does not.
-                _ = waits.changed(), if is_question => return Reply::v2_error(408, Some("Nobody waits for this.")),
+                _ = waits.changed(), if is_question => return Reply::v2_error(408, Some("The client has disconnected.")),
             };
             let ready = reports.ready();
             let answer = commands::task_result(ident, shown, reports, finish, result);

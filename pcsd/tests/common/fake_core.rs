@@ -38,6 +38,7 @@ pub struct State {
     /// What is said to whoever wants a new corosync.conf in force.
     pub reload_fails: Option<CoreError>,
     pub asked: Vec<Request>,
+    pub fence_history: Vec<FenceEvent>,
 }
 
 impl FakeCore {
@@ -58,6 +59,7 @@ impl FakeCore {
             dies: false,
             reload_fails: None,
             asked: Vec::new(),
+            fence_history: Vec::new(),
         }));
         let shared = state.clone();
         std::thread::spawn(move || {
@@ -121,7 +123,7 @@ fn answers(request: &Request, state: &mut State) -> Vec<Response> {
                 event: state.event,
             }
         }
-        Request::FenceHistory => Response::FenceHistory { events: Vec::new() },
+        Request::FenceHistory => Response::FenceHistory { events: state.fence_history.clone() },
         Request::Apply { patch, base, force, .. } => apply(state, patch, *base, *force),
         Request::Members => {
             Response::Members { view: 1, dc: Some("n1".into()), local: "n1".into(), members: Vec::new() }

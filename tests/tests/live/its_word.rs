@@ -37,7 +37,7 @@ fn a_stop_that_is_cut_short_is_no_success() {
         "rhapsody resource create slow ocf:heartbeat:Delay startdelay=0 mondelay=0 stopdelay=4 --wait=30",
     );
     std::thread::scope(|scope| {
-        scope.spawn(|| c.refused("n1", "rhapsody cluster stop --force", &["may run on"]));
+        scope.spawn(|| c.refused("n1", "rhapsody cluster stop --force", &["may still be running"]));
         c.shows("n1", "rhapsody status", &["Stopping"]);
         c.ok("n1", "rhapsody cluster kill");
     });

@@ -179,6 +179,10 @@ pub fn fence_history_cleaned_up(node: Option<&str>) -> Message {
     Message::new("FENCE_HISTORY_CLEANED_UP", text).with("node", node)
 }
 
+pub fn fence_history_command_error(reason: impl Display) -> Message {
+    because("FENCE_HISTORY_COMMAND_ERROR", "Unable to clean up the fencing history: ", reason)
+}
+
 // What the running cluster refuses.
 
 pub fn cluster_not_running() -> Message {

@@ -13,8 +13,8 @@ use crate::agent::Places;
 use crate::alerts::Alerts;
 use crate::links::{Links, Secret, Sessions};
 use crate::store::cib::Store;
-use crate::store::incarnation;
 use crate::store::journal::Recent;
+use crate::store::{fence_history, incarnation};
 use crate::{clock, links, log, sys, systemd};
 use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -34,6 +34,7 @@ impl Shell {
         for folder in [paths.state(), paths.log()] {
             files::private_folder(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
         }
+        rhapsody_host::format::mark_directories(paths);
         let mut setup = Setup::read_at_start(paths, options.node_name.as_deref())?;
         // Before the executor takes us for somebody who works and only needs another try.
         links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
@@ -48,6 +49,7 @@ impl Shell {
             ExecutorLink::connect(&paths.executor_socket(), &options.args, to_loop.clone())?;
         let searching = found::search(paths, &mut setup, &to_loop)?;
         let (store, found) = Store::open(&paths.cib())?;
+        let fence_history = fence_history::load(paths, &setup.name, found.document.as_ref())?;
         let added = paths.added().exists();
         let edited =
             std::fs::read_to_string(paths.corosync_conf_changed()).ok().is_none_or(|text| text != setup.text);
@@ -131,6 +133,7 @@ impl Shell {
             added,
             edited,
             next_operation,
+            fence_history,
             ..Start::default()
         };
         shell.begin(stored, greeting);

@@ -60,7 +60,8 @@ impl Workers {
         spawn("scheduler", SCHEDULER_STACK_BYTES, move || run_schedules(&keep, &waiting, &answers))?;
         let (journal, waiting) = sync_channel(LINES_MAX);
         let (writer, told) = (Writer::open(&paths.journal()), Told::open(paths, node));
-        spawn("journal", STACK_BYTES, move || write_lines(writer, told, &waiting))?;
+        let paths = paths.clone();
+        spawn("journal", STACK_BYTES, move || write_lines(&paths, writer, told, &waiting))?;
         Ok(Workers { persist, schedule, journal })
     }
 
@@ -161,11 +162,14 @@ fn plan(cib: &Cib, now: i64) -> Transition {
     rhapsody_scheduler::schedule(cib, &options).transition
 }
 
-fn write_lines(mut writer: Writer, mut told: Told, waiting: &Receiver<Arc<Event>>) {
+fn write_lines(paths: &Paths, mut writer: Writer, mut told: Told, waiting: &Receiver<Arc<Event>>) {
     let mut failed = false;
     while let Ok(event) = waiting.recv() {
         let result = writer.write(&event);
         told.tell(&event);
+        if event.code == "fence_history_cleaned" {
+            crate::store::fence_history::clean(paths, event.fields["node"].as_str());
+        }
         if let (Err(error), false) = (&result, failed) {
             log::error(format!("the journal cannot be written: {error}"));
         }

@@ -7,7 +7,7 @@
 //! present one, so that it is missed when a repair of the file system has taken it away or left an older one there.
 
 use anyhow::Context;
-use rhapsody_cib::stored::Stored;
+use rhapsody_cib::stored::{Stored, StoredError};
 use rhapsody_host::files;
 use rhapsody_node::Document;
 use std::fs;
@@ -52,6 +52,9 @@ impl Store {
                     present = Some((*number, document.clone()));
                     found.document = Some(document);
                     break;
+                }
+                Err(error) if is_newer(&error) => {
+                    return Err(error.context(format!("cannot use {}", path.display())));
                 }
                 Err(error) => {
                     let bad = format!("bad-{number}.xml");
@@ -119,6 +122,25 @@ impl Store {
         prune(&self.folder, "loser-", KEPT);
         Ok(name)
     }
+}
+
+/// Fails if the present configuration has a newer format. Changes nothing.
+pub fn check_format(folder: &Path) -> anyhow::Result<()> {
+    for number in numbers(folder, "").unwrap_or_default().iter().rev() {
+        let path = folder.join(format!("{number}.xml"));
+        match read(&path) {
+            Ok(_) => break,
+            Err(error) if is_newer(&error) => {
+                return Err(error.context(format!("cannot use {}", path.display())));
+            }
+            Err(_) => {}
+        }
+    }
+    Ok(())
+}
+
+fn is_newer(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(StoredError::Newer(_)))
 }
 
 fn render(document: &Document, origin: &str) -> String {

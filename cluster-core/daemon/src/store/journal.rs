@@ -82,9 +82,7 @@ impl Recent {
         }
         drop(kept);
         let _reading = self.reading.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-        let files: Vec<PathBuf> =
-            (1..=OLDER).rev().map(|n| older(&self.path, n)).chain([self.path.clone()]).collect();
-        let old = past::read(&files, since, first, AT_ONCE);
+        let old = past::read(&files(&self.path), since, first, AT_ONCE);
         if old.is_empty() {
             // Lost to a full disk, or rotated away: it goes on with what there is, or will be.
             let none = |kept: &mut Kept| kept.events.is_empty();
@@ -94,6 +92,11 @@ impl Recent {
         }
         old.into_iter().map(Arc::new).collect()
     }
+}
+
+/// The rotated files and the current one, oldest first.
+pub fn files(path: &Path) -> Vec<PathBuf> {
+    (1..=OLDER).rev().map(|n| older(path, n)).chain([path.to_owned()]).collect()
 }
 
 fn last_number(path: &Path) -> Option<u64> {

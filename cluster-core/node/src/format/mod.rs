@@ -23,6 +23,9 @@ use tree::Tree;
 /// What this build understands: at least its own version and the one before.
 pub const SPEAKS: Versions = Versions(1, 1);
 
+/// The protocol before versions were negotiated. It is recognised, but not supported.
+pub(crate) const VERSION_0: Versions = Versions(0, 0);
+
 /// The oldest and the newest version that a node understands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Versions(pub u16, pub u16);

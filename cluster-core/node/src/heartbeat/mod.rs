@@ -15,6 +15,7 @@
 
 mod matrix;
 mod touch;
+mod version0;
 mod wire;
 
 use crate::config::CorosyncConf;

@@ -190,3 +190,48 @@ fn losses_that_lie_far_apart_are_no_flapping() {
         assert!(m[0].peers[&2].heard, "{minute}");
     }
 }
+
+#[test]
+fn beat_of_version_0_identifies_its_sender_and_is_not_heard() {
+    // Ids [1, 3], one row: id 0, sequence 300, incarnation 70000, view (5, 3), DC 3, quorate, hears both.
+    let beat = [2, 2, 1, 3, 1, 0, 0xac, 0x02, 0xf0, 0xa2, 0x04, 5, 3, 0, 3, 1, 1, 2, 0, 1];
+    for cut in 0..11 {
+        assert!(Beat::read(&beat[..cut]).is_none(), "{cut}");
+    }
+    let mut heartbeat = Heartbeat::new(&config(1, 3));
+    heartbeat.receive(10, 2, &beat);
+    let rows = heartbeat.changed(10).unwrap().rows;
+    assert_eq!((rows[&2].beacon.speaks, rows[&2].beacon.incarnation), (Versions(0, 0), 70_000));
+    assert!(rows[&1].hears.is_empty());
+}
+
+#[test]
+fn no_cluster_is_formed_beside_a_node_of_version_0() {
+    let mut node = crate::Node::new(config(1, 3));
+    let mut heartbeat = Heartbeat::new(&config(1, 3));
+    let mut refusals = Vec::new();
+    let now = |ms| crate::Now { mono_ms: ms, wall_ms: ms };
+    node.handle(now(0), crate::Input::Start(Box::default()));
+    for step in 1..120_u8 {
+        let ms = u64::from(step) * 100;
+        // The old node stops after six seconds.
+        if step <= 60 {
+            heartbeat.receive(ms, 2, &[2, 0, 1, 0, step, 9, 0, 0, 0, 0, 0, 1, 0]);
+            assert!(node.view().is_none());
+        }
+        heartbeat.poll(ms);
+        node.handle(now(ms), heartbeat.changed(ms).map_or(crate::Input::Timer, crate::Input::Connectivity));
+        while let Some(output) = node.next_output() {
+            match output {
+                crate::Output::Event(event) if event.code == "refused" => refusals.push(event.text),
+                crate::Output::Advertise(beacon) => heartbeat.advertise(beacon),
+                crate::Output::Persist { seq, .. } => {
+                    node.handle(now(ms), crate::Input::Persisted { seq, result: Ok(()) });
+                }
+                _ => {}
+            }
+        }
+    }
+    assert!(refusals.len() == 1 && refusals[0].contains("cluster stop --all"), "{refusals:?}");
+    assert!(node.view().is_some());
+}

@@ -65,7 +65,7 @@ impl Beat {
     }
 
     pub fn read(bytes: &[u8]) -> Option<Beat> {
-        let wire: Wire = format::read(bytes)?;
+        let Some::<Wire>(wire) = format::read(bytes) else { return super::version0::read(bytes) };
         let mut rows = wire.rows.into_iter().map(|row| {
             let is_set = |i: usize| row.hears.get(i / 8).is_some_and(|byte| byte >> (i % 8) & 1 == 1);
             let hears = wire.ids.iter().enumerate().filter(|(i, _)| is_set(*i)).map(|(_, id)| *id).collect();

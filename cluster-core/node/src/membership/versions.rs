@@ -5,6 +5,7 @@
 //! beats whether anything runs there, and leave that alone as if the node were away for an upgrade.
 
 use super::Members;
+use crate::format::VERSION_0;
 use crate::replica::entry::Entry;
 use crate::{Node, NodeId};
 use serde_json::json;
@@ -42,9 +43,16 @@ impl Node {
             let (mine, theirs) = (self.config.speaks, self.net.rows[&id].beacon.speaks);
             let node = self.name(id);
             let older = if theirs.1 < mine.0 { node.as_str() } else { "this node" };
+            let remedy = if theirs == VERSION_0 {
+                "install this version on all nodes, then run 'rhapsody cluster stop --all' and \
+                 'rhapsody cluster start --all'"
+                    .to_owned()
+            } else {
+                format!("{older} needs a newer program, or the other one an older")
+            };
             let text = format!(
                 "{node} and this node cannot be in one cluster: it speaks version {theirs} of the protocol, \
-                 this node {mine}; {older} needs a newer program, or the other one an older"
+                 this node {mine}; {remedy}"
             );
             let fields = json!({"node": node, "speaks": theirs.to_string(), "own": mine.to_string()});
             self.event("refused", text, fields);
@@ -61,7 +69,11 @@ impl Node {
         let newer = |theirs: u16| self.config.corosync.quorum.two_node && theirs < self.config.speaks.0;
         let foreigners = self.foreigners();
         let mut beacons = foreigners.iter().map(|id| &self.net.rows[id].beacon);
-        self.membership.view.is_none() && beacons.any(|b| b.quorate || newer(b.speaks.1))
+        // A node of version 0 does not report whether it runs resources, so no new cluster is formed beside one.
+        let blocks = |speaks| {
+            speaks == VERSION_0 && self.net.rows.values().all(|row| row.beacon.view == Default::default())
+        };
+        self.membership.view.is_none() && beacons.any(|b| b.quorate || newer(b.speaks.1) || blocks(b.speaks))
     }
 
     /// Nothing of the cluster's runs here, and without a view nothing will.
@@ -80,7 +92,7 @@ impl Node {
             let beacon = &self.net.rows[&node].beacon;
             let (life, empty) = (beacon.incarnation, beacon.empty);
             let part = self.replica.status.parts.get(&node);
-            if part.is_some_and(|part| part.member || part.fenced) {
+            if beacon.speaks == VERSION_0 || part.is_some_and(|part| part.member || part.fenced) {
                 continue;
             }
             if empty && part.is_none_or(|part| part.expected || part.away) {

@@ -174,6 +174,7 @@ impl Node {
     fn start(&mut self, start: Start) {
         self.started = true;
         self.load(&start);
+        self.replica.status.fencings.import(&start.fence_history);
         self.membership.begin(self.now.mono_ms, self.config.corosync.token_ms);
         self.restore_life(&start.remembered);
         self.restore_tickets(&start.remembered);

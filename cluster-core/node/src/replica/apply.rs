@@ -121,6 +121,12 @@ impl Node {
                 }
             }
             Entry::FenceHistoryCleaned { target } => {
+                // The daemon removes imported entries from its disk when it sees this event.
+                if self.replica.status.fencings.has_imported() {
+                    let of = target.as_deref().unwrap_or("all nodes");
+                    let text = format!("the fencing history of {of} was cleaned up");
+                    self.event("fence_history_cleaned", text, json!({"node": target}));
+                }
                 self.replica.status.fencings.clean(target.as_deref());
             }
             Entry::Dismiss { node } => {

@@ -8,7 +8,12 @@ use rhapsody_api::core::{FenceEvent, FenceState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-const KEPT: usize = 100;
+/// The history has at most so many entries.
+pub const KEPT: usize = 100;
+/// Imported entries for one target that are at most so many seconds apart may describe the same operation.
+pub const SAME_FENCING_S: i64 = 30;
+/// The owner of entries imported from format 0; no node has this id.
+const IMPORTED: NodeId = 0;
 
 /// The owner, and his number for it.
 pub type Key = (NodeId, u64);
@@ -28,6 +33,27 @@ impl Fencings {
             None => self.events.remove(&key),
         };
         self.tidy();
+    }
+
+    pub fn import(&mut self, events: &BTreeMap<u64, FenceEvent>) {
+        self.events.extend(events.iter().map(|(number, event)| ((IMPORTED, *number), event.clone())));
+        self.tidy();
+    }
+
+    pub fn has_imported(&self) -> bool {
+        self.events.keys().any(|(owner, _)| *owner == IMPORTED)
+    }
+
+    /// In format 0 every member logged a fencing. The DC's entry is preferred: only it has a delegate.
+    fn is_duplicate(&self, key: Key, event: &FenceEvent) -> bool {
+        let is_preferred = |(other_key, other): (&Key, &FenceEvent)| {
+            let apart =
+                other.completed.zip(event.completed).map(|(a, b)| a.saturating_sub(b).saturating_abs());
+            (&other.target, other.state) == (&event.target, event.state)
+                && apart.is_some_and(|seconds| seconds <= SAME_FENCING_S)
+                && (other.delegate.is_some() || *other_key < key)
+        };
+        key.0 == IMPORTED && event.delegate.is_none() && self.events.iter().any(is_preferred)
     }
 
     /// Without a target: of all.
@@ -81,7 +107,8 @@ impl Fencings {
 
     /// What is under way first, then the newest.
     pub fn list(&self) -> Vec<FenceEvent> {
-        let mut all: Vec<_> = self.events.iter().collect();
+        let mut all: Vec<_> =
+            self.events.iter().filter(|(key, event)| !self.is_duplicate(**key, event)).collect();
         all.sort_by_key(|(key, event)| std::cmp::Reverse((event.completed.unwrap_or(i64::MAX), key.1)));
         all.into_iter().map(|(_, event)| event.clone()).collect()
     }
@@ -124,5 +151,21 @@ mod tests {
             all.set((1, n), Some(&event("n2", Some(1000 - n as i64))));
         }
         assert_eq!((told(&all).len(), told(&all)[99].1), (KEPT, Some(901)));
+    }
+
+    #[test]
+    fn imported_fencing_is_listed_once() {
+        let imported = |number: u64, event: FenceEvent| {
+            let mut fencings = Fencings::default();
+            fencings.import(&BTreeMap::from([(number, event)]));
+            fencings
+        };
+        let mut all = imported(100_200, event("n3", Some(100)));
+        all.merge(&imported(101_100, event("n3", Some(101))));
+        all.merge(&imported(900_000, event("n3", Some(900))));
+        assert_eq!(told(&all), [("n3".to_owned(), Some(900)), ("n3".to_owned(), Some(100))]);
+        let of_dc = FenceEvent { delegate: Some("n1".into()), ..event("n3", Some(102)) };
+        all.merge(&imported(102_000, of_dc.clone()));
+        assert_eq!(all.list()[1..], [of_dc]);
     }
 }

@@ -139,6 +139,7 @@ impl World {
             remembered: machine.remembered.clone(),
             running: machine.running.keys().copied().chain(machine.unreported.iter().map(|e| e.id)).collect(),
             next_operation: machine.highest_operation,
+            ..Start::default()
         };
         machine.process = Some(Process {
             node: Node::new(config.clone()),

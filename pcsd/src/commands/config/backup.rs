@@ -62,7 +62,8 @@ async fn check_stopped(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
     let mut well = true;
     for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
         let answer = answer.and_then(|text| {
-            serde_json::from_str::<Value>(&text).map_err(|_| PeerError::Refused("an odd answer".to_owned()))
+            serde_json::from_str::<Value>(&text)
+                .map_err(|_| PeerError::Refused("unexpected response".to_owned()))
         });
         match answer {
             Ok(host) if is_running(&host) => {

@@ -108,13 +108,13 @@ async fn pay_later(app: Arc<App>, path: PathBuf, note: Step) {
         let done = change(&ctx, &note).await.is_ok();
         // Or somebody else has taken it back.
         if done || reports.list().iter().any(|report| report.message.code.ends_with("_NOT_FOUND")) {
-            tracing::info!("{} is done, which a command that was cut short had left", note.command);
+            tracing::info!("{} completed the rollback of an interrupted command", note.command);
             let _ = files::remove(&path);
             return;
         }
         tokio::time::sleep(AGAIN).await;
     }
-    tracing::error!("{} {} was owed and is refused", note.command, note.params);
+    tracing::error!("{} {} failed; an interrupted command was not rolled back", note.command, note.params);
     let _ = files::remove(&path);
 }
 

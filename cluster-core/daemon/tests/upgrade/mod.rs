@@ -1,0 +1,131 @@
+//! A core starts on the files that earlier releases wrote (`tests/fixtures`), and refuses those of later ones.
+
+use crate::support::{Cluster, until};
+use rhapsody_api::core::{FenceState, Request, Response};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+/// Node 1 has the files; it has no quorum alone, so that it starts no resource.
+fn with_files(number: u8, format: u32) -> Cluster {
+    let cluster = Cluster::new(number, 3, 300);
+    let files =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../tests/fixtures/format-{format}/var"));
+    assert!(Command::new("cp").arg("-r").args([files, cluster.root(1)]).status().unwrap().success());
+    cluster
+}
+
+fn fenced(cluster: &Cluster) -> Vec<String> {
+    let Response::FenceHistory { events } = cluster.ask(1, Request::FenceHistory) else {
+        panic!("no history")
+    };
+    assert!(events.iter().all(|event| event.state == FenceState::Success), "{events:?}");
+    events.into_iter().map(|event| event.target).collect()
+}
+
+fn start(cluster: &mut Cluster) {
+    cluster.start(1);
+    until(|| {
+        matches!(cluster.try_ask(1, Request::Members), Ok(Response::Members { dc: Some(_), .. }))
+            .then_some(())
+    });
+}
+
+fn newest_configuration(cluster: &Cluster) -> PathBuf {
+    let directory = cluster.root(1).join("var/lib/rhapsody/cib");
+    let names =
+        fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let newest = names.filter_map(|name| name.strip_suffix(".xml")?.parse::<u64>().ok()).max().unwrap();
+    directory.join(format!("{newest}.xml"))
+}
+
+fn core(cluster: &Cluster, args: &[&str]) -> Output {
+    let mut command = Command::new("timeout");
+    command.args(["20", env!("CARGO_BIN_EXE_rhapsody-core"), "--node-name", "n1"]).args(args);
+    command.env("RHAPSODY_ROOT", cluster.root(1)).output().unwrap()
+}
+
+#[test]
+fn configuration_and_journal_of_every_release_are_opened() {
+    for format in [0, 1] {
+        let mut cluster = with_files(60, format);
+        let journal = cluster.root(1).join("var/log/rhapsody/journal.jsonl");
+        let old_events = fs::read_to_string(&journal).unwrap().lines().count() as u64;
+        let stored =
+            rhapsody_cib::Cib::parse(&fs::read_to_string(newest_configuration(&cluster)).unwrap()).unwrap();
+        start(&mut cluster);
+        let resources = |cib: &rhapsody_cib::Cib| cib.compact(cib.resources().unwrap());
+        assert!(resources(&stored).contains("Zürich"));
+        assert_eq!(resources(&cluster.cib(1)), resources(&stored), "format {format}");
+        let mut events = cluster.client(1).events(1).unwrap();
+        for number in 2..=old_events + 1 {
+            let event = events.next(std::time::Duration::from_secs(30)).unwrap();
+            assert_eq!(event.map(|event| event.number), Some(number), "format {format}");
+        }
+        assert_eq!(fs::read_to_string(cluster.root(1).join("var/lib/rhapsody/format")).unwrap(), "1\n");
+        assert!(core(&cluster, &["check-upgrade"]).status.success());
+    }
+}
+
+#[test]
+fn fencing_history_of_format_0_lasts_until_it_is_cleaned_up() {
+    let mut cluster = with_files(61, 0);
+    let imported = cluster.root(1).join("var/lib/rhapsody/cib/fence-history.json");
+    for _ in 0..2 {
+        start(&mut cluster);
+        assert_eq!(fenced(&cluster), ["n3"], "n2 was cleaned up before the upgrade");
+        cluster.crash(1);
+    }
+    start(&mut cluster);
+    cluster.ask(1, Request::CleanFenceHistory { node: Some("n3".into()) });
+    until(|| (!fs::read_to_string(&imported).unwrap().contains("n3")).then_some(()));
+    cluster.crash(1);
+    start(&mut cluster);
+    assert_eq!(fenced(&cluster), [""; 0]);
+}
+
+#[test]
+fn newer_formats_are_refused_and_left_untouched() {
+    let cluster = with_files(62, 1);
+    let (newest, state) = (newest_configuration(&cluster), cluster.root(1).join("var/lib/rhapsody"));
+    let original = fs::read_to_string(&newest).unwrap();
+    for (path, text) in [
+        (state.join("format"), "2\n".to_owned()),
+        (state.join("cib/fence-history.json"), r#"{"format_version":2}"#.to_owned()),
+        (newest, original.replacen('{', r#"{"format_version":2,"#, 1)),
+    ] {
+        fs::write(&path, &text).unwrap();
+        for args in [&[][..], &["check-upgrade"], &["detach"]] {
+            let output = core(&cluster, args);
+            let error = String::from_utf8_lossy(&output.stderr);
+            assert!(output.status.code() == Some(1) && error.contains("has format 2"), "{args:?}: {error}");
+        }
+        assert_eq!(fs::read_to_string(&path).unwrap(), text);
+        fs::remove_file(path).unwrap();
+    }
+}
+
+#[test]
+fn core_of_protocol_version_0_is_not_detached() {
+    use rhapsody_api::core::{CoreError, Hello, PROTOCOL, RequestFrame, ResponseFrame};
+    use rhapsody_client::frame;
+    let cluster = Cluster::new(63, 1, 300);
+    let run = cluster.root(1).join("run/rhapsody");
+    fs::create_dir_all(&run).unwrap();
+    let listener = std::os::unix::net::UnixListener::bind(run.join("core.sock")).unwrap();
+    // Answers as that core does to a request that it does not know.
+    let old_core = std::thread::spawn(move || {
+        let (mut stream, _) = listener.accept().unwrap();
+        frame::write(&mut stream, &Hello { protocol: PROTOCOL, build: "old".into(), name: "n1".into() })
+            .unwrap();
+        let _: Hello = frame::read(&mut stream).unwrap();
+        let RequestFrame { id, request } = frame::read(&mut stream).unwrap();
+        frame::write(&mut stream, &ResponseFrame { id, response: Response::Error(CoreError::Unsupported) })
+            .unwrap();
+        request
+    });
+    let output = core(&cluster, &["detach"]);
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(1) && error.contains("cluster stop --all"), "{error}");
+    assert_eq!(old_core.join().unwrap(), Request::FenceHistory);
+}

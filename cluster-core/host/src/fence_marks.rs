@@ -1,0 +1,40 @@
+//! `pcsd/fence-history.json`: up to which time this node hides the fencing history of each target.
+//!
+//! Format 0 recorded every `stonith history cleanup` here. Today only `rhapsody.stonith.history_forget` writes it.
+
+use crate::{Paths, files};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+/// The key of the mark that applies to all targets.
+const ALL: &str = "*";
+
+/// Milliseconds since 1970, by target.
+#[derive(Debug, Default)]
+pub struct FenceMarks(BTreeMap<String, u64>);
+
+fn path(paths: &Paths) -> PathBuf {
+    paths.pcsd("fence-history.json")
+}
+
+impl FenceMarks {
+    /// A missing or damaged file hides nothing.
+    pub fn read(paths: &Paths) -> FenceMarks {
+        let bytes = files::read_optional(&path(paths)).ok().flatten().unwrap_or_default();
+        FenceMarks(serde_json::from_slice(&bytes).unwrap_or_default())
+    }
+
+    /// Hides the history of `target` (`None`: of all nodes) up to `until_ms`.
+    pub fn add(paths: &Paths, target: Option<&str>, until_ms: u64) -> std::io::Result<()> {
+        let FenceMarks(mut marks) = FenceMarks::read(paths);
+        if target.is_none() {
+            marks.clear();
+        }
+        marks.insert(target.unwrap_or(ALL).to_owned(), until_ms);
+        files::write_whole(&path(paths), &serde_json::to_vec_pretty(&marks)?, 0o600)
+    }
+
+    pub fn hides(&self, target: &str, wall_ms: u64) -> bool {
+        [ALL, target].iter().any(|key| self.0.get(*key).is_some_and(|until| wall_ms <= *until))
+    }
+}

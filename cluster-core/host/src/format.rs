@@ -1,0 +1,95 @@
+//! Versions of the stored formats. `docs/upgrading.md` lists them.
+//!
+//! A document carries its version in a `format_version` field. Files with no room for one (the journal, the
+//! incarnation, the executor's state) are covered by a file named `format` in their directory. Older releases
+//! ignore both markers. Data of a newer format is refused and left untouched, never treated as damaged.
+
+use crate::{Paths, files};
+use serde::Deserialize;
+use std::io::{Error, ErrorKind, Result};
+use std::path::PathBuf;
+
+/// The format that this program writes, and the newest that it reads.
+pub const CURRENT: u32 = 1;
+
+/// Fails with [`ErrorKind::Unsupported`] if `found` is newer than `supported`.
+pub fn check(found: u32, supported: u32) -> Result<()> {
+    if found <= supported {
+        return Ok(());
+    }
+    let text = format!(
+        "it has format {found}, and this program reads formats up to {supported}; install the newer version of \
+         Rhapsody again"
+    );
+    Err(Error::new(ErrorKind::Unsupported, text))
+}
+
+/// Checks the marker of a JSON document before the rest is parsed, because a newer format may have another shape.
+/// Returns the marker; `None` if there is none or the document is damaged.
+pub fn check_json(document: &[u8], supported: u32) -> Result<Option<u32>> {
+    #[derive(Deserialize)]
+    struct Marker {
+        format_version: u32,
+    }
+    let found = serde_json::from_slice::<Marker>(document).ok().map(|marker| marker.format_version);
+    check(found.unwrap_or(0), supported)?;
+    Ok(found)
+}
+
+fn directories(paths: &Paths) -> [PathBuf; 3] {
+    [paths.state(), paths.log(), paths.run()]
+}
+
+fn marker(directory: &std::path::Path) -> Option<u32> {
+    std::fs::read_to_string(directory.join("format")).ok()?.trim().parse().ok()
+}
+
+/// Fails if a newer version has written the state, log or runtime directory.
+pub fn check_directories(paths: &Paths) -> Result<()> {
+    for directory in directories(paths) {
+        check(marker(&directory).unwrap_or(0), CURRENT).map_err(|error| {
+            Error::new(error.kind(), format!("cannot use {}: {error}", directory.display()))
+        })?;
+    }
+    Ok(())
+}
+
+/// Marks those of the directories that exist. Errors are ignored: a full disk must not keep a node from starting.
+pub fn mark_directories(paths: &Paths) {
+    for directory in directories(paths) {
+        if directory.is_dir() && marker(&directory) < Some(CURRENT) {
+            let _ =
+                files::write_volatile(&directory.join("format"), format!("{CURRENT}\n").as_bytes(), 0o644);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn newer_document_is_refused_whatever_its_shape() {
+        assert_eq!(check_json(br#"{"format_version":1,"a":[]}"#, 1).unwrap(), Some(1));
+        assert_eq!(check_json(br#"{"a":[]}"#, 1).unwrap(), None);
+        assert_eq!(check_json(b"damaged", 1).unwrap(), None);
+        let error = check_json(br#"{"a":{},"format_version":2}"#, 1).unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::Unsupported);
+        assert!(error.to_string().contains("format 2"), "{error}");
+    }
+
+    #[test]
+    fn directory_marker_is_written_and_never_lowered() {
+        let root = std::env::temp_dir().join(format!("rhapsody-format-{}", std::process::id()));
+        let paths = Paths::below(&root);
+        files::private_folder(&paths.log()).unwrap();
+        check_directories(&paths).unwrap();
+        mark_directories(&paths);
+        assert_eq!((marker(&paths.log()), paths.state().exists()), (Some(CURRENT), false));
+        std::fs::write(paths.log().join("format"), "7\n").unwrap();
+        mark_directories(&paths);
+        let error = check_directories(&paths).unwrap_err().to_string();
+        assert!(error.contains("var/log/rhapsody: it has format 7"), "{error}");
+        std::fs::remove_dir_all(root).unwrap();
+    }
+}

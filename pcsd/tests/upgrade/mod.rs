@@ -1,0 +1,113 @@
+//! pcsd starts on the files that earlier releases wrote (`tests/fixtures`), and refuses those of later ones.
+
+use crate::common::*;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::{Value, json};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+fn fixture(format: u32) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../tests/fixtures/format-{format}"))
+}
+
+/// A root directory with the files of `format`, and the port that its settings name.
+fn install(name: &str, format: u32) -> (PathBuf, u16) {
+    let (root, port) = (folder(name), free_port());
+    assert!(
+        Command::new("cp").arg("-r").args([&fixture(format).join("var"), &root]).status().unwrap().success()
+    );
+    // The tokens of format 1 would expire as the fixture ages.
+    let lifetimes = if format == 0 { "" } else { "[tokens]\nuser_hours = 0\nhost_hours = 1000000\n" };
+    let settings = format!("port = {port}\naddresses = ['127.0.0.1']\n{lifetimes}");
+    fs::write(root.join("etc/rhapsody/pcsd.toml"), settings).unwrap();
+    (root, port)
+}
+
+fn read_json(path: PathBuf) -> Value {
+    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
+}
+
+/// Makes all tokens years old.
+fn age_tokens(path: PathBuf) {
+    use sha2::Digest;
+    let mut file = read_json(path.clone());
+    for token in file["tokens"].as_array_mut().unwrap() {
+        token["created"] = json!(1_000_000);
+    }
+    file["sha256"] = json!(rhapsody_tls::hex(&sha2::Sha256::digest(file["tokens"].to_string())));
+    fs::write(path, file.to_string()).unwrap();
+}
+
+#[tokio::test]
+async fn files_of_every_release_are_opened() {
+    for format in [0, 1] {
+        let (root, port) = install(&format!("format-{format}"), format);
+        let own = root.join("var/lib/rhapsody/pcsd");
+        if format == 0 {
+            age_tokens(own.join("tokens.json"));
+        }
+        let mut pcsd = Pcsd::run(root, port);
+        let token = |user: &str| fs::read_to_string(fixture(format).join(format!("{user}.token"))).unwrap();
+        let host =
+            read_json(own.join("known-hosts"))["known_hosts"]["n1"]["token"].as_str().unwrap().to_owned();
+        for (token, code) in [(&token("joe"), 200), (&host, 200), (&token("eve"), 401)] {
+            assert_eq!(pcsd.get(token, "/remote/check_auth").await.0, code, "format {format}");
+        }
+        let checkpoints = pcsd.run_command(&token("joe"), "rhapsody.config.checkpoints", json!({})).await;
+        assert_eq!(checkpoints["task_finish_type"], "SUCCESS", "{checkpoints}");
+        let change = pcsd.run_command(&token("joe"), "rhapsody.stonith.history_cleanup", json!({})).await;
+        assert_eq!(codes(&change), ["NOT_AUTHORIZED"]);
+        assert_eq!(pcsd.login("joe", "secret").await.len(), 64);
+        assert_eq!(read_json(own.join("tokens.json"))["format_version"], 1);
+        let hosts = pcsd.run_command(&host, "rhapsody.host.list", json!({})).await;
+        assert!(hosts["result"].to_string().contains("10.77.0.13"), "{hosts}");
+
+        let tarball = BASE64_STANDARD.encode(fs::read(fixture(format).join("backup.tar.bz2")).unwrap());
+        let restored = pcsd
+            .run_command(&host, "rhapsody.config.restore", json!({"tarball": tarball, "local": true}))
+            .await;
+        assert_eq!(restored["task_finish_type"], "SUCCESS", "{restored}");
+
+        // A migrated token ends with the password, like any other.
+        pcsd.terminate();
+        set_password(&pcsd.root, "joe", "another");
+        pcsd.start_again();
+        assert_eq!(pcsd.get(&token("joe"), "/remote/check_auth").await.0, 401);
+    }
+}
+
+#[tokio::test]
+async fn newer_formats_are_refused_and_left_untouched() {
+    const NEWER: &str = r#"{"format_version":9}"#;
+    let (root, port) = install("newer", 1);
+    let state = root.join("var/lib/rhapsody");
+    for (name, text, args) in [
+        ("format", "9", &[][..]),
+        ("pcsd/tokens.json", NEWER, &[]),
+        ("pcsd/users.json", NEWER, &["passwd", "--lock", "joe"]),
+    ] {
+        let original = fs::read(state.join(name)).unwrap_or_default();
+        fs::write(state.join(name), text).unwrap();
+        let output =
+            Command::new("timeout").args(["20", PROGRAM]).args(args).env("RHAPSODY_ROOT", &root).output();
+        let error = String::from_utf8(output.unwrap().stderr).unwrap();
+        assert!(error.contains("has format 9"), "{name}: {error}");
+        assert_eq!(fs::read_to_string(state.join(name)).unwrap(), text);
+        fs::write(state.join(name), original).unwrap();
+    }
+    set_password(&root, "hacluster", PASSWORD);
+    let pcsd = Pcsd::run(root, port);
+    let token = pcsd.token().await;
+    let cib = format!("<!-- rhapsody {NEWER} -->\n<cib/>");
+    for (name, text, command) in [
+        ("pcsd/known-hosts", NEWER, "rhapsody.host.list"),
+        ("pcsd/pcs_settings.conf", NEWER, "rhapsody.permissions.list"),
+        ("cib/999.xml", &cib, "rhapsody.config.backup"),
+    ] {
+        fs::write(state.join(name), text).unwrap();
+        let answer = pcsd.run_command(&token, command, json!({})).await;
+        assert!(answer["reports"].to_string().contains("has format 9"), "{name}: {answer}");
+        assert_eq!(fs::read_to_string(state.join(name)).unwrap(), text);
+    }
+}
