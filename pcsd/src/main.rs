@@ -14,6 +14,7 @@ mod corosync;
 mod engine;
 mod host_info;
 mod http;
+mod join_refusals;
 mod known_hosts;
 mod local_node;
 mod outbox;

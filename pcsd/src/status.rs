@@ -86,6 +86,7 @@ pub async fn get(
     if let Some(rendered) = find(app.engine.version().await?) {
         return Ok(rendered);
     }
+    let refusals = crate::join_refusals::warnings(app).await;
     let snapshot = app.engine.snapshot().await?;
     let fencing = app.engine.fence_history().await?;
     let quorum = if options.full { app.engine.quorum().await.ok() } else { None };
@@ -112,6 +113,7 @@ pub async fn get(
             })?,
         };
         let mut status = Status { fencing, ..Status::new(&cib, second) };
+        status.warnings.splice(..0, refusals);
         if sight::elements(&cib) < elements {
             status.seen_in_part();
         }

@@ -167,8 +167,13 @@ fn write_lines(paths: &Paths, mut writer: Writer, mut told: Told, waiting: &Rece
     while let Ok(event) = waiting.recv() {
         let result = writer.write(&event);
         told.tell(&event);
-        if event.code == "fence_history_cleaned" {
-            crate::store::fence_history::clean(paths, event.fields["node"].as_str());
+        match event.code.as_str() {
+            "fence_history_cleaned" => {
+                crate::store::fence_history::clean(paths, event.fields["node"].as_str())
+            }
+            // The daemon's own log is where an administrator looks when a node stays alone.
+            "refused" => log::warning(&event.text),
+            _ => {}
         }
         if let (Err(error), false) = (&result, failed) {
             log::error(format!("the journal cannot be written: {error}"));

@@ -1,0 +1,46 @@
+//! Why this node has joined no cluster. Without a view there is no shared status that could carry the reason, so
+//! it is taken from the journal.
+
+use crate::app::App;
+use crate::report;
+use rhapsody_api::core::Event;
+use rhapsody_status::Warning;
+
+/// Empty once the node has a view.
+pub async fn warnings(app: &App) -> Vec<Warning> {
+    if !app.engine.members().await.is_ok_and(|members| members.view == 0) {
+        return Vec::new();
+    }
+    let directory = app.paths.log();
+    let is_relevant = |event: &Event| matches!(event.code.as_str(), "started" | "view_installed" | "refused");
+    let read = move || report::journal(&directory, &(0..=u64::MAX), is_relevant);
+    current(tokio::task::spawn_blocking(read).await.unwrap_or_default())
+}
+
+/// The refusals since the last start or view, each once.
+fn current(events: Vec<Event>) -> Vec<Warning> {
+    let refusals = events.into_iter().rev().take_while(|event| event.code == "refused");
+    let texts: std::collections::BTreeSet<String> = refusals.map(|event| event.text).collect();
+    texts.into_iter().map(|text| Warning { code: "CANNOT_JOIN", text }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_refusals_since_the_last_start_are_shown() {
+        let event = |(code, text): (&str, &str)| Event {
+            number: 1,
+            wall_ms: 1,
+            mono_ms: 1,
+            code: code.into(),
+            text: text.into(),
+            fields: serde_json::Value::Null,
+        };
+        let events =
+            [("refused", "old"), ("started", ""), ("refused", "n2"), ("refused", "n1"), ("refused", "n2")];
+        let texts: Vec<String> = current(events.map(event).to_vec()).into_iter().map(|w| w.text).collect();
+        assert_eq!(texts, ["n1", "n2"]);
+    }
+}
