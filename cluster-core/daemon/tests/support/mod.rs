@@ -88,7 +88,10 @@ impl Cluster {
             if processes.is_empty() {
                 break;
             }
-            let _ = Command::new("kill").arg("-KILL").args(processes).stderr(Stdio::null()).status();
+            // Stopped first: a survivor would start a successor, whose environment is unreadable during its exec.
+            for signal in ["-STOP", "-KILL"] {
+                let _ = Command::new("kill").arg(signal).args(&processes).stderr(Stdio::null()).status();
+            }
         }
         if let Some(mut core) = self.cores[node].take() {
             let _ = core.kill();
