@@ -1,0 +1,165 @@
+//! The options of corosync.conf(5) and votequorum(5), and those of older versions that files still carry.
+
+use crate::Setting;
+
+const RING: &str = "There is no token ring.";
+const COROSYNC_1: &str = "It was for Corosync 1.";
+const PING: &str = "Heartbeats test every link, at a rate derived from `token`.";
+const MTU: &str = "Packets between members always fit into 1500 bytes.";
+const UNCOMPRESSED: &str = "Packets are not compressed.";
+const LOG_FORMAT: &str = "The log has one format, with timestamps.";
+const NO_IPC: &str = "Corosync's IPC is not offered.";
+const SEARCH: &str = "Used to find the nodes where no nodelist names them; IPv4 only.";
+const REAL_TIME: &str = "The thread that sends heartbeats takes real-time priority where that is permitted.";
+
+const fn option(name: &'static str, default: &'static str, meaning: &'static str) -> Setting {
+    Setting::new(name, "", default, meaning)
+}
+
+pub const COROSYNC: &[Setting] = &[
+    option("totem.version", "", "Version of the file format; must be 2"),
+    option("totem.cluster_name", "", "Name of the cluster"),
+    option("totem.cluster_uuid", "", "Identifier of the cluster for management tools"),
+    option("totem.config_version", "0", "Serial number of the file")
+        .note("A node with an older file receives the newer one."),
+    option("totem.transport", "knet", "`knet`, `udpu` or `udp`")
+        .note("All three use Rhapsody's own protocol over unicast UDP. Only `knet` allows several links."),
+    option("totem.ip_version", "ipv6-4", "Address family for host names: `ipv4`, `ipv6`, `ipv4-6` or `ipv6-4`")
+        .note("The default is `ipv4` with the transport `udp`."),
+    option("totem.link_mode", "passive", "Data use the best link (`passive`), all (`active`) or each in turn (`rr`)"),
+    option("totem.nodeid", "", "ID of this node where there is no nodelist"),
+    option("totem.clear_node_high_bit", "no", "Keep node IDs that are derived from addresses below 2^31"),
+    option("totem.secauth", "off", "Short for `crypto_cipher: aes256` with `crypto_hash: sha256`"),
+    option("totem.crypto_cipher", "none", "Encrypt the links").note("Every cipher means AES-256-GCM."),
+    option("totem.crypto_hash", "none", "Authenticate the links")
+        .note("Every hash means the tag of AES-256-GCM. A node does not start with it and without a key."),
+    option("totem.keyfile", "/etc/corosync/authkey", "File with the shared key, 16 to 4096 bytes")
+        .note("A reload puts a new key into use."),
+    option("totem.key", "", "The shared key itself, where `keyfile` is not set").note(
+        "Users with read permission see it. Nodes send corosync.conf to each other, so it is refused with `crypto_hash` and no `crypto_cipher`; set a \
+         cipher or use `keyfile`.",
+    ),
+    option("totem.crypto_model", "nss", "Cryptographic library").harmless("The library is built in."),
+    option("totem.crypto_type", "", "Former choice of the cryptographic library").harmless("The library is built in."),
+    option("totem.token", "3000", "Silence after which a node counts as lost"),
+    option("totem.token_coefficient", "650", "Added to `token` for each node beyond the second"),
+    option("totem.token_warning", "75", "Percentage of `token` after which silence is logged")
+        .unsupported(&["0", "75"], "A silent node is logged when it is suspected, shortly before `token` ends."),
+    option("totem.heartbeat_failures_allowed", "0", "Missed heartbeats that declare a loss before `token` ends")
+        .unsupported(&["0"], "Only `token` decides when a node is lost; lower it for faster detection."),
+    option("totem.max_network_delay", "50", "Packet delay assumed by `heartbeat_failures_allowed`")
+        .harmless("Only `token` decides when a node is lost."),
+    option("totem.block_unlisted_ips", "yes", "Drop packets from nodes outside the nodelist")
+        .unsupported(&["yes"], "Packets with a node ID that is not listed are always dropped."),
+    option("totem.netmtu", "1500", "Largest packet").harmless(MTU),
+    option("totem.knet_mtu", "0", "MTU of the links; 0 discovers it").harmless(MTU),
+    option("totem.knet_pmtud_interval", "30", "Seconds between MTU discoveries").harmless(MTU),
+    option("totem.knet_compression_model", "none", "Compression of packets").unsupported(&["none"], UNCOMPRESSED),
+    option("totem.knet_compression_threshold", "100", "Smallest packet to compress").harmless(UNCOMPRESSED),
+    option("totem.knet_compression_level", "", "Effort of the compression").harmless(UNCOMPRESSED),
+    option("totem.ip_dscp", "0", "DSCP mark of the packets")
+        .unsupported(&["0"], "Packets are not marked; a firewall rule on the UDP port can mark them."),
+    option("totem.cancel_token_hold_on_retransmit", "no", "Pass the token on at once during retransmits").harmless(RING),
+    option("totem.token_retransmit", "238", "Wait before the token is sent again").legacy(RING),
+    option("totem.token_retransmits_before_loss_const", "4", "How often the token is sent again").legacy(RING),
+    option("totem.hold", "180", "How long an idle ring keeps the token").legacy(RING),
+    option("totem.join", "50", "Wait for join messages").legacy(RING),
+    option("totem.send_join", "0", "Longest random delay of a join message").legacy(RING),
+    option("totem.consensus", "3600", "Wait for agreement on a new ring").legacy(RING),
+    option("totem.merge", "200", "Interval of the search for other rings").legacy(RING),
+    option("totem.downcheck", "1000", "Interval of checks of an interface that is down").legacy(RING),
+    option("totem.fail_recv_const", "2500", "Rotations without a missing message before a new ring").legacy(RING),
+    option("totem.seqno_unchanged_const", "30", "Idle rotations before the token is held").legacy(RING),
+    option("totem.window_size", "50", "Messages in one rotation").legacy(RING),
+    option("totem.max_messages", "17", "Messages of one node in one rotation").legacy(RING),
+    option("totem.miss_count_const", "5", "Rotations before a missing message is requested").legacy(RING),
+    option("totem.threads", "0", "Threads for encryption").legacy(COROSYNC_1),
+    option("totem.vsftype", "", "Filter for virtual synchrony").legacy(COROSYNC_1),
+    option("totem.rrp_mode", "none", "Use of redundant rings").legacy("`link_mode` replaces it."),
+    option("totem.interface.linknumber", "0", "The link that the section is about, 0 to 7"),
+    option("totem.interface.ringnumber", "0", "Former name of `linknumber`"),
+    option("totem.interface.mcastport", "5405", "UDP port of the link").note("The default grows with the link number."),
+    option("totem.interface.knet_link_priority", "1", "In passive mode the working link with the highest one is used"),
+    option("totem.interface.knet_transport", "udp", "`udp` or `sctp`").unsupported(&["udp"], "Links always use UDP."),
+    option("totem.interface.knet_ping_interval", "", "Interval of link tests").harmless(PING),
+    option("totem.interface.knet_ping_timeout", "", "Silence after which a link is down").harmless(PING),
+    option("totem.interface.knet_ping_precision", "2048", "Samples in the average latency").harmless(PING),
+    option("totem.interface.knet_pong_count", "2", "Answers after which a link is up").harmless(PING),
+    option("totem.interface.bindnetaddr", "", "Network of the link").note(SEARCH),
+    option("totem.interface.mcastaddr", "239.255.1.1", "Multicast group").note(SEARCH),
+    option("totem.interface.broadcast", "no", "Use broadcast instead of multicast").note(SEARCH),
+    option("totem.interface.ttl", "1", "Hop limit of multicast").note(SEARCH),
+    option("totem.interface.member.memberaddr", "", "Address of a node").note(SEARCH),
+    option("nodelist.node.ringX_addr", "", "Address or host name of the node on link X"),
+    option("nodelist.node.nodeid", "", "ID of the node; required with `knet` and with IPv6 addresses")
+        .note("Otherwise it is derived from `ring0_addr`: the IPv4 address as a number, or a hash of the host name."),
+    option("nodelist.node.name", "", "Name of the node").note(
+        "Without it `ring0_addr` is the name. Nodes with only an IPv4 address and no `nodeid` take their host names, \
+         which they exchange on the UDP port below that of link 0.",
+    ),
+    option("nodelist.node.quorum_votes", "1", "Votes of the node"),
+    option("nodelist.found", "", "Marks a nodelist that the nodes have discovered; written by the cluster"),
+    option("quorum.provider", "", "`corosync_votequorum`; without it every node has quorum"),
+    option("quorum.expected_votes", "", "Votes of the whole cluster, instead of the sum in the nodelist"),
+    option("quorum.two_node", "0", "One of two nodes has quorum alone")
+        .note("It is off where `auto_tie_breaker` is on; remove one of the two."),
+    option("quorum.wait_for_all", "0", "No quorum until all nodes have been seen together")
+        .note("On by default with `two_node`."),
+    option("quorum.last_man_standing", "0", "Lower the expected votes after nodes are lost"),
+    option("quorum.last_man_standing_window", "10000", "Wait before the expected votes are lowered"),
+    option("quorum.auto_tie_breaker", "0", "In an even split the half with the tie breaker has quorum"),
+    option("quorum.auto_tie_breaker_node", "lowest", "The tie breaker: `lowest`, `highest` or node IDs"),
+    option("quorum.allow_downscale", "0", "Lower the expected votes when a node leaves in order").unsupported(
+        &["0"],
+        "Expected votes stay as they are. It is refused where `expected_votes` is below the votes of the nodelist, \
+         because it includes `expected_votes_tracking`.",
+    ),
+    option("quorum.expected_votes_tracking", "0", "Store the highest expected votes across restarts").unsupported(
+        &["0"],
+        "Expected votes are not stored. It is refused where `expected_votes` is below the votes of the nodelist, \
+         because a minority could have quorum after a restart; remove `expected_votes`.",
+    ),
+    option("quorum.votes", "1", "Former way to give this node's votes")
+        .refused(&["1"], "These votes would not be counted; set `quorum_votes` in the nodelist instead."),
+    option("quorum.device.*", "", "A quorum device (corosync-qdevice)").refused(
+        &[],
+        "The vote of a quorum device would not be counted, so losing one node could stop the cluster. Remove the \
+         device (`rhapsody quorum device remove`), or replace it with another node.",
+    ),
+    option("logging.to_syslog", "yes", "Log to the journal or to syslog"),
+    option("logging.syslog_facility", "daemon", "Facility for syslog: `daemon` or `local0` to `local7`"),
+    option("logging.syslog_priority", "info", "Least severe level that goes to syslog"),
+    option("logging.to_logfile", "no", "Log to `logfile`"),
+    option("logging.logfile", "", "Path of the log file"),
+    option("logging.logfile_priority", "info", "Least severe level that goes to `logfile`"),
+    option("logging.debug", "off", "Log details for debugging")
+        .unsupported(&["off"], "There is no debug level; `rhapsody log` has every event."),
+    option("logging.to_stderr", "yes", "Log to standard error").harmless("The daemons keep their logs in /var/log/rhapsody."),
+    option("logging.timestamp", "hires", "Timestamps in log lines").harmless(LOG_FORMAT),
+    option("logging.fileline", "off", "Source file and line in log lines").harmless(LOG_FORMAT),
+    option("logging.function_name", "off", "Function names in log lines").harmless(LOG_FORMAT),
+    option("logging.blackbox", "on", "Keep a trace in memory for crashes").harmless("Every event is written to the journal."),
+    option("logging.logger_subsys.*", "", "Logging of one subsystem of Corosync").harmless("Those subsystems do not exist."),
+    option("logging.logger.*", "", "Former name of `logger_subsys`").harmless("Those subsystems do not exist."),
+    option("system.sched_rr", "yes", "Run with real-time priority").unsupported(&["yes"], REAL_TIME),
+    option("system.priority", "", "Nice value where `sched_rr` is off").unsupported(&["max"], REAL_TIME),
+    option("system.move_to_root_cgroup", "auto", "Leave the control group to get real-time priority")
+        .unsupported(&["no", "auto"], "The core stays in the control group of its unit."),
+    option("system.state_dir", "/var/lib/corosync", "Directory for state")
+        .unsupported(&["/var/lib/corosync"], "State is kept in /var/lib/rhapsody."),
+    option("system.allow_knet_handle_fallback", "no", "Start without privileges for large socket buffers")
+        .harmless("A node starts with smaller buffers and logs that."),
+    option("system.qb_ipc_type", "native", "Kind of IPC for clients").harmless(NO_IPC),
+    option("qb.ipc_type", "native", "Former name of `system.qb_ipc_type`").harmless(NO_IPC),
+    option("uidgid.*", "", "Users and groups that may use Corosync's IPC").harmless(NO_IPC),
+    option("resources.watchdog_device", "off", "Watchdog that resets the machine when Corosync hangs")
+        .unsupported(&["off", ""], "No watchdog is opened; a node that hangs is fenced by the others."),
+    option("resources.*", "", "Corosync's own monitoring of load and memory")
+        .unsupported(&[], "Nothing is monitored by this section; use node health agents."),
+    option("nozzle.*", "", "A virtual Ethernet device over the cluster's links")
+        .unsupported(&[], "The network device is not created."),
+    option("service.*", "", "Plugins to load").legacy(COROSYNC_1),
+    option("aisexec.*", "", "User and group of the daemon").legacy(COROSYNC_1),
+    option("amf.*", "", "Availability management framework").legacy(COROSYNC_1),
+    option("event.*", "", "Event service").legacy(COROSYNC_1),
+];

@@ -1,0 +1,92 @@
+//! Generates `docs/reference/options.md`. `UPDATE=1 cargo test -p rhapsody-options` rewrites the page.
+
+use crate::{COROSYNC, FENCING, PROPERTIES, RESOURCES, Setting, Support};
+use std::path::Path;
+
+const INTRODUCTION: &str = "\
+# Options
+
+<!-- Generated from cluster-core/options by `UPDATE=1 cargo test -p rhapsody-options`. -->
+
+Every option of corosync.conf, every cluster property and every `pcmk_*` parameter has one of these states.
+
+| State | What happens |
+|---|---|
+| honoured | It has its documented effect. A note names any difference. |
+| harmless here | It tunes a mechanism that Rhapsody does not have. It is accepted and nothing is lost. |
+| not supported: warning | It is accepted and has no effect. `rhapsody status` warns of it. |
+| not supported: refused | It affects safety. A node does not start with it in corosync.conf, and a change that adds it to a cluster is refused. |
+
+An unknown option of corosync.conf or an unknown `pcmk_*` parameter is a warning in `status`.
+
+A stored CIB that already has a refused setting still opens: `status` warns of it, and other changes are accepted.
+A node that is upgraded while it runs also keeps running with its corosync.conf. Commands on a file (`-f`,
+`--corosync_conf`) accept all of these settings, because the file may be meant for Pacemaker.
+";
+
+const SBD: &str = "
+## Fencing by sbd
+
+`fence_sbd` and `external/sbd` write a message to a shared disk and report success after a fixed time. That is only
+true if the `sbd` daemon on the target reads the disk.
+
+- `rhapsody-core.service` requires `sbd.service` where that is enabled and `SBD_DEVICE` is set in `/etc/default/sbd`
+  or `/etc/sysconfig/sbd`. Run `systemctl daemon-reload` after editing the file. sbd keeps running when the cluster stops.
+- Adding such a device is refused unless sbd reads one of its disks on every online node.
+- Fencing by such a device fails if the target was last seen without sbd on one of its disks. For a node that has
+  not been seen, sbd must read one of them on the node that fences.
+- sbd without a disk is not supported.
+";
+
+fn page() -> String {
+    let mut page = INTRODUCTION.to_owned();
+    for (title, introduction, rows) in [
+        ("corosync.conf", "Names are paths of sections. Times are in milliseconds.", COROSYNC),
+        (
+            "Cluster properties",
+            "Sets of properties may have scores and date rules. Of two names the first one takes precedence.",
+            PROPERTIES,
+        ),
+        ("Parameters of fence devices", "They are set beside the parameters of the fence agent.", FENCING),
+        ("Resources", "An attribute of operations and a special value of parameters.", RESOURCES),
+    ] {
+        page += &format!("\n## {title}\n\n{introduction}\n\n");
+        page += "| Name | Default | Meaning | State | Note |\n|---|---|---|---|---|\n";
+        page.extend(rows.iter().map(line));
+    }
+    page + SBD
+}
+
+fn line(row: &Setting) -> String {
+    let code = |text: &str| format!("`{}`", if text.is_empty() { "\"\"" } else { text });
+    let names: Vec<String> = row.names().map(code).collect();
+    let mut state = match row.support {
+        Support::Honoured => "honoured",
+        Support::Harmless => "harmless here",
+        Support::Unsupported => "not supported: warning",
+        Support::Unsafe => "not supported: refused",
+    }
+    .to_owned();
+    if !row.neutral.is_empty() {
+        let values: Vec<String> = row.neutral.iter().copied().map(code).collect();
+        state += &format!(" unless {}", values.join(" or "));
+    }
+    let values = row.kind.strip_prefix("select:").map(|values| {
+        let values: Vec<String> = values.split(',').map(code).collect();
+        format!(": {}", values.join(", "))
+    });
+    let default = row.default.map(code).unwrap_or_default();
+    let meaning = format!("{}{}", row.meaning, values.unwrap_or_default());
+    format!("| {} | {default} | {meaning} | {state} | {} |\n", names.join(", "), row.note)
+}
+
+#[test]
+fn the_reference_page_matches_the_table() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/options.md");
+    if std::env::var_os("UPDATE").is_some() {
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(&path, page()).unwrap();
+    }
+    let stored = std::fs::read_to_string(&path).unwrap_or_default();
+    assert!(stored == page(), "{} is out of date: UPDATE=1 cargo test -p rhapsody-options", path.display());
+}
