@@ -48,8 +48,12 @@ pub(crate) const KEPT_BY_THE_CLUSTER: &[&str] = &[
 
 /// Whether ACLs decide what this user may do.
 pub fn concern(cib: &Cib, user: &str) -> bool {
-    !matches!(user, "" | "root" | "hacluster")
-        && cib.property("enable-acl").and_then(boolean::parse).unwrap_or(false)
+    !matches!(user, "" | "root" | "hacluster") && enabled(cib)
+}
+
+/// Whether `enable-acl` is on at any time. Access is also checked where there is no clock, so a rule never opens it.
+pub fn enabled(cib: &Cib) -> bool {
+    crate::ClusterOptions::possible_values(cib, "enable-acl").into_iter().any(boolean::is_true)
 }
 
 /// What a user sees; `None` when that is nothing. Of elements that only lead to visible ones there

@@ -240,7 +240,8 @@ impl Cib {
         self.children_named(self.status()?, "node_state").find(|e| self.attr(*e, "uname") == Some(uname))
     }
 
-    /// A cluster property as written (no defaults, no rules): `cib-bootstrap-options` wins.
+    /// A cluster property as written (no defaults, no rules): `cib-bootstrap-options` wins. For display only;
+    /// decisions use [`ClusterOptions`](crate::ClusterOptions).
     pub fn property(&self, name: &str) -> Option<&str> {
         let config = self.crm_config()?;
         let sets = || self.children_named(config, "cluster_property_set");

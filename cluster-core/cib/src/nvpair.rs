@@ -29,6 +29,19 @@ pub fn resolve_blocks(
     first: Option<&str>,
     values: &mut Values,
 ) {
+    for block in by_precedence(doc, blocks, first) {
+        if rules::any_passes(doc, block, ctx) {
+            values_of(doc, block, &mut |name, value| {
+                if !values.contains_key(name) {
+                    values.insert(SmolStr::new(name), SmolStr::new(value));
+                }
+            });
+        }
+    }
+}
+
+/// The blocks with references followed, the one that counts most first.
+pub(crate) fn by_precedence(doc: &Document, blocks: &[Element], first: Option<&str>) -> Vec<Element> {
     let mut blocks: Vec<Element> =
         blocks.iter().rev().filter_map(|block| rules::referenced(doc, *block)).collect();
     if blocks.len() > 1 {
@@ -38,11 +51,7 @@ pub fn resolve_blocks(
             std::cmp::Reverse((is_first, score))
         });
     }
-    for block in blocks {
-        if rules::any_passes(doc, block, ctx) {
-            add_pairs(doc, block, values);
-        }
-    }
+    blocks
 }
 
 /// Do the values of these blocks depend on the context?
@@ -51,20 +60,20 @@ pub fn have_rules(doc: &Document, blocks: &[Element]) -> bool {
     blocks.iter().filter_map(|block| rules::referenced(doc, *block)).any(has_rule)
 }
 
-fn add_pairs(doc: &Document, block: Element, values: &mut Values) {
+/// Visits the names and values of one block in order, with references followed.
+pub(crate) fn values_of<'a>(doc: &'a Document, block: Element, visit: &mut impl FnMut(&'a str, &'a str)) {
     for pair in doc.children(block) {
         match doc.name(pair) {
             // As configurations were written long ago.
-            "attributes" => add_pairs(doc, pair, values),
+            "attributes" => values_of(doc, pair, visit),
             "nvpair" => {
                 // A reference may carry a name of its own.
                 let Some(target) = rules::referenced(doc, pair) else { continue };
                 let name = doc.attr(pair, "name").or_else(|| doc.attr(target, "name"));
                 if let (Some(name), Some(value)) = (name, doc.attr(target, "value"))
                     && !value.eq_ignore_ascii_case("#default")
-                    && !values.contains_key(name)
                 {
-                    values.insert(SmolStr::new(name), SmolStr::new(value));
+                    visit(name, value);
                 }
             }
             _ => {}

@@ -2,7 +2,8 @@
 //! load is above `load-threshold`.
 
 use crate::wire::Message;
-use crate::{Cib, Node, NodeId};
+use crate::{Node, NodeId};
+use rhapsody_cib::ClusterOptions;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,10 +14,10 @@ pub struct Capacity {
 }
 
 impl Capacity {
-    fn limit(self, cib: &Cib) -> u32 {
-        let most = option(cib, "node-action-limit").unwrap_or(2 * self.cores);
+    fn limit(self, options: &ClusterOptions<'_>) -> u32 {
+        let most = option(options, "node-action-limit").unwrap_or(2 * self.cores);
         // Only where it is set: a node is most likely to be busy when it has to take over.
-        let Some(threshold) = option(cib, "load-threshold") else { return most };
+        let Some(threshold) = option(options, "load-threshold") else { return most };
         // In percent of what is allowed; half, a quarter and one, as with Pacemaker.
         let limit = match u64::from(self.load) * 100 / (u64::from(threshold) * u64::from(self.cores.max(1))) {
             0..=120 => most,
@@ -28,8 +29,8 @@ impl Capacity {
     }
 }
 
-fn option(cib: &Cib, name: &str) -> Option<u32> {
-    cib.property(name)?.trim().trim_end_matches('%').parse().ok().filter(|number| *number > 0)
+fn option(options: &ClusterOptions<'_>, name: &str) -> Option<u32> {
+    options.configured(name)?.trim().trim_end_matches('%').parse().ok().filter(|number| *number > 0)
 }
 
 impl Node {
@@ -56,11 +57,12 @@ impl Node {
     }
 
     pub(crate) fn limit_actions(&mut self) {
-        let idle = self.idle_capacity();
+        let (idle, now) = (self.idle_capacity(), self.wall_s());
         let Some(runner) = self.dc.as_mut().and_then(|dc| dc.runner.as_mut()) else { return };
+        let options = ClusterOptions::at(&self.replica.held.cib, now);
         runner.limit(|node| {
             let said = self.config.id_of(node).and_then(|id| self.capacities.get(&id));
-            said.unwrap_or(&idle).limit(&self.replica.held.cib)
+            said.unwrap_or(&idle).limit(&options)
         });
     }
 }

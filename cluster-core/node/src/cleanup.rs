@@ -71,7 +71,7 @@ impl Node {
         }
         // The way to give a running resource another name: who names the old one in maintenance wants it left alone.
         let cib = &self.replica.held.cib;
-        let in_maintenance = cib.property("maintenance-mode").and_then(boolean::parse) == Some(true);
+        let in_maintenance = self.options().maintenance_mode();
         let lets_go = wanted.all && in_maintenance && meant.as_ref().is_some_and(|meant| !meant.configured);
         let has_it =
             |part: &Part| part.resources.iter().any(|(rsc, history)| takes(rsc) && history.shows_active());

@@ -40,7 +40,7 @@ impl Node {
     /// By the last plan, for which rules were evaluated, if this node has made one.
     fn start_failure_is_fatal(&self) -> bool {
         let planned = self.dc.as_ref().and_then(|dc| dc.start_failure_is_fatal);
-        planned.unwrap_or_else(|| self.replica.is_on(&["start-failure-is-fatal"]))
+        planned.unwrap_or_else(|| self.options().flag("start-failure-is-fatal"))
     }
 
     /// The coordinator's part.

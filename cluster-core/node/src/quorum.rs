@@ -8,6 +8,7 @@ pub mod standing;
 use crate::config::{CorosyncConf, QuorumConfig, TieBreaker};
 use crate::membership::view::ViewId;
 use crate::{Bug, Config, NodeId};
+use rhapsody_cib::{ClusterOptions, NoQuorumPolicy};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,6 +68,11 @@ pub struct Verdict {
 }
 
 impl QuorumConfig {
+    /// Whether each of two nodes has quorum alone. With a tie breaker only one of them may.
+    pub fn is_two_node(&self) -> bool {
+        self.two_node && !self.auto_tie_breaker
+    }
+
     pub fn waits_for_all(&self) -> bool {
         self.wait_for_all.unwrap_or(self.two_node)
     }
@@ -78,8 +84,8 @@ impl QuorumConfig {
 }
 
 /// `no-quorum-policy=ignore`
-pub(crate) fn is_ignored(cib: &crate::Cib) -> bool {
-    cib.property("no-quorum-policy") == Some("ignore")
+pub(crate) fn is_ignored(cib: &crate::Cib, now: i64) -> bool {
+    ClusterOptions::at(cib, now).no_quorum_policy() == NoQuorumPolicy::Ignore
 }
 
 /// The votes of the nodelist.
@@ -108,7 +114,7 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
     let quorate = count.enough && !waiting;
     let mut flags = Vec::new();
     for (on, flag) in [
-        (options.two_node, "2Node"),
+        (options.is_two_node(), "2Node"),
         (quorate, "Quorate"),
         (options.waits_for_all(), "WaitForAll"),
         (options.last_man_standing, "LastManStanding"),
@@ -163,9 +169,8 @@ impl Count {
         let expected = voters.max(total);
         // Whatever their votes: votequorum(5) sets the quorum of such a pair to 1.
         let is_pair = expected == 2 || (corosync.nodes.len() == 2 && expected == votes(&|_| true));
-        let two_node = options.two_node && is_pair;
+        let two_node = options.is_two_node() && is_pair;
         let tie = options.auto_tie_breaker
-            && !two_node
             && here * 2 == voters
             && !memory.tie_unnoted
             && tie_breaker(options, &memory.last_quorate).is_some_and(|node| members.contains(&node))

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 impl Node {
     fn is_frozen(&self) -> bool {
-        let freeze = self.replica.held.cib.property("no-quorum-policy") == Some("freeze");
+        let freeze = self.options().no_quorum_policy() == rhapsody_cib::NoQuorumPolicy::Freeze;
         freeze && !self.quorate() && !self.has_bug(Bug::Thaws)
     }
 

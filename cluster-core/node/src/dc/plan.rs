@@ -104,8 +104,7 @@ impl Node {
 
     /// So long a plan waits for more that may happen.
     fn transition_delay_ms(&self) -> u64 {
-        let text = self.replica.held.cib.property("transition-delay");
-        text.and_then(rhapsody_cib::duration::parse_ms).map_or(0, |ms| ms.min(u32::MAX.into()))
+        self.options().duration_ms("transition-delay").min(u32::MAX.into())
     }
 
     pub(crate) fn plan_deadline(&self) -> Option<u64> {
@@ -197,8 +196,7 @@ impl Node {
     }
 
     fn recheck_interval_ms(&self) -> u64 {
-        let text = self.replica.held.cib.property("cluster-recheck-interval");
-        text.and_then(rhapsody_cib::duration::parse_ms).unwrap_or(15 * 60_000)
+        self.options().duration_ms("cluster-recheck-interval")
     }
 
     fn end_transition(&mut self) {

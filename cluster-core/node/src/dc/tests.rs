@@ -357,3 +357,48 @@ fn nothing_is_started_on_top_of_what_is_being_stopped() {
         assert!(one.executes.is_empty() && one.asked.is_some(), "{under_way}: it plans anew");
     }
 }
+
+/// Every client's change comes this way.
+#[test]
+fn a_change_may_keep_or_remove_an_unsafe_property_but_not_add_one() {
+    let mut one = One::new(
+        "<crm_config><cluster_property_set id='cib-bootstrap-options'>\
+         <nvpair id='w' name='stonith-watchdog-timeout' value='10s'/></cluster_property_set></crm_config><resources/>",
+    );
+    for (name, value, is_accepted) in [
+        ("batch-limit", "3", true),
+        ("have-watchdog", "true", false),
+        ("stonith-watchdog-timeout", "20s", false),
+        ("stonith-watchdog-timeout", "", true),
+        ("stonith-watchdog-timeout", "10s", false),
+    ] {
+        let before = one.node.configuration().clone();
+        let mut next = before.clone();
+        let set = next.child(next.crm_config().unwrap(), "cluster_property_set").unwrap();
+        rhapsody_cib::nvpair::set_or_remove(&mut next, set, name, value);
+        let patch = rhapsody_cib::patch::diff(&before, &next).unwrap();
+        let base = ConfigVersion { admin_epoch: 0, epoch: before.version().epoch };
+        let request = Request::Apply { patch, base, force: true, user: None, groups: Vec::new() };
+        one.give(Input::Request { id: 1, request });
+        one.pass(100);
+        match one.replies.pop() {
+            Some(Response::Applied { .. }) => assert!(is_accepted, "{name}={value}"),
+            Some(Response::Error(CoreError::Refused { text })) => {
+                assert!(!is_accepted && text.contains(name), "{text}")
+            }
+            other => panic!("{name}={value}: {other:?}"),
+        }
+    }
+}
+
+#[test]
+fn the_node_applies_the_rules_of_cluster_properties() {
+    for (end, is_in_effect) in [("2001-01-01", false), ("2999-01-01", true)] {
+        let one = One::new(&format!(
+            "<crm_config><cluster_property_set id='s'><rule id='r' score='0'>\
+             <date_expression id='d' operation='lt' end='{end}'/></rule>\
+             <nvpair id='q' name='no-quorum-policy' value='ignore'/></cluster_property_set></crm_config><resources/>"
+        ));
+        assert_eq!(one.node.ignores_quorum(), is_in_effect);
+    }
+}

@@ -46,8 +46,7 @@ impl StoppingAlone {
 
 impl Node {
     pub(crate) fn quorum_was_lost(&mut self) {
-        let policy = self.replica.held.cib.property("no-quorum-policy").unwrap_or("stop");
-        if policy != "ignore" && !self.is_condemned() {
+        if !self.ignores_quorum() && !self.is_condemned() {
             self.local.stopping_alone = Some(StoppingAlone::default());
         }
     }

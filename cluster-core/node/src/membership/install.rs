@@ -111,10 +111,11 @@ impl Node {
             return merge::Rule::LatestQuorum;
         }
         // Where only one of them does, that may have been forced on it.
-        let ignores = |xml: &str| crate::Cib::parse(xml).is_ok_and(|cib| quorum::is_ignored(&cib));
+        let ignores =
+            |xml: &str| crate::Cib::parse(xml).is_ok_and(|cib| quorum::is_ignored(&cib, self.wall_s()));
         if self.ignores_quorum() && states.values().all(|s| s.xml.as_deref().is_none_or(ignores)) {
             merge::Rule::LastActiveWithoutQuorum
-        } else if self.config.corosync.quorum.two_node || self.has_bug(Bug::TakesAnyTwoForEquals) {
+        } else if self.config.corosync.quorum.is_two_node() || self.has_bug(Bug::TakesAnyTwoForEquals) {
             merge::Rule::LastActive
         } else {
             merge::Rule::LatestQuorum

@@ -40,7 +40,7 @@ impl Node {
     /// One of `these` that is not here, may run something, and has to be fenced.
     fn unfenced(&self, these: impl Fn(&NodeId) -> bool) -> Option<NodeId> {
         let (cib, parts) = (&self.replica.held.cib, &self.replica.status.parts);
-        let fences_unseen = self.replica.is_on(&["startup-fencing"]) && !self.has_bug(Bug::DropsTheUnseen);
+        let fences_unseen = self.options().flag("startup-fencing") && !self.has_bug(Bug::DropsTheUnseen);
         let unseen = Part { expected: true, ..Part::default() };
         let is_lost = |id: &NodeId| match parts.get(id) {
             Some(part) => !part.member && self.is_lost(part),

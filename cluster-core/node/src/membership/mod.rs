@@ -159,7 +159,7 @@ impl Node {
     }
 
     pub(crate) fn ignores_quorum(&self) -> bool {
-        crate::quorum::is_ignored(&self.replica.held.cib)
+        crate::quorum::is_ignored(&self.replica.held.cib, self.wall_s())
     }
 
     /// Who agrees on a new view still belongs to the members of the last one.

@@ -59,6 +59,11 @@ impl Node {
         &self.config.corosync
     }
 
+    /// The cluster properties that apply now.
+    pub(crate) fn options(&self) -> rhapsody_cib::ClusterOptions<'_> {
+        rhapsody_cib::ClusterOptions::at(&self.replica.held.cib, self.wall_s())
+    }
+
     /// The configuration that counts here.
     pub fn configuration(&self) -> &crate::Cib {
         &self.replica.held.cib

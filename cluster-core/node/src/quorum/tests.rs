@@ -47,6 +47,7 @@ fn config(line: &str) -> Config {
 const TABLE: &str = "
 3                  | 1=-2 12=Q2 123=Q2 23=Q2 3=-2
 2                  | 1=-2 12=Q2 2=-2
+2 two_node atb     | 12=Q2 2=-2 12=Q2 1=Q1
 4                  | 12=-3 123=Q3 34=-3
 5                  | 123=Q3 12=-3 12345=Q3 345=Q3
 2 two_node         | 1=w1 12=Q1 1=Q1 2=Q1 boot 2=w1

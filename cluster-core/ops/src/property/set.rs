@@ -8,7 +8,7 @@ use crate::{nvset, sections};
 use indexmap::IndexMap;
 use rhapsody_agents_catalog::{Described, Parameter};
 use rhapsody_api::{Message, messages};
-use rhapsody_cib::{Cib, boolean, duration, nvpair};
+use rhapsody_cib::{Cib, boolean, nvpair, unsupported};
 use rhapsody_xml::Element;
 use serde::{Deserialize, Serialize};
 
@@ -148,12 +148,7 @@ pub(crate) fn warn_of_quorum_policy(work: &mut Work<'_>, policy: Option<&str>) {
 
 fn warn_without_effect(work: &mut Work<'_>, given: &IndexMap<String, String>) {
     for (name, value) in given.iter().filter(|(_, value)| !value.is_empty()) {
-        let is_in_vain = match name.as_str() {
-            "stonith-watchdog-timeout" | "fencing-watchdog-timeout" => duration::parse_ms(value) != Some(0),
-            "fence-reaction" | "fencing-reaction" => value == "panic",
-            name => name == "shutdown-escalation",
-        };
-        if is_in_vain {
+        if unsupported::is_ignored_property(name, value) {
             work.warning(messages::property_without_effect(name));
         }
     }

@@ -45,7 +45,7 @@ impl Status {
             failures: history::failures(cib, cluster),
             tickets: extras::tickets(cib, cluster),
             fencing: Vec::new(),
-            warnings: warnings::warnings(cluster),
+            warnings: [warnings::warnings(cluster), crate::unsupported::warnings(cib)].concat(),
             is_part: false,
             tags: tags.collect(),
             all_nodes: Vec::new(),

@@ -10,7 +10,7 @@ use crate::replica::entry::{Change, Entry};
 use crate::requests::Origin;
 use crate::{Bug, Cib, Node, NodeId};
 use rhapsody_api::core::{ConfigVersion, CoreError, Response};
-use rhapsody_cib::{Version, patch, time};
+use rhapsody_cib::{Version, patch, time, unsupported};
 use std::collections::{BTreeSet, VecDeque};
 
 /// Changes that may wait.
@@ -178,9 +178,12 @@ impl Node {
         if let Some(error) = cib.errors_since(&held.cib).first() {
             return Err(CoreError::Invalid { text: error.to_string() });
         }
-        if let Some(text) =
-            self.duel_forbids(&cib).or_else(|| self.drops_the_lost(&cib)).filter(|_| wanted.origin.is_some())
-        {
+        let refusal = self
+            .duel_forbids(&cib)
+            .or_else(|| self.drops_the_lost(&cib))
+            .or_else(|| unsupported::unsafe_since(&cib, &held.cib).map(|setting| setting.to_string()))
+            .or_else(|| self.adds_unread_sbd_device(&cib));
+        if let Some(text) = refusal.filter(|_| wanted.origin.is_some()) {
             return Err(CoreError::Refused { text });
         }
         if let Some(dc) = &mut self.dc {

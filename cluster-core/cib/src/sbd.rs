@@ -1,0 +1,91 @@
+//! Fence devices that write a message to sbd's shared disk.
+//!
+//! Their agents report success after a fixed time, whether or not the target has read the message. Each node
+//! therefore publishes which disks its sbd daemon reads, and a device only counts against a node that reads one.
+
+use crate::{Cib, nvpair};
+use rhapsody_xml::Element;
+
+/// Node attribute with every path of the disks that sbd reads on that node, separated by `;`.
+pub const DISKS_ATTRIBUTE: &str = "#sbd-disks";
+/// What to do about a node where sbd reads no disk.
+pub const ADVICE: &str = "Set SBD_DEVICE in /etc/default/sbd or /etc/sysconfig/sbd, run 'systemctl enable sbd' and \
+                          restart the cluster there";
+/// The parameters that name the disks: of `fence_sbd` and of `external/sbd`.
+const DISK_PARAMETERS: [&str; 3] = ["devices", "device", "sbd_device"];
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Device {
+    pub id: String,
+    /// Empty where the agent takes them from sbd's own configuration.
+    pub disks: Vec<String>,
+}
+
+impl Device {
+    /// `None` for a device with any other agent.
+    pub fn new<'a>(
+        id: &str,
+        agent: &str,
+        parameters: impl Iterator<Item = (&'a str, &'a str)>,
+    ) -> Option<Device> {
+        let lists = parameters.filter(|(name, _)| DISK_PARAMETERS.contains(name));
+        let disks =
+            lists.flat_map(|(_, list)| list.split([',', ';'])).map(str::trim).filter(|disk| !disk.is_empty());
+        is_sbd(agent).then(|| Device { id: id.to_owned(), disks: disks.map(str::to_owned).collect() })
+    }
+
+    /// Whether a node with this value of [`DISKS_ATTRIBUTE`] receives the device's messages.
+    pub fn is_read_by(&self, attribute: Option<&str>) -> bool {
+        let is_ours = |path: &str| self.disks.is_empty() || self.disks.iter().any(|disk| disk == path);
+        attribute.is_some_and(|paths| paths.split(';').any(is_ours))
+    }
+}
+
+fn is_sbd(agent: &str) -> bool {
+    matches!(agent, "fence_sbd" | "external/sbd")
+}
+
+/// The sbd devices of a CIB, with the disks of all their parameter sets.
+pub fn devices(cib: &Cib) -> Vec<Device> {
+    let resources = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
+    let device = |e: Element| {
+        let template = agent_of(cib, e);
+        let agent = cib.attr(template, "type").filter(|agent| is_sbd(agent))?;
+        let mut parameters = Vec::new();
+        for owner in [e].into_iter().chain((template != e).then_some(template)) {
+            let blocks: Vec<Element> = cib.children_named(owner, "instance_attributes").collect();
+            for block in nvpair::by_precedence(cib, &blocks, None) {
+                nvpair::values_of(cib, block, &mut |name, value| parameters.push((name, value)));
+            }
+        }
+        Device::new(cib.attr(e, "id")?, agent, parameters.into_iter())
+    };
+    resources.filter(|e| cib.name(*e) == "primitive").filter_map(device).collect()
+}
+
+/// The element that names the agent of a primitive: its template, or itself.
+pub(crate) fn agent_of(cib: &Cib, e: Element) -> Element {
+    let template =
+        |id| cib.children_named(cib.resources()?, "template").find(|t| cib.attr(*t, "id") == Some(id));
+    cib.attr(e, "template").and_then(template).unwrap_or(e)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_device_is_read_where_sbd_watches_one_of_its_disks() {
+        let cib = Cib::parse(
+            "<cib><configuration><resources><template id='t' class='stonith' type='fence_sbd'>\
+             <instance_attributes id='i'><nvpair id='p' name='devices' value='/dev/a, /dev/b'/></instance_attributes>\
+             </template><primitive id='two' template='t'/><primitive id='other' class='stonith' type='fence_xvm'/>\
+             <clone id='c'><primitive id='any' class='stonith' type='external/sbd'/></clone>\
+             </resources></configuration></cib>",
+        )
+        .unwrap();
+        let [two, any] = &devices(&cib)[..] else { panic!("{:?}", devices(&cib)) };
+        assert!(two.is_read_by(Some("/dev/x;/dev/b")) && any.is_read_by(Some("/dev/x")));
+        assert!(!two.is_read_by(Some("/dev/x")) && !two.is_read_by(None) && !any.is_read_by(None));
+    }
+}

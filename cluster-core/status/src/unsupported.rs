@@ -1,0 +1,112 @@
+//! Warnings about settings that have no effect, from the table in `rhapsody-options`.
+
+use crate::types::Warning;
+use rhapsody_cib::{Cib, Element, nvpair, sbd, unsupported};
+use rhapsody_options::{AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, corosync_option};
+use std::collections::BTreeMap;
+
+pub fn warnings(cib: &Cib) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    let mut warn = |code, text: String| warnings.push(Warning { code, text });
+    for found in unsupported::all(cib) {
+        warn("SETTING_NOT_SUPPORTED", found.to_string());
+    }
+
+    let nodes = online_nodes(cib);
+    let mut ignored: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (name, state) in &nodes {
+        for path in attribute(cib, *state, IGNORED_OPTIONS_ATTRIBUTE).unwrap_or_default().split_whitespace() {
+            ignored.entry(path).or_default().push(name);
+        }
+    }
+    for (path, names) in ignored {
+        let note =
+            corosync_option(path).map_or("No option has this name; check its spelling", |row| row.note);
+        let (path, note) = (path.trim_end_matches(".*").escape_debug(), note.trim_end_matches('.'));
+        warn(
+            "SETTING_NOT_SUPPORTED",
+            format!("{path} in corosync.conf is ignored on {}. {note}", names.join(", ")),
+        );
+    }
+
+    let names = |matches: &dyn Fn(Element) -> bool| {
+        let names: Vec<&str> =
+            nodes.iter().filter(|(_, state)| matches(*state)).map(|(name, _)| *name).collect();
+        (!names.is_empty()).then(|| names.join(", "))
+    };
+    if let Some(names) = names(&|state| attribute(cib, state, AUTHKEY_ATTRIBUTE).is_some()) {
+        let text = format!(
+            "The authkey in use on {names} is not the one that every node has on its disk, so a node that restarts may \
+             not be able to join: 'rhapsody cluster authkey corosync' gives all nodes a new one"
+        );
+        warn("AUTHKEY_DIFFERS", text);
+    }
+    for device in sbd::devices(cib) {
+        // Only our own nodes report their disks; the CIB may be Pacemaker's.
+        let is_unread = |state| {
+            attribute(cib, state, "#program").is_some()
+                && !device.is_read_by(attribute(cib, state, sbd::DISKS_ATTRIBUTE))
+        };
+        if let Some(names) = names(&is_unread) {
+            let id = device.id.escape_debug();
+            warn(
+                "FENCE_DISK_NOT_READ",
+                format!("'{id}' cannot fence {names}: sbd does not read its disk. {}", sbd::ADVICE),
+            );
+        }
+    }
+    warnings
+}
+
+/// Names and `node_state` elements.
+fn online_nodes(cib: &Cib) -> Vec<(&str, Element)> {
+    let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
+    let online = states.filter(|state| cib.attr(*state, "crmd") == Some("online"));
+    online.filter_map(|state| Some((cib.attr(state, "uname")?, state))).collect()
+}
+
+fn attribute<'a>(cib: &'a Cib, state: Element, name: &str) -> Option<&'a str> {
+    nvpair::value(cib, cib.child(state, "transient_attributes")?, "instance_attributes", name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn texts(configuration: &str, attributes: &[(&str, &str)]) -> Vec<String> {
+        let pairs: String = attributes
+            .iter()
+            .map(|(name, value)| format!("<nvpair name='{name}' value='{value}'/>"))
+            .collect();
+        let cib = Cib::parse(&format!(
+            "<cib><configuration>{configuration}</configuration><status><node_state id='1' uname='n1' crmd='online'>\
+             <transient_attributes><instance_attributes>{pairs}</instance_attributes></transient_attributes>\
+             </node_state></status></cib>"
+        ))
+        .unwrap();
+        let all = crate::Status::new(&cib, 0).warnings;
+        assert!(warnings(&cib).iter().all(|warning| all.contains(warning)), "they are part of the status");
+        warnings(&cib).into_iter().map(|warning| warning.text).collect()
+    }
+
+    #[test]
+    fn ignored_settings_are_named_with_their_nodes() {
+        let watchdog = "<crm_config><cluster_property_set id='o'>\
+            <nvpair id='w' name='stonith-watchdog-timeout' value='10s'/></cluster_property_set></crm_config>";
+        let found = texts(watchdog, &[(IGNORED_OPTIONS_ATTRIBUTE, "nozzle.* totem.tocken")]);
+        assert!(
+            found[0].starts_with("The cluster property stonith-watchdog-timeout=10s is not supported."),
+            "{found:?}"
+        );
+        assert_eq!(found[1], "nozzle in corosync.conf is ignored on n1. The network device is not created");
+        assert!(found[2].starts_with("totem.tocken in corosync.conf is ignored on n1. No option"));
+        assert!(texts("", &[(AUTHKEY_ATTRIBUTE, "true")])[0].contains("authkey in use on n1"));
+    }
+
+    #[test]
+    fn an_sbd_device_needs_a_reader_on_every_node() {
+        let device = "<resources><primitive id='pill' class='stonith' type='fence_sbd'/></resources>";
+        assert!(texts(device, &[("#program", "1")])[0].starts_with("'pill' cannot fence n1"));
+        assert_eq!(texts(device, &[("#program", "1"), (sbd::DISKS_ATTRIBUTE, "/dev/a")]), [""; 0]);
+    }
+}
