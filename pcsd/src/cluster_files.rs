@@ -38,7 +38,10 @@ impl Target {
 
     pub fn path(self, app: &App) -> PathBuf {
         match self {
-            Target::CorosyncAuthkey => app.paths.corosync_authkey(),
+            Target::CorosyncAuthkey => {
+                let text = crate::corosync::text(&app.paths).ok().flatten().unwrap_or_default();
+                app.paths.at(&Conf::parse(&text).unwrap_or_default().settings().keyfile)
+            }
             Target::PacemakerAuthkey => app.paths.pacemaker_authkey(),
             Target::CorosyncConf => app.paths.corosync_conf(),
             Target::Settings => app.paths.pcsd("pcs_settings.conf"),
@@ -89,13 +92,32 @@ impl Target {
                     .with_context(|| format!("cannot write {}", engine.display()))?;
             }
         }
-        files::write_whole(&path, bytes, self.mode())
-            .with_context(|| format!("cannot write {}", path.display()))?;
+        let mode = if self == Target::CorosyncConf { conf_mode(bytes) } else { self.mode() };
+        files::write_whole(&path, bytes, mode).with_context(|| format!("cannot write {}", path.display()))?;
+        if self == Target::CorosyncConf && current.is_none() {
+            copy_key_to_keyfile(app)?;
+        }
         if self == Target::PacemakerAuthkey {
             give_to_hacluster(&path);
         }
         Ok(if current.is_some() { "rewritten" } else { "written" })
     }
+}
+
+fn conf_mode(text: &[u8]) -> u32 {
+    Conf::parse(&String::from_utf8_lossy(text)).map_or(0o644, |conf| conf.file_mode())
+}
+
+/// A new node receives the key before the corosync.conf that says where the key belongs.
+fn copy_key_to_keyfile(app: &App) -> anyhow::Result<()> {
+    let (received, keyfile) = (app.paths.corosync_authkey(), Target::CorosyncAuthkey.path(app));
+    if keyfile.exists() {
+        return Ok(());
+    }
+    let key =
+        files::read_optional(&received).with_context(|| format!("cannot read {}", received.display()))?;
+    key.map_or(Ok(()), |key| files::write_whole(&keyfile, &key, Target::CorosyncAuthkey.mode()))
+        .with_context(|| format!("cannot write {}", keyfile.display()))
 }
 
 /// Pacemaker's own programs, where they are installed, read this key as hacluster.
@@ -130,14 +152,16 @@ pub fn replace_corosync_conf(app: &App, text: &str, if_newer: bool) -> anyhow::R
     {
         bail!(NOT_NEWER);
     }
+    let is_first = old.is_none();
     if let Some(old) = old {
         let backup = path.with_file_name(format!("corosync.conf.{}", rhapsody_host::unix_seconds()));
-        files::write_whole(&backup, &old, 0o644)
+        files::write_whole(&backup, &old, conf_mode(&old))
             .with_context(|| format!("cannot write {}", backup.display()))?;
         drop_old_backups(&path);
     }
-    files::write_whole(&path, text.as_bytes(), 0o644)
-        .with_context(|| format!("cannot write {}", path.display()))
+    files::write_whole(&path, text.as_bytes(), conf_mode(text.as_bytes()))
+        .with_context(|| format!("cannot write {}", path.display()))?;
+    if is_first { copy_key_to_keyfile(app) } else { Ok(()) }
 }
 
 /// Tells the next start of the core which corosync.conf a command has made; `None`: hands have.

@@ -1,7 +1,8 @@
 //! What is wrong with a file, in words for its author.
 
-use crate::settings::{interfaces, link_number, link_of_key, yes};
-use crate::{Conf, Section, Transport, defaults, ignored};
+use crate::settings::{interfaces, link_number, link_of_key, node_id, yes};
+use crate::support::is_legacy;
+use crate::{Conf, Section, Transport, defaults};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::Ipv4Addr;
@@ -33,7 +34,7 @@ impl fmt::Display for Problem {
 
 impl Conf {
     /// Everything that is wrong, in the order of the file's sections. Without an error a cluster
-    /// can be started.
+    /// can be started, unless one of the [`ignored`](Conf::ignored) options forbids it.
     pub fn check(&self) -> Vec<Problem> {
         let searching = !self.searches().is_empty();
         let mut checker = Checker { conf: self, searching, problems: Vec::new() };
@@ -53,11 +54,7 @@ struct Checker<'a> {
     problems: Vec<Problem>,
 }
 
-/// Sections that Corosync reads; of `resources` and `system` we use nothing, but they are right.
-const SECTIONS: [&str; 9] =
-    ["totem", "nodelist", "quorum", "logging", "system", "resources", "nozzle", "uidgid", "qb"];
-
-const TOTEM_NUMBERS: [&str; 10] = [
+const TOTEM_NUMBERS: [&str; 24] = [
     "version",
     "token",
     "token_coefficient",
@@ -68,29 +65,20 @@ const TOTEM_NUMBERS: [&str; 10] = [
     "knet_compression_threshold",
     "knet_compression_level",
     "netmtu",
-];
-
-const TOTEM_OTHERS: [&str; 20] = [
-    "cluster_name",
-    "cluster_uuid",
-    "transport",
-    "crypto_cipher",
-    "crypto_hash",
-    "crypto_model",
-    "crypto_type",
-    "secauth",
-    "keyfile",
-    "key",
-    "link_mode",
-    "ip_version",
-    "config_version",
-    "clear_node_high_bit",
-    "nodeid",
-    "knet_compression_model",
-    "block_unlisted_ips",
-    "cancel_token_hold_on_retransmit",
-    "heartbeat_failures_allowed",
-    "interface",
+    "token_retransmit",
+    "token_retransmits_before_loss_const",
+    "hold",
+    "join",
+    "send_join",
+    "consensus",
+    "merge",
+    "downcheck",
+    "fail_recv_const",
+    "seqno_unchanged_const",
+    "window_size",
+    "max_messages",
+    "miss_count_const",
+    "threads",
 ];
 
 const CIPHERS: [&str; 4] = ["none", "aes256", "aes192", "aes128"];
@@ -120,18 +108,19 @@ impl<'a> Checker<'a> {
     fn unknown(&mut self) {
         for section in self.conf.root().all_sections() {
             let name = section.name();
-            if ignored::section(name) {
+            if is_legacy(&format!("{name}.*")) {
                 let text = format!("the section `{name}` is ignored: it was for Corosync 1");
                 self.warn(section.line(), text);
-            } else if !SECTIONS.contains(&name) {
+            } else if !rhapsody_options::COROSYNC.iter().any(|row| row.name.split('.').next() == Some(name)) {
                 self.warn(section.line(), format!("the section `{name}` is not known"));
             }
         }
         let totems: Vec<&Section> = self.conf.root().sections("totem").collect();
         for (key, _, line) in totems.iter().flat_map(|t| t.pairs_with_lines()) {
-            if ignored::option(key) {
+            let path = format!("totem.{key}");
+            if is_legacy(&path) {
                 self.warn(line, format!("`{key}` is ignored: it has no meaning here"));
-            } else if !TOTEM_NUMBERS.contains(&key) && !TOTEM_OTHERS.contains(&key) {
+            } else if rhapsody_options::corosync_option(&path).is_none() {
                 self.warn(line, format!("the totem option `{key}` is not known"));
             }
         }
@@ -143,7 +132,7 @@ impl<'a> Checker<'a> {
             Some((other, line)) => self.error(line, format!("totem version is `{other}`, it must be 2")),
             None => self.error(0, "there is no `version: 2` in the section `totem`".into()),
         }
-        for key in TOTEM_NUMBERS.into_iter().chain(ignored::NUMBERS) {
+        for key in TOTEM_NUMBERS {
             if let Some((value, line)) = self.get("totem", key)
                 && value.parse::<u32>().is_err()
             {
@@ -238,7 +227,16 @@ impl<'a> Checker<'a> {
                 _ => format!("the node of line {at}"),
             };
             match find(node, "nodeid") {
-                None => self.error(at, format!("{who} has no `nodeid`")),
+                None => match node_id(self.conf, node) {
+                    None => self.error(at, format!("{who} has no `nodeid`, which knet and IPv6 need")),
+                    Some(id) => {
+                        if let Some(other) = ids.insert(id, at) {
+                            let text =
+                                format!("{who} needs a `nodeid`: its address gives the one of line {other}");
+                            self.error(at, text);
+                        }
+                    }
+                },
                 Some((text, line)) => match text.parse::<u32>() {
                     Ok(id) if id > 0 => {
                         if let Some(other) = ids.insert(id, line) {
@@ -257,6 +255,7 @@ impl<'a> Checker<'a> {
                         self.error(line, format!("the name `{name}` is used in line {other} already"));
                     }
                 }
+                _ if self.searching => {}
                 _ => self.warn(at, format!("{who} has no `name`; its first address takes that place")),
             }
             if let Some((votes, line)) = find(node, "quorum_votes")

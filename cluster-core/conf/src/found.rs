@@ -5,7 +5,8 @@
 //! somebody had written it.
 
 use crate::settings::{interfaces, link_number, yes};
-use crate::{Conf, Node, Section, defaults, ignored};
+use crate::support::is_legacy;
+use crate::{Conf, Node, Section, defaults};
 use std::net::Ipv4Addr;
 
 /// More are not taken: whoever has so many has a list of them.
@@ -68,10 +69,10 @@ pub fn in_force(text: String, found: Option<&str>) -> String {
 }
 
 impl Conf {
-    /// Where to look for the nodes; nowhere if they are listed.
+    /// Where to look for the nodes; nowhere if they are listed with their names.
     pub fn searches(&self) -> Vec<Search> {
         if self.root().sections("nodelist").any(|list| list.sections("node").next().is_some()) {
-            return Vec::new();
+            return Vec::from_iter(self.name_search());
         }
         let mut searches: Vec<Search> = interfaces(self).filter_map(search).collect();
         searches.sort_by_key(|search| search.link);
@@ -82,13 +83,19 @@ impl Conf {
     /// The number that a node has by this file when nothing lists it: `nodeid`, else its address.
     pub fn derived_id(&self, address: Ipv4Addr) -> u32 {
         let given = self.get("totem", "nodeid").and_then(|id| id.parse().ok()).filter(|id| *id > 0);
+        given.unwrap_or_else(|| self.id_of_address(address))
+    }
+
+    pub(crate) fn id_of_address(&self, address: Ipv4Addr) -> u32 {
         let positive = self.get("totem", "clear_node_high_bit").and_then(yes) == Some(true);
-        let own = if positive { u32::from(address) & 0x7fff_ffff } else { u32::from(address) };
-        given.unwrap_or(own)
+        if positive { u32::from(address) & 0x7fff_ffff } else { u32::from(address) }
     }
 
     /// This file in today's form, with these nodes.
     pub fn with_found(&self, found: &Found) -> Conf {
+        if self.name_search().is_some() {
+            return self.with_names(found);
+        }
         let settings = self.settings();
         let mut conf = Conf::new();
         let totem = conf.root_mut().add_section("totem");
@@ -100,7 +107,7 @@ impl Conf {
         totem.set("crypto_cipher", &settings.crypto.cipher);
         totem.set("crypto_hash", &settings.crypto.hash);
         for (key, value) in self.root().sections("totem").flat_map(Section::pairs) {
-            if !REPLACED.contains(&key) && !ignored::option(key) {
+            if !REPLACED.contains(&key) && !is_legacy(&format!("totem.{key}")) {
                 totem.set(key, value);
             }
         }
@@ -185,6 +192,9 @@ impl Found {
             }
             section.set("name", &node.name);
             section.set("nodeid", &node.id.to_string());
+            if node.votes != 1 {
+                section.set("quorum_votes", &node.votes.to_string());
+            }
         }
         list
     }

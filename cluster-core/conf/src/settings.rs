@@ -3,6 +3,7 @@
 //! Values that make no sense count as not given; [`crate::Conf::check`] is who complains.
 
 use crate::{Conf, Section, defaults};
+use std::net::IpAddr;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Transport {
@@ -94,6 +95,7 @@ pub struct Quorum {
     pub provider: Option<String>,
     /// Given, or the sum of the nodes' votes.
     pub expected_votes: u32,
+    /// As written; `auto_tie_breaker` overrides it.
     pub two_node: bool,
     /// On by itself with `two_node` (unless it says 0).
     pub wait_for_all: bool,
@@ -112,6 +114,11 @@ pub struct Logging {
     pub to_syslog: bool,
     pub to_stderr: bool,
     pub debug: bool,
+    /// Syslog's number of the facility.
+    pub syslog_facility: u8,
+    /// The least severe of syslog's levels (0 to 7) that is written.
+    pub syslog_priority: u8,
+    pub logfile_priority: u8,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -162,6 +169,17 @@ impl Settings {
 }
 
 impl Conf {
+    /// `key`, where it counts: `keyfile` takes precedence.
+    pub fn inline_key(&self) -> Option<&str> {
+        let totem = |key: &str| self.get("totem", key).filter(|value| !value.is_empty());
+        totem("key").filter(|_| totem("keyfile").is_none())
+    }
+
+    /// The permissions for this file: only root may read one that holds a key.
+    pub fn file_mode(&self) -> u32 {
+        if self.get("totem", "key").is_some() { 0o600 } else { 0o644 }
+    }
+
     pub fn settings(&self) -> Settings {
         let totem = |key: &str| self.get("totem", key).filter(|v| !v.is_empty());
         let number = |key: &str| totem(key).and_then(|v| v.parse::<u64>().ok());
@@ -221,13 +239,34 @@ fn nodes(conf: &Conf) -> Vec<Node> {
             addresses.sort();
             let first = addresses.first().map(|(_, a)| a.as_str());
             let name = section.get("name").filter(|n| !n.is_empty()).or(first)?.to_owned();
-            let id = section.get("nodeid")?.parse().ok().filter(|id| *id > 0)?;
+            let id = node_id(conf, section)?;
             let votes = section.get("quorum_votes").and_then(|v| v.parse().ok()).unwrap_or(1);
             Some(Node { id, name, addresses, votes })
         })
         .collect();
     nodes.sort_by_key(|n| n.id);
     nodes
+}
+
+/// The `nodeid` of an entry of the nodelist. The transports other than knet derive a missing one from `ring0_addr`.
+pub(crate) fn node_id(conf: &Conf, node: &Section) -> Option<u32> {
+    if let Some(given) = node.get("nodeid") {
+        return given.parse().ok().filter(|id| *id > 0);
+    }
+    conf.get("totem", "transport")
+        .and_then(Transport::parse)
+        .filter(|transport| *transport != Transport::Knet)?;
+    let address = node.get("ring0_addr").filter(|address| !address.is_empty())?;
+    let id = match address.parse() {
+        Ok(IpAddr::V4(address)) => conf.id_of_address(address),
+        Ok(IpAddr::V6(_)) => return None,
+        // FNV-1a of the name, not its address: all nodes must get the same ID, whatever their resolvers answer.
+        Err(_) => {
+            let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+            address.bytes().fold(0x811c_9dc5, step) & 0x7fff_ffff
+        }
+    };
+    (id > 0).then_some(id)
 }
 
 pub(crate) fn interfaces(conf: &Conf) -> impl Iterator<Item = &Section> {
@@ -303,11 +342,21 @@ fn quorum(conf: &Conf, nodes: &[Node]) -> Quorum {
 fn logging(conf: &Conf) -> Logging {
     let get = |key: &str| conf.get("logging", key).filter(|v| !v.is_empty());
     let flag = |key: &str, default| get(key).and_then(yes).unwrap_or(default);
+    let debug = matches!(get("debug"), Some("on" | "trace"));
+    let level = |key: &str| {
+        let levels = ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
+        let given = (0..).zip(levels).find(|(_, name)| get(key) == Some(name));
+        if debug { 7 } else { given.map_or(6, |(level, _)| level) }
+    };
+    let local = get("syslog_facility").and_then(|name| name.strip_prefix("local")?.parse::<u8>().ok());
     Logging {
+        syslog_facility: local.filter(|number| *number < 8).map_or(3, |number| 16 + number),
+        syslog_priority: level("syslog_priority"),
+        logfile_priority: level("logfile_priority"),
         to_logfile: flag("to_logfile", false),
         logfile: get("logfile").map(str::to_owned),
         to_syslog: flag("to_syslog", true),
         to_stderr: flag("to_stderr", true),
-        debug: matches!(get("debug"), Some("on" | "trace")),
+        debug,
     }
 }

@@ -64,7 +64,8 @@ fn a_stopped_cluster_gets_what_a_running_one_cannot_take() {
 
     c.ok("n1", "rhapsody cluster start --all --wait=60");
     c.refused("n1", "rhapsody cluster rename other", &["must be stopped", "n1", "n2"]);
-    c.refused("n1", "rhapsody cluster authkey corosync", &["must be stopped"]);
+    c.ok("n1", "rhapsody cluster authkey corosync");
+    c.shows("n2", "cat /var/log/rhapsody/core.log", &["a new authkey is in use"]);
     c.see("n1", "both nodes", 20, |view| view.all_online(2));
 
     // Not in order and not brought back; what it ran is nobody's until it is started again.

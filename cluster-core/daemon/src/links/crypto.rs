@@ -7,6 +7,7 @@ use ring::hkdf;
 use sha2::{Digest, Sha256};
 
 /// What is shared by all nodes: the authkey, and whether bodies are encrypted.
+#[derive(Clone, PartialEq, Eq)]
 pub struct Secret {
     authkey: Vec<u8>,
     pub encrypted: bool,
@@ -21,6 +22,10 @@ pub struct Key {
 impl Secret {
     pub fn new(authkey: &[u8], encrypted: bool) -> Secret {
         Secret { authkey: authkey.to_vec(), encrypted }
+    }
+
+    pub fn authkey(&self) -> &[u8] {
+        &self.authkey
     }
 
     /// The key for one purpose (`info`) of one life or one pair of lives (`salt`).

@@ -1,5 +1,7 @@
 //! The links as the node's loop has them: what it gives to their thread, and what it may know of it.
 
+use super::crypto::Secret;
+use super::routing::Routing;
 use super::session::Sessions;
 use super::thread::Runner;
 use rhapsody_node::config::CorosyncConf;
@@ -26,6 +28,7 @@ pub struct Setup {
     pub sessions: Sessions,
     pub heartbeat: Heartbeat,
     pub token_ms: u64,
+    pub routing: Routing,
 }
 
 impl Setup {
@@ -35,17 +38,25 @@ impl Setup {
 }
 
 /// To the node's loop.
-#[derive(Debug)]
 pub enum Heard {
     Connectivity(Connectivity),
-    Datagram { from: NodeId, bytes: Vec<u8> },
+    Datagram {
+        from: NodeId,
+        bytes: Vec<u8>,
+    },
+    /// A peer uses an authkey that the links do not have; it may be on the disk by now.
+    UnknownKey,
+    /// The links have changed to this authkey.
+    NewKey(Vec<u8>),
 }
 
 pub(super) enum Order {
     Send { to: NodeId, bytes: Vec<u8> },
     Advertise(Beacon),
     Addresses(Addresses),
-    CorosyncConf { corosync: Box<CorosyncConf>, addresses: Addresses },
+    CorosyncConf { corosync: Box<CorosyncConf>, addresses: Addresses, routing: Routing },
+    SetSecret(Secret),
+    OfferSecret(Secret),
     Stop,
 }
 
@@ -70,6 +81,10 @@ pub struct State {
     pub lost_in_queue: u64,
     pub bound: Vec<bool>,
     pub real_time: bool,
+    /// Peers that have not changed to the authkey of this node.
+    pub on_former_key: Vec<NodeId>,
+    /// A socket has smaller buffers than were asked for.
+    pub small_buffers: bool,
 }
 
 impl State {
@@ -85,7 +100,7 @@ impl State {
         json!({
             "peers": peers, "dropped": dropped, "received": self.received, "sent": self.sent,
             "send_errors": self.send_errors, "lost_in_queue": self.lost_in_queue,
-            "bound": self.bound, "real_time": self.real_time,
+            "bound": self.bound, "real_time": self.real_time, "small_buffers": self.small_buffers,
         })
     }
 }
@@ -120,8 +135,18 @@ impl Links {
     }
 
     /// Other nodes, other addresses, another token.
-    pub fn set_corosync_conf(&self, corosync: CorosyncConf, addresses: Addresses) {
-        self.order(Order::CorosyncConf { corosync: Box::new(corosync), addresses });
+    pub fn set_corosync_conf(&self, corosync: CorosyncConf, addresses: Addresses, routing: Routing) {
+        self.order(Order::CorosyncConf { corosync: Box::new(corosync), addresses, routing });
+    }
+
+    /// See [`Sessions::set_secret`].
+    pub fn set_secret(&self, secret: Secret) {
+        self.order(Order::SetSecret(secret));
+    }
+
+    /// See [`Sessions::offer_secret`].
+    pub fn offer_secret(&self, secret: Secret) {
+        self.order(Order::OfferSecret(secret));
     }
 
     pub fn state(&self) -> State {

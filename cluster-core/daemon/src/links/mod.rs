@@ -2,18 +2,22 @@
 //!
 //! - [`packet`]: the header; [`crypto`]: keys; [`session`]: whose packets count (pure)
 //! - [`interfaces`]: addresses of this machine; [`thread`]: sockets and heartbeat; [`handle`]: the node's end of it
+//! - [`routing`]: which links carry data (pure); [`buffers`]: sizes of the sockets
 //! - [`search`]: how nodes that no file lists find each other; [`place`]: in which network (pure)
 
+mod buffers;
 mod crypto;
 mod handle;
 pub mod interfaces;
 pub mod packet;
 pub mod place;
+mod routing;
 pub mod search;
 mod session;
 mod thread;
 
 pub use crypto::Secret;
 pub use handle::{Addresses, Heard, Links, Setup};
+pub use routing::Routing;
 pub use session::Sessions;
 pub use thread::check_free;

@@ -61,6 +61,8 @@ pub enum Dropped {
     OtherReceiver,
     /// Not made with our authkey, or damaged on the way; or one side encrypts and the other does not.
     WrongKey,
+    /// A probe of a peer that has changed to an authkey which this node does not have yet.
+    NewerKey,
     /// Seen before, or too old to tell.
     Replay,
     /// Of a life (the sender's or ours) that no hands were shaken for.
@@ -68,7 +70,7 @@ pub enum Dropped {
 }
 
 impl Dropped {
-    pub const ALL: [Dropped; 9] = [
+    pub const ALL: [Dropped; 10] = [
         Dropped::BadMagic,
         Dropped::Truncated,
         Dropped::OtherVersion,
@@ -76,6 +78,7 @@ impl Dropped {
         Dropped::UnknownSender,
         Dropped::OtherReceiver,
         Dropped::WrongKey,
+        Dropped::NewerKey,
         Dropped::Replay,
         Dropped::OtherLife,
     ];
@@ -90,6 +93,7 @@ impl Dropped {
             Dropped::UnknownSender => "unknown_sender",
             Dropped::OtherReceiver => "other_receiver",
             Dropped::WrongKey => "wrong_key",
+            Dropped::NewerKey => "newer_key",
             Dropped::Replay => "replay",
             Dropped::OtherLife => "old_view",
         }

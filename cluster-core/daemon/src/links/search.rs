@@ -37,6 +37,8 @@ struct Shared {
     in_force: Option<Found>,
     /// What was found.
     found: Found,
+    /// A new authkey that the thread has not taken yet.
+    secret: Option<Secret>,
 }
 
 pub struct Searching {
@@ -55,7 +57,7 @@ impl Searching {
     ) -> anyhow::Result<Searching> {
         let mut salt = [0; 16];
         getrandom::fill(&mut salt).context("the kernel gives no random bytes")?;
-        let shared = Shared { in_force: Some(found.clone()), found: found.clone() };
+        let shared = Shared { in_force: Some(found.clone()), found: found.clone(), secret: None };
         let shared = Arc::new((Mutex::new(shared), Condvar::new()));
         let now = clock::mono_ms();
         let caller = Caller {
@@ -90,6 +92,10 @@ impl Searching {
         let alone = |shared: &mut Shared| shared.found.nodes.len() < 2;
         let waited = changed.wait_timeout_while(lock(shared), limit, alone);
         waited.unwrap_or_else(PoisonError::into_inner).0.found.clone()
+    }
+
+    pub fn set_secret(&self, secret: Secret) {
+        lock(&self.shared.0).secret = Some(secret);
     }
 
     /// The node goes by this list; by `None` if somebody has written one.
@@ -206,6 +212,9 @@ impl Caller {
     fn agree(&mut self) -> bool {
         let (shared, changed) = &*self.shared;
         let mut shared = lock(shared);
+        if let Some(secret) = shared.secret.take() {
+            self.secret = secret;
+        }
         let Some(in_force) = &shared.in_force else { return false };
         self.found.hear(in_force, 0, |_| false);
         let now = clock::mono_ms();

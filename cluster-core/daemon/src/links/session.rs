@@ -13,15 +13,28 @@
 //!
 //! Counters never repeat in a life; a receiver keeps a window of those it has seen, which begins at
 //! the counter of the hello that was accepted.
+//!
+//! A new authkey applies to hellos at once. An established session keeps its keys until the peer has proved that it
+//! has the new authkey too, so no packet is lost while the nodes change one after the other:
+//!
+//! 1. A node with the new authkey sends probes: empty heartbeats, sealed with keys derived from it.
+//! 2. A node that can open a probe or a hello with the authkey that its owner has *offered* (the one on its disk)
+//!    adopts that authkey. It answers a probe, and both sides then send with the new keys.
+//! 3. The former keys are dropped with the first other packet that arrives under the new ones.
 
 use super::crypto::{Key, Secret, cluster_hash};
-use super::packet::{Dropped, Header, Kind};
+use super::packet::{Dropped, HEADER_BYTES, Header, Kind, TAG_BYTES};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A life that does not know us is greeted at most this often.
 const HELLO_INTERVAL_MS: u64 = 50;
 /// An answer to a hello may come sooner, but not more often than this.
 const ANSWER_INTERVAL_MS: u64 = 5;
+
+/// How often a peer that still uses a former authkey is probed.
+const PROBE_INTERVAL_MS: u64 = 200;
+/// Spare keys of one session; more than one only where the authkey changes again before the peer has followed.
+const SPARE_KEYS_MAX: usize = 3;
 
 type Salt = [u8; 16];
 type Challenge = [u8; 16];
@@ -33,6 +46,9 @@ pub struct Sessions {
     cluster: u64,
     salt: Salt,
     secret: Secret,
+    /// Adopted as soon as a peer is seen to use it.
+    offered: Option<Secret>,
+    probe_at_ms: u64,
     random: Random,
     /// The next packet's; shared by all peers and kinds, so that no key sees one twice.
     counter: u64,
@@ -52,11 +68,36 @@ struct Peer {
 struct Life {
     salt: Salt,
     incarnation: u64,
-    to: Key,
-    from: Key,
+    keys: SessionKeys,
+    /// Accepted but not used for data: those of a newer authkey before the change, the former ones after it.
+    spare: Vec<SessionKeys>,
     window: Window,
     /// It has accepted ours as well.
     mutual: bool,
+}
+
+struct SessionKeys {
+    secret: Secret,
+    to: Key,
+    from: Key,
+}
+
+impl SessionKeys {
+    fn new(secret: &Secret, own: &Salt, peer: &Salt) -> SessionKeys {
+        let (to, from) = (secret.key(&[own, peer], &[SESSION]), secret.key(&[peer, own], &[SESSION]));
+        SessionKeys { secret: secret.clone(), to, from }
+    }
+}
+
+impl Life {
+    fn add_keys(&mut self, secret: &Secret, own: &Salt) {
+        if self.keys.secret == *secret {
+            return;
+        }
+        self.spare.retain(|keys| keys.secret != *secret);
+        self.spare.insert(0, SessionKeys::new(secret, own, &self.salt));
+        self.spare.truncate(SPARE_KEYS_MAX);
+    }
 }
 
 /// What a packet turned out to be.
@@ -84,9 +125,19 @@ impl Sessions {
     ) -> Sessions {
         let salt = random();
         let cluster = cluster_hash(cluster_name);
-        let (known, dropped) = (BTreeMap::new(), BTreeMap::new());
-        let mut sessions =
-            Sessions { id, incarnation, cluster, salt, secret, random, counter: 0, peers: known, dropped };
+        let mut sessions = Sessions {
+            id,
+            incarnation,
+            cluster,
+            salt,
+            secret,
+            offered: None,
+            probe_at_ms: 0,
+            random,
+            counter: 0,
+            peers: BTreeMap::new(),
+            dropped: BTreeMap::new(),
+        };
         sessions.set_peers(peers);
         sessions
     }
@@ -108,6 +159,49 @@ impl Sessions {
         }
     }
 
+    pub fn secret(&self) -> &Secret {
+        &self.secret
+    }
+
+    /// Uses this authkey from now on; established sessions follow when their peers have it too.
+    pub fn set_secret(&mut self, secret: Secret) {
+        for peer in self.peers.values_mut() {
+            peer.hello_key = secret.key(&[&self.salt], &[HELLO]);
+            if let Some(life) = &mut peer.life {
+                life.add_keys(&secret, &self.salt);
+            }
+        }
+        (self.secret, self.offered, self.probe_at_ms) = (secret, None, 0);
+    }
+
+    /// Adopts this authkey as soon as a peer uses it.
+    pub fn offer_secret(&mut self, secret: Secret) {
+        self.offered = Some(secret).filter(|secret| *secret != self.secret);
+    }
+
+    /// Peers whose sessions still use a former authkey.
+    pub fn on_former_key(&self) -> impl Iterator<Item = u32> {
+        let lags = |peer: &Peer| peer.life.as_ref().is_some_and(|life| life.keys.secret != self.secret);
+        self.peers.iter().filter(move |(_, peer)| lags(peer)).map(|(id, _)| *id)
+    }
+
+    /// The probes that are due.
+    pub fn probes(&mut self, now_ms: u64) -> Vec<(u32, Vec<u8>)> {
+        if now_ms < self.probe_at_ms {
+            return Vec::new();
+        }
+        self.probe_at_ms = now_ms + PROBE_INTERVAL_MS;
+        let due: Vec<u32> = self.on_former_key().collect();
+        due.into_iter().filter_map(|id| Some((id, self.probe(id)?))).collect()
+    }
+
+    fn probe(&mut self, to: u32) -> Option<Vec<u8>> {
+        let header = self.next_header(to, Kind::Beat);
+        let life = self.peers.get(&to)?.life.as_ref()?;
+        let keys = life.spare.iter().chain([&life.keys]).find(|keys| keys.secret == self.secret)?;
+        Some(keys.to.seal(&header.write(), header.counter, &[]))
+    }
+
     /// How many packets were dropped, by reason.
     pub fn dropped(&self) -> &BTreeMap<Dropped, u64> {
         &self.dropped
@@ -123,7 +217,7 @@ impl Sessions {
     pub fn seal(&mut self, to: u32, kind: Kind, body: &[u8]) -> Option<Vec<u8>> {
         let header = self.next_header(to, kind);
         let life = self.peers.get(&to)?.life.as_ref()?;
-        Some(life.to.seal(&header.write(), header.counter, body))
+        Some(life.keys.to.seal(&header.write(), header.counter, body))
     }
 
     /// Hellos that are due, for peers that do not know us or that we do not know.
@@ -173,29 +267,52 @@ impl Sessions {
         if header.kind == Kind::Hello {
             return self.open_hello(now_ms, &header, packet);
         }
-        let peer = self.peers.get_mut(&header.sender).ok_or(Dropped::UnknownSender)?;
+        self.open_in_session(&header, packet)
+    }
+
+    fn open_in_session(&mut self, header: &Header, packet: &[u8]) -> Result<Opened, Dropped> {
+        let from = header.sender;
+        let is_probe = header.kind == Kind::Beat && packet.len() == HEADER_BYTES + TAG_BYTES;
+        if is_probe {
+            self.adopt_offered_if(|secret, own| {
+                SessionKeys::new(secret, own, &header.salt).from.open(packet, header.counter).is_some()
+            });
+        }
+        let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;
         let life = peer.life.as_mut().filter(|life| life.salt == header.salt).ok_or(Dropped::OtherLife)?;
         // Not made for this life of ours (or not with our authkey): the peer may not know us yet.
-        let body = life.from.open(packet, header.counter).ok_or(Dropped::WrongKey)?;
+        let (index, body) = std::iter::once(&life.keys)
+            .chain(&life.spare)
+            .enumerate()
+            .find_map(|(index, keys)| Some((index, keys.from.open(packet, header.counter)?)))
+            .ok_or(if is_probe { Dropped::NewerKey } else { Dropped::WrongKey })?;
         if !life.window.accept(header.counter) {
             return Err(Dropped::Replay);
         }
         life.mutual = true;
+        let switches = index > 0 && life.spare[index - 1].secret == self.secret;
+        if switches {
+            std::mem::swap(&mut life.keys, &mut life.spare[index - 1]);
+        } else if index == 0 && !is_probe && life.keys.secret == self.secret {
+            life.spare.clear();
+        }
         let incarnation = life.incarnation;
-        Ok(Opened {
-            from: header.sender,
-            incarnation,
-            kind: header.kind,
-            body,
-            answer: None,
-            new_life: false,
-        })
+        let answer = if switches { self.probe(from) } else { None };
+        Ok(Opened { from, incarnation, kind: header.kind, body, answer, new_life: false })
+    }
+
+    /// `opens` is given the offered authkey and our salt.
+    fn adopt_offered_if(&mut self, opens: impl Fn(&Secret, &Salt) -> bool) {
+        if let Some(secret) = self.offered.take_if(|secret| opens(secret, &self.salt)) {
+            self.set_secret(secret);
+        }
     }
 
     fn open_hello(&mut self, now_ms: u64, header: &Header, packet: &[u8]) -> Result<Opened, Dropped> {
         let from = header.sender;
-        let key = self.secret.key(&[&header.salt], &[HELLO]);
-        let body = key.open(packet, header.counter).ok_or(Dropped::WrongKey)?;
+        let open = |secret: &Secret| secret.key(&[&header.salt], &[HELLO]).open(packet, header.counter);
+        self.adopt_offered_if(|secret, _| open(secret).is_some());
+        let body = open(&self.secret).ok_or(Dropped::WrongKey)?;
         // A later version may have more to say.
         let body = body.first_chunk::<48>().ok_or(Dropped::OtherVersion)?;
         let part = |at: usize| -> [u8; 16] { std::array::from_fn(|i| body[at + i]) };
@@ -214,8 +331,8 @@ impl Sessions {
                 peer.life = Some(Life {
                     salt: header.salt,
                     incarnation: header.incarnation,
-                    to: self.secret.key(&[&self.salt, &header.salt], &[SESSION]),
-                    from: self.secret.key(&[&header.salt, &self.salt], &[SESSION]),
+                    keys: SessionKeys::new(&self.secret, &self.salt, &header.salt),
+                    spare: Vec::new(),
                     window: Window::from(header.counter),
                     mutual: knows_us,
                 });

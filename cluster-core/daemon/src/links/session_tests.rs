@@ -185,3 +185,64 @@ fn the_window_moves_by_any_step() {
     assert!(window.accept(10_001 - Window::WIDTH));
     assert!(window.accept(u64::MAX) && !window.accept(u64::MAX) && !window.accept(10_001));
 }
+
+fn secret(key: &str) -> Secret {
+    Secret::new(key.as_bytes(), true)
+}
+
+fn assert_data_flows(a: &mut Sessions, b: &mut Sessions) {
+    let (there, back) =
+        (a.seal(b.id, Kind::Data, b"there").unwrap(), b.seal(a.id, Kind::Data, b"back").unwrap());
+    assert_eq!(b.open(0, &there).unwrap().body, b"there");
+    assert_eq!(a.open(0, &back).unwrap().body, b"back");
+}
+
+#[test]
+fn the_authkey_changes_without_losing_a_packet() {
+    let (mut a, mut b) = (life(1, 10, "old", 10), life(2, 20, "old", 20));
+    shake(0, &mut a, &mut b);
+    a.set_secret(secret("new"));
+    assert_eq!(b.open(0, &a.probes(0)[0].1), Err(Dropped::NewerKey));
+    assert_data_flows(&mut a, &mut b);
+
+    b.offer_secret(secret("new"));
+    assert_data_flows(&mut a, &mut b);
+    assert!(*b.secret() == secret("old"), "an offer alone changes nothing");
+    let [in_flight, late] = [(); 2].map(|()| a.seal(2, Kind::Data, b"old").unwrap());
+    let answer = b.open(0, &a.probes(1000)[0].1).unwrap().answer.unwrap();
+    assert!(*b.secret() == secret("new"));
+    assert!(b.open(0, &in_flight).is_ok());
+    a.open(0, &answer).unwrap();
+    assert_data_flows(&mut a, &mut b);
+    assert_eq!(a.on_former_key().chain(b.on_former_key()).count(), 0);
+    assert_eq!(b.open(0, &late), Err(Dropped::WrongKey), "the former keys are gone");
+
+    let mut stale = life(3, 30, "old", 30);
+    assert_eq!(a.open(0, &stale.hellos(0)[0].1), Err(Dropped::WrongKey));
+    shake(2000, &mut a, &mut life(3, 31, "new", 40));
+    assert_eq!(a.incarnation_of(3), Some(31));
+}
+
+#[test]
+fn a_peer_that_restarts_with_the_offered_authkey_is_accepted() {
+    let (mut a, mut b) = (life(1, 10, "old", 10), life(2, 20, "new", 20));
+    a.offer_secret(secret("new"));
+    let hello = b.hellos(0).remove(0).1;
+    a.open(0, &hello).unwrap();
+    shake(100, &mut a, &mut b);
+    assert_data_flows(&mut a, &mut b);
+}
+
+#[test]
+fn an_authkey_that_one_node_lacks_keeps_the_link_up() {
+    let (mut a, mut b) = (life(1, 10, "old", 10), life(2, 20, "old", 20));
+    shake(0, &mut a, &mut b);
+    for (now, key) in (0..).step_by(1000).zip(["1", "2", "3", "4", "5"]) {
+        a.set_secret(secret(key));
+        assert!(b.open(now, &a.probes(now)[0].1).is_err());
+        assert_data_flows(&mut a, &mut b);
+    }
+    assert_eq!(Vec::from_iter(a.on_former_key()), [2]);
+    a.set_secret(secret("old"));
+    assert_eq!(a.on_former_key().count(), 0);
+}

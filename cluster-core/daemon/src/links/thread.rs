@@ -5,8 +5,8 @@
 //! bounded, and what does not fit is lost like any datagram.
 
 use super::handle::{Addresses, Heard, Order, QUEUE_MAX, Setup, State};
-use super::interfaces;
-use super::packet::Kind;
+use super::packet::{Dropped, Kind};
+use super::{Secret, buffers, interfaces};
 use crate::{clock, sys};
 use rhapsody_node::{Connectivity, NodeId};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -24,26 +24,30 @@ const BIND_RETRY_MS: u64 = 500;
 /// After an error in sending, a link to a peer rests for so long at first, and at most.
 const REST_MS: (u64, u64) = (20, 200);
 const PACKET_BYTES_MAX: usize = 2048;
-const SOCKET_BUFFER_BYTES: usize = 2 << 20;
+/// Packets under an unknown authkey have the disk looked at no more often than this.
+const KEY_LOOKUP_MS: u64 = 100;
 
 /// Refuses where another program has one of our addresses.
 pub fn check_free(id: NodeId, addresses: &Addresses) -> io::Result<()> {
     let own = addresses.get(&id).cloned().unwrap_or_default();
     let mut sockets: Vec<Option<UdpSocket>> = own.iter().map(|_| None).collect();
-    open_sockets(&own, &mut sockets)
+    open_sockets(&own, &mut sockets, &mut State::default())
 }
 
 /// Opens what is not open yet of the addresses that are here now. An address that is in use is an
 /// error, an absent one is not: it may come.
-fn open_sockets(own: &[Option<SocketAddr>], sockets: &mut [Option<UdpSocket>]) -> io::Result<()> {
+fn open_sockets(
+    own: &[Option<SocketAddr>],
+    sockets: &mut [Option<UdpSocket>],
+    state: &mut State,
+) -> io::Result<()> {
     let mut taken = Ok(());
     for (link, address) in own.iter().enumerate() {
         let (Some(slot @ None), Some(address)) = (sockets.get_mut(link), address) else { continue };
         match UdpSocket::bind(address) {
             Ok(socket) => {
                 socket.set_nonblocking(true)?;
-                let _ = rustix::net::sockopt::set_socket_recv_buffer_size(&socket, SOCKET_BUFFER_BYTES);
-                let _ = rustix::net::sockopt::set_socket_send_buffer_size(&socket, SOCKET_BUFFER_BYTES);
+                state.small_buffers |= !buffers::enlarge(&socket);
                 *slot = Some(socket);
             }
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
@@ -72,6 +76,11 @@ pub(super) struct Runner {
     wake: Arc<OwnedFd>,
     shared: Arc<Mutex<State>>,
     state: State,
+    /// Datagrams by peer, for `link_mode: rr`.
+    sent_to: BTreeMap<NodeId, usize>,
+    /// The authkey that the loop believes to be in use.
+    reported_secret: Secret,
+    key_lookup_at: u64,
     /// A finding that the node's queue had no room for.
     unsent: Option<Connectivity>,
     stop: bool,
@@ -88,7 +97,8 @@ impl Runner {
     ) -> io::Result<Runner> {
         let links = setup.addresses.values().map(Vec::len).max().unwrap_or(0);
         let mut sockets = (0..links).map(|_| None).collect::<Vec<_>>();
-        open_sockets(setup.own(), &mut sockets)?;
+        let mut state = State::default();
+        open_sockets(setup.own(), &mut sockets, &mut state)?;
         Ok(Runner {
             sockets,
             last_heard: BTreeMap::new(),
@@ -99,7 +109,10 @@ impl Runner {
             orders,
             wake,
             shared,
-            state: State::default(),
+            state,
+            sent_to: BTreeMap::new(),
+            reported_secret: setup.sessions.secret().clone(),
+            key_lookup_at: 0,
             unsent: None,
             stop: false,
             to_node,
@@ -130,7 +143,7 @@ impl Runner {
         }
         self.bind_at = now + BIND_RETRY_MS;
         // One that somebody else has taken meanwhile is tried again like one that is not there.
-        let _ = open_sockets(self.setup.own(), &mut self.sockets);
+        let _ = open_sockets(self.setup.own(), &mut self.sockets, &mut self.state);
         self.state.bound = self.sockets.iter().map(Option::is_some).collect();
     }
 
@@ -153,7 +166,15 @@ impl Runner {
     }
 
     fn take(&mut self, now: u64, link: usize, packet: &[u8]) {
-        let Ok(opened) = self.setup.sessions.open(now, packet) else { return };
+        let opened = match self.setup.sessions.open(now, packet) {
+            Ok(opened) => opened,
+            Err(Dropped::WrongKey | Dropped::NewerKey) if now >= self.key_lookup_at => {
+                self.key_lookup_at = now + KEY_LOOKUP_MS;
+                let _ = (self.to_node)(Heard::UnknownKey);
+                return;
+            }
+            Err(_) => return,
+        };
         let from = opened.from;
         if let Some(answer) = opened.answer {
             self.send_over(from, link, &answer);
@@ -194,7 +215,10 @@ impl Runner {
                 Ok(Order::Send { to, bytes }) => self.send(to, &bytes),
                 Ok(Order::Advertise(beacon)) => self.setup.heartbeat.advertise(beacon),
                 Ok(Order::Addresses(addresses)) => self.set_addresses(addresses),
-                Ok(Order::CorosyncConf { corosync, addresses }) => {
+                Ok(Order::SetSecret(secret)) => self.setup.sessions.set_secret(secret),
+                Ok(Order::OfferSecret(secret)) => self.setup.sessions.offer_secret(secret),
+                Ok(Order::CorosyncConf { corosync, addresses, routing }) => {
+                    self.setup.routing = routing;
                     self.setup.token_ms = corosync.token_ms;
                     self.setup.heartbeat.set_corosync_conf(&corosync);
                     self.setup.sessions.set_peers(corosync.nodes.iter().map(|peer| peer.id));
@@ -232,9 +256,10 @@ impl Runner {
 
     fn beat(&mut self) {
         let now = clock::mono_ms();
-        for (to, hello) in self.setup.sessions.hellos(now) {
+        let probes = self.setup.sessions.probes(now);
+        for (to, packet) in self.setup.sessions.hellos(now).into_iter().chain(probes) {
             for link in 0..self.sockets.len() {
-                self.send_over(to, link, &hello);
+                self.send_over(to, link, &packet);
             }
         }
         for (to, beat) in self.setup.heartbeat.poll(now) {
@@ -260,15 +285,19 @@ impl Runner {
         }
     }
 
-    /// Over the first link that the peer hears us on (that we hear the peer does not say that: a
+    /// Over links that the peer hears us on (that we hear the peer does not say that: a
     /// link may be dead in one direction); over all when none is known to be good.
     fn send(&mut self, to: NodeId, bytes: &[u8]) {
         let now = clock::mono_ms();
         let told = self.hears_us.get(&to).filter(|(_, at)| now.saturating_sub(*at) <= self.fresh_ms());
         let mask = told.map_or(0, |(mask, _)| *mask);
-        let good = (0..self.sockets.len().min(8)).find(|link| mask & (1 << link) != 0);
-        let links = good.map_or(0..self.sockets.len(), |link| link..link + 1);
-        for link in links {
+        let links = self.sockets.len().min(8);
+        let working =
+            (0..links).filter(|link| self.sockets[*link].is_some()).fold(0, |all, link| all | (1 << link));
+        let count = self.sent_to.entry(to).or_default();
+        *count = count.wrapping_add(1);
+        let chosen = self.setup.routing.choose(mask & working, *count);
+        for link in (0..links).filter(|link| chosen & (1 << link) != 0) {
             if let Some(packet) = self.setup.sessions.seal(to, Kind::Data, bytes) {
                 self.send_over(to, link, &packet);
             }
@@ -321,6 +350,12 @@ impl Runner {
             there && self.is_fresh(now, id, link)
         };
         self.state.up = peers.map(|id| (id, (0..links).map(|link| heard(id, link)).collect())).collect();
+        self.state.on_former_key = self.setup.sessions.on_former_key().collect();
+        let secret = self.setup.sessions.secret();
+        if *secret != self.reported_secret && (self.to_node)(Heard::NewKey(secret.authkey().to_vec())).is_ok()
+        {
+            self.reported_secret = secret.clone();
+        }
         let dropped = self.setup.sessions.dropped();
         self.state.dropped = dropped.iter().map(|(reason, count)| (reason.name(), *count)).collect();
         if let Ok(mut shared) = self.shared.try_lock() {

@@ -2,8 +2,8 @@
 //! members have agreed on it.
 
 use super::setup::{self, Setup};
-use super::{Shell, found};
-use crate::links::Addresses;
+use super::{Shell, authkey, found};
+use crate::links::{Addresses, Secret};
 use crate::log;
 use crate::node_process::socket::ClientId;
 use anyhow::{Context, bail};
@@ -17,7 +17,12 @@ impl Shell {
     /// A client wants this node's file to be in force.
     pub fn reload(&mut self, client: ClientId, id: u64) -> Option<i32> {
         match self.read_again() {
-            Ok(corosync) => {
+            Ok(next) => {
+                // With a changed file the key follows when the members have accepted that.
+                if next.text == self.setup.text {
+                    self.use_key(&next.authkey);
+                }
+                let corosync = next.corosync();
                 let id = self.requests.open(client, id);
                 self.handle(Input::Reload { id, corosync: Box::new(corosync) })
             }
@@ -29,13 +34,10 @@ impl Shell {
     }
 
     /// The file as it is now, if members that run can take it.
-    fn read_again(&self) -> anyhow::Result<CorosyncConf> {
-        let next = Setup::read(&self.paths, Some(&self.setup.name))?;
+    fn read_again(&self) -> anyhow::Result<Setup> {
+        let next = Setup::read(&self.paths, Some(&self.setup.name), &self.setup.text)?;
         let settings = |text: &str| Conf::parse(text).map(|conf| conf.settings());
-        let mut stops = rhapsody_conf::needs_stop(&settings(&self.setup.text)?, &settings(&next.text)?);
-        if next.authkey != self.setup.authkey {
-            stops.push("the authkey".to_owned());
-        }
+        let stops = rhapsody_conf::needs_stop(&settings(&self.setup.text)?, &settings(&next.text)?);
         if !stops.is_empty() {
             bail!("a running cluster cannot change {}; stop it on all nodes first", stops.join(", "));
         }
@@ -45,7 +47,16 @@ impl Shell {
                  ('rhapsody cluster link add'), or stop the cluster"
             );
         }
-        Ok(next.corosync())
+        Ok(next)
+    }
+
+    /// A running node never goes back to having no key.
+    fn use_key(&mut self, key: &[u8]) {
+        if key == self.setup.authkey {
+            self.setup.has_former_key = false;
+        } else if key != authkey::NO_KEY {
+            self.links.set_secret(Secret::new(key, self.setup.encrypted));
+        }
     }
 
     /// A peer that is heard only by links which the new file changes: who takes the file first could not tell him.
@@ -82,7 +93,17 @@ impl Shell {
         self.setup = next;
         self.setup.note_in_force(&self.paths);
         self.keep_addresses(&addresses);
-        self.links.set_corosync_conf(corosync.clone(), addresses);
+        self.links.set_corosync_conf(corosync.clone(), addresses, self.setup.routing);
+        match Conf::parse(&corosync.text)
+            .map_err(anyhow::Error::new)
+            .and_then(|conf| authkey::read(&self.paths, &conf))
+        {
+            Ok(key) => self.use_key(&key),
+            Err(error) => {
+                log::error(format!("{error:#}; the former key stays in use"));
+                self.setup.has_former_key = true;
+            }
+        }
         self.names.watch(&self.setup, &self.addresses);
     }
 
@@ -98,9 +119,10 @@ impl Shell {
         }
         files::write_whole(&path, corosync.text.as_bytes(), 0o600)
             .with_context(|| format!("cannot write {}", path.display()))?;
-        // As pcsd writes it: it holds no secret.
+        // As pcsd writes it.
+        let mode = Conf::parse(&corosync.text)?.file_mode();
         use std::os::unix::fs::PermissionsExt;
-        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o644))?;
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode))?;
         Ok(())
     }
 

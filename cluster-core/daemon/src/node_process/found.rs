@@ -1,8 +1,9 @@
-//! A corosync.conf that lists no nodes: this machine stands in the list first, and whoever is found joins
+//! A corosync.conf that lists no nodes, or not their names: this machine stands in the list first, and whoever is found joins
 //! it. The list is kept, so that the next start knows a node that is down.
 
 use super::setup::{self, Setup};
 use super::{Happened, Shell};
+use crate::links::interfaces::Local;
 use crate::links::place::Place;
 use crate::links::search::Searching;
 use crate::links::{Secret, interfaces};
@@ -12,6 +13,7 @@ use rhapsody_conf::{Conf, Found, Node};
 use rhapsody_host::{Paths, files};
 use rhapsody_node::Input;
 use rhapsody_node::config::CorosyncConf;
+use std::net::Ipv4Addr;
 use std::sync::mpsc::SyncSender;
 use std::time::Duration;
 
@@ -35,19 +37,58 @@ pub fn stand(paths: &Paths, conf: &Conf, name: Option<&str>) -> anyhow::Result<S
     let kept = files::read_optional(&paths.found_nodes()).context("cannot read the nodes that were found")?;
     let mut found = kept.and_then(|text| listed(&String::from_utf8_lossy(&text))).unwrap_or_default();
     let name = name.map_or_else(setup::host_name, str::to_owned);
-    let before = found.nodes.iter().find(|node| node.name == name);
     let locals = interfaces::locals().context("cannot read the addresses of this machine")?;
+    let (me, places) = match conf.settings().nodes {
+        listed if listed.is_empty() => in_network(conf, name, &locals, &mut found)?,
+        listed => in_nodelist(conf, &listed, name, &locals, &mut found)?,
+    };
+    let (id, name) = (me.id, me.name.clone());
+    found.stand(me);
+    let setup = setup::parse(&conf.with_found(&found).canonical())?;
+    Ok(Setup { id, name, places, ..setup })
+}
+
+/// This node by its addresses in the networks of `bindnetaddr`. Nodes of other networks are dropped from `found`.
+fn in_network(
+    conf: &Conf,
+    name: String,
+    locals: &[Local],
+    found: &mut Found,
+) -> anyhow::Result<(Node, Vec<Place>)> {
+    let before = found.nodes.iter().find(|node| node.name == name);
     let places = conf.searches().into_iter().map(|search| {
         let before = before.and_then(|node| node.address(search.link)?.parse().ok());
-        Place::find(search, &locals, before)
+        Place::find(search, locals, before)
     });
     let places = places.collect::<anyhow::Result<Vec<Place>>>()?;
     found.nodes.retain(|node| places.iter().all(|place| place.can_hold(node)));
     let id = places.first().map_or(0, |place| conf.derived_id(place.own));
     let addresses = places.iter().map(|place| (place.search.link, place.own.to_string())).collect();
-    found.stand(Node { id, name: name.clone(), addresses, votes: 1 });
-    let setup = setup::parse(&conf.with_found(&found).canonical())?;
-    Ok(Setup { id, name, places, ..setup })
+    Ok((Node { id, name, addresses, votes: 1 }, places))
+}
+
+/// This node's entry in a nodelist that lacks names. Nodes whose entries have changed are dropped from `found`.
+fn in_nodelist(
+    conf: &Conf,
+    listed: &[Node],
+    name: String,
+    locals: &[Local],
+    found: &mut Found,
+) -> anyhow::Result<(Node, Vec<Place>)> {
+    let is_entry_of = |entry: &Node, node: &Node| Node { name: node.name.clone(), ..entry.clone() } == *node;
+    found.nodes.retain(|node| listed.iter().any(|entry| is_entry_of(entry, node)));
+    let address = |entry: &Node| entry.address(0)?.parse::<Ipv4Addr>().ok();
+    let is_here =
+        |entry: &&Node| address(entry).is_some_and(|own| locals.iter().any(|local| local.address == own));
+    // Its interface may not be up yet.
+    let was_here = |entry: &&Node| found.nodes.iter().any(|node| node.id == entry.id && node.name == name);
+    let entry = listed.iter().find(was_here).or_else(|| listed.iter().find(is_here));
+    let (entry, own) = entry
+        .and_then(|entry| Some((entry, address(entry)?)))
+        .context("this machine is in no nodelist entry: none of the addresses is here")?;
+    let name = if entry.address(0) == Some(&entry.name) { name } else { entry.name.clone() };
+    let places = conf.searches().into_iter().map(|search| Place { own, prefix: None, search });
+    Ok((Node { name, ..entry.clone() }, places.collect()))
 }
 
 /// Begins to look for others, where the file says so.

@@ -5,6 +5,7 @@
 //! loop itself never waits for any of them.
 
 mod agents;
+mod authkey;
 mod changes;
 mod corosync_conf;
 mod executor_link;
@@ -12,8 +13,10 @@ mod found;
 mod last_alerts;
 mod link_watch;
 mod names;
+mod notices;
 mod outputs;
 mod requests;
+mod sbd;
 mod setup;
 mod snapshots;
 mod socket;
@@ -25,7 +28,7 @@ mod workers;
 use crate::alerts::Alerts;
 use crate::executor::protocol::{Known, OperationResult, ToNode};
 use crate::links::search::Searching;
-use crate::links::{Addresses, Heard, Links};
+use crate::links::{Addresses, Heard, Links, Secret};
 use crate::store::journal::Recent;
 use crate::{clock, log, sys, systemd};
 use agents::Agents;
@@ -108,6 +111,10 @@ pub enum Happened {
     },
     /// Nodes that no file lists, this one among them.
     Found(Found),
+    /// The key that corosync.conf on this disk names.
+    KeyOnDisk(Vec<u8>),
+    /// The disks that sbd reads have changed.
+    SbdDisks(Option<String>),
     Signal(i32),
 }
 
@@ -127,6 +134,8 @@ struct Shell {
     machine: Node,
     links: Links,
     link_watch: LinkWatch,
+    key_reader: authkey::KeyReader,
+    notices: notices::Notices,
     /// For nodes, where corosync.conf does not list them.
     searching: Option<Searching>,
     executor: ExecutorLink,
@@ -181,6 +190,9 @@ impl Shell {
             }
             if now.mono_ms >= self.link_watch.deadline() {
                 self.look_at_links(now.mono_ms);
+                if let Some(code) = self.publish_notices(now.mono_ms) {
+                    return Ok(code);
+                }
             }
             if now.mono_ms >= load_at {
                 load_at = now.mono_ms + LOAD_MS;
@@ -239,6 +251,23 @@ impl Shell {
         match happened {
             Happened::Heard(Heard::Connectivity(found)) => self.handle(Input::Connectivity(found)),
             Happened::Heard(Heard::Datagram { from, bytes }) => self.handle(Input::Datagram { from, bytes }),
+            Happened::Heard(Heard::UnknownKey) => {
+                self.key_reader.read_again();
+                None
+            }
+            Happened::KeyOnDisk(key) => {
+                self.links.offer_secret(Secret::new(&key, self.setup.encrypted));
+                None
+            }
+            Happened::Heard(Heard::NewKey(key)) => {
+                self.on_new_key(key);
+                None
+            }
+            Happened::SbdDisks(disks) => {
+                self.notices.sbd_disks.clone_from(&disks);
+                let input = self.own_attribute(rhapsody_cib::sbd::DISKS_ATTRIBUTE, disks);
+                self.handle(input)
+            }
             Happened::Executor(ToNode::Finished { id, result }) => self.finished(id, &result),
             // Its services are being killed, and no unit can be stopped: the others must not wait for that.
             Happened::Signal(libc::SIGTERM) if systemd::is_gone() => {

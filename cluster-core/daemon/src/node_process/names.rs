@@ -80,6 +80,7 @@ impl Names {
             return;
         }
         let (id, written, ports) = (setup.id, setup.written.clone(), setup.ports);
+        let ip_version = setup.ip_version.clone();
         let (to_loop, generation) = (self.to_loop.clone(), self.generation.clone());
         let knows_all = unknown(&written, known).is_empty();
         let work = move || {
@@ -89,7 +90,7 @@ impl Names {
             }
             let mut last = None;
             while generation.load(Ordering::SeqCst) == mine {
-                let addresses = setup::resolve(&written, &ports, true);
+                let addresses = setup::resolve(&written, &ports, Some(&ip_version));
                 let unknown = unknown(&written, &addresses);
                 if last.as_ref() != Some(&addresses) {
                     last = Some(addresses.clone());

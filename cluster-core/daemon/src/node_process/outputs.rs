@@ -5,7 +5,7 @@ use super::{OPERATION_STEP, OWN, Shell, now, thresholds};
 use crate::log;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::core::Event;
-use rhapsody_node::{Exit, Input, Output};
+use rhapsody_node::{Exit, FenceResult, Input, Output};
 
 impl Shell {
     /// One input, then everything that comes of it.
@@ -52,7 +52,13 @@ impl Shell {
                     crate::systemd::unit::leave_alone(&resource.agent);
                 }
             }
-            Output::Fence(request) => self.begin_run(|agents| agents.fence(&request)),
+            Output::Fence(request) => match self.machine.sbd_refusal(&request) {
+                Some(reason) => {
+                    let result = FenceResult::NotRun { reason };
+                    self.at_once.push_back(Input::Fenced { id: request.id, result });
+                }
+                None => self.begin_run(|agents| agents.fence(&request)),
+            },
             Output::Remember { key, value } => {
                 self.executor.remember(key, value.map(|bytes| BASE64_STANDARD.encode(bytes)));
             }

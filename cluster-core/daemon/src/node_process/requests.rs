@@ -84,12 +84,10 @@ impl Shell {
 
     /// The next processes could not go on as these do.
     fn why_not_detach(&self) -> Option<String> {
-        let key = self.paths.corosync_authkey();
-        if std::fs::read(&key).is_ok_and(|key| key != self.setup.authkey) {
-            let key = key.display();
-            return Some(format!(
-                "{key} was changed, and the others would not hear this node again; put the old one back"
-            ));
+        if self.has_other_key_on_disk() {
+            let text = "the authkey was changed, and the others might not hear this node again; put the old one back, \
+                        or give all nodes the new one and run 'rhapsody cluster reload corosync'";
+            return Some(text.to_owned());
         }
         let run = self.paths.run();
         let room = rustix::fs::statvfs(&run).ok()?;

@@ -1,8 +1,8 @@
 //! What a node process needs to know before it starts: corosync.conf, authkey, which node it is.
 
-use super::found;
+use super::{authkey, found};
 use crate::links::place::Place;
-use crate::links::{Addresses, interfaces};
+use crate::links::{Addresses, Routing, interfaces};
 use crate::log;
 use anyhow::{Context, bail};
 use rhapsody_conf::{Conf, Severity};
@@ -17,8 +17,10 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket}
 const TOKEN_MIN_MS: u64 = 50;
 const PORT_DEFAULT: u16 = rhapsody_conf::defaults::PORT;
 const LINKS_MAX: usize = rhapsody_conf::defaults::LINKS as usize;
-/// Corosync's own bound for the key.
-const AUTHKEY_BYTES_MAX: u64 = 4096;
+/// In /run while the node uses the key that corosync.conf names. Release 0.1.0 does not write it.
+const KEY_IS_CONFIGURED: &str = "authkey-is-configured";
+/// Bounds of what is published about ignored options: how many, and the characters of each.
+const IGNORED_MAX: (usize, usize) = (32, 100);
 
 pub struct Setup {
     /// `config_version`
@@ -33,6 +35,12 @@ pub struct Setup {
     pub token_ms: u64,
     pub encrypted: bool,
     pub authkey: Vec<u8>,
+    /// The key is not the one that corosync.conf names, because the peers may still expect this one.
+    pub has_former_key: bool,
+    /// Paths of the options that have no effect.
+    pub ignored: Vec<String>,
+    pub ip_version: String,
+    pub routing: Routing,
     pub nodes: Vec<Peer>,
     pub quorum: QuorumConfig,
     /// As written, by node and link: addresses or host names.
@@ -41,8 +49,22 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// Reads the files. `wanted` is the node's name where the caller says it.
-    pub fn read(paths: &Paths, wanted: Option<&str>) -> anyhow::Result<Setup> {
+    /// Reads the files. `wanted` is the node's name where the caller says it. `in_force` is the corosync.conf that the
+    /// node runs by, or empty: an unsafe option in there is tolerated, because refusing would get the node fenced.
+    pub fn read(paths: &Paths, wanted: Option<&str>, in_force: &str) -> anyhow::Result<Setup> {
+        let mut setup = Setup::read_without_key(paths, wanted, in_force)?;
+        setup.authkey = authkey::read(paths, &Conf::parse(&setup.text)?)?;
+        setup.warn_without_key();
+        Ok(setup)
+    }
+
+    fn warn_without_key(&self) {
+        if self.authkey == authkey::NO_KEY {
+            log::warning("there is no authkey: links are not protected");
+        }
+    }
+
+    fn read_without_key(paths: &Paths, wanted: Option<&str>, in_force: &str) -> anyhow::Result<Setup> {
         let path = paths.corosync_conf();
         let text = fs::read_to_string(&path).map_err(|error| match error.kind() {
             std::io::ErrorKind::NotFound => anyhow::anyhow!(
@@ -54,6 +76,7 @@ impl Setup {
         })?;
         let conf = Conf::parse(&text).map_err(anyhow::Error::new);
         let setup = conf.and_then(|conf| {
+            refuse_unsafe(&conf, in_force)?;
             let setup = if conf.searches().is_empty() {
                 let mut setup = parse(&text)?;
                 (setup.id, setup.name) = setup.find_self(wanted)?;
@@ -61,13 +84,16 @@ impl Setup {
             } else {
                 found::stand(paths, &conf, wanted)?
             };
-            let ignored = conf.check();
-            ignored.iter().for_each(|problem| log::warning(problem.to_string()));
+            let mut problems = conf.check();
+            for ignored in conf.ignored() {
+                if problems.iter().all(|problem| problem.line != Some(ignored.line)) {
+                    problems.push(ignored.problem());
+                }
+            }
+            problems.iter().for_each(|problem| log::warning(problem.to_string()));
             Ok(setup)
         });
-        let mut setup = setup.with_context(|| path.display().to_string())?;
-        setup.authkey = read_authkey(paths, setup.encrypted)?;
-        Ok(setup)
+        setup.with_context(|| path.display().to_string())
     }
 
     /// As [`read`](Self::read). But the successor of a process that has not left must be heard again at once, or the
@@ -75,23 +101,39 @@ impl Setup {
     pub fn read_at_start(paths: &Paths, wanted: Option<&str>) -> anyhow::Result<Setup> {
         let before = [paths.node_name(), paths.corosync_conf_in_force()].map(fs::read_to_string);
         let ([Ok(name), Ok(text)], true) = (before, paths.corosync_conf().exists()) else {
-            return Setup::read(paths, wanted);
+            return Setup::read(paths, wanted, "");
         };
-        Setup::read(paths, wanted.or(Some(&name))).or_else(|error| {
-            if fs::read_to_string(paths.corosync_conf()).is_ok_and(|text| parse(&text).is_ok()) {
-                return Setup::read(paths, wanted);
+        let mut setup = Setup::read_without_key(paths, wanted.or(Some(&name)), &text).or_else(|error| {
+            let is_usable = |new: String| {
+                parse(&new).is_ok() && Conf::parse(&new).is_ok_and(|conf| refuse_unsafe(&conf, &text).is_ok())
+            };
+            if fs::read_to_string(paths.corosync_conf()).is_ok_and(is_usable) {
+                return Setup::read_without_key(paths, wanted, &text);
             }
             let mut setup = parse(&text)?;
             (setup.id, setup.name) = setup.find_self(Some(&name))?;
-            setup.authkey = read_authkey(paths, setup.encrypted)?;
             log::error(format!("{error:#}; the corosync.conf that was in force stays so"));
             Ok(setup)
-        })
+        })?;
+        let conf = Conf::parse(&setup.text)?;
+        let configured = authkey::read(paths, &conf);
+        if paths.run().join(KEY_IS_CONFIGURED).exists() {
+            setup.authkey = configured?;
+        } else {
+            let configured = configured.ok();
+            setup.authkey =
+                authkey::read_as_0_1_0(paths, &conf).or_else(|error| configured.clone().ok_or(error))?;
+            setup.has_former_key = configured.as_ref() != Some(&setup.authkey);
+        }
+        setup.warn_without_key();
+        Ok(setup)
     }
 
     /// For the successor. Without it that one reads the files, as at any start.
     pub fn note_in_force(&self, paths: &Paths) {
         let _ = files::write_volatile(&paths.node_name(), self.name.as_bytes(), 0o644);
+        let marker = paths.run().join(KEY_IS_CONFIGURED);
+        let _ = if self.has_former_key { fs::remove_file(marker) } else { fs::write(marker, "") };
         if self.places.is_empty() {
             let _ = files::write_volatile(&paths.corosync_conf_in_force(), self.text.as_bytes(), 0o600);
         }
@@ -103,6 +145,7 @@ impl Setup {
             id: before.id,
             name: before.name.clone(),
             authkey: std::mem::take(&mut before.authkey),
+            has_former_key: before.has_former_key,
             places: std::mem::take(&mut before.places),
             ..self
         }
@@ -166,7 +209,7 @@ impl Setup {
 
     /// Addresses that are written as such; names are missing here.
     pub fn addresses(&self, look_up: bool) -> Addresses {
-        resolve(&self.written, &self.ports, look_up)
+        resolve(&self.written, &self.ports, look_up.then_some(&self.ip_version))
     }
 
     /// This node's addresses, to see whether they are free. Names are looked up only if one of its ports is
@@ -181,7 +224,7 @@ impl Setup {
         let is_name = |text: &String| text.parse::<IpAddr>().is_err();
         let look_up =
             own.iter().zip(self.ports).any(|(text, port)| text.iter().any(is_name) && is_taken(port));
-        resolve(&BTreeMap::from([(self.id, own)]), &self.ports, look_up)
+        resolve(&BTreeMap::from([(self.id, own)]), &self.ports, look_up.then_some(&self.ip_version))
     }
 
     /// Whether host names are among the addresses.
@@ -194,16 +237,18 @@ pub fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }
 
-/// Addresses of what is written; with `look_up` names are asked for, which may take long.
+/// Addresses of what is written; with an `ip_version` names are asked for, which may take long.
 pub fn resolve(
     written: &BTreeMap<NodeId, Vec<Option<String>>>,
     ports: &[u16; LINKS_MAX],
-    look_up: bool,
+    ip_version: Option<&str>,
 ) -> Addresses {
     let resolved = |link: usize, text: &str| match text.parse::<IpAddr>() {
         Ok(address) => Some(SocketAddr::new(address, ports[link])),
-        Err(_) if look_up => (text, ports[link]).to_socket_addrs().ok()?.next(),
-        Err(_) => None,
+        Err(_) => {
+            let ip_version = ip_version?;
+            preferred((text, ports[link]).to_socket_addrs().ok()?, ip_version)
+        }
     };
     let of_node = |links: &Vec<Option<String>>| -> Vec<Option<SocketAddr>> {
         links.iter().enumerate().map(|(link, text)| resolved(link, text.as_deref()?)).collect()
@@ -211,27 +256,19 @@ pub fn resolve(
     written.iter().map(|(id, links)| (*id, of_node(links))).collect()
 }
 
-fn read_authkey(paths: &Paths, encrypted: bool) -> anyhow::Result<Vec<u8>> {
-    let path = paths.corosync_authkey();
-    match fs::metadata(&path) {
-        Ok(meta) if meta.len() > AUTHKEY_BYTES_MAX => {
-            bail!("{}: longer than {AUTHKEY_BYTES_MAX} bytes", path.display())
-        }
-        Ok(_) => {
-            let key = fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
-            if key.len() < 16 {
-                bail!("{}: a key of {} bytes is too short", path.display(), key.len());
-            }
-            Ok(key)
-        }
-        // As Corosync: without crypto no key is needed. Then anybody on the segment can speak.
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound && !encrypted => {
-            log::warning(format!("{} does not exist: links are not protected", path.display()));
-            Ok(b"no authkey".to_vec())
-        }
-        Err(error) => Err(error).with_context(|| {
-            format!("cannot read {} (rhapsody cluster setup makes one for all nodes)", path.display())
-        }),
+/// The first of a name's addresses in the family that `ip_version` prefers.
+fn preferred(addresses: impl Iterator<Item = SocketAddr>, ip_version: &str) -> Option<SocketAddr> {
+    let is_preferred = |address: &SocketAddr| address.is_ipv4() == ip_version.starts_with("ipv4");
+    let takes_both = ip_version.contains('-');
+    addresses
+        .filter(|address| takes_both || is_preferred(address))
+        .min_by_key(|address| !is_preferred(address))
+}
+
+fn refuse_unsafe(conf: &Conf, in_force: &str) -> anyhow::Result<()> {
+    match conf.unsafe_since(&Conf::parse(in_force).unwrap_or_default()) {
+        Some(problem) => bail!("{problem}"),
+        None => Ok(()),
     }
 }
 
@@ -257,7 +294,14 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
         let links = (0..count).map(|link| node.address(link as u8).map(str::to_owned)).collect();
         (node.id, links)
     });
+    let word = |path: &str| {
+        path.chars().take(IGNORED_MAX.1).map(|c| if c.is_whitespace() { '_' } else { c }).collect()
+    };
     Ok(Setup {
+        has_former_key: false,
+        ignored: conf.ignored().iter().take(IGNORED_MAX.0).map(|ignored| word(&ignored.path)).collect(),
+        ip_version: settings.ip_version.clone(),
+        routing: Routing::of(&settings),
         version: settings.config_version,
         text: text.to_owned(),
         places: Vec::new(),
@@ -327,6 +371,47 @@ mod tests {
         let far =
             parse(&CONF.replace("127.0.0.1", "192.0.2.3").replace("addr: n2", "addr: 203.0.113.2")).unwrap();
         assert!(far.find_self(None).unwrap_err().to_string().contains("n2, n3, n1"));
+    }
+
+    #[test]
+    fn ip_version_chooses_among_the_addresses_of_a_name() {
+        let [v4, other_v4, v6]: [SocketAddr; 3] =
+            ["10.0.0.1:1", "10.0.0.2:1", "[fd00::1]:1"].map(|a| a.parse().unwrap());
+        let chosen = |addresses: &[SocketAddr]| {
+            ["ipv4", "ipv6", "ipv4-6", "ipv6-4"].map(|version| preferred(addresses.iter().copied(), version))
+        };
+        assert_eq!(chosen(&[v6, v4, other_v4]), [Some(v4), Some(v6), Some(v4), Some(v6)]);
+        assert_eq!(chosen(&[v4]), [Some(v4), None, Some(v4), Some(v4)]);
+        assert_eq!(chosen(&[v6]), [None, Some(v6), Some(v6), Some(v6)]);
+    }
+
+    #[test]
+    fn unsafe_settings_refuse_a_start_but_not_the_successor_of_a_running_node() {
+        let root = std::env::temp_dir().join(format!("rhapsody-setup-{}", std::process::id()));
+        let paths = Paths::below(&root);
+        for directory in [paths.at("/etc/corosync"), paths.run()] {
+            fs::create_dir_all(directory).unwrap();
+        }
+        let start = || Setup::read_at_start(&paths, Some("n1"));
+        let refusal = || format!("{:#}", start().err().unwrap());
+        let hash_only = CONF.replace("aes256", "none");
+        let with_device = hash_only.replace("two_node: 1", "device {\nmodel: net\n}");
+        fs::write(paths.corosync_conf(), &hash_only).unwrap();
+        assert!(refusal().contains("cannot read the authkey"), "{}", refusal());
+        fs::write(paths.corosync_conf(), &with_device).unwrap();
+        assert!(refusal().contains("`quorum.device` is not supported"), "{}", refusal());
+
+        // What release 0.1.0 leaves for its successor.
+        fs::write(paths.node_name(), "n1").unwrap();
+        fs::write(paths.corosync_conf_in_force(), &with_device).unwrap();
+        let setup = start().unwrap();
+        assert!(setup.has_former_key && setup.authkey == authkey::NO_KEY);
+        assert_eq!(setup.ignored, ["quorum.device.*"]);
+
+        // A device that was added to the file since then does not come into force.
+        fs::write(paths.corosync_conf_in_force(), &hash_only).unwrap();
+        assert_eq!(start().unwrap().text, hash_only);
+        fs::remove_dir_all(root).unwrap();
     }
 
     #[test]

@@ -1,14 +1,16 @@
 //! A node process begins: what it reads, what the executor has kept for it, and the threads around the loop.
 
 use super::agents::{Agents, Descriptions};
+use super::authkey::KeyReader;
 use super::executor_link::{ExecutorLink, Greeting};
 use super::link_watch::LinkWatch;
 use super::names::{self, Names};
+use super::notices::Notices;
 use super::requests::Requests;
 use super::setup::Setup;
 use super::snapshots::Snapshots;
 use super::workers::Workers;
-use super::{Happened, OPERATION_STEP, OWN, Options, Shell, found, socket};
+use super::{Happened, OPERATION_STEP, OWN, Options, Shell, found, sbd, socket};
 use crate::agent::Places;
 use crate::alerts::Alerts;
 use crate::links::{Links, Secret, Sessions};
@@ -94,6 +96,8 @@ impl Shell {
             systemd::shutdown::watch(move || drop(to_loop.send(Happened::Signal(libc::SIGTERM))))?;
         }
         setup.note_in_force(paths);
+        let key_reader = KeyReader::start(paths.clone(), to_loop.clone())?;
+        let notices = Notices::new(sbd::watch(to_loop.clone())?);
         let names = Names::new(to_loop);
         names.watch(&setup, &addresses);
         lock_memory();
@@ -105,6 +109,8 @@ impl Shell {
             links,
             searching,
             link_watch: LinkWatch::default(),
+            key_reader,
+            notices,
             executor,
             agents,
             alerts,
@@ -154,7 +160,8 @@ impl Shell {
         for agent in self.agents.descriptions.all().map(|known| known.agent.clone()).collect::<Vec<_>>() {
             self.handle(Input::Agent(agent));
         }
-        let start = Start { remembered, running, ..stored };
+        let mut start = Start { remembered, running, ..stored };
+        start.set_sbd_disks(self.notices.sbd_disks.as_deref());
         self.handle(Input::Start(Box::new(start)));
         for known in greeting.operations {
             self.finished_already(known);
@@ -193,6 +200,7 @@ fn start_links(
         sessions,
         heartbeat: Heartbeat::new(config),
         token_ms: setup.token_ms,
+        routing: setup.routing,
     };
     Links::start(wanted, hear).context("cannot start the links")
 }

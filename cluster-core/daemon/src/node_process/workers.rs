@@ -55,7 +55,9 @@ impl Workers {
         let (schedule, waiting) = channel();
         let (keep, to_keep) = sync_channel(INPUTS_WAITING);
         let mut inputs = Inputs::open(&paths.transitions());
-        spawn("inputs", STACK_BYTES, move || to_keep.iter().for_each(|cib: String| inputs.keep(&cib)))?;
+        spawn("inputs", STACK_BYTES, move || {
+            to_keep.iter().for_each(|(cib, limit): (String, i64)| inputs.keep(&cib, limit))
+        })?;
         let answers = to_loop.clone();
         spawn("scheduler", SCHEDULER_STACK_BYTES, move || run_schedules(&keep, &waiting, &answers))?;
         let (journal, waiting) = sync_channel(LINES_MAX);
@@ -131,7 +133,11 @@ fn write_configurations(mut store: Store, waiting: &Receiver<Persist>, to_loop: 
     }
 }
 
-fn run_schedules(inputs: &SyncSender<String>, waiting: &Receiver<Schedule>, to_loop: &SyncSender<Happened>) {
+fn run_schedules(
+    inputs: &SyncSender<(String, i64)>,
+    waiting: &Receiver<Schedule>,
+    to_loop: &SyncSender<Happened>,
+) {
     for work in waiting {
         let (request, picture, basis, now) = match work {
             Schedule::Plan { request, picture, basis, now } => (request, picture, basis, now),
@@ -152,7 +158,8 @@ fn run_schedules(inputs: &SyncSender<String>, waiting: &Receiver<Schedule>, to_l
             // So that a replay decides by the same clock.
             let root = cib.root();
             cib.set_attr(root, "execution-date", &now.to_string());
-            let _ = inputs.try_send(cib.to_xml());
+            let limit = rhapsody_cib::ClusterOptions::at(&cib, now).integer("pe-input-series-max");
+            let _ = inputs.try_send((cib.to_xml(), limit));
         }
     }
 }

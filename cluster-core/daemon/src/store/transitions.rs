@@ -5,14 +5,15 @@
 
 use bzip2::Compression;
 use bzip2::write::BzEncoder;
+use std::collections::VecDeque;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-const KEPT: u64 = 400;
-
 pub struct Inputs {
     folder: PathBuf,
+    /// Numbers of the files, oldest first.
+    kept: VecDeque<u64>,
     next: u64,
 }
 
@@ -23,11 +24,24 @@ impl Inputs {
             let name = entry.file_name().into_string().ok()?;
             name.strip_prefix("pe-input-")?.strip_suffix(".bz2")?.parse::<u64>().ok()
         });
-        let next = numbers.max().map_or(1, |last| last + 1);
-        Inputs { folder: folder.to_owned(), next }
+        let mut kept: Vec<u64> = numbers.collect();
+        kept.sort_unstable();
+        let next = kept.last().map_or(1, |last| last.saturating_add(1));
+        Inputs { folder: folder.to_owned(), kept: kept.into(), next }
     }
 
-    pub fn keep(&mut self, cib: &str) {
+    /// `limit`: `pe-input-series-max`; a negative one keeps all.
+    pub fn keep(&mut self, cib: &str, limit: i64) {
+        if limit != 0 {
+            self.write(cib);
+        }
+        let excess = usize::try_from(limit).map_or(0, |limit| self.kept.len().saturating_sub(limit));
+        for number in self.kept.drain(..excess).collect::<Vec<_>>() {
+            let _ = fs::remove_file(self.path(number));
+        }
+    }
+
+    fn write(&mut self, cib: &str) {
         let path = self.path(self.next);
         let mut packed = BzEncoder::new(Vec::new(), Compression::fast());
         let packed = packed.write_all(cib.as_bytes()).and_then(|()| packed.finish());
@@ -35,10 +49,8 @@ impl Inputs {
         if let Err(error) = written {
             return crate::log::warning(format!("cannot keep {}: {error}", path.display()));
         }
-        if self.next > KEPT {
-            let _ = fs::remove_file(self.path(self.next - KEPT));
-        }
-        self.next += 1;
+        self.kept.push_back(self.next);
+        self.next = self.next.saturating_add(1);
     }
 
     fn path(&self, number: u64) -> PathBuf {
@@ -51,16 +63,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn four_hundred_are_kept() {
+    fn the_newest_are_kept_up_to_the_limit() {
         let folder = std::env::temp_dir().join(format!("rhapsody-inputs-{}", std::process::id()));
         let mut inputs = Inputs::open(&folder);
         for _ in 0..405 {
-            inputs.keep("<cib/>");
+            inputs.keep("<cib/>", 400);
         }
         assert_eq!(fs::read_dir(&folder).unwrap().count(), 400);
         assert_eq!(Inputs::open(&folder).next, 406);
         let newest = fs::File::open(folder.join("pe-input-405.bz2")).unwrap();
         assert_eq!(std::io::read_to_string(bzip2::read::BzDecoder::new(newest)).unwrap(), "<cib/>");
+        for (limit, count) in [(-1, 401), (3, 3), (0, 0)] {
+            Inputs::open(&folder).keep("<cib/>", limit);
+            assert_eq!(fs::read_dir(&folder).unwrap().count(), count);
+        }
         fs::remove_dir_all(folder).unwrap();
     }
 }

@@ -97,7 +97,11 @@ async fn prepare(
     introduce(ctx, &old, of(new)).await?;
     let mut data = Map::new();
     for (label, kind, path) in [
-        ("corosync authkey", "corosync_authkey", ctx.app.paths.corosync_authkey()),
+        (
+            "corosync authkey",
+            "corosync_authkey",
+            crate::cluster_files::Target::CorosyncAuthkey.path(&ctx.app),
+        ),
         ("pacemaker authkey", "pcmk_remote_authkey", ctx.app.paths.pacemaker_authkey()),
     ] {
         let key = files::read_optional(&path).map_err(|error| {

@@ -37,6 +37,7 @@ pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -
     if after.settings().quorum.device.is_some() && before.settings().quorum.device.is_none() {
         return Err(ctx.fail(Report::error(messages::qdevice_not_built())));
     }
+    refuse_unsafe(ctx, &after, before)?;
     let nodes = ask_nodes(ctx, &names(before), skip_offline).await?;
     check_running(ctx, before, &after, &nodes.running)?;
     check_addresses(ctx, before, &after, &nodes.running).await?;
@@ -45,6 +46,14 @@ pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -
     send(ctx, &had.nodes, Some(&had), &after, skip_offline).await?;
     put_in_force(ctx, &nodes.running, &had).await?;
     Ok(())
+}
+
+/// No node would start with such a file.
+pub fn refuse_unsafe(ctx: &Ctx, after: &Conf, before: &Conf) -> Result<(), Stop> {
+    match after.unsafe_since(before) {
+        Some(problem) => Err(ctx.stop(messages::corosync_config_invalid_not_sent(&problem.to_string()))),
+        None => Ok(()),
+    }
 }
 
 /// A running node that keeps none of its addresses must have the new ones: the others would lose it.

@@ -18,6 +18,8 @@ const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
 /// This node's file for all of them, whatever they have; those that run take it.
 pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let conf = super::read(ctx)?;
+    let in_force = std::fs::read_to_string(ctx.app.paths.corosync_conf_in_force()).unwrap_or_default();
+    push::refuse_unsafe(ctx, &conf, &Conf::parse(&in_force).unwrap_or_default())?;
     let names = push::names(&conf);
     let nodes = push::ask_nodes(ctx, &names, params.force_flags.skip_offline()).await?;
     // The cluster would refuse it; but from the disks it would come with the next processes, and they would be fenced.
@@ -76,21 +78,27 @@ pub async fn set(ctx: &Ctx, params: SetConf) -> Done {
     }
 }
 
-/// A new link key for all nodes. Members of a running cluster would no longer understand each other
-/// while they take it one after the other.
+/// A new link key for all nodes. Those that run change to it when one of them is told to reload.
 pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
     let key = match params.key {
         Some(text) => checked_key(ctx, &text)?,
         None => setup::new_key(ctx, "corosync authkey")?,
     };
     let conf: Conf = super::read(ctx)?;
+    if conf.inline_key().is_some() {
+        let reason =
+            "the key is `totem.key` in corosync.conf; change it there ('rhapsody cluster config edit')";
+        return Err(ctx.stop(messages::cluster_request_failed(reason)));
+    }
     let nodes = push::ask_nodes(ctx, &push::names(&conf), params.force_flags.skip_offline()).await?;
-    push::must_be_stopped(ctx, &["the authkey"], &nodes.running)?;
     ctx.report(Report::info(messages::files_distribution_started(&["corosync authkey"], &nodes.reached)));
     let data = json!({
         "corosync authkey": {"type": "corosync_authkey", "data": key, "rewrite_existing": true},
     });
-    if setup::put_files(ctx, &nodes.reached, &data).await { Ok(()) } else { Err(Stop) }
+    if !setup::put_files(ctx, &nodes.reached, &data).await {
+        return Err(Stop);
+    }
+    push::reload(ctx, &nodes.running).await
 }
 
 fn checked_key(ctx: &Ctx, text: &str) -> Result<String, Stop> {

@@ -1,0 +1,109 @@
+//! A nodelist with entries that have only an IPv4 address.
+//!
+//! Such nodes go by their host names, which only they know. They exchange them as nodes without a nodelist do
+//! (see [`Found`]), and the file in force lists those whose names are known.
+
+use crate::found::FOUND;
+use crate::settings::node_id;
+use crate::{Callers, Conf, Found, Search, Section, Transport, defaults};
+use std::net::Ipv4Addr;
+
+impl Conf {
+    /// The search among the listed addresses; `None` where the file gives every node a name.
+    pub(crate) fn name_search(&self) -> Option<Search> {
+        let entries = || self.root().sections("nodelist").flat_map(|list| list.sections("node"));
+        let is_unnamed = |node: &Section| node.get("name").is_none() && node.get("nodeid").is_none();
+        if !entries().any(is_unnamed) {
+            return None;
+        }
+        let members: Option<Vec<Ipv4Addr>> =
+            entries().map(|node| node.get("ring0_addr")?.parse().ok()).collect();
+        let members = members?;
+        let port = self.settings().link(0).map_or(defaults::PORT, |link| link.port);
+        Some(Search { link: 0, network: *members.first()?, port, ttl: 1, callers: Callers::Members(members) })
+    }
+
+    /// This file with the entries of the nodes that were found, each with its name and ID.
+    pub(crate) fn with_names(&self, found: &Found) -> Conf {
+        let settings = self.settings();
+        let known = |node: &Section| found.nodes.iter().find(|known| Some(known.id) == node_id(self, node));
+        let mut conf = self.clone();
+        for list in conf.root_mut().sections_mut("nodelist") {
+            list.remove_sections("node", |node| known(node).is_none());
+            for node in list.sections_mut("node") {
+                let Some(known) = known(node) else { continue };
+                node.set("name", &known.name);
+                node.set("nodeid", &known.id.to_string());
+            }
+        }
+        conf.set("nodelist", FOUND, &found.version.to_string());
+        conf.set("totem", "config_version", &(settings.config_version + found.version).to_string());
+        if settings.crypto.cipher != "none" {
+            conf.set("totem", "transport", Transport::Knet.as_str());
+        }
+        // The missing entries still count, or each node would have quorum before it has met the others.
+        if conf.settings().nodes.len() < settings.nodes.len() {
+            conf.set("quorum", "expected_votes", &settings.quorum.expected_votes.to_string());
+            conf.remove("quorum", "auto_tie_breaker_node");
+            conf.remove("quorum", "auto_tie_breaker");
+            if !settings.quorum.two_node || settings.quorum.auto_tie_breaker.is_some() {
+                conf.remove("quorum", "two_node");
+            }
+        }
+        conf
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Node, Severity};
+
+    fn file(transport: &str, entries: &[&str]) -> Conf {
+        let nodes: String = entries.iter().map(|entry| format!("node {{\n{entry}\n}}\n")).collect();
+        let text = format!(
+            "totem {{\nversion: 2\ntransport: {transport}\nclear_node_high_bit: yes\n}}\nnodelist {{\n{nodes}}}\n\
+             quorum {{\nprovider: corosync_votequorum\ntwo_node: 1\n}}\n"
+        );
+        Conf::parse(&text).unwrap()
+    }
+
+    fn is_valid(conf: &Conf) -> bool {
+        conf.check().iter().all(|problem| problem.severity != Severity::Error)
+    }
+
+    #[test]
+    fn ids_are_derived_where_corosync_derives_them() {
+        let conf = file("udpu", &["ring0_addr: 192.0.2.1\nname: a", "ring0_addr: b.example"]);
+        let settings = conf.settings();
+        assert!(is_valid(&conf) && conf.searches().is_empty());
+        assert_eq!(settings.node("a").unwrap().id, 0x4000_0201);
+        // Stored in the CIB, so it must never change.
+        assert_eq!(settings.node("b.example").unwrap().id, 1_756_508_549);
+        assert!(!is_valid(&file("knet", &["ring0_addr: 192.0.2.1\nname: a"])));
+        assert!(!is_valid(&file("udpu", &["ring0_addr: fd00::1\nname: a"])));
+        assert!(!is_valid(&file(
+            "udpu",
+            &["ring0_addr: 192.0.2.1\nname: a", "ring0_addr: 64.0.2.1\nname: b"]
+        )));
+    }
+
+    #[test]
+    fn nodes_whose_names_are_unknown_keep_their_votes() {
+        let conf = file(
+            "udpu",
+            &["ring0_addr: 10.0.0.1\nquorum_votes: 2", "ring0_addr: 10.0.0.2", "ring0_addr: 10.0.0.3"],
+        );
+        assert!(is_valid(&conf) && conf.searches().len() == 1);
+        let mut found = Found::default();
+        for (node, name) in conf.settings().nodes.into_iter().zip(["a", "b", "c"]) {
+            found.stand(Node { name: name.to_owned(), ..node });
+            let in_force = conf.with_found(&found);
+            let quorum = in_force.settings().quorum;
+            assert_eq!((quorum.expected_votes, quorum.two_node), (4, false));
+            assert!(is_valid(&in_force) && in_force.searches().is_empty());
+            assert_eq!(Found::of(&in_force).as_ref(), Some(&found));
+            assert_eq!(Found::of(&Conf::parse(&found.to_text()).unwrap()).as_ref(), Some(&found));
+        }
+    }
+}

@@ -1,0 +1,36 @@
+//! The size of the links' socket buffers.
+
+use rustix::net::sockopt;
+use std::net::UdpSocket;
+
+pub const BYTES: usize = 2 << 20;
+
+/// Whether the socket has got buffers of [`BYTES`]. The plain options are silently capped by `net.core.rmem_max`
+/// and `wmem_max`; the forcing ones are not, but need CAP_NET_ADMIN.
+pub fn enlarge(socket: &UdpSocket) -> bool {
+    let _ = sockopt::set_socket_recv_buffer_size_force(socket, BYTES)
+        .or_else(|_| sockopt::set_socket_recv_buffer_size(socket, BYTES));
+    let _ = sockopt::set_socket_send_buffer_size_force(socket, BYTES)
+        .or_else(|_| sockopt::set_socket_send_buffer_size(socket, BYTES));
+    // The kernel reports twice the size that it was given.
+    let sizes = [sockopt::socket_recv_buffer_size(socket), sockopt::socket_send_buffer_size(socket)];
+    sizes.into_iter().all(|size| size.is_ok_and(|size| size >= 2 * BYTES))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn buffers_exceed_the_system_limit_where_that_is_permitted() {
+        let bind = || UdpSocket::bind("127.0.0.1:0").unwrap();
+        let is_permitted = sockopt::set_socket_recv_buffer_size_force(bind(), BYTES).is_ok();
+        let limit = |name: &str| -> Option<usize> {
+            std::fs::read_to_string(format!("/proc/sys/net/core/{name}")).ok()?.trim().parse().ok()
+        };
+        match limit("rmem_max").min(limit("wmem_max")) {
+            Some(limit) => assert_eq!(enlarge(&bind()), is_permitted || limit >= BYTES),
+            None => assert!(enlarge(&bind()) || !is_permitted),
+        }
+    }
+}

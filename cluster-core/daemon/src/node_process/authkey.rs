@@ -1,0 +1,140 @@
+//! The key of the links: where it is read from, and how a new one comes into use while the cluster runs.
+//!
+//! A reload on any node makes that node use the key on its disk. Its peers then receive packets that they cannot
+//! open, read their own disks, and switch if the key there opens them. A key that was only written to a disk, or
+//! only to some, breaks no link: see [`Sessions`](crate::links::Sessions).
+
+use super::{Happened, Shell, workers};
+use crate::links::Secret;
+use crate::log;
+use anyhow::{Context, bail};
+use rhapsody_conf::{Conf, defaults};
+use rhapsody_host::Paths;
+use std::fs::File;
+use std::io::{ErrorKind, Read};
+use std::sync::mpsc::{SyncSender, sync_channel};
+
+/// The upper bound is Corosync's.
+const BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
+/// Without cipher and hash no key is needed; anybody on the network can then send valid packets.
+pub const NO_KEY: &[u8] = b"no authkey";
+const STACK_BYTES: usize = 256 << 10;
+
+/// The key that this corosync.conf names.
+pub fn read(paths: &Paths, conf: &Conf) -> anyhow::Result<Vec<u8>> {
+    if let Some(key) = conf.inline_key() {
+        return checked(key.as_bytes().to_vec()).context("`key` in corosync.conf");
+    }
+    let settings = conf.settings();
+    read_file(paths, &settings.keyfile, !settings.crypto.is_none())
+}
+
+/// The key that release 0.1.0 used with this corosync.conf: it ignored `keyfile`, `key` and `crypto_hash`.
+pub fn read_as_0_1_0(paths: &Paths, conf: &Conf) -> anyhow::Result<Vec<u8>> {
+    read_file(paths, defaults::KEYFILE, conf.settings().crypto.cipher != "none")
+}
+
+fn read_file(paths: &Paths, name: &str, is_required: bool) -> anyhow::Result<Vec<u8>> {
+    let path = paths.at(name);
+    let mut key = Vec::new();
+    match File::open(&path).and_then(|file| file.take(*BYTES.end() as u64 + 1).read_to_end(&mut key)) {
+        Ok(_) => checked(key).with_context(|| path.display().to_string()),
+        Err(error) if error.kind() == ErrorKind::NotFound && !is_required => Ok(NO_KEY.to_vec()),
+        Err(error) => Err(error).with_context(|| {
+            format!(
+                "cannot read the authkey {}, which `crypto_cipher` and `crypto_hash` need (copy it from another \
+                 node, or make one with corosync-keygen)",
+                path.display()
+            )
+        }),
+    }
+}
+
+fn checked(key: Vec<u8>) -> anyhow::Result<Vec<u8>> {
+    if key.len() > *BYTES.end() {
+        bail!("longer than {} bytes", BYTES.end());
+    }
+    if key.len() < *BYTES.start() {
+        bail!("a key of {} bytes is too short", key.len());
+    }
+    Ok(key)
+}
+
+/// Reads the key on a thread, because the loop must not wait for a disk.
+pub struct KeyReader {
+    requests: SyncSender<()>,
+}
+
+impl KeyReader {
+    pub fn start(paths: Paths, to_loop: SyncSender<Happened>) -> std::io::Result<KeyReader> {
+        let (requests, waiting) = sync_channel(1);
+        workers::spawn("authkey", STACK_BYTES, move || {
+            for () in waiting {
+                let conf = std::fs::read_to_string(paths.corosync_conf())
+                    .ok()
+                    .and_then(|text| Conf::parse(&text).ok());
+                let key = conf.and_then(|conf| read(&paths, &conf).ok());
+                // A deleted key file must not let in whoever has no key.
+                if let Some(key) = key.filter(|key| key != NO_KEY) {
+                    let _ = to_loop.send(Happened::KeyOnDisk(key));
+                }
+            }
+        })?;
+        Ok(KeyReader { requests })
+    }
+
+    pub fn read_again(&self) {
+        let _ = self.requests.try_send(());
+    }
+}
+
+impl Shell {
+    /// Whether a successor of this process would start with another key.
+    pub fn has_other_key_on_disk(&self) -> bool {
+        let read = if self.setup.has_former_key { read_as_0_1_0 } else { read };
+        Conf::parse(&self.setup.text)
+            .is_ok_and(|conf| read(&self.paths, &conf).ok().as_ref() != Some(&self.setup.authkey))
+    }
+
+    /// The links use this key from now on.
+    pub fn on_new_key(&mut self, key: Vec<u8>) {
+        if let Some(searching) = &self.searching {
+            searching.set_secret(Secret::new(&key, self.setup.encrypted));
+        }
+        self.setup.authkey = key;
+        self.setup.has_former_key = false;
+        self.setup.note_in_force(&self.paths);
+        log::info("a new authkey is in use");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    #[test]
+    fn the_key_comes_from_where_corosync_conf_says() {
+        let root = std::env::temp_dir().join(format!("rhapsody-authkey-{}", std::process::id()));
+        let paths = Paths::below(&root);
+        fs::create_dir_all(paths.at("/etc/corosync")).unwrap();
+        fs::write(paths.at("/etc/corosync/other"), [2; 128]).unwrap();
+        let conf = |totem: &str| Conf::parse(&format!("totem {{\n{totem}\n}}\n")).unwrap();
+        let key = |totem: &str| read(&paths, &conf(totem)).map_err(|error| format!("{error:#}"));
+
+        assert_eq!(key("version: 2").unwrap(), NO_KEY);
+        for totem in ["crypto_hash: sha256", "secauth: on", "crypto_hash: sha256\nkeyfile: /missing"] {
+            assert!(key(totem).unwrap_err().contains("cannot read the authkey"), "{totem}");
+        }
+        assert_eq!(read_as_0_1_0(&paths, &conf("crypto_hash: sha256")).unwrap(), NO_KEY);
+
+        fs::write(paths.corosync_authkey(), [1; 128]).unwrap();
+        assert_eq!(key("crypto_hash: sha256").unwrap(), [1; 128]);
+        assert_eq!(key("key: sixteen-characters").unwrap(), b"sixteen-characters");
+        assert_eq!(key("key: sixteen-characters\nkeyfile: /etc/corosync/other").unwrap(), [2; 128]);
+        assert!(key("key: short").unwrap_err().contains("too short"));
+        fs::write(paths.corosync_authkey(), [1; 4097]).unwrap();
+        assert!(key("version: 2").unwrap_err().contains("longer than"));
+        fs::remove_dir_all(root).unwrap();
+    }
+}

@@ -1,0 +1,53 @@
+//! Facts about this node's settings that every member needs, published as node attributes.
+
+use super::Shell;
+use rhapsody_cib::sbd::DISKS_ATTRIBUTE;
+use rhapsody_options::{AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE};
+
+/// Peers take a new key within a fraction of this time if they have it.
+const KEY_TIMEOUT_MS: u64 = 5000;
+
+#[derive(Default)]
+pub struct Notices {
+    pub sbd_disks: Option<String>,
+    /// Since when a connected peer has not taken this node's key.
+    key_differs_since: Option<u64>,
+    logged_small_buffers: bool,
+}
+
+impl Notices {
+    pub fn new(sbd_disks: Option<String>) -> Notices {
+        Notices { sbd_disks, ..Notices::default() }
+    }
+}
+
+impl Shell {
+    /// Called periodically, because a request may be lost between two views.
+    pub fn publish_notices(&mut self, now_ms: u64) -> Option<i32> {
+        let links = self.links.state();
+        if links.small_buffers && !std::mem::replace(&mut self.notices.logged_small_buffers, true) {
+            crate::log::warning(
+                "the links have small socket buffers and may lose packets under load; raise net.core.rmem_max and \
+                 net.core.wmem_max to 2097152",
+            );
+        }
+        let differs =
+            links.on_former_key.iter().any(|peer| links.up.get(peer).is_some_and(|up| up.contains(&true)));
+        let since = differs.then(|| self.notices.key_differs_since.unwrap_or(now_ms));
+        self.notices.key_differs_since = since;
+        let key_differs = self.setup.has_former_key || since.is_some_and(|at| now_ms >= at + KEY_TIMEOUT_MS);
+        for (name, value) in [
+            (IGNORED_OPTIONS_ATTRIBUTE, Some(self.setup.ignored.join(" ")).filter(|paths| !paths.is_empty())),
+            (AUTHKEY_ATTRIBUTE, key_differs.then(|| "true".to_owned())),
+            (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),
+        ] {
+            if self.machine.own_attribute(name) != value.as_deref() {
+                let input = self.own_attribute(name, value);
+                if let Some(code) = self.handle(input) {
+                    return Some(code);
+                }
+            }
+        }
+        None
+    }
+}

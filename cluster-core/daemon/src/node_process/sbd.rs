@@ -1,0 +1,121 @@
+//! Finds out which shared disks the sbd daemon reads on this machine; see [`rhapsody_cib::sbd`].
+//!
+//! sbd runs one process for each disk and names the disk in that process's title.
+
+use super::{Happened, workers};
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::SyncSender;
+use std::time::{Duration, Instant};
+
+const PROGRAMS: [&str; 2] = ["/usr/sbin/sbd", "/sbin/sbd"];
+const PID_FILE: &str = "/run/sbd.pid";
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Once a disk is known, all processes are searched for further ones only this often.
+const RESCAN: Duration = Duration::from_secs(30);
+/// After sbd has died, an armed watchdog resets the machine within this time.
+const WATCHDOG_MAX: Duration = Duration::from_secs(120);
+const STACK_BYTES: usize = 256 << 10;
+
+#[derive(Default)]
+struct Watch {
+    pid: Option<u32>,
+    /// Kept while the same daemon runs: one that loses a disk resets the machine, so fencing must still count.
+    paths: BTreeSet<String>,
+    scanned: Option<Instant>,
+    seen: Option<Instant>,
+}
+
+/// The value of the node attribute now; later values arrive as [`Happened::SbdDisks`].
+pub fn watch(to_loop: SyncSender<Happened>) -> std::io::Result<Option<String>> {
+    if !PROGRAMS.iter().any(|path| Path::new(path).exists()) {
+        return Ok(None);
+    }
+    let mut watch = Watch::default();
+    let first = watch.poll();
+    let mut last = first.clone();
+    workers::spawn("sbd", STACK_BYTES, move || {
+        loop {
+            std::thread::sleep(INTERVAL);
+            let disks = watch.poll();
+            if disks != last && to_loop.send(Happened::SbdDisks(disks.clone())).is_err() {
+                return;
+            }
+            last = disks;
+        }
+    })?;
+    Ok(first)
+}
+
+impl Watch {
+    fn poll(&mut self) -> Option<String> {
+        let pid = fs::read_to_string(PID_FILE).ok().and_then(|text| text.trim().parse().ok());
+        let pid = pid.filter(|pid: &u32| title(&Path::new("/proc").join(pid.to_string())).is_some());
+        if pid.is_some() {
+            if pid != self.pid {
+                *self = Watch { pid, ..Watch::default() };
+            }
+            self.seen = Some(Instant::now());
+            if self.paths.is_empty() || self.scanned.is_none_or(|at| at.elapsed() >= RESCAN) {
+                self.scanned = self.seen;
+                let titles = entries(Path::new("/proc")).filter_map(|process| title(&process));
+                self.paths.extend(titles.flat_map(|title| disk_in(&title).map(aliases).unwrap_or_default()));
+            }
+        } else if !(self.seen.is_some_and(|at| at.elapsed() < WATCHDOG_MAX) && is_watchdog_armed()) {
+            *self = Watch::default();
+        }
+        (!self.paths.is_empty()).then(|| Vec::from_iter(self.paths.iter().map(String::as_str)).join(";"))
+    }
+}
+
+/// The title of a process of sbd; `None` for any other.
+fn title(process: &Path) -> Option<String> {
+    fs::read(process.join("comm")).ok().filter(|name| name == b"sbd\n")?;
+    let title = fs::read(process.join("cmdline")).ok().filter(|title| !title.is_empty())?;
+    Some(String::from_utf8_lossy(&title).into_owned())
+}
+
+/// A process names its slot once it has opened the disk and found this node in it.
+fn disk_in(title: &str) -> Option<&str> {
+    Some(title.strip_prefix("sbd: watcher: ")?.split_once(" - slot: ")?.0)
+}
+
+/// A fence device may name the disk by another link than sbd's configuration does.
+fn aliases(disk: &str) -> Vec<String> {
+    let target = fs::canonicalize(disk).ok();
+    let directories =
+        ["/dev", "/dev/mapper"].map(PathBuf::from).into_iter().chain(entries(Path::new("/dev/disk")));
+    let links = directories.flat_map(|directory| entries(&directory));
+    let same = links.filter(|link| target.is_some() && fs::canonicalize(link).ok() == target);
+    same.map(|link| link.to_string_lossy().into_owned()).chain([disk.to_owned()]).collect()
+}
+
+/// Asks sysfs; opening a watchdog would arm it.
+fn is_watchdog_armed() -> bool {
+    let is_active =
+        |watchdog: PathBuf| fs::read(watchdog.join("state")).is_ok_and(|state| state == b"active\n");
+    entries(Path::new("/sys/class/watchdog")).any(is_active)
+}
+
+fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_watcher_with_a_slot_reads_a_disk() {
+        assert_eq!(disk_in("sbd: watcher: /dev/shared - slot: 2 - uuid: 5f0e\0\0"), Some("/dev/shared"));
+        for title in [
+            "sbd: inquisitor",
+            "sbd: watcher: Pacemaker",
+            "sbd: watcher: /dev/shared",
+            "sbd\0-d\0/dev/a\0list",
+        ] {
+            assert_eq!(disk_in(title), None, "{title}");
+        }
+    }
+}
