@@ -2,7 +2,7 @@
 //! the programs under test, and an account that may log in.
 
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::Command;
 
@@ -35,6 +35,11 @@ const FILES: [(&str, &str); 4] = [
     ("etc/pam.d/rhapsody", include_str!("../../../packaging/pam.d/rhapsody")),
 ];
 
+const GENERATOR: (&str, &str) = (
+    "usr/lib/systemd/system-generators/rhapsody-sbd-generator",
+    include_str!("../../../packaging/systemd/rhapsody-sbd-generator"),
+);
+
 const PLACES: [(&str, &str); 4] = [
     ("rhapsody", "/usr/bin"),
     ("rhapsody-pcsd", "/usr/sbin"),
@@ -44,11 +49,12 @@ const PLACES: [(&str, &str); 4] = [
 
 /// Into the tree at `root`, which is not that of the machine any more.
 pub fn files(root: &Path, state: &State) -> Result<()> {
-    for (path, text) in FILES {
+    for (path, text) in FILES.into_iter().chain([GENERATOR]) {
         let path = root.join(path);
         path.parent().map_or(Ok(()), make_folder)?;
         replace(&path, text)?;
     }
+    fs::set_permissions(root.join(GENERATOR.0), fs::Permissions::from_mode(0o755))?;
     let folder = programs::folder(&state.program);
     for (name, place) in PLACES {
         let Some(found) = programs::beside(&state.program, name) else { continue };
