@@ -1,0 +1,146 @@
+//! Reads a file or standard input whole and returns it as UTF-8.
+//!
+//! Input past its limit is an error, never a truncated text: callers apply all of a file or nothing.
+
+use crate::decode;
+use std::fs::File;
+use std::io::{self, Error, ErrorKind, Read};
+use std::path::Path;
+
+const CIB_BYTES_MAX: u64 = 512 << 20;
+const COMMANDS_BYTES_MAX: u64 = 64 << 20;
+const SETTINGS_BYTES_MAX: u64 = 1 << 20;
+
+/// What an input holds. This decides its size limit and whether CRLF is preserved.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// A CIB or a part of one. CRLF is preserved, because the file may be written back.
+    Cib,
+    /// A batch, a crm script or the JSON of `apply`. Every line ends with LF.
+    Commands,
+    /// corosync.conf, pcsd.toml, a certificate, a token. CRLF is preserved.
+    Settings,
+}
+
+impl Kind {
+    pub fn bytes_max(self) -> u64 {
+        match self {
+            Kind::Cib => CIB_BYTES_MAX,
+            Kind::Commands => COMMANDS_BYTES_MAX,
+            Kind::Settings => SETTINGS_BYTES_MAX,
+        }
+    }
+}
+
+/// Reads a file, which may also be a device or a pipe.
+pub fn file(path: impl AsRef<Path>, kind: Kind) -> io::Result<String> {
+    let (file, size) = open(path.as_ref(), kind.bytes_max())?;
+    decoded(bounded(file, size, kind.bytes_max(), true)?, kind)
+}
+
+/// As [`file`]; `None` if the file does not exist.
+pub fn optional_file(path: impl AsRef<Path>, kind: Kind) -> io::Result<Option<String>> {
+    match file(path, kind) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        read => read.map(Some),
+    }
+}
+
+/// Reads standard input for `-`, otherwise the file.
+pub fn file_or_stdin(path: impl AsRef<Path>, kind: Kind) -> io::Result<String> {
+    if path.as_ref() == Path::new("-") { stdin(kind) } else { file(path, kind) }
+}
+
+pub fn stdin(kind: Kind) -> io::Result<String> {
+    stream(io::stdin().lock(), kind)
+}
+
+pub fn stream(from: impl Read, kind: Kind) -> io::Result<String> {
+    decoded(bounded(from, 0, kind.bytes_max(), true)?, kind)
+}
+
+/// Reads a binary file, such as a key or an archive.
+pub fn binary_file(path: impl AsRef<Path>, bytes_max: u64) -> io::Result<Vec<u8>> {
+    let (file, size) = open(path.as_ref(), bytes_max)?;
+    bounded(file, size, bytes_max, false)
+}
+
+pub fn binary_stream(from: impl Read, bytes_max: u64) -> io::Result<Vec<u8>> {
+    bounded(from, 0, bytes_max, false)
+}
+
+/// Reads one line of standard input, such as a password, without its line end.
+pub fn stdin_line() -> io::Result<String> {
+    use std::io::BufRead;
+    let mut bytes = Vec::new();
+    io::stdin().lock().take(SETTINGS_BYTES_MAX + 1).read_until(b'\n', &mut bytes)?;
+    if bytes.len() as u64 > SETTINGS_BYTES_MAX {
+        return Err(too_large(SETTINGS_BYTES_MAX));
+    }
+    let line = String::from_utf8(bytes).map_err(|_| Error::new(ErrorKind::InvalidData, "it is not UTF-8"))?;
+    Ok(line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned())
+}
+
+fn decoded(bytes: Vec<u8>, kind: Kind) -> io::Result<String> {
+    let text = decode::text(bytes).map_err(|problem| Error::new(ErrorKind::InvalidData, problem))?;
+    Ok(if kind == Kind::Commands && text.contains('\r') { text.replace("\r\n", "\n") } else { text })
+}
+
+fn open(path: &Path, bytes_max: u64) -> io::Result<(File, usize)> {
+    let file = File::open(path)?;
+    match file.metadata()?.len() {
+        size if size > bytes_max => Err(too_large(bytes_max)),
+        size => Ok((file, size as usize)),
+    }
+}
+
+fn bounded(mut from: impl Read, expected: usize, bytes_max: u64, is_text: bool) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(expected);
+    let mut chunk = vec![0; 64 << 10];
+    loop {
+        let got = match from.read(&mut chunk) {
+            Ok(0) => return Ok(bytes),
+            Ok(got) => &chunk[..got],
+            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
+            Err(error) => return Err(error),
+        };
+        if (bytes.len() + got.len()) as u64 > bytes_max {
+            return Err(too_large(bytes_max));
+        }
+        bytes.extend_from_slice(got);
+        // Stops at the first block of a disk image or of /dev/zero instead of reading up to the limit.
+        if is_text && got.contains(&0) && decode::is_binary(&bytes) {
+            return Err(Error::new(ErrorKind::InvalidData, decode::NO_TEXT));
+        }
+    }
+}
+
+fn too_large(bytes_max: u64) -> Error {
+    let limit = match bytes_max {
+        bytes if bytes % (1 << 20) == 0 => format!("{} MiB", bytes >> 20),
+        bytes => format!("{bytes} bytes"),
+    };
+    Error::new(ErrorKind::FileTooLarge, format!("it is larger than the limit of {limit}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn input_past_the_limit_is_refused_not_truncated() {
+        let read = |bytes: u64| stream(io::repeat(b'a').take(bytes), Kind::Settings);
+        assert_eq!(read(1 << 20).unwrap().len(), 1 << 20);
+        for bytes in [(1 << 20) + 1, u64::MAX] {
+            assert_eq!(read(bytes).unwrap_err().to_string(), "it is larger than the limit of 1 MiB");
+        }
+        assert_eq!(binary_file("/dev/zero", 4096).unwrap_err().kind(), ErrorKind::FileTooLarge);
+        assert_eq!(file("/dev/zero", Kind::Cib).unwrap_err().to_string(), "it is no text");
+    }
+
+    #[test]
+    fn only_files_that_are_written_back_keep_crlf() {
+        assert_eq!(stream(&b"a\r\nb\r\n"[..], Kind::Commands).unwrap(), "a\nb\n");
+        assert_eq!(stream(&b"a\r\nb\r\n"[..], Kind::Settings).unwrap(), "a\r\nb\r\n");
+    }
+}

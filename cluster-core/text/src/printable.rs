@@ -1,0 +1,58 @@
+//! Escapes the characters with which a value could forge lines or control a terminal.
+//!
+//! The escapes are JSON's (`\n`, `\r`, `\u001b`), so escaping a JSON document does not change its values.
+
+use std::borrow::Cow;
+use std::fmt::Write;
+
+/// Control characters other than tab, Unicode's line separators, and its overrides of the text direction.
+pub fn is_unprintable(c: char) -> bool {
+    (c.is_control() && c != '\t') || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// For a value, or for a text that must stay one line.
+pub fn line(text: &str) -> Cow<'_, str> {
+    escape(text, |_, c| is_unprintable(c))
+}
+
+/// For a text whose line ends (LF or CRLF) are its own.
+pub fn lines(text: &str) -> Cow<'_, str> {
+    escape(text, |at, c| is_unprintable(c) && c != '\n' && !text[at..].starts_with("\r\n"))
+}
+
+/// For standard output: as [`lines`] on a terminal. A pipe or file gets the exact text, because programs
+/// read values and XML from it.
+pub fn for_stdout(text: &str) -> Cow<'_, str> {
+    use std::io::IsTerminal;
+    match lines(text) {
+        Cow::Owned(escaped) if std::io::stdout().is_terminal() => Cow::Owned(escaped),
+        _ => Cow::Borrowed(text),
+    }
+}
+
+fn escape(text: &str, is_escaped: impl Fn(usize, char) -> bool) -> Cow<'_, str> {
+    if !text.char_indices().any(|(at, c)| is_escaped(at, c)) {
+        return Cow::Borrowed(text);
+    }
+    let mut out = String::with_capacity(text.len() + 8);
+    for (at, c) in text.char_indices() {
+        match c {
+            _ if !is_escaped(at, c) => out.push(c),
+            '\n' => out.push_str("\\n"),
+            '\r' => out.push_str("\\r"),
+            _ => _ = write!(out, "\\u{:04x}", u32::from(c)),
+        }
+    }
+    Cow::Owned(out)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn controls_become_escapes() {
+        assert_eq!(line("a\nb\r\x1b[2J\u{9b}\u{202e}\tü"), "a\\nb\\r\\u001b[2J\\u009b\\u202e\tü");
+        assert_eq!(lines("a\nb\r\nc\rd\x07"), "a\nb\r\nc\\rd\\u0007");
+    }
+}
