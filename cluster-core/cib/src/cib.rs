@@ -65,6 +65,12 @@ impl Cib {
         Cib { doc }
     }
 
+    /// Prepares for many edits in a row: ids, the resources of constraints and values are then found without
+    /// a walk through the configuration.
+    pub fn index_for_edits(&mut self) {
+        self.doc.index(&["id", "rsc", "with-rsc", "first", "then", "value"]);
+    }
+
     pub fn document(&self) -> &Document {
         &self.doc
     }

@@ -25,7 +25,8 @@ fn defined(doc: &Document) -> impl Iterator<Item = (&str, Element)> {
 /// The element of the configuration with this id. The node element of a remote node has the id of its
 /// resource: the resource is meant.
 pub fn find(doc: &Document, id: &str) -> Option<Element> {
-    let mut named = defined(doc).filter(|(defined, _)| *defined == id).map(|(_, element)| element);
+    let configuration = doc.child(doc.root(), "configuration").unwrap_or(doc.root());
+    let mut named = doc.with_attr(configuration, "id", id, |element| !is_reference(doc, element));
     let first = named.next()?;
     if doc.name(first) == "node" { named.next().or(Some(first)) } else { Some(first) }
 }
@@ -37,7 +38,13 @@ pub fn taken(doc: &Document) -> HashSet<String> {
 
 /// `base`, or with the first free number after it: `base-1`, `base-2`, ...
 pub fn free(doc: &Document, base: &str) -> String {
-    if find(doc, base).is_none() { base.to_owned() } else { free_among(&taken(doc), base) }
+    if find(doc, base).is_none() {
+        return base.to_owned();
+    }
+    if !doc.is_indexed() {
+        return free_among(&taken(doc), base);
+    }
+    (1..).map(|n| format!("{base}-{n}")).find(|id| find(doc, id).is_none()).unwrap_or_else(|| base.to_owned())
 }
 
 pub fn free_among(taken: &HashSet<String>, base: &str) -> String {

@@ -1,3 +1,4 @@
+use rhapsody_text::typography;
 use thiserror::Error;
 
 /// Where and why a text is not an XML document we accept.
@@ -17,12 +18,8 @@ impl ParseError {
         while !source.is_char_boundary(end) {
             end -= 1;
         }
-        let before = &source[..end];
-        let line_start = before.rfind('\n').map_or(0, |i| i + 1);
-        ParseError {
-            line: before.bytes().filter(|&b| b == b'\n').count() + 1,
-            column: before[line_start..].chars().count() + 1,
-            message: message.into(),
-        }
+        let (line, column) = rhapsody_text::position(&source[..end]);
+        let hint = typography::hint(source.lines().nth(line - 1).unwrap_or_default());
+        ParseError { line, column, message: message.into() + &hint }
     }
 }

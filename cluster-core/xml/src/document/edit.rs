@@ -13,9 +13,11 @@ impl Document {
             let attr = self.attrs[at as usize];
             if attr.name == name {
                 if self.span(attr.value) != value {
+                    self.remove_from_index(e, at);
                     // Before the value, whose place may be a part of the tag.
                     self.retag(e, text, Some(value));
                     self.attrs[at as usize].value = self.replace_text(attr.value, value);
+                    self.add_to_index(e, at);
                     self.compact_if_worth();
                 }
                 return;
@@ -38,6 +40,7 @@ impl Document {
         } else {
             self.attrs[last as usize].next = new;
         }
+        self.add_to_index(e, new);
         self.retag(e, text, Some(value));
     }
 
@@ -57,7 +60,7 @@ impl Document {
                 } else {
                     self.attrs[last as usize].next = attr.next;
                 }
-                self.free_attr(at);
+                self.free_attr(e, at);
                 self.retag(e, text, None);
                 return true;
             }

@@ -149,7 +149,7 @@ impl Document {
             let mut attr = node.attrs;
             while attr != NONE {
                 let next = self.attrs[attr as usize].next;
-                self.free_attr(attr);
+                self.free_attr(Element(at), attr);
                 attr = next;
             }
             self.garbage += (node.before.len + node.tail.len) as usize;
@@ -161,7 +161,8 @@ impl Document {
         }
     }
 
-    pub(super) fn free_attr(&mut self, at: u32) {
+    pub(super) fn free_attr(&mut self, e: Element, at: u32) {
+        self.remove_from_index(e, at);
         self.garbage += self.attrs[at as usize].value.len as usize;
         self.attrs[at as usize] = Attr { name: NONE, next: self.free_attrs, value: Span::EMPTY };
         self.free_attrs = at;

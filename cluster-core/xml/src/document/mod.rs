@@ -6,11 +6,13 @@
 mod arena;
 mod copy;
 mod edit;
+mod index;
 mod links;
 mod read;
 mod tag;
 
 pub(crate) use arena::{Attr, Kind, NONE, Names, Node, Raw, Span};
+pub(crate) use index::Index;
 pub use read::{Children, Descendants};
 use smol_str::SmolStr;
 
@@ -36,6 +38,8 @@ pub struct Document {
     pub(crate) free_attrs: u32,
     /// Bytes of `text` that nothing refers to any more.
     pub(crate) garbage: usize,
+    pub(crate) index: Index,
+    pub(crate) revision: u64,
 }
 
 impl Document {
@@ -55,6 +59,8 @@ impl Document {
             free_nodes: NONE,
             free_attrs: NONE,
             garbage: 0,
+            index: Index::default(),
+            revision: 0,
         }
     }
 
@@ -63,6 +69,11 @@ impl Document {
         self.text.capacity()
             + self.nodes.capacity() * size_of::<Node>()
             + self.attrs.capacity() * size_of::<Attr>()
+    }
+
+    /// Grows with every edit: the same number means that the document was not changed in between.
+    pub fn revision(&self) -> u64 {
+        self.revision
     }
 
     pub fn root(&self) -> Element {
@@ -76,6 +87,7 @@ impl Document {
     }
 
     pub(crate) fn node_mut(&mut self, e: Element) -> &mut Node {
+        self.revision += 1;
         let node = &mut self.nodes[e.0 as usize];
         debug_assert!(node.kind != Kind::Free, "use of a removed element");
         node

@@ -8,6 +8,7 @@ use std::ops::Range;
 impl Document {
     /// Writes the new value (None: nothing) over the old one in the source of the start tag.
     pub(super) fn retag(&mut self, e: Element, name: &str, value: Option<&str>) {
+        self.revision += 1;
         let tag = self.node(e).tag;
         if tag == Span::EMPTY {
             return;

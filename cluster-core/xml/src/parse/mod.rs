@@ -4,7 +4,7 @@ mod decode;
 mod tag;
 mod tree;
 
-use crate::document::{Attr, Document, NONE, Names, Node, Raw, Span};
+use crate::document::{Attr, Document, Index, NONE, Names, Node, Raw, Span};
 use crate::error::ParseError;
 use crate::escape::{is_name_char, is_name_start, is_space};
 use smol_str::SmolStr;
@@ -62,6 +62,8 @@ impl Document {
             free_nodes: NONE,
             free_attrs: NONE,
             garbage: 0,
+            index: Index::default(),
+            revision: 0,
         })
     }
 }
