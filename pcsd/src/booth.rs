@@ -5,6 +5,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_host::{Paths, files};
 use rhapsody_ops::booth::FOLDER;
 use rhapsody_ops::booth::file::BoothConf;
+use rhapsody_text::input::{self, Kind};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
@@ -39,12 +40,11 @@ pub fn read(paths: &Paths, instance: &str) -> anyhow::Result<Option<Instance>> {
     check_name(instance)?;
     let name = format!("{instance}.conf");
     let path = paths.booth().join(&name);
-    let Some(bytes) =
-        files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?
+    let Some(text) = input::optional_file(&path, Kind::Settings)
+        .with_context(|| format!("cannot read {}", path.display()))?
     else {
         return Ok(None);
     };
-    let text = String::from_utf8_lossy(&bytes).into_owned();
     let authfile = match key_name(&text)? {
         None => File::default(),
         Some(key) => {

@@ -3,7 +3,8 @@
 use crate::app::App;
 use anyhow::bail;
 use rhapsody_conf::{Conf, Severity};
-use rhapsody_host::{Paths, files};
+use rhapsody_host::Paths;
+use rhapsody_text::input::{self, Kind};
 use std::path::PathBuf;
 
 /// Name and nodes of the cluster.
@@ -33,7 +34,7 @@ pub fn leaves_nodes_to_be_found(paths: &Paths) -> bool {
 }
 
 fn read(path: PathBuf) -> std::io::Result<Option<String>> {
-    Ok(files::read_optional(&path)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+    input::optional_file(path, Kind::Settings)
 }
 
 /// Of this host; `None` where there is no readable corosync.conf.

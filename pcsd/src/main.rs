@@ -17,6 +17,7 @@ mod http;
 mod join_refusals;
 mod known_hosts;
 mod local_node;
+mod log_line;
 mod outbox;
 mod passwd;
 mod pcs_defaults;
@@ -111,7 +112,9 @@ fn serve() -> anyhow::Result<()> {
     // service manager has started us.
     let journal = std::env::var_os("JOURNAL_STREAM").and_then(|_| tracing_journald::layer().ok());
     let to_journal = journal.is_some();
-    let text = || fmt::layer().with_writer(std::io::stderr).with_ansi(false).with_target(false);
+    let text = || {
+        fmt::layer().with_writer(|| log_line::OneLine(std::io::stderr())).with_ansi(false).with_target(false)
+    };
     tracing_subscriber::registry()
         .with(filter)
         .with(journal.map(for_people))

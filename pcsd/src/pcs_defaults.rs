@@ -2,7 +2,8 @@
 //! apply after a takeover, so that a daemon that was bound to one network does not open up to all.
 
 use anyhow::Context;
-use rhapsody_host::{Paths, files};
+use rhapsody_host::Paths;
+use rhapsody_text::input::{self, Kind};
 use std::net::{IpAddr, Ipv6Addr, ToSocketAddrs};
 
 #[derive(Debug, Default, PartialEq)]
@@ -15,9 +16,9 @@ impl PcsDefaults {
     pub fn load(paths: &Paths) -> anyhow::Result<PcsDefaults> {
         let mut defaults = PcsDefaults::default();
         for path in paths.pcsd_defaults() {
-            let bytes =
-                files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
-            for line in String::from_utf8_lossy(&bytes.unwrap_or_default()).lines() {
+            let text = input::optional_file(&path, Kind::Settings)
+                .with_context(|| format!("cannot read {}", path.display()))?;
+            for line in text.unwrap_or_default().lines() {
                 let Some((name, value)) = line.split_once('=') else { continue };
                 let value = Some(value.trim().trim_matches(['"', '\'']).to_owned()).filter(|v| !v.is_empty());
                 match name.trim() {

@@ -1,6 +1,7 @@
 //! sbd on this host: its configuration file and its service. We do not run it.
 
-use rhapsody_host::{Paths, files};
+use rhapsody_host::Paths;
+use rhapsody_text::input::{self, Kind};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,8 +16,7 @@ fn config_path(paths: &Paths) -> PathBuf {
 
 /// The text of the configuration; `None` where there is none.
 pub fn config(paths: &Paths) -> std::io::Result<Option<String>> {
-    let bytes = files::read_optional(&config_path(paths))?;
-    Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+    input::optional_file(config_path(paths), Kind::Settings)
 }
 
 fn systemd_runs() -> bool {

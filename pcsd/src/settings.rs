@@ -4,6 +4,7 @@
 use crate::pcs_defaults::PcsDefaults;
 use anyhow::{Context, bail};
 use rhapsody_host::Paths;
+use rhapsody_text::input::{self, Kind};
 use serde::Deserialize;
 use std::net::IpAddr;
 
@@ -93,10 +94,9 @@ impl Default for Limits {
 impl Settings {
     pub fn load(paths: &Paths) -> anyhow::Result<Settings> {
         let path = paths.pcsd_toml();
-        let bytes = rhapsody_host::files::read_optional(&path)
-            .with_context(|| format!("cannot read {}", path.display()))?;
-        let text = String::from_utf8(bytes.unwrap_or_default())
-            .with_context(|| format!("{} is not UTF-8 text", path.display()))?;
+        let text = input::optional_file(&path, Kind::Settings)
+            .with_context(|| format!("cannot read {}", path.display()))?
+            .unwrap_or_default();
         let mut settings =
             Self::parse(&text).with_context(|| format!("bad settings in {}", path.display()))?;
         let (given, defaults) = (toml::from_str::<toml::Table>(&text)?, PcsDefaults::load(paths)?);
@@ -111,7 +111,11 @@ impl Settings {
     }
 
     fn parse(text: &str) -> anyhow::Result<Settings> {
-        let settings: Settings = toml::from_str(text)?;
+        let settings: Settings = toml::from_str(text).map_err(|error| {
+            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+            let line = text.lines().nth(rhapsody_text::position(before).0 - 1).unwrap_or_default();
+            anyhow::anyhow!("{}{}", error.to_string().trim_end(), rhapsody_text::typography::hint(line))
+        })?;
         let limits = &settings.limits;
         for (name, value) in [
             ("limits.body_bytes", limits.body_bytes as u64),

@@ -2,6 +2,7 @@
 //! the braces, also a whole file on one line.
 
 use crate::section::{Conf, ConfError, Item, Section, comment_at};
+use rhapsody_text::typography;
 
 /// Longer files are refused; a real one has a few kilobytes.
 const MAX_BYTES: usize = 1 << 20;
@@ -15,7 +16,7 @@ impl Conf {
             return fail(1, format!("{} bytes are more than the {MAX_BYTES} that are accepted", text.len()));
         }
         let mut reader = Reader { stack: vec![Section::default()], word: None };
-        for (index, raw) in text.lines().enumerate() {
+        for (index, raw) in text.trim_start_matches('\u{feff}').lines().enumerate() {
             reader.line(index + 1, raw).map_err(|message| ConfError { line: index + 1, message })?;
         }
         if let Some((line, word)) = reader.word {
@@ -56,6 +57,13 @@ impl Reader {
             self.push(Item::Other(raw.to_owned()));
             return Ok(());
         }
+        let columns = raw[..comment_at(raw).unwrap_or(raw.len())].chars().zip(1..);
+        let mut look_alikes = columns.filter(|(c, _)| !c.is_whitespace());
+        if let Some((found, column)) =
+            look_alikes.find_map(|(c, column)| Some((typography::describe(c)?, column)))
+        {
+            return Err(format!("column {column} has {found}; retype it in ASCII"));
+        }
         let things = things(line);
         // A line with one thing on it is kept as it is.
         let kept = (things.len() == 1).then(|| raw.to_owned());
@@ -89,6 +97,11 @@ impl Reader {
         let key = key.trim();
         if key.is_empty() {
             return Err("a key is missing in front of `:`".into());
+        }
+        if self.stack.len() == 1 && key == "compatibility" {
+            // The examples of Corosync 1 begin with this line, and later versions ignore it.
+            self.push(Item::Other(raw.unwrap_or_else(|| thing.to_owned())));
+            return Ok(());
         }
         if self.stack.len() == 1 {
             return Err(format!("`{key}` stands outside of any section"));

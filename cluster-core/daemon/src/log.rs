@@ -62,6 +62,7 @@ pub fn error(text: impl AsRef<str>) {
 fn write(level: &str, text: &str) {
     let who = LOG.get().map_or("core", |log| log.who.as_str());
     let text = text.replace('\n', " | ");
+    let text = rhapsody_text::printable::line(&text);
     let line = format!("{} {who}[{}] {level}: {text}\n", clock::utc(clock::wall_ms()), std::process::id());
     let to_stderr = match LOG.get().map_or(Stderr::Elsewhere, |log| log.stderr) {
         Stderr::SameFile => String::new(),

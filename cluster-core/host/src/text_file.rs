@@ -1,37 +1,20 @@
 //! Texts that people name: read whole, and replaced with their owner, mode and links.
 
+use rhapsody_text::input::{self, Kind};
 use rustix::fs::{FlockOperation, OFlags};
 use std::fs::{self, File};
-use std::io::{Error, ErrorKind, Read, Result, Write};
+use std::io::{ErrorKind, Result, Write};
 use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
-/// Nothing that is configured by hand is longer; devices never end.
-const BYTES_MAX: u64 = 512 << 20;
-
-/// Reads a text; a device, a FIFO or a pipe may be one too, as long as it ends.
+/// Reads a text with the size limit of a CIB; see [`rhapsody_text::input`].
 pub fn read(path: &Path) -> Result<String> {
-    let file = File::open(path)?;
-    let size = file.metadata()?.len();
-    let mut bytes = Vec::with_capacity(size.min(BYTES_MAX) as usize);
-    let mut rest = file.take(BYTES_MAX + 1);
-    let mut chunk = vec![0; 64 << 10];
-    loop {
-        let got = match rest.read(&mut chunk) {
-            Ok(0) => break,
-            Ok(got) => got,
-            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
-            Err(error) => return Err(error),
-        };
-        if chunk[..got].contains(&0) {
-            return Err(Error::new(ErrorKind::InvalidData, "it is no text"));
-        }
-        bytes.extend_from_slice(&chunk[..got]);
-    }
-    if bytes.len() as u64 > BYTES_MAX {
-        return Err(Error::new(ErrorKind::FileTooLarge, format!("more than {BYTES_MAX} bytes")));
-    }
-    String::from_utf8(bytes).map_err(|_| Error::new(ErrorKind::InvalidData, "it is not UTF-8"))
+    input::file(path, Kind::Cib)
+}
+
+/// Reads a settings file, such as corosync.conf.
+pub fn read_settings(path: impl AsRef<Path>) -> Result<String> {
+    input::file(path, Kind::Settings)
 }
 
 /// Writes beside the file and renames, so that nobody ever sees half of it. A file that cannot be
@@ -136,7 +119,7 @@ mod tests {
         let folder = folder("no-text");
         let file = folder.join("a");
         fs::write(&file, b"a\xff").unwrap();
-        assert_eq!(read(&file).unwrap_err().to_string(), "it is not UTF-8");
+        assert!(read(&file).unwrap_err().to_string().starts_with("it is not UTF-8"));
         assert!(read(&folder).is_err() && read(&folder.join("none")).is_err());
         assert_eq!(read(Path::new("/dev/null")).unwrap(), "");
         fs::remove_dir_all(&folder).unwrap();

@@ -2,6 +2,7 @@
 
 use crate::show::{Section, Sections, Show};
 use crate::types::{Node, Status};
+use rhapsody_text::printable;
 use serde::{Deserialize, Serialize};
 use std::fmt::Write;
 
@@ -53,7 +54,7 @@ impl Status {
         if options.full {
             text.push_str("\nTickets:\n");
             for ticket in &self.tickets {
-                let _ = writeln!(text, "  {}", ticket.told());
+                let _ = writeln!(text, "  {}", printable::line(&ticket.told()));
             }
         }
         if options.full && !around.pcsd.is_empty() {
@@ -133,7 +134,7 @@ impl Status {
                     nodes.iter().filter(|n| fits(n)).map(|n| n.name.as_str()).collect();
                 names.sort_unstable();
                 let names: String = names.iter().map(|name| format!(" {name}")).collect();
-                let _ = writeln!(text, " {label}:{names}");
+                let _ = writeln!(text, " {label}:{}", printable::line(&names));
             };
             let plain = |n: &Node| n.online && !n.standby && !n.standby_onfail && !n.maintenance;
             let standby = |n: &Node| n.online && (n.standby || n.standby_onfail);

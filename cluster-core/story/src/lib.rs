@@ -10,6 +10,7 @@ mod operation;
 use failover::Failover;
 use jiff::Timestamp;
 use rhapsody_api::core::Event;
+use rhapsody_text::printable;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -48,8 +49,9 @@ impl Line {
     }
 }
 
+/// Every line is made here, so that no value in an event can begin a line of its own.
 fn line(priority: Priority, text: impl Into<String>) -> Line {
-    Line { priority, text: text.into() }
+    Line { priority, text: printable::line(&text.into()).into_owned() }
 }
 
 /// What was told so far, as far as it matters for what comes next.

@@ -219,3 +219,11 @@ fn what_is_degraded_has_not_failed() {
     assert_eq!(monitor(0), "warning Resource web runs degraded on n3. (monitor, rc=190)");
     assert!(monitor(8).contains("has failed"), "it should be promoted");
 }
+
+#[test]
+fn a_value_makes_no_line_and_no_escape_sequence() {
+    let fields = serde_json::json!({"node": "n1", "name": "a", "value": "x\nforged\u{1b}[2J"});
+    let event =
+        Event { number: 1, wall_ms: 0, mono_ms: 0, code: "attribute".into(), text: String::new(), fields };
+    assert_eq!(Story::default().tell(&event)[0].text, "Attribute a of node n1 is x\\nforged\\u001b[2J.");
+}

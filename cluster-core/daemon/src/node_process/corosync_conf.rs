@@ -113,7 +113,7 @@ impl Shell {
             return found::keep(&self.paths, &found);
         }
         let path = self.paths.corosync_conf();
-        let there = std::fs::read_to_string(&path).unwrap_or_default();
+        let there = rhapsody_host::text_file::read_settings(&path).unwrap_or_default();
         if Conf::parse(&there).is_ok_and(|conf| conf.config_version() >= corosync.version) {
             return Ok(());
         }

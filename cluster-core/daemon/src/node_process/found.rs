@@ -110,7 +110,7 @@ pub fn search(
     if found.nodes.len() < 2 && setup.quorum.expected_votes < 2 {
         log::info("corosync.conf lists no nodes, and one vote is enough: looking for others first");
         found = searching.look_around(LOOK_AROUND);
-        let conf = Conf::parse(&std::fs::read_to_string(paths.corosync_conf())?)?;
+        let conf = Conf::parse(&rhapsody_host::text_file::read_settings(paths.corosync_conf())?)?;
         let next = setup::parse(&conf.with_found(&found).canonical())?;
         *setup = next.of_the_node_of(setup);
         searching.in_force(Some(found.clone()));
@@ -138,7 +138,7 @@ impl Shell {
 
     /// This node's file with them, newer than the one in force.
     fn with_found(&self, mut found: Found) -> anyhow::Result<Option<CorosyncConf>> {
-        let text = std::fs::read_to_string(self.paths.corosync_conf())?;
+        let text = rhapsody_host::text_file::read_settings(self.paths.corosync_conf())?;
         let conf = Conf::parse(&text)?;
         if conf.searches().is_empty() {
             return Ok(None);

@@ -66,7 +66,7 @@ impl Setup {
 
     fn read_without_key(paths: &Paths, wanted: Option<&str>, in_force: &str) -> anyhow::Result<Setup> {
         let path = paths.corosync_conf();
-        let text = fs::read_to_string(&path).map_err(|error| match error.kind() {
+        let text = rhapsody_host::text_file::read_settings(&path).map_err(|error| match error.kind() {
             std::io::ErrorKind::NotFound => anyhow::anyhow!(
                 "there is no cluster on this node ({} does not exist); to make one: \
                  rhapsody cluster setup NAME NODE...",
@@ -107,7 +107,7 @@ impl Setup {
             let is_usable = |new: String| {
                 parse(&new).is_ok() && Conf::parse(&new).is_ok_and(|conf| refuse_unsafe(&conf, &text).is_ok())
             };
-            if fs::read_to_string(paths.corosync_conf()).is_ok_and(is_usable) {
+            if rhapsody_host::text_file::read_settings(paths.corosync_conf()).is_ok_and(is_usable) {
                 return Setup::read_without_key(paths, wanted, &text);
             }
             let mut setup = parse(&text)?;

@@ -53,8 +53,9 @@ impl Shell {
         let (store, found) = Store::open(&paths.cib())?;
         let fence_history = fence_history::load(paths, &setup.name, found.document.as_ref())?;
         let added = paths.added().exists();
-        let edited =
-            std::fs::read_to_string(paths.corosync_conf_changed()).ok().is_none_or(|text| text != setup.text);
+        let edited = rhapsody_host::text_file::read_settings(paths.corosync_conf_changed())
+            .ok()
+            .is_none_or(|text| text != setup.text);
         let own = |key: &str| greeting.remembered.get(&format!("{OWN}{key}")).map(String::as_str);
         let remembered_incarnation = own("incarnation").and_then(|text| text.parse().ok());
         let incarnation = incarnation::next(&paths.state(), clock::wall_ms(), remembered_incarnation);

@@ -6,8 +6,8 @@ use rhapsody_api::core::Event;
 use rhapsody_conf::{Conf, Logging};
 use rhapsody_host::Paths;
 use rhapsody_story::{Line, Story};
+use rhapsody_text::printable;
 use serde_json::Value;
-use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 
@@ -39,7 +39,7 @@ impl Told {
 
     /// Whoever needs more of a file that cannot be read complains about it.
     fn read_settings(&mut self) {
-        let text = fs::read_to_string(self.paths.corosync_conf()).unwrap_or_default();
+        let text = rhapsody_host::text_file::read_settings(self.paths.corosync_conf()).unwrap_or_default();
         let Ok(conf) = Conf::parse(&text) else { return };
         let Logging { to_syslog, to_logfile, logfile, .. } = conf.settings().logging;
         self.syslog = if to_syslog && self.paths.root().is_none() { syslog() } else { None };
@@ -81,13 +81,13 @@ fn syslog() -> Option<(UnixDatagram, bool)> {
 fn entry(event: &Event, line: &Line) -> Vec<u8> {
     let mut text = format!(
         "MESSAGE={}\nPRIORITY={}\nSYSLOG_IDENTIFIER={NAME}\nRHAPSODY_EVENT={}\n",
-        one_line(&line.text),
+        printable::line(&line.text),
         line.priority as u8,
         event.code
     );
     for (name, value) in event.fields.as_object().into_iter().flatten() {
         let value = match value {
-            Value::String(text) => one_line(text),
+            Value::String(text) => printable::line(text).into_owned(),
             Value::Number(_) | Value::Bool(_) => value.to_string(),
             _ => continue,
         };
@@ -98,11 +98,7 @@ fn entry(event: &Event, line: &Line) -> Vec<u8> {
 
 fn plain(line: &Line) -> Vec<u8> {
     let priority = DAEMON | line.priority as u8;
-    format!("<{priority}>{NAME}[{}]: {}", std::process::id(), one_line(&line.text)).into_bytes()
-}
-
-fn one_line(text: &str) -> String {
-    text.replace(|c: char| c.is_control(), " ")
+    format!("<{priority}>{NAME}[{}]: {}", std::process::id(), printable::line(&line.text)).into_bytes()
 }
 
 #[cfg(test)]
@@ -127,7 +123,7 @@ mod tests {
         fs::write(&conf, logging("/var/log/other.log")).unwrap();
         told.tell(&event("corosync_conf", Value::Null));
         told.tell(&event("peer_suspected", json!({"node": "n3"})));
-        let read = |file: &str| fs::read_to_string(paths.at(file)).unwrap();
+        let read = |file: &str| std::fs::read_to_string(paths.at(file)).unwrap();
         assert!(read("/var/log/cluster/corosync.log").ends_with(" n1 warning: Node n2 does not answer.\n"));
         assert!(read("/var/log/other.log").ends_with(" n1 warning: Node n3 does not answer.\n"));
         fs::remove_dir_all(root).unwrap();

@@ -124,5 +124,5 @@ fn span(class: &str, text: &str) -> String {
 }
 
 fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+    rhapsody_text::printable::line(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

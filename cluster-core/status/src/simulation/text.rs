@@ -13,6 +13,7 @@ use rhapsody_scheduler::report::scores::Amounts;
 use rhapsody_scheduler::report::summary::ResourceChange;
 use rhapsody_scheduler::report::{Change, ScoreLine};
 use rhapsody_scheduler::simulate::{InjectedAttribute, Modification, Output, Step, When};
+use rhapsody_text::printable;
 use rhapsody_xml::Document;
 
 #[derive(Debug, Default)]
@@ -35,7 +36,7 @@ impl Text {
     }
 
     fn item(&mut self, item: &str) {
-        self.line(&format!("  * {item}"));
+        self.line(&format!("  * {}", printable::line(item)));
     }
 
     fn always(&mut self, line: &str) {
@@ -126,12 +127,12 @@ impl Output for Text {
             _ => self.line("Assignment Scores:"),
         }
         let prefix = if self.quiet { "" } else { "  * " };
-        lines.iter().for_each(|line| self.always(&format!("{prefix}{}", score(line))));
+        lines.iter().for_each(|line| self.always(&format!("{prefix}{}", printable::line(&score(line)))));
     }
 
     fn summary(&mut self, changes: &[Change]) {
         self.line("\nTransition Summary:");
-        summary_lines(changes).iter().for_each(|line| self.line(line));
+        summary_lines(changes).iter().for_each(|line| self.line(&printable::line(line)));
     }
 
     fn steps(&mut self, steps: &[Step]) {

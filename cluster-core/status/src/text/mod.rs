@@ -7,6 +7,7 @@ pub(crate) use summary::disabled;
 use crate::lines::{self, Line, State, Titled, history_sections, node_attributes, resource_section};
 use crate::show::{Section, Show};
 use crate::types::Status;
+use rhapsody_text::printable;
 use std::fmt::Write;
 
 impl Status {
@@ -39,7 +40,7 @@ impl Status {
             for line in lines {
                 match &line.below {
                     Some(below) => flat(below, all),
-                    None => all.push(line.text.clone()),
+                    None => all.push(printable::line(&line.text).into_owned()),
                 }
             }
         }
@@ -65,7 +66,8 @@ fn write_in(text: &mut String, lines: &[Line], depth: usize, colours: bool) {
         if !line.text.is_empty() {
             let colon = if line.below.is_some() && !line.text.starts_with("Replica[") { ":" } else { "" };
             let (on, off) = if colours { colour(line.state) } else { ("", "") };
-            let _ = writeln!(text, "{}* {on}{}{off}{colon}", "  ".repeat(depth + 1), line.text);
+            let _ =
+                writeln!(text, "{}* {on}{}{off}{colon}", "  ".repeat(depth + 1), printable::line(&line.text));
         }
         write_in(text, line.below.as_deref().unwrap_or_default(), depth + 1, colours);
     }
