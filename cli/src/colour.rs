@@ -27,7 +27,7 @@ pub fn status(context: &mut Context, text: &str) -> Done {
     }
     context.flush()?;
     // A terminal that has gone away is no error of the command.
-    let _ = anstream::stdout().write_all(coloured(text).as_bytes());
+    let _ = anstream::stdout().write_all(coloured(&rhapsody_text::printable::lines(text)).as_bytes());
     Ok(())
 }
 

@@ -72,7 +72,7 @@ fn is_one_line(word: &str) -> bool {
 
 /// The CIB of the file after `-f`, or of the live cluster.
 fn cib(file: Option<&str>) -> Option<Cib> {
-    Cib::parse(&file.map_or_else(live, |path| std::fs::read_to_string(path).ok())?).ok()
+    Cib::parse(&file.map_or_else(live, |path| rhapsody_host::text_file::read(path.as_ref()).ok())?).ok()
 }
 
 /// The core is the quickest to ask, but only root may.

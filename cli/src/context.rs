@@ -9,6 +9,7 @@ use rhapsody_api::report::Level;
 use rhapsody_ops::Call;
 use rhapsody_ops::work::ForceFlags;
 use rhapsody_rest::wait::Wait;
+use rhapsody_text::printable;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -23,6 +24,15 @@ pub fn waiting(mut params: Value, wait: Wait) -> Value {
         params.insert("wait".to_owned(), serde_json::json!(wait));
     }
     params
+}
+
+fn make_printable(value: &mut Value) {
+    match value {
+        Value::String(text) => *text = printable::line(text).into_owned(),
+        Value::Array(values) => values.iter_mut().for_each(make_printable),
+        Value::Object(fields) => fields.values_mut().for_each(make_printable),
+        _ => {}
+    }
 }
 
 pub struct Context {
@@ -154,8 +164,30 @@ impl Context {
 
     /// Adds a line to stdout.
     pub fn line(&mut self, text: impl AsRef<str>) {
-        self.out.push_str(text.as_ref());
+        self.out.push_str(&printable::for_stdout(text.as_ref()));
         self.out.push('\n');
+    }
+
+    /// Configuration as the output format needs it. For text, control characters in its values are escaped,
+    /// so that each value stays on its line; the other formats quote values themselves.
+    pub fn for_display<T: Serialize + DeserializeOwned>(&self, found: T) -> T {
+        let is_text = self.options.value("--output-format").is_none_or(|format| format == "text");
+        let has_controls = |json: String| json.contains(|c| c == '\\' || printable::is_unprintable(c));
+        if !is_text || !serde_json::to_string(&found).is_ok_and(has_controls) {
+            return found;
+        }
+        let mut value = serde_json::to_value(&found).unwrap_or_default();
+        make_printable(&mut value);
+        serde_json::from_value(value).unwrap_or(found)
+    }
+
+    /// [`Context::run`], then [`Context::for_display`].
+    pub fn run_for_display<R: Serialize, T: Serialize + DeserializeOwned>(
+        &mut self,
+        call: Call<R, T>,
+        request: &R,
+    ) -> Result<T, Failure> {
+        self.run(call, request).map(|found| self.for_display(found))
     }
 
     /// The lines that `print` would have added to stdout.

@@ -16,6 +16,7 @@ use rhapsody_status::simulation::Text;
 pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
     context.hold()?;
     (verb.run)(context, words)?;
+    context.verify_held().map_err(|_| crate::failure::Failure::Told)?;
     if context.options.value("--output-format") == Some("json") {
         // Its answer has all of it.
         return Ok(());

@@ -8,6 +8,7 @@ use crate::failure::Failure;
 use crate::target::{Answer, Target};
 use crate::target_file::FileTarget;
 use rhapsody_cib::Cib;
+use rhapsody_ops::batch::Batch;
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
@@ -56,9 +57,27 @@ impl Context {
     /// What there was when [`Context::hold`] was called, and what there is now.
     pub fn held(&self) -> Option<(&Cib, &Cib)> {
         match &self.target {
-            Some(Target::File(file)) => Some((file.base.as_deref()?, file.cib())),
+            Some(Target::File(file)) => Some((file.batch.as_ref()?.base(), file.cib())),
             _ => None,
         }
+    }
+
+    /// The number of changes since [`Context::hold`].
+    pub fn changes(&self) -> usize {
+        match &self.target {
+            Some(Target::File(file)) => file.batch.as_ref().map_or(0, Batch::changes),
+            _ => 0,
+        }
+    }
+
+    /// Validates the held changes. If they are invalid, prints why and returns the index of the change
+    /// that is at fault.
+    pub fn verify_held(&self) -> Result<(), usize> {
+        let Some(Target::File(file)) = &self.target else { return Ok(()) };
+        file.verify().map_err(|invalid| {
+            crate::output::reports::tell(&invalid.reports, false);
+            invalid.change
+        })
     }
 
     /// Anything but the version is different.
@@ -75,6 +94,7 @@ impl Context {
         if !self.has_changed() {
             return Ok(false);
         }
+        self.verify_held().map_err(|_| Failure::Told)?;
         if self.options.has("--dry-run") {
             return Ok(true);
         }

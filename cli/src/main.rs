@@ -14,6 +14,7 @@
 #[macro_use]
 mod say;
 
+mod agents_cache;
 mod agents_dir;
 mod colour;
 mod commands;
@@ -59,6 +60,15 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
+    for word in &words {
+        if let Some(found) = rhapsody_text::typography::in_argument(word) {
+            // Only the name: the value may be a password.
+            let name = word.split('=').next().unwrap_or_default();
+            eprintln!(
+                "Warning: the argument '{name}' has {found}, which is not read as its ASCII look-alike"
+            );
+        }
+    }
     if let Some(code) = compat::run(&program, &words) {
         return ExitCode::from(code);
     }

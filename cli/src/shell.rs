@@ -1,5 +1,11 @@
 //! Lines as a shell reads them: words, quotes, comments, lines that go on.
 
+use rhapsody_text::typography::{self, Finding};
+use std::iter::Peekable;
+use std::str::CharIndices;
+
+type Letters<'a> = Peekable<CharIndices<'a>>;
+
 /// One command and the number of the line that it begins on.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Line {
@@ -26,8 +32,15 @@ struct Reader {
 
 impl Reader {
     fn read(&mut self, text: &str) -> Result<(), (usize, String)> {
-        let mut letters = text.chars().peekable();
-        while let Some(letter) = letters.next() {
+        let mut letters = text.char_indices().peekable();
+        let column = |at: usize| 1 + text[..at].chars().rev().take_while(|c| *c != '\n').count();
+        while let Some((at, letter)) = letters.next() {
+            let from = self.number;
+            let unclosed = |quote: &str| {
+                let start = text[..at].rfind('\n').map_or(0, |end| end + 1);
+                let hint = typography::hint(text[start..].lines().next().unwrap_or_default());
+                (from, format!("the quote {quote} is never closed{hint}"))
+            };
             match letter {
                 '\n' | ';' => {
                     self.end_command();
@@ -35,23 +48,46 @@ impl Reader {
                 }
                 '#' if self.word.is_none() => {
                     // The end of the line is left: it ends the command.
-                    while letters.next_if(|next| *next != '\n').is_some() {}
+                    while letters.next_if(|(_, next)| *next != '\n').is_some() {}
                 }
                 letter if letter.is_whitespace() => self.end_word(),
-                '\\' => match letters.next() {
-                    Some('\n') => self.number += 1,
-                    // Written on another system.
-                    Some('\r') if letters.next_if_eq(&'\n').is_some() => self.number += 1,
-                    Some(next) => self.word().push(next),
-                    None => return Err((self.number, "a backslash with nothing behind it".to_owned())),
-                },
-                '\'' | '"' => {
-                    let from = self.number;
-                    self.word();
-                    self.quoted(letter, &mut letters)
-                        .ok_or_else(|| (from, format!("the quote {letter} is never closed")))?;
+                '\\' => {
+                    // Text copied from a page often has blanks behind the backslash that continues a line.
+                    let rest = text[at + 1..].trim_start_matches(|c: char| c.is_whitespace() && c != '\n');
+                    if rest.starts_with('\n') {
+                        if !text[at + 1..].starts_with(['\n', '\r']) {
+                            self.end_word();
+                        }
+                        letters.find(|(_, next)| *next == '\n');
+                        self.number += 1;
+                        continue;
+                    }
+                    let (_, next) =
+                        letters.next().ok_or((from, "a backslash with nothing behind it".to_owned()))?;
+                    self.word().push(next);
                 }
-                letter => self.word().push(letter),
+                '$' if letters.next_if(|(_, next)| *next == '\'').is_some() => {
+                    let part = escaped(&mut letters).map_err(|problem| (from, problem))?;
+                    self.word().push_str(&part);
+                    let end = letters.peek().map_or(text.len(), |(end, _)| *end);
+                    self.number += text[at..end].matches('\n').count();
+                }
+                '\'' | '"' => {
+                    self.word();
+                    self.quoted(letter, &mut letters).ok_or_else(|| unclosed(&text[at..=at]))?;
+                }
+                letter => {
+                    match typography::in_word(self.word(), letter) {
+                        Some(Finding::Error(problem)) => {
+                            return Err((from, format!("column {}: {problem}", column(at))));
+                        }
+                        Some(Finding::Warning(note)) => {
+                            eprintln!("Warning: line {from}: column {}: {note}", column(at));
+                        }
+                        None => {}
+                    }
+                    self.word().push(letter);
+                }
             }
         }
         self.end_command();
@@ -59,11 +95,11 @@ impl Reader {
     }
 
     /// The rest of a quoted part; None when it does not end.
-    fn quoted(&mut self, quote: char, letters: &mut impl Iterator<Item = char>) -> Option<()> {
+    fn quoted(&mut self, quote: char, letters: &mut Letters<'_>) -> Option<()> {
         loop {
-            match letters.next()? {
+            match letters.next()?.1 {
                 letter if letter == quote => return Some(()),
-                '\\' if quote == '"' => match letters.next()? {
+                '\\' if quote == '"' => match letters.next()?.1 {
                     '\n' => self.number += 1,
                     letter @ ('"' | '\\' | '$' | '`') => self.word().push(letter),
                     letter => {
@@ -98,6 +134,35 @@ impl Reader {
     }
 }
 
+/// The rest of `$'...'`, in which exports write control characters.
+fn escaped(letters: &mut Letters<'_>) -> Result<String, String> {
+    let mut next = || letters.next().map(|(_, letter)| letter).ok_or("the quote $' is never closed");
+    let mut bytes = Vec::new();
+    loop {
+        let letter = match next()? {
+            '\'' => {
+                return String::from_utf8(bytes).map_err(|_| "the text in $'...' is not UTF-8".to_owned());
+            }
+            '\\' => match next()? {
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                letter @ ('\\' | '\'' | '"') => letter,
+                'x' => {
+                    let digits = String::from_iter([next()?, next()?]);
+                    bytes.push(
+                        u8::from_str_radix(&digits, 16).map_err(|_| "\\x needs two hexadecimal digits")?,
+                    );
+                    continue;
+                }
+                letter => return Err(format!("the escape \\{letter} is not supported in $'...'")),
+            },
+            letter => letter,
+        };
+        bytes.extend(letter.encode_utf8(&mut [0; 4]).bytes());
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -119,6 +184,19 @@ mod tests {
         assert_eq!(read("'it'\"'\"'s' \"\\$\\n\""), "1:it's|$\\n");
         assert_eq!(read("a 'b\nc'\nd\r\ne"), "1:a|b\nc 3:d 4:e");
         assert_eq!(read("# only\n\n"), "");
+    }
+
+    #[test]
+    fn pasted_text_is_understood_or_named() {
+        assert_eq!(read("a\u{a0}b \\ \n c '“d”'"), "1:a|b|c|“d”");
+        assert!(read("a\nb c=“d”").starts_with("line 2: column 5: the typographic quote “ (U+201C)"));
+        assert!(read("a –force").starts_with("line 1: column 3: the typographic dash"));
+        assert!(read("a \"b”").ends_with("never closed; column 5 has the typographic quote ” (U+201D)"));
+    }
+
+    #[test]
+    fn dollar_quotes_hold_escapes() {
+        assert_eq!(read(r"a=$'b\r\'\xc2\x9b' $c"), "1:a=b\r'\u{9b}|$c");
     }
 
     #[test]

@@ -105,7 +105,7 @@ fn on_file(
 ) -> Result<Value, Failure> {
     let outcome = operate(context, name, params, &mut conf)?;
     if context.options.has("--dry-run") {
-        show_change(context, &std::fs::read_to_string(path).unwrap_or_default(), &outcome, &conf);
+        show_change(context, &text_file::read_settings(path).unwrap_or_default(), &outcome, &conf);
     } else if outcome.changed {
         text_file::replace(Path::new(path), &conf.tidy()).map_err(|error| {
             Failure::Message(format!("Unable to write Corosync configuration '{path}': {error}"))
@@ -161,7 +161,7 @@ pub fn read(path: &str) -> Result<Conf, Failure> {
 }
 
 fn text(path: &str) -> Result<String, Failure> {
-    text_file::read(Path::new(path))
+    text_file::read_settings(path)
         .map_err(|error| Failure::Message(format!("Unable to read Corosync configuration '{path}': {error}")))
 }
 

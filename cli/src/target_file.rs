@@ -1,5 +1,6 @@
 //! A CIB in a file: operations run in this process, the file is replaced when they succeed.
 
+use crate::agents_cache::CachedAgents;
 use crate::agents_dir::RecordedAgents;
 use crate::failure::Failure;
 use crate::settings;
@@ -9,6 +10,7 @@ use rhapsody_agents_run::Installed;
 use rhapsody_cib::Cib;
 use rhapsody_host::text_file::{self, Lock};
 use rhapsody_ops::Env;
+use rhapsody_ops::batch::{Batch, Invalid};
 use rhapsody_ops::work::NodeNames;
 use serde_json::Value;
 use std::fs;
@@ -20,8 +22,8 @@ pub struct FileTarget {
     /// What was read; None where there was no file.
     seen: Option<String>,
     agents: Box<dyn Agents>,
-    /// What the CIB was when the changes began to be kept in memory; see [`crate::hold`].
-    pub(crate) base: Option<Box<Cib>>,
+    /// The changes that are kept in memory; see [`crate::hold`].
+    pub(crate) batch: Option<Batch>,
     /// This is a copy of the live CIB.
     live: bool,
 }
@@ -57,34 +59,41 @@ impl FileTarget {
             Err(error) => return Err(unreadable(&path, &error)),
         };
         let cib = parse(&path, seen.as_deref())?;
-        Ok(FileTarget { path, cib, seen, agents: agents(), base: None, live: false })
+        Ok(FileTarget { path, cib, seen, agents: agents(), batch: None, live: false })
     }
 
     /// A copy of the live CIB, which is never written to a file.
     pub fn copy_of_live(text: &str) -> Result<Self, Failure> {
         let cib = Cib::parse(text)
             .map_err(|error| Failure::Message(format!("unable to parse the live CIB: {error}")))?;
-        let base = Some(Box::new(cib.clone()));
-        Ok(FileTarget { path: PathBuf::new(), cib, seen: None, agents: agents(), base, live: true })
+        let batch = Some(Batch::new(&cib));
+        Ok(FileTarget { path: PathBuf::new(), cib, seen: None, agents: agents(), batch, live: true })
     }
 
     /// A CIB that is only shown.
     pub fn to_be_read(cib: Cib) -> Self {
-        FileTarget { path: PathBuf::new(), cib, seen: None, agents: agents(), base: None, live: false }
+        FileTarget { path: PathBuf::new(), cib, seen: None, agents: agents(), batch: None, live: false }
     }
 
     /// A CIB that is written nowhere.
     #[cfg(test)]
     pub fn in_memory(cib: Cib, agents: Box<dyn Agents>) -> Self {
-        let base = Some(Box::new(cib.clone()));
-        FileTarget { path: PathBuf::new(), cib, seen: None, agents, base, live: false }
+        let batch = Some(Batch::new(&cib));
+        FileTarget { path: PathBuf::new(), cib, seen: None, agents, batch, live: false }
     }
 
     /// Changes stay in memory from now on.
     pub fn keep(&mut self) {
-        if self.base.is_none() {
-            self.base = Some(Box::new(self.cib.clone()));
-        }
+        self.batch.get_or_insert_with(|| Batch::new(&self.cib));
+    }
+
+    /// Validates the changes that are kept in memory.
+    pub fn verify(&self) -> Result<(), Invalid> {
+        self.batch.as_ref().map_or(Ok(()), |batch| batch.verify(&self.cib, &self.env()))
+    }
+
+    pub fn env(&self) -> Env<'_> {
+        Env { agents: &*self.agents, now: now(), live: self.live, nodes: nodes() }
     }
 
     pub fn cib(&self) -> &Cib {
@@ -102,8 +111,11 @@ impl FileTarget {
 
     pub fn run_command(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
         let env = Env { agents: &*self.agents, now: now(), live: self.live, nodes: nodes() };
-        let mut outcome = rhapsody_ops::run(name, params.clone(), &mut self.cib, &env);
-        if outcome.changed && self.base.is_none() {
+        let mut outcome = match &mut self.batch {
+            Some(batch) => batch.run(name, params.clone(), &mut self.cib, &env),
+            None => rhapsody_ops::run(name, params.clone(), &mut self.cib, &env),
+        };
+        if outcome.changed && self.batch.is_none() {
             let _lock = Lock::of(&self.path);
             if let Some(now) = self.changed_meanwhile()? {
                 // As on a live cluster: once more, on what somebody else has made of it.
@@ -164,7 +176,7 @@ fn parse(path: &Path, text: Option<&str>) -> Result<Cib, Failure> {
 pub fn agents() -> Box<dyn Agents> {
     match settings::agents_dir() {
         Some(folder) => Box::new(RecordedAgents::open(folder)),
-        None => Box::new(Installed::system()),
+        None => Box::new(CachedAgents::new(Installed::system())),
     }
 }
 

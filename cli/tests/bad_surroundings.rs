@@ -2,6 +2,8 @@
 //! cannot be written, a disk that is full, others who write the same file. A clear answer, exit 1,
 //! and the file as it was or as it should be.
 
+mod files;
+
 use rhapsody_needs::PublicCopy;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -6,6 +6,7 @@ use crate::levels::ROOT;
 use crate::shell::{Meaning, Shell};
 use crate::work::{name_of, node_names, objects};
 use rhapsody_agents_catalog::{AgentName, Described};
+use rhapsody_text::printable::is_unprintable;
 
 /// Words that begin with `word` and make sense behind `before`.
 pub fn candidates(shell: &mut Shell, before: &[&str], word: &str) -> Vec<String> {
@@ -28,7 +29,7 @@ pub fn candidates(shell: &mut Shell, before: &[&str], word: &str) -> Vec<String>
         }
         Some((command, given)) => arguments(shell, level.name, command, given),
     };
-    found.retain(|candidate| candidate.starts_with(word));
+    found.retain(|candidate| candidate.starts_with(word) && !candidate.contains(is_unprintable));
     found.sort();
     found.dedup();
     found

@@ -47,6 +47,7 @@ pub mod host;
 
 pub use host::{Host, Input, Node};
 
+use rhapsody_text::input;
 use settings::Settings;
 use shell::{Shell, tell};
 use std::io::IsTerminal;
@@ -163,8 +164,7 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
 }
 
 fn script(mut shell: Shell, file: &str) -> u8 {
-    let text =
-        if file == "-" { std::io::read_to_string(std::io::stdin()) } else { std::fs::read_to_string(file) };
+    let text = input::file_or_stdin(file, input::Kind::Commands);
     match text {
         Ok(text) => shell.script(&text),
         Err(error) => {

@@ -2,6 +2,7 @@
 //! What is in them may be secret.
 
 use crate::shell::Failure;
+use rhapsody_text::input::{self, Kind};
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -39,7 +40,7 @@ impl Scratch {
     }
 
     pub fn read(&self) -> Result<String, Failure> {
-        std::fs::read_to_string(&self.path)
+        input::file(&self.path, Kind::Commands)
             .map_err(|error| format!("cannot read {}: {error}", self.path.display()).into())
     }
 }

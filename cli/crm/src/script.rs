@@ -1,5 +1,7 @@
 //! Lines of crm: words, quotes, comments, lines that go on behind a backslash.
 
+use rhapsody_text::typography::{self, Finding};
+
 /// One command, and the line that it begins on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Command {
@@ -15,7 +17,12 @@ pub type Place = (usize, usize);
 
 impl Command {
     fn read(line: usize, text: String) -> Result<Option<Command>, (Place, String)> {
-        let found = words(&text).map_err(|(at, problem)| (place_behind(line, &text[..at]), problem))?;
+        let place = |at: usize| place_behind(line, &text[..at]);
+        let warn = |at, note| {
+            let (line, column) = place(at);
+            crate::say::warning(format!("line {line}, column {column}: {note}"));
+        };
+        let found = words(&text, warn).map_err(|(at, problem)| (place(at), problem))?;
         let (starts, words): (Vec<_>, Vec<_>) = found.into_iter().unzip();
         Ok((!words.is_empty()).then_some(Command { line, words, text, starts }))
     }
@@ -58,9 +65,16 @@ pub fn commands(text: &str) -> Result<Vec<Command>, (Place, String)> {
     Ok(found)
 }
 
+/// Whether `shown` is read as the one word `meant`, without a complaint.
+pub fn reads_as(shown: &str, meant: &str) -> bool {
+    let mut is_quiet = true;
+    let found = words(shown, |_, _| is_quiet = false);
+    is_quiet && found.is_ok_and(|found| matches!(&found[..], [(_, word)] if word == meant))
+}
+
 /// The words of one command, each with the byte that it begins at.
 /// XML behind `xml` is one word, whatever is in it.
-fn words(line: &str) -> Result<Vec<(usize, String)>, (usize, String)> {
+fn words(line: &str, mut warn: impl FnMut(usize, String)) -> Result<Vec<(usize, String)>, (usize, String)> {
     if let Some(xml) = line.trim().strip_prefix("xml ").map(str::trim).filter(|rest| rest.starts_with('<')) {
         return Ok(vec![(0, "xml".to_owned()), (0, xml.to_owned())]);
     }
@@ -74,7 +88,14 @@ fn words(line: &str) -> Result<Vec<(usize, String)>, (usize, String)> {
                 let (_, word) = word.get_or_insert((at, String::new()));
                 loop {
                     match letters.next().map(|(_, next)| next) {
-                        None => return Err((at, format!("No closing quotation: {letter} is never closed"))),
+                        None => {
+                            let found = line[at..].chars().find_map(typography::describe);
+                            let hint = found.map(|found| format!("; {found} follows")).unwrap_or_default();
+                            return Err((
+                                at,
+                                format!("No closing quotation: {letter} is never closed{hint}"),
+                            ));
+                        }
                         Some(next) if next == letter => break,
                         Some('\\') if letter == '"' && matches!(letters.peek(), Some((_, '"' | '\\'))) => {
                             word.extend(letters.next().map(|(_, next)| next));
@@ -84,7 +105,15 @@ fn words(line: &str) -> Result<Vec<(usize, String)>, (usize, String)> {
                 }
             }
             '\\' => word.get_or_insert((at, String::new())).1.extend(letters.next().map(|(_, next)| next)),
-            letter => word.get_or_insert((at, String::new())).1.push(letter),
+            letter => {
+                let (_, word) = word.get_or_insert((at, String::new()));
+                match typography::in_word(word, letter) {
+                    Some(Finding::Error(problem)) => return Err((at, problem)),
+                    Some(Finding::Warning(note)) => warn(at, note),
+                    None => {}
+                }
+                word.push(letter);
+            }
         }
     }
     words.extend(word);
@@ -112,5 +141,11 @@ mod tests {
         assert_eq!(read("a 'it is' \"say \\\"x\\\"\""), "1:a|it is|say \"x\"");
         assert_eq!(read("xml <a b=\"c d\"/>"), "1:xml|<a b=\"c d\"/>");
         assert_eq!(read("a\nb 'c\n"), "2.3: No closing quotation: ' is never closed");
+    }
+
+    #[test]
+    fn pasted_text_is_understood_or_named() {
+        assert_eq!(read("a\u{a0}b \"–c\""), "1:a|b|–c");
+        assert!(read("a \\\n rule –inf:").starts_with("2.7: the typographic dash – (U+2013)"));
     }
 }

@@ -38,7 +38,8 @@ fn file() -> Option<PathBuf> {
 
 impl Settings {
     pub fn load() -> Settings {
-        let text = file().and_then(|file| std::fs::read_to_string(file).ok()).unwrap_or_default();
+        let text =
+            file().and_then(|file| rhapsody_host::text_file::read_settings(file).ok()).unwrap_or_default();
         let pairs = text.lines().filter_map(|line| line.split_once('='));
         let known = |name: &str| NAMES.iter().any(|(known, _, _)| *known == name);
         let kept = pairs

@@ -112,8 +112,8 @@ fn place(shell: &Shell, words: &[String]) -> Result<PathBuf, Failure> {
 
 fn copy(shell: &Shell, words: &[String]) -> Result<Cib, Failure> {
     let path = place(shell, words)?;
-    let text =
-        std::fs::read_to_string(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let text = rhapsody_host::text_file::read(&path)
+        .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     Ok(Cib::parse(&text).map_err(|error| error.to_string())?)
 }
 
@@ -159,8 +159,8 @@ fn diff(shell: &mut Shell, words: &[String]) -> Done {
 
 fn import(shell: &mut Shell, words: &[String]) -> Done {
     let file = std::path::Path::new(&words[1]);
-    let text =
-        std::fs::read_to_string(file).map_err(|error| format!("cannot read {}: {error}", file.display()))?;
+    let text = rhapsody_host::text_file::read(file)
+        .map_err(|error| format!("cannot read {}: {error}", file.display()))?;
     let cib = Cib::parse(&text).map_err(|error| error.to_string())?;
     let own = file.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let name = words.get(2).unwrap_or(&own);

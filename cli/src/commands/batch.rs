@@ -6,10 +6,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::options::Options;
 use crate::{dialect, shell};
-use std::io::Read;
-
-/// More is no batch but a mistake.
-const BYTES_MAX: u64 = 64 * 1024 * 1024;
+use rhapsody_text::input::{self, Kind};
 
 /// Options that say where the whole batch acts.
 const OF_THE_BATCH: &[&str] = &["-f", "--host", "--dry-run", "--wait", "--request-timeout"];
@@ -23,24 +20,29 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(super::usage());
     }
-    let mut text = String::new();
-    std::io::stdin()
-        .take(BYTES_MAX)
-        .read_to_string(&mut text)
+    let text = input::stdin(Kind::Commands)
         .map_err(|error| Failure::Message(format!("unable to read the commands: {error}")))?;
     let at = |number: usize, text: &str| Failure::Message(format!("line {number}: {text}"));
     let lines = shell::commands(&text).map_err(|(number, problem)| at(number, &problem))?;
     context.hold()?;
-    for line in lines {
-        let shown = line.words.join(" ");
-        command(context, line.words).map_err(|failure| {
+    let refused = |line: &shell::Line| {
+        at(line.number, &format!("'{}' did not succeed, nothing was changed", line.words.join(" ")))
+    };
+    // The line of each change.
+    let mut origins = Vec::new();
+    for line in &lines {
+        command(context, line.words.clone()).map_err(|failure| {
             if let Failure::Message(text) = failure {
                 return at(line.number, &format!("{text}\nNothing was changed"));
             }
             failure.tell();
-            at(line.number, &format!("'{shown}' did not succeed, nothing was changed"))
+            refused(line)
         })?;
+        origins.resize(context.changes(), line);
     }
+    context
+        .verify_held()
+        .map_err(|change| origins.get(change).map_or(Failure::Told, |line| refused(line)))?;
     context.commit()?;
     Ok(())
 }

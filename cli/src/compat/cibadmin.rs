@@ -7,7 +7,7 @@ use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::xml::{add, answer};
 use rhapsody_cib::{Cib, Document, Element, digest, xpath};
-use std::io::Read;
+use rhapsody_text::input::{self, Kind};
 
 const OPTIONS: &[Opt] = &[
     ('\0', "output-as", Arg::Yes),
@@ -157,19 +157,16 @@ fn scope(args: &Args) -> Option<&str> {
 
 fn input_text(args: &Args) -> Result<String, Problem> {
     if let Some(text) = args.value("xml-text") {
-        return Ok(text.to_owned());
+        return input::stream(text.as_bytes(), Kind::Cib)
+            .map_err(|e| Problem::new(Exit::DataError, format!("Couldn't parse the XML: {e}")));
     }
     if let Some(path) = args.value("xml-file") {
-        return std::fs::read_to_string(path)
+        return input::file(path, Kind::Cib)
             .map_err(|e| Problem::new(Exit::NoSuch, format!("Couldn't read input file '{path}': {e}")));
     }
     if args.has("xml-pipe") {
-        let mut text = String::new();
-        std::io::stdin()
-            .take(64 << 20)
-            .read_to_string(&mut text)
-            .map_err(|e| Problem::new(Exit::Error, format!("cannot read stdin: {e}")))?;
-        return Ok(text);
+        return input::stdin(Kind::Cib)
+            .map_err(|e| Problem::new(Exit::Error, format!("cannot read stdin: {e}")));
     }
     Err(Problem::usage("XML is needed: --xml-text, --xml-file or --xml-pipe"))
 }

@@ -6,7 +6,6 @@ use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use rhapsody_cib::rules::{Effect, Unclear, effect};
 use rhapsody_cib::{Cib, RuleContext, time};
-use std::io::Read;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 const OPTIONS: &[Opt] = &[
@@ -68,11 +67,7 @@ fn check(args: &Args, answer: &mut Answer) -> Outcome {
 fn configuration(given: Option<&str>) -> Result<Cib, Problem> {
     let wrong = |from: &str| Problem::new(Exit::DataError, format!("Couldn't parse input {from}"));
     match given {
-        Some("-") => {
-            let mut text = String::new();
-            let read = std::io::stdin().take(64 << 20).read_to_string(&mut text);
-            read.ok().and_then(|_| Cib::parse(&text).ok()).ok_or_else(|| wrong("from STDIN"))
-        }
+        Some("-") => Cib::parse(&super::store::read_input("-")?).map_err(|_| wrong("from STDIN")),
         Some(text) => Cib::parse(text).map_err(|_| wrong("string")),
         None => Store::open("crm_rule")?.cib(),
     }

@@ -90,8 +90,10 @@ pub fn run(words: &[String]) -> Outcome {
 }
 
 fn read(name: &str) -> Result<String, Problem> {
-    std::fs::read_to_string(shadow_path(name)).map_err(|error| {
-        let text = super::crm_error::of_system(error.raw_os_error().unwrap_or(5));
+    rhapsody_host::text_file::read(&shadow_path(name)).map_err(|error| {
+        let text = error
+            .raw_os_error()
+            .map_or_else(|| error.to_string(), |code| super::crm_error::of_system(code).to_string());
         Problem::new(Exit::NoSuch, format!("Could not access shadow instance '{name}': {text}"))
     })
 }

@@ -13,15 +13,13 @@ use rhapsody_host::{Paths, text_file};
 use rhapsody_ops::property::set::risk_of_quorum_policy;
 use rhapsody_rest as rest;
 use rhapsody_rest::state::Asked;
-use std::io::Read;
+use rhapsody_text::input::{self, Kind};
 use std::path::PathBuf;
 use std::time::Duration;
 
 /// A change that meets a newer configuration is made again, so often.
 const ATTEMPTS: usize = 20;
 const PATIENCE: Duration = Duration::from_secs(24 * 3600);
-/// No CIB is longer.
-const STDIN_MAX: u64 = 256 << 20;
 
 pub enum Store {
     File(PathBuf),
@@ -40,13 +38,10 @@ pub fn shadow_path(name: &str) -> PathBuf {
 /// A file, or `-` for stdin.
 pub fn read_input(path: &str) -> Result<String, Problem> {
     if path == "-" {
-        let mut text = String::new();
-        let read = std::io::stdin().take(STDIN_MAX).read_to_string(&mut text);
-        return read
-            .map(|_| text)
+        return input::stdin(Kind::Cib)
             .map_err(|e| Problem::new(Exit::NoInput, format!("Could not read stdin: {e}")));
     }
-    std::fs::read_to_string(path)
+    text_file::read(path.as_ref())
         .map_err(|e| Problem::new(Exit::NoSuch, format!("Couldn't read input file '{path}': {e}")))
 }
 
@@ -89,14 +84,9 @@ impl Store {
 
     fn whole_text(&mut self) -> Result<String, Problem> {
         match self {
-            Store::File(path) if path.as_os_str() == "-" => {
-                let mut text = String::new();
-                std::io::stdin().take(STDIN_MAX).read_to_string(&mut text).map_err(|e| {
-                    Problem::new(Exit::NoInput, format!("Could not read CIB from stdin: {e}"))
-                })?;
-                Ok(text)
-            }
-            Store::File(path) => std::fs::read_to_string(&*path).map_err(|e| {
+            Store::File(path) if path.as_os_str() == "-" => input::stdin(Kind::Cib)
+                .map_err(|e| Problem::new(Exit::NoInput, format!("Could not read CIB from stdin: {e}"))),
+            Store::File(path) => text_file::read(path).map_err(|e| {
                 Problem::new(Exit::NoSuch, format!("Could not read CIB from {}: {e}", path.display()))
             }),
             Store::Core(_) | Store::Pcsd(_) => match self.request(Request::Snapshot)? {

@@ -1,10 +1,16 @@
 //! Commands as text that a shell can run.
 
+use rhapsody_text::printable::is_unprintable;
+
 /// A word quoted for a shell when it needs it.
 pub fn quote(word: &str) -> String {
     let safe = |c: char| c.is_ascii_alphanumeric() || "@%+=:,./-_".contains(c);
     if !word.is_empty() && word.chars().all(safe) {
         return word.to_owned();
+    }
+    if word.contains(|c| is_unprintable(c) && c != '\n') {
+        // A raw CR would be read back as a line end, and other controls would reach the terminal.
+        return format!("$'{}'", word.as_bytes().escape_ascii());
     }
     format!("'{}'", word.replace('\'', "'\"'\"'"))
 }

@@ -182,7 +182,7 @@ fn order(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Order) {
         format!(
             "rhapsody -- constraint order {} then {}",
             side(&found.first_action, &found.first_resource_id),
-            side(&found.then_action, &found.then_resource_id)
+            side(&found.then_action.clone().or(found.first_action.clone()), &found.then_resource_id)
         ),
         format!("  {}", line(&options)),
     ]);

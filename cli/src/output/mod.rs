@@ -6,6 +6,7 @@ pub mod constraints_cmd;
 pub mod constraints_text;
 pub mod json;
 pub mod nvset_text;
+pub mod omissions;
 pub mod reports;
 pub mod resources_cmd;
 pub mod resources_text;

@@ -6,6 +6,7 @@ use super::resources_text::{
 };
 use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::dto::resources::{Bundle, Clone, Group, Primitive, Resources};
+use std::collections::{HashMap, HashSet};
 
 /// Commands, each as its lines, for all resources given; warnings about what cannot be said so.
 #[derive(Default)]
@@ -22,11 +23,7 @@ impl Commands {
 
     fn describe(&mut self, id: &str, text: Option<&str>) {
         if let Some(text) = text {
-            self.commands.push(vec![format!(
-                "rhapsody cib element description {} {}",
-                quote(id),
-                quote(text)
-            )]);
+            self.commands.push(vec![description(id, text)]);
         }
     }
 
@@ -102,20 +99,23 @@ impl Commands {
         let mut lines = vec![format!("rhapsody resource bundle create {}", quote(&bundle.id))];
         if let Some(kind) = &bundle.container_type {
             lines.push(format!("  container {kind}"));
-            lines.push(format!("    {}", shell(container_options(bundle))));
+            lines.push(format!("    {}", container_options(bundle, pair).join(" ")));
         }
-        let network = network_options(bundle);
+        let network = network_options(bundle, pair);
         if !network.is_empty() {
-            lines.push(format!("  network {}", shell(network)));
+            lines.push(format!("  network {}", network.join(" ")));
         }
         lines.extend(
-            bundle.port_mappings.iter().map(|port| format!("  port-map {}", shell(port_options(port)))),
+            bundle
+                .port_mappings
+                .iter()
+                .map(|port| format!("  port-map {}", port_options(port, pair).join(" "))),
         );
         lines.extend(
             bundle
                 .storage_mappings
                 .iter()
-                .map(|storage| format!("  storage-map {}", shell(storage_options(storage)))),
+                .map(|storage| format!("  storage-map {}", storage_options(storage, pair).join(" "))),
         );
         if let Some(options) = block_line(&bundle.meta_attributes) {
             lines.push(format!("  meta {options}"));
@@ -125,9 +125,10 @@ impl Commands {
     }
 }
 
-fn shell(options: Vec<String>) -> String {
-    // The options were joined for people: only their quotes differ.
-    options.iter().map(|option| quote(&option.replace('"', ""))).collect::<Vec<_>>().join(" ")
+/// The command that sets a description.
+pub fn description(id: &str, text: &str) -> String {
+    let end_of_options = if text.starts_with('-') { " --" } else { "" };
+    format!("rhapsody cib element description{end_of_options} {} {}", quote(id), quote(text))
 }
 
 /// The pairs of the first block: commands know only one.
@@ -142,12 +143,10 @@ fn block_line(blocks: &[Nvset]) -> Option<String> {
 /// All commands for a set of resources, in an order in which they can be run.
 pub fn all(resources: &Resources) -> Commands {
     let mut out = Commands::default();
-    let is_stonith = |id: &str| {
-        resources
-            .primitives
-            .iter()
-            .any(|primitive| primitive.id == id && primitive.agent_name.standard == "stonith")
-    };
+    let devices = resources.primitives.iter().filter(|primitive| primitive.agent_name.standard == "stonith");
+    let devices: HashSet<&str> = devices.map(|device| device.id.as_str()).collect();
+    let is_stonith = |id: &str| devices.contains(id);
+    let groups: HashMap<&String, &Group> = resources.groups.iter().map(|group| (&group.id, group)).collect();
     for bundle in &resources.bundles {
         if let Some(member) = bundle.member_id.as_ref().filter(|member| is_stonith(member)) {
             out.warnings.push(format!(
@@ -191,7 +190,7 @@ pub fn all(resources: &Resources) -> Commands {
         out.group(group, &members);
     }
     for clone in &resources.clones {
-        let members: Vec<String> = match resources.groups.iter().find(|group| group.id == clone.member_id) {
+        let members: Vec<String> = match groups.get(&clone.member_id) {
             Some(group) => group.member_ids.clone(),
             None => vec![clone.member_id.clone()],
         };

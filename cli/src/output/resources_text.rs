@@ -67,9 +67,9 @@ impl Printer<'_> {
         if let Some(kind) = &bundle.container_type {
             let mut title = kind.clone();
             title[..1].make_ascii_uppercase();
-            inner.push(format!("{title}: {}", container_options(bundle).join(" ")));
+            inner.push(format!("{title}: {}", container_options(bundle, pair).join(" ")));
         }
-        let network = network_options(bundle);
+        let network = network_options(bundle, pair);
         if !network.is_empty() {
             inner.push(format!("Network: {}", network.join(" ")));
         }
@@ -79,14 +79,16 @@ impl Printer<'_> {
                 bundle
                     .port_mappings
                     .iter()
-                    .map(|port| format!("  {} ({})", port_options(port).join(" "), port.id)),
+                    .map(|port| format!("  {} ({})", port_options(port, pair).join(" "), port.id)),
             );
         }
         if !bundle.storage_mappings.is_empty() {
             inner.push("Storage Mapping:".to_owned());
             let storage = bundle.storage_mappings.iter();
             inner.extend(
-                storage.map(|storage| format!("  {} ({})", storage_options(storage).join(" "), storage.id)),
+                storage.map(|storage| {
+                    format!("  {} ({})", storage_options(storage, pair).join(" "), storage.id)
+                }),
             );
         }
         inner.extend(blocks("Attributes", &bundle.instance_attributes));
@@ -136,7 +138,10 @@ fn operation(op: &Op) -> Vec<String> {
     lines
 }
 
-fn list(options: &[(&str, Option<String>)]) -> Vec<String> {
+/// Formats one option: as text or as the word of a command.
+type Pair = fn(&str, &str) -> String;
+
+fn list(pair: Pair, options: &[(&str, Option<String>)]) -> Vec<String> {
     options.iter().filter_map(|(name, value)| value.as_ref().map(|value| pair(name, value))).collect()
 }
 
@@ -145,43 +150,55 @@ fn number(value: Option<i64>) -> Option<String> {
 }
 
 /// `image=... replicas=...`.
-pub fn container_options(bundle: &Bundle) -> Vec<String> {
+pub fn container_options(bundle: &Bundle, pair: Pair) -> Vec<String> {
     let Some(container) = &bundle.container_options else { return Vec::new() };
-    list(&[
-        ("image", Some(container.image.clone())),
-        ("replicas", number(container.replicas)),
-        ("replicas-per-host", number(container.replicas_per_host)),
-        ("promoted-max", number(container.promoted_max)),
-        ("run-command", container.run_command.clone()),
-        ("network", container.network.clone()),
-        ("options", container.options.clone()),
-    ])
+    list(
+        pair,
+        &[
+            ("image", Some(container.image.clone())),
+            ("replicas", number(container.replicas)),
+            ("replicas-per-host", number(container.replicas_per_host)),
+            ("promoted-max", number(container.promoted_max)),
+            ("run-command", container.run_command.clone()),
+            ("network", container.network.clone()),
+            ("options", container.options.clone()),
+        ],
+    )
 }
 
-pub fn network_options(bundle: &Bundle) -> Vec<String> {
+pub fn network_options(bundle: &Bundle, pair: Pair) -> Vec<String> {
     let Some(network) = &bundle.network else { return Vec::new() };
-    list(&[
-        ("ip-range-start", network.ip_range_start.clone()),
-        ("control-port", number(network.control_port)),
-        ("host-interface", network.host_interface.clone()),
-        ("host-netmask", number(network.host_netmask)),
-        ("add-host", network.add_host.map(truth)),
-    ])
+    list(
+        pair,
+        &[
+            ("ip-range-start", network.ip_range_start.clone()),
+            ("control-port", number(network.control_port)),
+            ("host-interface", network.host_interface.clone()),
+            ("host-netmask", number(network.host_netmask)),
+            ("add-host", network.add_host.map(truth)),
+        ],
+    )
 }
 
-pub fn port_options(port: &rhapsody_ops::dto::resources::Port) -> Vec<String> {
-    list(&[
-        ("port", number(port.port)),
-        ("internal-port", number(port.internal_port)),
-        ("range", port.range.clone()),
-    ])
+pub fn port_options(port: &rhapsody_ops::dto::resources::Port, pair: Pair) -> Vec<String> {
+    list(
+        pair,
+        &[
+            ("port", number(port.port)),
+            ("internal-port", number(port.internal_port)),
+            ("range", port.range.clone()),
+        ],
+    )
 }
 
-pub fn storage_options(storage: &rhapsody_ops::dto::resources::Storage) -> Vec<String> {
-    list(&[
-        ("source-dir", storage.source_dir.clone()),
-        ("source-dir-root", storage.source_dir_root.clone()),
-        ("target-dir", Some(storage.target_dir.clone())),
-        ("options", storage.options.clone()),
-    ])
+pub fn storage_options(storage: &rhapsody_ops::dto::resources::Storage, pair: Pair) -> Vec<String> {
+    list(
+        pair,
+        &[
+            ("source-dir", storage.source_dir.clone()),
+            ("source-dir-root", storage.source_dir_root.clone()),
+            ("target-dir", Some(storage.target_dir.clone())),
+            ("options", storage.options.clone()),
+        ],
+    )
 }

@@ -2,29 +2,44 @@
 
 use crate::failure::Failure;
 use rhapsody_ops::configuration::Configuration;
+use rhapsody_text::input::{self, Kind};
+use rhapsody_text::typography;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
-use std::io::Read;
 
 /// Reads a file, or standard input for `-`.
 pub fn read(path: &str) -> Result<Configuration, Failure> {
-    let mut text = String::new();
-    let read = match path {
-        "-" => std::io::stdin().read_to_string(&mut text).map(|_| ()),
-        path => std::fs::read_to_string(path).map(|found| text = found),
-    };
-    read.map_err(|error| Failure::Message(format!("unable to read '{path}': {error}")))?;
+    let text = input::file_or_stdin(path, Kind::Commands)
+        .map_err(|error| Failure::Message(format!("unable to read '{path}': {error}")))?;
     parse(&text).map_err(|problem| Failure::Message(format!("'{path}' is no configuration: {problem}")))
 }
 
 fn parse(text: &str) -> Result<Configuration, String> {
-    let given: Value = serde_json::from_str(text).map_err(|error| error.to_string())?;
+    let mut given: Value = serde_json::from_str(text).map_err(|error| {
+        let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
+        format!("{error}{}", typography::hint(line))
+    })?;
     if !given.is_object() {
         return Err("the outermost thing is no object".to_owned());
     }
-    let wanted: Configuration = serde_json::from_value(given.clone()).map_err(|error| error.to_string())?;
-    // Answers of other versions may have fields that are new; a file that people write may not.
+    // Resources are most of a large file. Checked one by one, they are not in memory twice as JSON.
+    let primitives =
+        given.pointer_mut("/resources/primitives").and_then(Value::as_array_mut).map(std::mem::take);
+    let mut wanted: Configuration = strictly(&given, "")?;
+    if let Some(resources) = &mut wanted.resources {
+        for (at, primitive) in primitives.into_iter().flatten().enumerate() {
+            resources.primitives.push(strictly(&primitive, &format!("resources.primitives[{at}]"))?);
+        }
+    }
+    Ok(wanted)
+}
+
+/// Answers of other versions may have fields that are new; a file that people write may not.
+fn strictly<T: Serialize + DeserializeOwned>(given: &Value, path: &str) -> Result<T, String> {
+    let wanted = T::deserialize(given).map_err(|error| error.to_string())?;
     let known = serde_json::to_value(&wanted).map_err(|error| error.to_string())?;
-    match stranger(&given, &known, "") {
+    match stranger(given, &known, path) {
         Some(path) => Err(format!("there is no field '{path}'")),
         None => Ok(wanted),
     }

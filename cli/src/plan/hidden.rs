@@ -6,6 +6,9 @@ use serde_json::Value;
 
 /// `wanted` with what `there` knows; what nobody knows is refused by the command that would set it.
 pub fn put_back(there: &Configuration, wanted: &Configuration) -> Result<Configuration, serde_json::Error> {
+    if !serde_json::to_string(wanted)?.contains(secrets::HIDDEN) {
+        return Ok(wanted.clone());
+    }
     let there = serde_json::to_value(there)?;
     let mut wanted = serde_json::to_value(wanted)?;
     walk(&there, &mut wanted);
@@ -30,7 +33,8 @@ fn walk(there: &Value, wanted: &mut Value) {
             }
         }
         (Value::Array(there), Value::Array(wanted)) => {
-            for (at, wanted) in wanted.iter_mut().enumerate() {
+            let hides = |wanted: &Value| wanted.to_string().contains(secrets::HIDDEN);
+            for (at, wanted) in wanted.iter_mut().enumerate().filter(|(_, wanted)| hides(wanted)) {
                 if let Some(there) = counterpart(there, at, wanted) {
                     walk(there, wanted);
                 }

@@ -35,10 +35,17 @@ pub fn carry_out(context: &mut Context, wanted: &Configuration) -> Result<Vec<St
         if steps.commands.is_empty() {
             return Ok(done);
         }
-        for command in steps.commands {
-            run(context, &command)?;
-            done.push(command);
+        // The command of each change in this round.
+        let (earlier, mut origins) = (context.changes(), Vec::new());
+        for command in &steps.commands {
+            run(context, command)?;
+            origins.resize(context.changes() - earlier, command);
         }
+        context.verify_held().map_err(|change| match origins.get(change.saturating_sub(earlier)) {
+            Some(command) => Failure::Message(format!("'{command}': did not succeed; nothing was changed")),
+            None => Failure::Told,
+        })?;
+        done.extend(steps.commands);
     }
     let steps = left(context, &wanted)?;
     match steps.commands.first() {

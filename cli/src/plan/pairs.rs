@@ -7,7 +7,7 @@ use rhapsody_ops::dto::nvset::Nvset;
 /// it: they know one block without a rule.
 pub fn changes(there: &[Nvset], wanted: &[Nvset]) -> Option<Vec<String>> {
     let plain = |blocks: &[Nvset]| blocks.len() <= 1 && blocks.iter().all(|block| block.rule.is_none());
-    if super::same::same(&there, &wanted) {
+    if there == wanted || super::same::same(&there, &wanted) {
         return Some(Vec::new());
     }
     if !plain(there) || !plain(wanted) {

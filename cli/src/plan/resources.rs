@@ -5,26 +5,35 @@ use super::steps::Steps;
 use crate::output::cmd::{pair, quote};
 use crate::output::resources_text::operation_options;
 use rhapsody_ops::dto::resources::{Bundle, Group, Op, Primitive, Resources};
+use std::collections::{HashMap, HashSet};
+
+fn by_id<T>(all: &[T], id: fn(&T) -> &String) -> HashMap<&String, &T> {
+    all.iter().map(|thing| (id(thing), thing)).collect()
+}
 
 /// Pushes the commands for what goes and what changes; returns what is to be made.
 pub fn steps(steps: &mut Steps, there: &Resources, wanted: &Resources) -> Resources {
     let gone = gone(there, wanted);
     remove(steps, there, &gone);
     let mut new = Resources::default();
+    let primitives = by_id(&there.primitives, |old| &old.id);
+    let groups = by_id(&there.groups, |old| &old.id);
+    let clones = by_id(&there.clones, |old| &old.id);
+    let bundles = by_id(&there.bundles, |old| &old.id);
     for primitive in &wanted.primitives {
-        match there.primitives.iter().find(|old| old.id == primitive.id && !gone.contains(&old.id)) {
+        match primitives.get(&primitive.id).filter(|old| !gone.contains(&old.id)) {
             Some(old) => change_primitive(steps, old, primitive),
             None => new.primitives.push(primitive.clone()),
         }
     }
     for group in &wanted.groups {
-        match there.groups.iter().find(|old| old.id == group.id && !gone.contains(&old.id)) {
-            Some(old) => change_group(steps, old, group, there, &gone),
+        match groups.get(&group.id).filter(|old| !gone.contains(&old.id)) {
+            Some(old) => change_group(steps, old, group, &primitives, &gone),
             None => new.groups.push(group.clone()),
         }
     }
     for clone in &wanted.clones {
-        match there.clones.iter().find(|old| old.id == clone.id && !gone.contains(&old.id)) {
+        match clones.get(&clone.id).filter(|old| !gone.contains(&old.id)) {
             Some(old) => {
                 meta(steps, "resource", &clone.id, &old.meta_attributes, &clone.meta_attributes);
                 describe(steps, &clone.id, &old.description, &clone.description);
@@ -33,7 +42,7 @@ pub fn steps(steps: &mut Steps, there: &Resources, wanted: &Resources) -> Resour
         }
     }
     for bundle in &wanted.bundles {
-        match there.bundles.iter().find(|old| old.id == bundle.id && !gone.contains(&old.id)) {
+        match bundles.get(&bundle.id).filter(|old| !gone.contains(&old.id)) {
             Some(old) => {
                 meta(steps, "resource", &bundle.id, &old.meta_attributes, &bundle.meta_attributes);
                 describe(steps, &bundle.id, &old.description, &bundle.description);
@@ -59,39 +68,40 @@ pub fn steps(steps: &mut Steps, there: &Resources, wanted: &Resources) -> Resour
 }
 
 /// Ids of what is not wanted, or is wanted in another build.
-fn gone(there: &Resources, wanted: &Resources) -> Vec<String> {
-    let mut gone = Vec::new();
+fn gone(there: &Resources, wanted: &Resources) -> HashSet<String> {
+    let mut gone = HashSet::new();
+    let primitives = by_id(&wanted.primitives, |new| &new.id);
+    let groups = by_id(&wanted.groups, |new| &new.id);
+    let clones = by_id(&wanted.clones, |new| &new.id);
     for old in &there.primitives {
-        let stays = wanted.primitives.iter().any(|new| {
-            new.id == old.id
-                && new.agent_name == old.agent_name
-                && bundle_of(there, &old.id) == bundle_of(wanted, &old.id)
+        let stays = primitives.get(&old.id).is_some_and(|new| {
+            new.agent_name == old.agent_name && bundle_of(there, &old.id) == bundle_of(wanted, &old.id)
         });
         if !stays {
-            gone.push(old.id.clone());
+            gone.insert(old.id.clone());
         }
     }
     for old in &there.groups {
         // A group goes with the last of its members.
-        let stays = wanted.groups.iter().any(|new| new.id == old.id)
-            && old.member_ids.iter().any(|member| !gone.contains(member));
+        let stays =
+            groups.contains_key(&old.id) && old.member_ids.iter().any(|member| !gone.contains(member));
         if !stays {
-            gone.push(old.id.clone());
+            gone.insert(old.id.clone());
         }
     }
     for old in &there.clones {
-        let stays = wanted.clones.iter().any(|new| new.id == old.id && new.member_id == old.member_id)
+        let stays = clones.get(&old.id).is_some_and(|new| new.member_id == old.member_id)
             && !gone.contains(&old.member_id);
         if !stays {
-            gone.push(old.id.clone());
+            gone.insert(old.id.clone());
         }
     }
     for old in &there.bundles {
         let stays = wanted.bundles.iter().any(|new| new.id == old.id && same(&shape(new), &shape(old)));
         if !stays {
-            gone.push(old.id.clone());
+            gone.insert(old.id.clone());
             // Its resource cannot stand alone meanwhile.
-            gone.extend(old.member_id.iter().filter(|id| !gone.contains(id)).cloned().collect::<Vec<_>>());
+            gone.extend(old.member_id.clone());
         }
     }
     gone
@@ -107,12 +117,13 @@ fn bundle_of<'a>(all: &'a Resources, id: &str) -> Option<&'a str> {
     found.map(|bundle| bundle.id.as_str())
 }
 
-fn remove(steps: &mut Steps, there: &Resources, gone: &[String]) {
+fn remove(steps: &mut Steps, there: &Resources, gone: &HashSet<String>) {
     let is_gone = |id: &String| gone.contains(id);
+    let groups = by_id(&there.groups, |group| &group.id);
     let mut rest: Vec<&String> = Vec::new();
     for clone in there.clones.iter().filter(|old| is_gone(&old.id)) {
         let member = &clone.member_id;
-        let members = there.groups.iter().find(|group| group.id == *member).map(|group| &group.member_ids);
+        let members = groups.get(member).map(|group| &group.member_ids);
         if is_gone(member) && members.is_none_or(|members| members.iter().all(is_gone)) {
             rest.push(&clone.id);
         } else {
@@ -128,28 +139,23 @@ fn remove(steps: &mut Steps, there: &Resources, gone: &[String]) {
         }
     }
     rest.extend(there.bundles.iter().map(|old| &old.id).filter(|id| is_gone(id)));
-    let covered = |id: &String| {
-        there.groups.iter().any(|group| rest.contains(&&group.id) && group.member_ids.contains(id))
-            || there.clones.iter().any(|clone| {
-                rest.contains(&&clone.id)
-                    && (clone.member_id == *id
-                        || there.groups.iter().any(|g| g.id == clone.member_id && g.member_ids.contains(id)))
-            })
-            || there.bundles.iter().any(|b| rest.contains(&&b.id) && b.member_id.as_ref() == Some(id))
-    };
+    // What goes with a clone, group or bundle around it.
+    let removed: HashSet<&String> = rest.iter().copied().collect();
+    let clones = there.clones.iter().filter(|clone| removed.contains(&clone.id));
+    let mut covered: HashSet<&String> = clones.map(|clone| &clone.member_id).collect();
+    for group in &there.groups {
+        if removed.contains(&group.id) || covered.contains(&group.id) {
+            covered.extend(&group.member_ids);
+        }
+    }
+    covered.extend(there.bundles.iter().filter(|b| removed.contains(&b.id)).flat_map(|b| &b.member_id));
     let mut devices: Vec<&String> = Vec::new();
     let mut alone: Vec<&String> = Vec::new();
-    for primitive in there.primitives.iter().filter(|old| is_gone(&old.id) && !covered(&old.id)) {
+    for primitive in there.primitives.iter().filter(|old| is_gone(&old.id) && !covered.contains(&old.id)) {
         let list = if primitive.agent_name.standard == "stonith" { &mut devices } else { &mut alone };
         list.push(&primitive.id);
     }
-    let groups_in_clones: Vec<&String> = there
-        .groups
-        .iter()
-        .map(|group| &group.id)
-        .filter(|id| there.clones.iter().any(|clone| rest.contains(&&clone.id) && clone.member_id == **id))
-        .collect();
-    rest.retain(|id| !groups_in_clones.contains(id));
+    rest.retain(|id| !covered.contains(id));
     rest.extend(alone);
     for (noun, ids) in [("resource", rest), ("stonith", devices)] {
         if !ids.is_empty() {
@@ -171,7 +177,10 @@ fn change_primitive(steps: &mut Steps, old: &Primitive, new: &Primitive) {
     meta(steps, noun, &new.id, &old.meta_attributes, &new.meta_attributes);
     steps.pairs(&what, &format!("rhapsody -- resource utilization {id}"), &old.utilization, &new.utilization);
     describe(steps, &new.id, &old.description, &new.description);
-    let lacks = |op: &Op, from: &[Op]| !from.iter().any(|other| same(&nameless(other), &nameless(op)));
+    let lacks = |op: &Op, from: &[Op]| {
+        !from.contains(op)
+            && !from.iter().any(|other| other.name == op.name && same(&nameless(other), &nameless(op)))
+    };
     for op in old.operations.iter().filter(|op| lacks(op, &new.operations)) {
         steps.push(format!("rhapsody {noun} op delete {}", quote(&op.id)));
     }
@@ -191,14 +200,18 @@ fn nameless(op: &Op) -> Op {
     Op { id: String::new(), ..op.clone() }
 }
 
-fn change_group(steps: &mut Steps, old: &Group, new: &Group, there: &Resources, gone: &[String]) {
+fn change_group(
+    steps: &mut Steps,
+    old: &Group,
+    new: &Group,
+    there: &HashMap<&String, &Primitive>,
+    gone: &HashSet<String>,
+) {
     let id = quote(&new.id);
     // Those that are made in this round join in the next; what is removed has left already.
-    let known = |member: &&String| {
-        there.primitives.iter().any(|primitive| primitive.id == **member) && !gone.contains(member)
-    };
+    let known = |member: &&String| there.contains_key(*member) && !gone.contains(*member);
     let wanted: Vec<&String> = new.member_ids.iter().filter(known).collect();
-    let mut members: Vec<&String> = old.member_ids.iter().filter(|member| !gone.contains(member)).collect();
+    let mut members: Vec<&String> = old.member_ids.iter().filter(|member| !gone.contains(*member)).collect();
     let leaving: Vec<&String> = members.iter().copied().filter(|member| !wanted.contains(member)).collect();
     for (at, member) in wanted.iter().enumerate() {
         if members.get(at) == Some(member) {
@@ -237,7 +250,6 @@ fn meta(
 
 fn describe(steps: &mut Steps, id: &str, old: &Option<String>, new: &Option<String>) {
     if old.as_deref().unwrap_or("") != new.as_deref().unwrap_or("") {
-        let text = quote(new.as_deref().unwrap_or(""));
-        steps.push(format!("rhapsody cib element description {} {text}", quote(id)));
+        steps.push(crate::output::resources_cmd::description(id, new.as_deref().unwrap_or("")));
     }
 }

@@ -26,6 +26,19 @@ fn essence(value: Value, depth: usize) -> Value {
                     options.shift_remove("score");
                 }
             }
+            if fields.contains_key("first_resource_id") {
+                // An order starts by default, and `then` does what `first` does.
+                let given = |name: &str| fields.get(name).filter(|action| !action.is_null()).cloned();
+                let first = given("first_action").unwrap_or_else(|| "start".into());
+                let then = given("then_action").unwrap_or_else(|| first.clone());
+                fields.extend([("first_action".to_owned(), first), ("then_action".to_owned(), then)]);
+            }
+            // Commands write a role in the words of the CIB's schema.
+            for (_, role) in fields.iter_mut().filter(|(name, _)| name.ends_with("role")) {
+                if let Some(current) = role.as_str().and_then(rhapsody_ops::values::role) {
+                    *role = current.into();
+                }
+            }
             // The role that is meant where none is given.
             fields.retain(|name, value| !(name.ends_with("role") && value == "Started"));
             for name in ["in_effect", "set_id"] {

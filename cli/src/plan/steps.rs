@@ -11,6 +11,7 @@ use rhapsody_ops::dto::levels::{AttributeLevel, Levels, NodeLevel, PatternLevel}
 use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::tag::Tags;
 use serde::Serialize;
+use std::collections::{HashMap, HashSet};
 
 #[derive(Default)]
 pub struct Steps {
@@ -41,7 +42,8 @@ impl Steps {
 /// Things with ids: those to remove and those to make. What differs is both.
 fn exchange<T: Serialize + Clone>(there: &[T], wanted: &[T], id: impl Fn(&T) -> &str) -> (Vec<T>, Vec<T>) {
     let missing = |from: &[T], in_: &[T]| -> Vec<T> {
-        let found = |thing: &T| in_.iter().any(|other| id(other) == id(thing) && same(other, thing));
+        let others: HashMap<&str, &T> = in_.iter().map(|other| (id(other), other)).collect();
+        let found = |thing: &T| others.get(id(thing)).is_some_and(|other| same(*other, thing));
         from.iter().filter(|thing| !found(thing)).cloned().collect()
     };
     (missing(there, wanted), missing(wanted, there))
@@ -201,9 +203,9 @@ fn members(steps: &mut Steps, kind: &str, there: &[Member], wanted: &[Member]) -
 }
 
 /// Ids of resources that are wanted and not there yet.
-fn coming(there: &Configuration, wanted: &Configuration) -> Vec<String> {
-    let ids = |all: &Configuration| -> Vec<String> {
-        let Some(all) = &all.resources else { return Vec::new() };
+fn coming(there: &Configuration, wanted: &Configuration) -> HashSet<String> {
+    let ids = |all: &Configuration| -> HashSet<String> {
+        let Some(all) = &all.resources else { return HashSet::new() };
         let primitives = all.primitives.iter().map(|found| &found.id);
         let groups = all.groups.iter().map(|found| &found.id);
         let clones = all.clones.iter().map(|found| &found.id);
@@ -216,7 +218,7 @@ fn coming(there: &Configuration, wanted: &Configuration) -> Vec<String> {
 
 /// Tags keep their place: constraints may name them. Members that are made in this round are added
 /// in the next.
-fn tags(steps: &mut Steps, there: &Tags, wanted: &Tags, coming: &[String]) -> Tags {
+fn tags(steps: &mut Steps, there: &Tags, wanted: &Tags, coming: &HashSet<String>) -> Tags {
     let mut made = Vec::new();
     for tag in &wanted.tags {
         let Some(old) = there.tags.iter().find(|old| old.id == tag.id) else {
@@ -224,7 +226,7 @@ fn tags(steps: &mut Steps, there: &Tags, wanted: &Tags, coming: &[String]) -> Ta
             continue;
         };
         let lacks = |from: &[String], in_: &[String]| -> Vec<String> {
-            let lacking = from.iter().filter(|id| !in_.contains(id) && !coming.contains(id));
+            let lacking = from.iter().filter(|id| !in_.contains(id) && !coming.contains(*id));
             lacking.map(|id| quote(id)).collect()
         };
         let (add, drop) = (lacks(&tag.idref_list, &old.idref_list), lacks(&old.idref_list, &tag.idref_list));

@@ -8,6 +8,7 @@ mod round_trip;
 use crate::agents_dir::RecordedAgents;
 use crate::commands::batch;
 use crate::context::Context;
+use crate::failure::Failure;
 use crate::options::Options;
 use crate::target::Target;
 use crate::target_file::FileTarget;
@@ -38,8 +39,15 @@ impl Runner {
 
     /// What the command printed; the failure is told on stderr, which tests do not show.
     fn run(&mut self, words: &[String]) -> Result<String, ()> {
+        let before = self.cib().clone();
         let done = batch::command(&mut self.context, words.to_vec());
+        // Each command is a batch of its own: one that leaves the CIB invalid is not committed.
+        let is_valid = self.context.verify_held().is_ok();
         let printed = self.context.take_out();
+        if !is_valid {
+            *self = Runner::new(before);
+        }
+        let done = done.and(if is_valid { Ok(()) } else { Err(Failure::Told) });
         match done {
             Ok(()) => Ok(printed),
             Err(failure) => {

@@ -2,13 +2,14 @@
 //! prints and `plan` and `apply` read.
 
 use crate::dto::{constraints::Constraints, levels::Levels, resources::Resources};
-use crate::work::{Nothing, Stop, Work};
+use crate::work::{Env, Nothing, Stop, Work};
 use crate::{acl, alert, constraint, defaults, node, property, resource, stonith, tag};
 use acl::Acls;
 use alert::Alerts;
 use defaults::Defaults;
 use node::attribute::Nodes;
 use property::config::Properties;
+use rhapsody_cib::Cib;
 use serde::{Deserialize, Serialize};
 use tag::Tags;
 
@@ -52,4 +53,9 @@ pub fn get(work: &mut Work<'_>, _request: Nothing) -> Result<Configuration, Stop
         acls: Some(acl::config(work, Default::default())?),
         alerts: Some(alert::config(work, Default::default())?),
     })
+}
+
+/// [`get`] for a caller that has the CIB at hand: as JSON, the answer takes several times the memory.
+pub fn read(cib: &Cib, env: &Env<'_>) -> Result<Configuration, Stop> {
+    get(&mut Work::new(cib.clone(), env), Nothing {})
 }

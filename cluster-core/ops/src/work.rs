@@ -5,6 +5,10 @@ use rhapsody_agents_catalog::Agents;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Version};
 
+/// Validations by agents that one batch runs without being asked to. Each starts a program and can only warn,
+/// so thousands of them would cost minutes for little.
+const UNREQUESTED_VALIDATIONS_MAX: usize = 100;
+
 /// What surrounds an operation.
 pub struct Env<'a> {
     pub agents: &'a dyn Agents,
@@ -37,11 +41,21 @@ pub struct Work<'a> {
     touched: bool,
     /// What the version becomes, where it does not simply count on.
     exact_version: Option<Version>,
+    /// Validations that nobody asked for, including those of earlier operations in the same batch.
+    pub(crate) unrequested_validations: usize,
 }
 
 impl<'a> Work<'a> {
     pub(crate) fn new(cib: Cib, env: &'a Env<'a>) -> Self {
-        Work { cib, env, reports: Reports::default(), more_epochs: 0, touched: false, exact_version: None }
+        Work {
+            cib,
+            env,
+            reports: Reports::default(),
+            more_epochs: 0,
+            touched: false,
+            exact_version: None,
+            unrequested_validations: 0,
+        }
     }
 
     pub fn report(&mut self, report: Report) {
@@ -85,6 +99,18 @@ impl<'a> Work<'a> {
         self.exact_version = Some(version);
     }
 
+    /// Whether the agent is to validate its options now. Warns once when a batch stops doing so.
+    pub fn may_validate(&mut self, requested: bool) -> bool {
+        if requested {
+            return true;
+        }
+        if self.unrequested_validations == UNREQUESTED_VALIDATIONS_MAX {
+            self.warning(messages::agent_self_validation_limit_reached(UNREQUESTED_VALIDATIONS_MAX));
+        }
+        self.unrequested_validations += 1;
+        self.unrequested_validations <= UNREQUESTED_VALIDATIONS_MAX
+    }
+
     pub fn failed(&self) -> bool {
         self.reports.failed()
     }
@@ -110,25 +136,20 @@ impl<'a> Work<'a> {
         }
     }
 
-    /// Hands the changed copy over; true when it differs from what was there.
-    pub(crate) fn finish(&mut self, cib: &mut Cib) -> bool {
+    /// Moves the version on after an operation that has or has not `changed` the CIB. True when the CIB
+    /// is to be written.
+    pub(crate) fn advance_version(&mut self, changed: bool) -> bool {
         let mut version = self.cib.version();
-        if self.cib.to_xml() == cib.to_xml() {
-            if !self.touched || self.env.live {
-                return false;
-            }
+        if changed {
+            version.epoch += 1 + self.more_epochs;
+            version.num_updates = 0;
+            version = self.exact_version.unwrap_or(version);
+        } else if self.touched && !self.env.live {
             version.num_updates += 1;
-            self.cib.set_version(version);
-            std::mem::swap(cib, &mut self.cib);
-            return true;
-        }
-        version.epoch += 1 + self.more_epochs;
-        version.num_updates = 0;
-        if let Some(exact) = self.exact_version {
-            version = exact;
+        } else {
+            return false;
         }
         self.cib.set_version(version);
-        std::mem::swap(cib, &mut self.cib);
         true
     }
 }

@@ -45,7 +45,7 @@ pub fn check(work: &Work, agents: &dyn Agents, all: bool) -> Findings {
     let mut findings = Findings::default();
     for object in objects(&work.cib) {
         let name = name_of(&work.cib, object);
-        if all || work.touched.iter().any(|(kind, touched)| *kind == object.kind && touched == name) {
+        if all || work.is_touched(object.kind, name) {
             look(work, agents, object, name, &mut findings);
         }
     }

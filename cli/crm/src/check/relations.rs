@@ -43,12 +43,11 @@ fn is_remote(cib: &Cib, node: &str) -> bool {
     if bundle.is_some_and(|found| found.kind == Kind::Bundle) {
         return true;
     }
-    let all = cib.resources().into_iter().flat_map(|resources| cib.descendants(resources));
-    all.into_iter().any(|e| match cib.name(e) {
-        "primitive" => cib.attr(e, "id") == Some(node) && cib.attr(e, "type") == Some("remote"),
-        "nvpair" => cib.attr(e, "name") == Some("remote-node") && cib.attr(e, "value") == Some(node),
-        _ => false,
-    })
+    let Some(resources) = cib.resources() else { return false };
+    let is_connection = |e| cib.name(e) == "primitive" && cib.attr(e, "type") == Some("remote");
+    let is_guest = |e| cib.name(e) == "nvpair" && cib.attr(e, "name") == Some("remote-node");
+    cib.with_attr(resources, "id", node, is_connection).next().is_some()
+        || cib.with_attr(resources, "value", node, is_guest).next().is_some()
 }
 
 /// What newer schemas refuse.

@@ -68,6 +68,18 @@ pub fn from_xml(text: &str) -> Result<Vec<Fragment>, String> {
         let sets = doc.children(root);
         return Ok(sets.map(|set| Fragment { kind, doc: doc.extract(set) }).collect());
     }
+    if tag == "meta_attributes" {
+        // crmsh shows a set of defaults without its section; the usual ids still tell which it is.
+        let id = doc.attr(root, "id").unwrap_or_default();
+        let kind = match [["rsc_defaults", "rsc-options"], ["op_defaults", "op-options"]]
+            .map(|usual| usual.iter().any(|name| id.contains(name)))
+        {
+            [true, false] => Kind::RscDefaults,
+            [false, true] => Kind::OpDefaults,
+            _ => return Err(format!("put <{tag}> into <rsc_defaults> or <op_defaults>, to say which it is")),
+        };
+        return Ok(vec![Fragment { kind, doc }]);
+    }
     let kind =
         Kind::all().find(|kind| !matches!(kind, Kind::RscDefaults | Kind::OpDefaults) && kind.tag() == tag);
     match kind {

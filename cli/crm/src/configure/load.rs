@@ -6,6 +6,8 @@ use crate::script;
 use crate::shell::{Done, Failure, Shell};
 use crate::work::{Object, name_of, objects};
 use rhapsody_cib::Cib;
+use rhapsody_text::input;
+use rustc_hash::FxHashSet;
 
 /// `load [xml] {replace|update|push} FILE`.
 pub fn run(shell: &mut Shell, words: &[String]) -> Done {
@@ -15,20 +17,29 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
     if !["replace", "update", "push"].contains(&method.as_str()) {
         return Err(format!("configure.load: Unknown method {method}").into());
     }
-    let text =
-        if file == "-" { std::io::read_to_string(std::io::stdin()) } else { std::fs::read_to_string(file) };
+    let text = input::file_or_stdin(file, if as_xml { input::Kind::Cib } else { input::Kind::Commands });
     let text = text.map_err(|error| format!("could not open {file}: {error}"))?;
     let fragments = if as_xml { from_cib(&text)? } else { from_text(shell, &text)? };
+    // A failed export leaves an empty file.
+    if fragments.is_empty() && method != "update" && !shell.settings.force {
+        return Err(format!(
+            "configure.load: {file} defines nothing; use -F to delete the whole configuration"
+        )
+        .into());
+    }
     // A cluster that runs has the nodes that it has, also where a text has none.
     let keeps_nodes = shell.host.file().is_none();
     let work = shell.work()?;
     work.attempt(|work| {
-        let named = |kind: Kind, name: &str| {
-            fragments.iter().any(|fragment| {
-                let part = |name| fragment.doc.attr(fragment.doc.root(), name);
-                fragment.kind == kind
-                    && (part("id") == Some(name) || part("uname") == Some(name) || part("id").is_none())
-            })
+        // `None` stands for every object of the kind: a text may leave the id of a set of options out.
+        let mut names = FxHashSet::default();
+        for fragment in &fragments {
+            let part = |name| fragment.doc.attr(fragment.doc.root(), name).map(str::to_owned);
+            names.insert((fragment.kind, part("id")));
+            names.extend(part("uname").map(|name| (fragment.kind, Some(name))));
+        }
+        let named = |kind, name: &str| {
+            names.contains(&(kind, None)) || names.contains(&(kind, Some(name.to_owned())))
         };
         if method == "replace" {
             work.erase();
@@ -40,7 +51,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
             let gone: Vec<String> = gone.map(|object| name_of(&work.cib, object).to_owned()).collect();
             work.delete(&gone.iter().map(String::as_str).collect::<Vec<_>>());
         }
-        work.update(fragments.clone(), false)
+        work.update(fragments, false)
     })?;
     Ok(())
 }

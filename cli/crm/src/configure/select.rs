@@ -80,9 +80,7 @@ fn fits(work: &Work, object: Object, word: &str) -> bool {
             tags.any(|tag| cib.children(tag).any(|e| cib.attr(e, "id") == Some(name)))
         }
         Some(("related", id)) => name == id || names(cib, object, id),
-        _ if word == "changed" => {
-            work.touched.iter().any(|(kind, touched)| *kind == object.kind && touched == name)
-        }
+        _ if word == "changed" => work.is_touched(object.kind, name),
         _ => glob(word, name),
     }
 }

@@ -50,7 +50,9 @@ pub fn commands_to_read(work: &Work, objects: &[Object]) -> String {
     let in_section = |(object, text): (&Object, String)| {
         let section = object.kind.section();
         match text.strip_prefix("xml ") {
-            Some(xml) if section.ends_with("_defaults") => format!("xml <{section}>{xml}</{section}>\n"),
+            Some(xml) if section.ends_with("_defaults") && !xml[1..].starts_with(section) => {
+                format!("xml <{section}>{xml}</{section}>\n")
+            }
             _ => text + "\n",
         }
     };

@@ -3,7 +3,7 @@
 //! `[$id=ID] [SCORE:] [rule ...] NAME=VALUE ... | $id-ref=ID`, where a pair may have a name of its
 //! own (`$ID:NAME=VALUE`) by which others refer to it (`@ID`).
 
-use super::line::{Line, value};
+use super::line::{Line, OBSCURED, value};
 use super::words::{Syntax, Words};
 use super::{Page, rule};
 use rhapsody_xml::{Document, Element};
@@ -178,7 +178,7 @@ pub fn write_pair(page: &Page, nvpair: Element, line: &mut Line) {
     let name = name.unwrap_or_default();
     match doc.attr(nvpair, "value") {
         Some(text) if page.is_secret(name) => {
-            line.shown_as(format!("{name}={}", value("******")), format!("{name}={text}"))
+            line.shown_as(format!("{name}={}", value(OBSCURED)), format!("{name}={text}"))
         }
         Some(text) => line.pair(name, text),
         None => line.word(name),

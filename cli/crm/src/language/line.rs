@@ -1,5 +1,7 @@
 //! How an object is written: lines of words, with quotes where a value needs them.
 
+use rhapsody_text::printable::is_unprintable;
+
 /// A word as it is shown, and as it is meant.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Word {
@@ -18,8 +20,29 @@ fn needs_quotes(text: &str) -> bool {
     text.is_empty() || !text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-'))
 }
 
+/// A backslash is doubled only where it would be read as an escape, so that patterns stay as crmsh shows them.
 pub fn quoted(text: &str) -> String {
-    format!("\"{}\"", text.replace('"', "\\\""))
+    let mut shown = String::from('"');
+    let mut letters = text.chars().peekable();
+    while let Some(letter) = letters.next() {
+        if letter == '"' || (letter == '\\' && matches!(letters.peek(), None | Some('"' | '\\'))) {
+            shown.push('\\');
+        }
+        shown.push(letter);
+    }
+    shown + "\""
+}
+
+/// What is shown in place of a secret.
+pub const OBSCURED: &str = "******";
+
+/// Whether every word is read back as it is meant. The language has no escape for a line break.
+pub fn is_readable(lines: &[Line]) -> bool {
+    let obscured = format!("={}", value(OBSCURED));
+    lines.iter().flat_map(|line| &line.words).all(|Word { shown, meant }| {
+        let is_exact = || crate::script::reads_as(shown, meant) || shown.ends_with(&obscured);
+        (shown.is_empty() && meant.is_empty()) || (!shown.contains(is_unprintable) && is_exact())
+    })
 }
 
 /// `text`, in quotes if it has to be.

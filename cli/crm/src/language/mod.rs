@@ -274,17 +274,29 @@ pub struct Shown {
 /// The command that makes this object; what the language cannot say is shown as `xml`.
 pub fn show(page: &Page, kind: Kind, e: Element) -> Shown {
     let lines = lines(page, kind, e);
+    let as_xml = || page.doc.write(e).trim_end().replace("\r\n", "\n").replace('\n', " \\\n");
+    let selects = |e| matches!(page.doc.name(e), "rsc_expression" | "op_expression");
+    if !line::is_readable(&lines) || (kind.is_options() && page.doc.descendants(e).any(selects)) {
+        // Both kinds of defaults hold the same elements, so only the section tells which is meant.
+        let text = match kind.section() {
+            section if section.ends_with("_defaults") => format!("xml <{section}>{}</{section}>", as_xml()),
+            _ => format!("xml {}", as_xml()),
+        };
+        return Shown { text, problem: None };
+    }
     let problem = match faithful::check(page, kind, e, &lines) {
         Ok(true) => return Shown { text: comments(page.doc, e) + &line::join(&lines), problem: None },
         Ok(false) => None,
         Err(problem) => Some(problem),
     };
-    let xml = page.doc.write(e);
-    Shown { text: format!("xml {}", xml.trim_end().replace('\n', " \\\n")), problem }
+    Shown { text: format!("xml {}", as_xml()), problem }
 }
 
 /// Comments in an object stand before it.
 fn comments(doc: &Document, e: Element) -> String {
     let comments = doc.nodes(e).filter_map(|node| doc.comment(node));
-    comments.fold(String::new(), |text, comment| text + comment.trim() + "\n")
+    // A line without its `#` would be read as a command.
+    let mark = |line: &str| if line.starts_with('#') { "" } else { "# " };
+    let lines = comments.flat_map(str::lines).map(str::trim).filter(|line| !line.is_empty());
+    lines.fold(String::new(), |text, line| text + mark(line) + &rhapsody_text::printable::line(line) + "\n")
 }

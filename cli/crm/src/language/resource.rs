@@ -123,6 +123,11 @@ pub fn read_container(words: &mut Words, doc: &mut Document) -> Result<(), Synta
     if children.is_empty() {
         return Err(words.fail("Expected a resource"));
     }
+    attributes::description(words, doc, root);
+    // As behind an agent, pairs without a keyword are parameters.
+    if words.peek().is_some_and(|word| word.contains('=')) {
+        attributes::read(words, doc, root, "instance_attributes")?;
+    }
     attributes::read_all(words, doc, root, &["params", "meta"])?;
     words.end()?;
     for child in children {

@@ -2,7 +2,6 @@
 
 use rhapsody_cib::{Cib, ids};
 use rhapsody_xml::{Document, Element};
-use std::collections::HashSet;
 
 /// What has an id, besides resources and constraints, which have one already.
 const NAMED: &[&str] = &[
@@ -29,14 +28,12 @@ const NAMED: &[&str] = &[
 
 /// Gives ids to `top` and all below it; `prefix` is what the ids of its parts begin with.
 pub fn fill(cib: &mut Cib, top: Element, prefix: &str) {
-    let mut taken = ids::taken(cib);
     let mut todo = vec![(top, prefix.to_owned())];
     while let Some((e, prefix)) = todo.pop() {
         let tag = cib.name(e).to_owned();
         if NAMED.contains(&tag.as_str()) && !cib.has_attr(e, "id") && !cib.has_attr(e, "id-ref") {
-            let id = unique(&base(cib, e, &tag, &prefix), &tag, &taken);
+            let id = unique(&base(cib, e, &tag, &prefix), &tag, cib);
             cib.set_attr(e, "id", &id);
-            taken.insert(id);
         }
         let own = cib.attr(e, "id").filter(|_| e != top || tag != "node").map(str::to_owned);
         let prefix = own.unwrap_or(prefix);
@@ -63,13 +60,14 @@ fn base(doc: &Document, e: Element, tag: &str, prefix: &str) -> String {
 }
 
 /// Recipients are counted from 1 in any case, everything else from 0 when its name is taken.
-fn unique(base: &str, tag: &str, taken: &HashSet<String>) -> String {
+fn unique(base: &str, tag: &str, doc: &Document) -> String {
+    let is_free = |id: &str| ids::find(doc, id).is_none();
     let first = if tag == "recipient" { 1 } else { 0 };
-    if tag != "recipient" && !taken.contains(base) {
+    if tag != "recipient" && is_free(base) {
         return base.to_owned();
     }
     // Ends: there are only as many taken ids as elements.
-    (first..).map(|n: u64| format!("{base}-{n}")).find(|id| !taken.contains(id)).unwrap_or_default()
+    (first..).map(|n: u64| format!("{base}-{n}")).find(|id| is_free(id)).unwrap_or_default()
 }
 
 /// What an element is, for finding it again in another version of its object.

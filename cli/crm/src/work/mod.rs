@@ -32,7 +32,7 @@ pub struct Work {
     settled: Cib,
     pub cib: Cib,
     /// Names of objects that were made or changed since the last commit.
-    pub touched: Vec<(Kind, String)>,
+    pub touched: FxHashSet<(Kind, String)>,
 }
 
 /// What an object is called: nodes by their name, of the topology there is one.
@@ -75,9 +75,26 @@ pub fn objects(cib: &Cib) -> Vec<Object> {
 
 /// An object by its name; a node only if nothing else is called so.
 pub fn find(cib: &Cib, name: &str) -> Option<Object> {
-    let mut all = objects(cib);
-    all.retain(|object| name_of(cib, *object) == name);
-    all.iter().copied().find(|object| object.kind != Kind::Node).or_else(|| all.first().copied())
+    let configuration = cib.configuration()?;
+    let topology = cib.fencing_topology().filter(|_| name == "fencing_topology");
+    let is_named = |e| object_at(cib, e).is_some_and(|object| object.kind != Kind::Node);
+    let node = || cib.children_named(cib.nodes()?, "node").find(|e| cib.attr(*e, "uname") == Some(name));
+    let named = cib.with_attr(configuration, "id", name, is_named).next();
+    named.or(topology).or_else(node).and_then(|e| object_at(cib, e))
+}
+
+/// The object that an element is, if [`objects`] lists it.
+fn object_at(cib: &Cib, element: Element) -> Option<Object> {
+    let (tag, parent) = (cib.name(element), cib.parent(element)?);
+    let kind = if cib.name(parent) == "configuration" {
+        Some(Kind::Topology).filter(|kind| kind.tag() == tag)
+    } else if cib.parent(parent) == cib.configuration() {
+        Kind::of_tag(tag, cib.name(parent))
+    } else {
+        object_at(cib, parent).filter(|outer| outer.kind.is_container() && is_child(tag))?;
+        Kind::of_tag(tag, "resources")
+    };
+    kind.map(|kind| Object { kind, element })
 }
 
 pub fn node_names(cib: &Cib) -> Vec<String> {
@@ -89,7 +106,8 @@ impl Work {
     pub fn new(before: Cib) -> Work {
         let mut cib = before.clone();
         settle(&mut cib);
-        Work { before, settled: cib.clone(), cib, touched: Vec::new() }
+        cib.index_for_edits();
+        Work { before, settled: cib.clone(), cib, touched: FxHashSet::default() }
     }
 
     pub fn is_changed(&self) -> bool {
@@ -117,10 +135,11 @@ impl Work {
     }
 
     pub fn touch(&mut self, kind: Kind, name: &str) {
-        let entry = (kind, name.to_owned());
-        if !self.touched.contains(&entry) {
-            self.touched.push(entry);
-        }
+        self.touched.insert((kind, name.to_owned()));
+    }
+
+    pub fn is_touched(&self, kind: Kind, name: &str) -> bool {
+        self.touched.contains(&(kind, name.to_owned()))
     }
 
     /// Makes a change, or nothing of it.
@@ -128,6 +147,7 @@ impl Work {
         let (cib, touched) = (self.cib.clone(), self.touched.clone());
         change(self).inspect_err(|_| {
             self.cib = cib;
+            self.cib.index_for_edits();
             self.touched = touched;
         })
     }

@@ -1,11 +1,12 @@
 //! Putting objects into the configuration: new ones, and new versions of old ones.
 
-use super::{Object, Work, find, ids, name_of, objects, references};
+use super::{Object, Work, find, ids, name_of, references};
 use crate::language::{CHILD, Fragment, Kind, is_child};
 use crate::say;
 use rhapsody_cib::Cib;
 use rhapsody_cib::ids::invalid_character;
 use rhapsody_xml::{Document, Element};
+use rustc_hash::FxHashSet;
 
 /// What a set of options is called when nobody says.
 fn usual_id(kind: Kind) -> Option<&'static str> {
@@ -89,8 +90,8 @@ impl Work {
     /// A node may be given by its id as well.
     fn same_node(&self, fragment: &Fragment) -> Option<Object> {
         let part = |name| fragment.doc.attr(fragment.doc.root(), name);
-        let nodes = objects(&self.cib).into_iter().filter(|object| object.kind == Kind::Node);
-        nodes.into_iter().find(|node| {
+        let nodes = self.cib.children_named(self.cib.nodes()?, "node");
+        nodes.map(|element| Object { kind: Kind::Node, element }).find(|node| {
             let is = |name| part(name).is_some() && part(name) == self.cib.attr(node.element, name);
             is("uname") || is("id")
         })
@@ -200,14 +201,18 @@ impl Work {
         for fragment in &mut fragments {
             prepare(fragment);
         }
-        for (i, fragment) in fragments.iter().enumerate() {
+        let mut names = FxHashSet::default();
+        for fragment in &fragments {
             let (kind, name) = (fragment.kind, name_in(fragment));
-            if fragments[..i].iter().any(|other| other.kind == kind && name_in(other) == name) {
+            if !names.insert((kind, name.clone())) {
                 return Err(format!(
                     "Duplicate {}: {name}",
                     if kind.is_resource() { "resource" } else { "object" }
                 ));
             }
+        }
+        for fragment in fragments.iter_mut().filter(|fragment| fragment.kind.is_container()) {
+            refer_to_children(&mut fragment.doc, &names);
         }
         // What is in a container must be there before it.
         fragments.sort_by_key(|fragment| fragment.kind);
@@ -276,6 +281,20 @@ impl Work {
         ids::fill(&mut self.cib, e, &name);
         self.touch(object.kind, &name);
         Ok(())
+    }
+}
+
+/// A container that is shown as XML has its resources in it, and they are shown by themselves as well.
+fn refer_to_children(doc: &mut Document, defined: &FxHashSet<(Kind, String)>) {
+    let root = doc.root();
+    for child in doc.children(root).collect::<Vec<_>>() {
+        let id = doc.attr(child, "id").unwrap_or_default().to_owned();
+        let kind = Kind::of_tag(doc.name(child), "resources");
+        if kind.is_some_and(|kind| defined.contains(&(kind, id.clone()))) {
+            let reference = doc.insert(root, doc.position(child), CHILD);
+            doc.set_attr(reference, "id", &id);
+            doc.remove(child);
+        }
     }
 }
 

@@ -8,8 +8,14 @@ use rhapsody_xml::Element;
 const OF_CONSTRAINT: [(&str, &str); 4] =
     [("rsc", "rsc-role"), ("with-rsc", "with-rsc-role"), ("first", "first-action"), ("then", "then-action")];
 
-fn constraints(cib: &Cib) -> Vec<Element> {
-    cib.constraints().map(|section| cib.children(section).collect()).unwrap_or_default()
+/// The constraints that name a resource, in the order of the document.
+fn constraints_of(cib: &Cib, id: &str) -> Vec<Element> {
+    let Some(section) = cib.constraints() else { return Vec::new() };
+    let names = OF_CONSTRAINT.into_iter().map(|(name, _)| name).chain(["id"]);
+    if !names.into_iter().any(|name| cib.with_attr(section, name, id, |_| true).next().is_some()) {
+        return Vec::new();
+    }
+    cib.children(section).filter(|constraint| named(cib, *constraint).contains(&id)).collect()
 }
 
 /// `location:loc1`.
@@ -32,7 +38,7 @@ pub fn named(cib: &Cib, constraint: Element) -> Vec<&str> {
 
 /// Lets constraints name another resource.
 pub fn point_to(cib: &mut Cib, from: &str, to: &str) {
-    for constraint in constraints(cib) {
+    for constraint in constraints_of(cib, from) {
         let mut changed = false;
         for (name, _) in OF_CONSTRAINT {
             if cib.attr(constraint, name) == Some(from) {
@@ -103,7 +109,7 @@ fn drop_empty_sets(cib: &mut Cib, constraint: Element) {
 
 /// Takes a resource that is gone out of constraints, tags and permissions.
 pub fn forget(cib: &mut Cib, id: &str) {
-    for constraint in constraints(cib) {
+    for constraint in constraints_of(cib, id) {
         let is_named = OF_CONSTRAINT.iter().any(|(name, _)| cib.attr(constraint, name) == Some(id));
         let mut members = members(cib, constraint);
         let gone: Vec<Element> =

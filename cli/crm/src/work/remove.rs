@@ -61,6 +61,6 @@ impl Work {
             references::forget(&mut self.cib, &name);
         }
         self.cib.remove(object.element);
-        self.touched.retain(|(kind, touched)| !(*kind == object.kind && *touched == name));
+        self.touched.remove(&(object.kind, name));
     }
 }

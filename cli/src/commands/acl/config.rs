@@ -13,7 +13,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let format = context.format(&["cmd", "json", "text"])?;
-    let acls: Acls = context.run(table::ACL_CONFIG, &Default::default())?;
+    let acls: Acls = context.run_for_display(table::ACL_CONFIG, &Default::default())?;
     match format {
         "json" => context.line(json::pretty(&acls)),
         "cmd" => context.commands(&commands(&acls)),

@@ -15,7 +15,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let format = context.format(&["cmd", "json", "text"])?;
-    let found: Alerts = context.run(table::ALERT_GET_CONFIG_DTO, &ConfigRequest::default())?;
+    let found: Alerts = context.run_for_display(table::ALERT_GET_CONFIG_DTO, &ConfigRequest::default())?;
     match format {
         "json" => context.line(json::pretty(&found)),
         "cmd" => context.commands(&commands(&found)),

@@ -37,7 +37,7 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::Message(format!("Booth file '{path}' already exists, use --force to override")));
     }
     if context.options.has("--dry-run") {
-        let before = fs::read_to_string(&paths.conf).unwrap_or_default();
+        let before = text_file::read_settings(&paths.conf).unwrap_or_default();
         show_change(context, &paths.conf, &before, &conf);
         context.line(format!("Booth key '{}' would be made anew.", paths.key));
         return Ok(());
@@ -171,7 +171,7 @@ fn show_change(context: &mut Context, path: &str, before: &str, conf: &BoothConf
 }
 
 pub fn read(path: &str) -> Result<BoothConf, Failure> {
-    let text = text_file::read(Path::new(path))
+    let text = text_file::read_settings(path)
         .map_err(|error| Failure::Message(format!("Unable to read Booth configuration '{path}': {error}")))?;
     BoothConf::parse(&text)
         .map_err(|error| Failure::Message(format!("unexpected line in booth config '{path}':\n{}", error.0)))

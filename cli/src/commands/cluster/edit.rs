@@ -51,7 +51,7 @@ pub(super) fn editor() -> Result<String, Failure> {
 /// What the editor has made of the copy.
 pub(super) fn edited(editor: &str, copy: &Path) -> Result<String, Failure> {
     edit(editor, copy)?;
-    fs::read_to_string(copy).map_err(|error| unable("read the edited copy", copy, &error))
+    rhapsody_host::text_file::read(copy).map_err(|error| unable("read the edited copy", copy, &error))
 }
 
 /// In a file that only this user can read: a CIB may hold passwords.

@@ -12,6 +12,7 @@ use rhapsody_ops::conf;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::files::{Authkey, Everywhere};
+use rhapsody_text::input::{self, Kind};
 
 pub fn sync(context: &mut Context, words: &[String]) -> Done {
     no_words(words)?;
@@ -32,7 +33,7 @@ pub fn authkey(context: &mut Context, words: &[String]) -> Done {
     let key = match words {
         [] => None,
         [path] => {
-            let bytes = std::fs::read(path)
+            let bytes = input::binary_file(path, Kind::Settings.bytes_max())
                 .map_err(|error| Failure::Message(format!("Unable to read the authkey '{path}': {error}")))?;
             Some(base64::engine::general_purpose::STANDARD.encode(bytes))
         }

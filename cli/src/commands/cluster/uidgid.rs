@@ -120,7 +120,7 @@ fn entries() -> Result<Vec<(PathBuf, Entry)>, Failure> {
     let mut paths: Vec<PathBuf> = list.filter_map(|entry| Some(entry.ok()?.path())).collect();
     paths.sort();
     let entry = |path: PathBuf| {
-        let conf = Conf::parse(&fs::read_to_string(&path).ok()?).ok()?;
+        let conf = Conf::parse(&rhapsody_host::text_file::read_settings(&path).ok()?).ok()?;
         let text = |key| conf.get("uidgid", key).unwrap_or_default().to_owned();
         let entry = Entry { uid: text("uid"), gid: text("gid") };
         (entry != Entry::default()).then_some((path, entry))

@@ -6,8 +6,9 @@ use crate::commands::{acl, alert, node, property, stonith, tag, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::resources_cmd::{self, Commands};
-use crate::output::{constraints_cmd, json};
-use rhapsody_ops::configuration::Configuration;
+use crate::output::{constraints_cmd, json, omissions};
+use crate::target::Target;
+use rhapsody_ops::configuration::{self, Configuration};
 use rhapsody_ops::table;
 use rhapsody_ops::work::Nothing;
 
@@ -34,6 +35,11 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn get(context: &mut Context) -> Result<Configuration, Failure> {
+    if let Target::File(file) = context.target()?
+        && let Ok(found) = configuration::read(file.cib(), &file.env())
+    {
+        return Ok(found);
+    }
     context.run(table::CONFIGURATION_GET, &Nothing::default())
 }
 
@@ -44,7 +50,7 @@ fn copy(context: &mut Context) -> Result<Configuration, Failure> {
 
 /// Commands that make a configuration, in an order in which they can be run.
 pub fn commands(all: &Configuration) -> Commands {
-    let mut out = Commands::default();
+    let mut out = Commands { commands: Vec::new(), warnings: omissions::warnings(all) };
     if let Some(found) = &all.properties {
         out.commands.extend(property::config::commands(found));
     }

@@ -24,7 +24,7 @@ pub fn run(context: &mut Context) -> Done {
     let mut sections = vec![head(conf.as_ref(), &all)];
     sections.extend(of_cib(context, all)?);
     sections.push(quorum(conf.as_ref()));
-    spaced(sections).iter().for_each(|line| context.line(line));
+    spaced(sections).iter().for_each(|line| context.line(rhapsody_text::printable::line(line)));
     Ok(())
 }
 
@@ -36,6 +36,7 @@ pub fn spaced(sections: Vec<Vec<String>>) -> Vec<String> {
 
 /// What the CIB says, a section each; those that have nothing in them are empty.
 pub fn of_cib(context: &mut Context, all: Configuration) -> Result<Vec<Vec<String>>, Failure> {
+    let all = context.for_display(all);
     let mut sections = Vec::new();
     let resources = all.resources.clone().unwrap_or_default();
     let devices = resource::config::stonith_alone(&resources);

@@ -12,7 +12,7 @@ use rhapsody_ops::table;
 
 fn get(context: &mut Context) -> Result<Constraints, Failure> {
     let evaluate_rules = settings::rules_are_evaluated();
-    context.run(table::CONSTRAINT_GET_CONFIG, &Request { evaluate_rules })
+    context.run_for_display(table::CONSTRAINT_GET_CONFIG, &Request { evaluate_rules })
 }
 
 pub fn all(context: &mut Context, words: &[String]) -> Done {

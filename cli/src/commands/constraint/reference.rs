@@ -11,7 +11,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    let all: Constraints = context.run(table::CONSTRAINT_GET_CONFIG, &Request { evaluate_rules: false })?;
+    let all: Constraints =
+        context.run_for_display(table::CONSTRAINT_GET_CONFIG, &Request { evaluate_rules: false })?;
     for id in words {
         context.line(format!("Resource: {id}"));
         let mut found = ids(&all, id);

@@ -9,7 +9,7 @@ use crate::live::{self, LiveError};
 use indexmap::IndexMap;
 use rhapsody_rest as rest;
 use rhapsody_rest::hosts::{Addresses, Auth, AuthToken, Credentials};
-use std::io::{BufRead, IsTerminal, Write};
+use std::io::{IsTerminal, Write};
 
 pub type Hosts = IndexMap<String, Vec<Destination>>;
 
@@ -134,16 +134,12 @@ pub fn ask_password() -> Result<String, Failure> {
 }
 
 fn line_of_stdin(what: &str, hint: &str) -> Result<String, Failure> {
-    let mut line = String::new();
-    std::io::stdin()
-        .lock()
-        .read_line(&mut line)
+    let line = rhapsody_text::input::stdin_line()
         .map_err(|e| Failure::Message(format!("cannot read {what}: {e}")))?;
-    let line = line.trim_end_matches(['\r', '\n']);
     if line.is_empty() {
         return Err(Failure::Message(format!("{what} is needed, give {hint}")));
     }
-    Ok(line.to_owned())
+    Ok(line)
 }
 
 #[cfg(test)]

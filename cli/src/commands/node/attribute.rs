@@ -57,7 +57,7 @@ fn run(context: &mut Context, words: &[String], utilization: bool) -> Done {
     if format != "text" && (name.is_some() || !words.is_empty()) {
         return Err(Failure::message("filtering is not supported with --output-format=cmd|json"));
     }
-    let found: Nodes = context.run(table::NODE_CONFIG, &Default::default())?;
+    let found: Nodes = context.run_for_display(table::NODE_CONFIG, &Default::default())?;
     match format {
         "json" => context.line(json::line(&found)),
         "cmd" => context.commands(&commands(&found, utilization)),

@@ -11,7 +11,7 @@ use rhapsody_rest::hosts::CertKey;
 pub fn certkey(context: &mut Context, words: &[String]) -> Done {
     let [certificate, key] = words else { return Err(usage()) };
     let read = |path: &String| {
-        std::fs::read_to_string(path)
+        rhapsody_host::text_file::read_settings(path)
             .map_err(|error| Failure::Message(format!("Unable to read file '{path}': {error}")))
     };
     let request =

@@ -21,7 +21,7 @@ pub fn accept_token(context: &mut Context, words: &[String]) -> Done {
 
 /// What a file holds, without the end of its line.
 pub fn read_token(path: &str) -> Result<String, Failure> {
-    let text = std::fs::read_to_string(path)
+    let text = rhapsody_host::text_file::read_settings(path)
         .map_err(|error| Failure::Message(format!("Unable to read file '{path}': {error}")))?;
     Ok(text.trim_end_matches(['\r', '\n']).to_owned())
 }

@@ -35,7 +35,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return print_defaults(context, &all);
     }
     let mut properties: Properties =
-        context.run(table::CLUSTER_PROPERTY_GET_PROPERTIES, &Request::default())?;
+        context.run_for_display(table::CLUSTER_PROPERTY_GET_PROPERTIES, &Request::default())?;
     // Others belong to rules and tools; this command reads and writes the first.
     properties.nvsets.truncate(1);
     for block in &mut properties.nvsets {

@@ -8,7 +8,7 @@ use rhapsody_ops::dto::resources::Resources;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
-    let mut all = super::configured(context)?;
+    let mut all = super::configured(context).map(|all| context.for_display(all))?;
     let stonith_ids: Vec<String> = stonith_alone(&all);
     let all_known = all.clone();
     remove(&mut all, &stonith_ids);

@@ -52,7 +52,7 @@ pub fn config(context: &mut Context, words: &[String], of: Of) -> Done {
     let evaluate = !context.options.has("--no-expire-check") && settings::rules_are_evaluated();
     let operation =
         of.pick(table::CIB_OPTIONS_RESOURCE_DEFAULTS_CONFIG, table::CIB_OPTIONS_OPERATION_DEFAULTS_CONFIG);
-    let mut found = context.run(operation, &ConfigRequest { evaluate_expired: evaluate })?;
+    let mut found = context.run_for_display(operation, &ConfigRequest { evaluate_expired: evaluate })?;
     if !context.options.has("--all") {
         let keep = |block: &Nvset| block.rule.as_ref().is_none_or(|rule| rule.in_effect != "EXPIRED");
         found.meta_attributes.retain(keep);

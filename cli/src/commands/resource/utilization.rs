@@ -24,7 +24,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         context.change(table::RESOURCE_UTILIZATION, &request)?;
         return Ok(());
     }
-    let all = super::configured(context)?;
+    let all = super::configured(context).map(|all| context.for_display(all))?;
     if let Some(only) = words.first()
         && !all.primitives.iter().any(|primitive| primitive.id == *only)
     {

@@ -36,7 +36,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             context.line("");
         }
         for line in lines(reasons) {
-            context.line(line);
+            context.line(rhapsody_text::printable::line(&line));
         }
     }
     Ok(())

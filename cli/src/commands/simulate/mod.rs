@@ -12,6 +12,7 @@ use options::{Asked, Source, USAGE};
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::simulate::{Request, read_cib, simulate};
 use rhapsody_status::simulation::{SimulationXml, Text};
+use rhapsody_text::input::{self, Kind};
 use rhapsody_xml::Document;
 use std::io::Read;
 use std::path::Path;
@@ -135,43 +136,36 @@ fn perform(asked: Asked, (name, xml): (String, String), line: &str) -> Result<bo
 
 /// The CIB and what to call it in a message.
 fn read(source: &Source) -> Result<(String, String), Failure> {
-    let bytes = match source {
+    match source {
         Source::Live => {
             let (options, _) = Options::parse(Vec::new()).map_err(Failure::Message)?;
-            let text = model::live_text(&mut Context::new(options))?;
-            return Ok(("the live CIB".to_owned(), text));
+            Ok(("the live CIB".to_owned(), model::live_text(&mut Context::new(options))?))
         }
-        Source::File(path) => return Ok((path.clone(), read_file(path.as_ref()).map_err(Failure::Message)?)),
+        Source::File(path) => Ok((path.clone(), read_file(path.as_ref()).map_err(Failure::Message)?)),
         Source::Stdin => {
-            let mut bytes = Vec::new();
-            std::io::stdin().read_to_end(&mut bytes).map(|_| bytes)
+            let name = "standard input";
+            let text = unpack(std::io::stdin().lock());
+            Ok((name.to_owned(), text.map_err(|e| Failure::Message(format!("cannot read {name}: {e}")))?))
         }
-    };
-    let name = "standard input";
-    let text = bytes.and_then(unpack).map_err(|e| Failure::Message(format!("cannot read {name}: {e}")))?;
-    Ok((name.to_owned(), text))
+    }
 }
 
 /// A CIB as it is, or compressed.
 pub fn read_file(path: &Path) -> Result<String, String> {
-    let text = std::fs::read(path).and_then(unpack);
+    let text = std::fs::File::open(path).and_then(unpack);
     text.map_err(|e| format!("cannot read {}: {e}", path.display()))
 }
 
-/// A CIB that grows beyond this when it is unpacked is none.
-const UNPACKED_MAX: u64 = 1 << 30;
-
 /// The text of a file that may be compressed as inputs of transitions are.
-fn unpack(bytes: Vec<u8>) -> std::io::Result<String> {
-    if !bytes.starts_with(b"BZh") {
-        return String::from_utf8(bytes).map_err(|e| std::io::Error::other(format!("not UTF-8 text: {e}")));
+fn unpack(mut from: impl Read) -> std::io::Result<String> {
+    const BZIP2: &[u8] = b"BZh";
+    let mut start = Vec::new();
+    from.by_ref().take(BZIP2.len() as u64).read_to_end(&mut start)?;
+    let whole = start.as_slice().chain(from);
+    match start == BZIP2 {
+        true => input::stream(bzip2::read::BzDecoder::new(whole), Kind::Cib),
+        false => input::stream(whole, Kind::Cib),
     }
-    let mut text = String::new();
-    let mut unpacked = bzip2::read::BzDecoder::new(bytes.as_slice()).take(UNPACKED_MAX + 1);
-    if unpacked.read_to_string(&mut text)? as u64 > UNPACKED_MAX {
-        return Err(std::io::Error::other("more than a gigabyte when unpacked"));
-    }
-    Ok(text)
 }
 
 fn write(path: &str, text: &str) -> Result<(), Failure> {

@@ -28,15 +28,16 @@ pub fn run(asked: &Profile) -> Result<(), Failure> {
     files.sort();
     say!("Timings:");
     for path in &files {
-        let seconds = std::fs::read(path).and_then(unpack).map_err(|e| e.to_string()).and_then(|text| {
-            let doc = read_cib(text)?;
-            let now = model::now();
-            let began = Instant::now();
-            for _ in 0..asked.repeat {
-                schedule_document(&doc, &Options { now, ..Options::default() });
-            }
-            Ok(began.elapsed().as_secs_f64())
-        });
+        let seconds =
+            std::fs::File::open(path).and_then(unpack).map_err(|e| e.to_string()).and_then(|text| {
+                let doc = read_cib(text)?;
+                let now = model::now();
+                let began = Instant::now();
+                for _ in 0..asked.repeat {
+                    schedule_document(&doc, &Options { now, ..Options::default() });
+                }
+                Ok(began.elapsed().as_secs_f64())
+            });
         match seconds {
             Ok(seconds) => say!("  * Testing {} ... {seconds:.2} secs", path.display()),
             Err(problem) => eprintln!("Error: {}: {problem}", path.display()),

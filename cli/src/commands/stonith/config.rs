@@ -9,7 +9,7 @@ use rhapsody_ops::dto::resources::Resources;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
-    let all = resource::configured(context)?;
+    let all = resource::configured(context).map(|all| context.for_display(all))?;
     let mut devices = Resources {
         primitives: all
             .primitives

@@ -8,7 +8,7 @@ use rhapsody_ops::table;
 use rhapsody_ops::work::Nothing;
 
 pub fn get(context: &mut Context) -> Result<Levels, Failure> {
-    context.run(table::FENCING_TOPOLOGY_GET_CONFIG_DTO, &Nothing {})
+    context.run_for_display(table::FENCING_TOPOLOGY_GET_CONFIG_DTO, &Nothing {})
 }
 
 /// Levels as the commands that make them.

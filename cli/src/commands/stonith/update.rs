@@ -5,14 +5,20 @@ use crate::commands::{resource, usage, wait};
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_ops::resource::switch::Request;
+use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
 
 /// Resources have their own commands.
 fn refuse_resources(context: &mut Context, words: &[String], verb: &str) -> Done {
-    let all = resource::configured(context)?;
-    let wrong = words
-        .iter()
-        .any(|word| resource::ids(&all).any(|id| id == word) && !resource::is_stonith(&all, word));
+    let wrong = match context.cib()? {
+        Some(cib) => words.iter().any(|id| tree::find(cib, id).is_some_and(|r| !tree::is_stonith(cib, r))),
+        None => {
+            let all = resource::configured(context)?;
+            words
+                .iter()
+                .any(|word| resource::ids(&all).any(|id| id == word) && !resource::is_stonith(&all, word))
+        }
+    };
     match wrong {
         true => Err(Failure::Message(format!(
             "This command does not accept resources. Please use 'rhapsody resource {verb}' instead."

@@ -26,7 +26,7 @@ pub fn run(words: &[String]) -> Outcome {
         };
     }
     let (text, fencing) = match &asked.file {
-        Some(path) => std::fs::read_to_string(path)
+        Some(path) => rhapsody_host::text_file::read(path.as_ref())
             .map(|text| (text, Vec::new()))
             .map_err(|e| Problem::new(Exit::NoSuch, format!("Could not read {path}: {e}")))?,
         None => match read(&asked) {

@@ -75,3 +75,18 @@ pub fn agent_self_validation_skipped_updated_resource_misconfigured(output: &str
     );
     Message::new("AGENT_SELF_VALIDATION_SKIPPED_UPDATED_RESOURCE_MISCONFIGURED", text).with("result", output)
 }
+
+/// A batch has used up the validations that it runs without being asked to.
+pub fn agent_self_validation_limit_reached(limit: usize) -> Message {
+    let message = format!(
+        "Agents validated the options of the first {limit} resources only; a command with --agent-validation is \
+         always validated"
+    );
+    Message { message, ..agent_self_validation_auto_on_with_warnings() }
+}
+
+/// A fence agent reads one option a line. The value is left out, because it may be a password.
+pub fn fence_option_has_line_break(name: &str) -> Message {
+    let text = format!("the value of '{name}' has a line break, which a fence agent cannot be given");
+    Message::new("INVALID_OPTION_VALUE", text).with("option_name", name)
+}

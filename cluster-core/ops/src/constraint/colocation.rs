@@ -107,17 +107,14 @@ fn check_duplicates(
 ) -> Result<(), Stop> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Ok(()) };
-    let attribute = |element: Element, name: &str| doc.attr(element, name).unwrap_or("");
     let started = |role: Option<&str>| role.and_then(values::role).unwrap_or("Started");
-    let same: Vec<Element> = doc
-        .children_named(section, "rsc_colocation")
-        .filter(|other| {
-            attribute(*other, "rsc") == request.resource
-                && attribute(*other, "with-rsc") == request.with
-                && started(doc.attr(*other, "rsc-role")) == started(role)
-                && started(doc.attr(*other, "with-rsc-role")) == started(with_role)
-        })
-        .collect();
+    let is_same = |other| {
+        doc.name(other) == "rsc_colocation"
+            && doc.attr(other, "with-rsc") == Some(request.with.as_str())
+            && started(doc.attr(other, "rsc-role")) == started(role)
+            && started(doc.attr(other, "with-rsc-role")) == started(with_role)
+    };
+    let same: Vec<Element> = doc.with_attr(section, "rsc", &request.resource, is_same).collect();
     refuse_duplicates(work, &same, crate::dto::constraints::short_colocation)
 }
 

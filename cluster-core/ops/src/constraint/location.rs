@@ -112,9 +112,6 @@ fn add(work: &mut Work<'_>, request: &Request, preference: &Preference) {
 fn same(work: &Work<'_>, attribute: &str, resource: &str, node: &str) -> Vec<Element> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Vec::new() };
-    doc.children_named(section, "rsc_location")
-        .filter(|other| {
-            doc.attr(*other, attribute) == Some(resource) && doc.attr(*other, "node") == Some(node)
-        })
-        .collect()
+    let is_same = |other| doc.name(other) == "rsc_location" && doc.attr(other, "node") == Some(node);
+    doc.with_attr(section, attribute, resource, is_same).collect()
 }

@@ -121,18 +121,15 @@ fn check_duplicates(
 ) -> Result<(), Stop> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Ok(()) };
-    let attribute =
-        |element: Element, name: &str, default: &str| doc.attr(element, name).unwrap_or(default).to_owned();
-    let same: Vec<Element> = doc
-        .children_named(section, "rsc_order")
-        .filter(|other| {
-            let other_first = attribute(*other, "first-action", "start");
-            attribute(*other, "first", "") == first
-                && attribute(*other, "then", "") == then
-                && other_first == first_action
-                && attribute(*other, "then-action", &other_first) == then_action
-        })
-        .collect();
+    let is_same = |other| {
+        let other_first = doc.attr(other, "first-action").unwrap_or("start");
+        doc.name(other) == "rsc_order"
+            && doc.attr(other, "first") == Some(first)
+            && other_first == first_action
+            && doc.attr(other, "then-action").unwrap_or(other_first) == then_action
+    };
+    // Many resources are ordered after the same one, so `then` has the fewer matches.
+    let same: Vec<Element> = doc.with_attr(section, "then", then, is_same).collect();
     refuse_duplicates(work, &same, crate::dto::constraints::short_order)
 }
 

@@ -96,8 +96,18 @@ fn text_of_rule(rule: &Expression) -> String {
     parts.join(&format!(" {operator} "))
 }
 
+/// A name or value as the rule parser reads it back.
 fn quote(text: &str) -> String {
-    crate::values::quoted_word(text)
+    const KEYWORDS: &[&str] = &["and", "or", "string", "integer", "number", "version"];
+    let is_plain = !text.is_empty()
+        && !text.starts_with(['"', '\''])
+        && !text.contains(|c: char| c.is_whitespace() || matches!(c, '=' | '(' | ')'))
+        && !KEYWORDS.iter().any(|keyword| keyword.eq_ignore_ascii_case(text));
+    match (is_plain, text.contains('"') && !text.contains('\'')) {
+        (true, _) => text.to_owned(),
+        (false, true) => format!("'{text}'"),
+        (false, false) => format!("\"{}\"", text.replace('"', "\"'\"'\"")),
+    }
 }
 
 fn pairs(options: &Options) -> String {

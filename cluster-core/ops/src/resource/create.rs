@@ -108,6 +108,7 @@ fn check_attributes(
     name: &AgentName,
     metadata: Option<&Metadata>,
 ) {
+    check_single_lines(work, name, &request.instance_attributes);
     let Some(metadata) = metadata else { return };
     let force = request.allow_invalid_instance_attributes;
     let without_server;
@@ -127,12 +128,22 @@ fn check_attributes(
     if kind == Kind::Remote {
         given.retain(|(name, _)| name != "server");
     }
-    for (name, _) in given.iter().filter(|(_, value)| value.is_empty()) {
+    // Other tools write empty values, and the exported commands, which are forced, must rebuild them.
+    for (name, _) in given.iter().filter(|(_, value)| value.is_empty() && !force) {
         work.error(messages::option_cannot_be_empty(name));
     }
     work.report_all(check::new_options(Subject { kind: word, force }, metadata, extra, &given));
     check_unique(work, name, metadata, &given, None, force);
     validate(work, request, name, metadata, &given);
+}
+
+/// A fence agent reads one option a line, so it cannot be given a line break.
+pub fn check_single_lines(work: &mut Work<'_>, agent: &AgentName, given: &Attributes) {
+    for (name, value) in given.iter().filter(|_| agent.is_stonith()) {
+        if name.contains('\n') || value.contains('\n') {
+            work.error(messages::fence_option_has_line_break(name));
+        }
+    }
 }
 
 /// Options that must differ between resources of one agent.
@@ -146,10 +157,7 @@ pub fn check_unique(
 ) {
     let agent = name.to_string();
     let doc = &work.cib;
-    let others: Vec<Element> = tree::primitives(doc)
-        .into_iter()
-        .filter(|other| Some(*other) != own && tree::agent_of(doc, *other) == agent)
-        .collect();
+    let Some(section) = sections::get(doc, "resources") else { return };
     let mut groups: IndexMap<String, Vec<(String, String)>> = IndexMap::new();
     for parameter in &metadata.parameters {
         if let Some(group) = &parameter.unique_group
@@ -160,19 +168,23 @@ pub fn check_unique(
         }
     }
     for options in groups.values() {
-        let mut same: Vec<String> = others
-            .iter()
-            .filter(|other| {
-                options.iter().all(|(name, value)| {
-                    nvset::value(doc, **other, "instance_attributes", name) == Some(value.as_str())
+        let owner = |pair: Element| doc.parent(doc.parent(pair)?);
+        let conflicts = |other: Element| {
+            doc.name(other) == "primitive"
+                && Some(other) != own
+                && options.iter().all(|(name, value)| {
+                    nvset::value(doc, other, "instance_attributes", name) == Some(value.as_str())
                 })
-            })
-            .map(|other| tree::id(doc, *other))
-            .collect();
+                && tree::agent_of(doc, other) == agent
+        };
+        let Some((_, value)) = options.first() else { continue };
+        let pairs = doc.with_attr(section, "value", value, |pair| owner(pair).is_some_and(conflicts));
+        let mut same: Vec<String> = pairs.filter_map(owner).map(|other| tree::id(doc, other)).collect();
         if same.is_empty() {
             continue;
         }
         same.sort();
+        same.dedup();
         let message = messages::resource_instance_attr_value_not_unique(options, &agent, &same);
         work.reports.forceable(force, message);
     }
@@ -186,7 +198,10 @@ fn validate(
     metadata: &Metadata,
     given: &[(String, String)],
 ) {
-    if work.failed() || !metadata.has_action("validate-all") {
+    if work.failed()
+        || !metadata.has_action("validate-all")
+        || !work.may_validate(request.enable_agent_self_validation)
+    {
         return;
     }
     if let Validation::Invalid(output) = work.env.agents.validate(name, given) {
@@ -261,7 +276,7 @@ pub fn append(
     prepared: &Prepared,
 ) -> Element {
     let doc = &mut work.cib;
-    let position = position.unwrap_or_else(|| doc.children(parent).count());
+    let position = position.unwrap_or(usize::MAX);
     let primitive = doc.insert(parent, position, "primitive");
     doc.set_attr(primitive, "id", &request.resource_id);
     doc.set_attr(primitive, "class", &prepared.name.standard);

@@ -18,8 +18,7 @@ pub fn is_clone(doc: &Document, element: Element) -> bool {
 /// The resource with this id.
 pub fn find(doc: &Document, id: &str) -> Option<Element> {
     let section = sections::get(doc, "resources")?;
-    doc.descendants(section)
-        .find(|element| doc.attr(*element, "id") == Some(id) && KINDS.contains(&doc.name(*element)))
+    doc.with_attr(section, "id", id, |element| KINDS.contains(&doc.name(element))).next()
 }
 
 /// All primitives.

@@ -98,6 +98,7 @@ fn check_options(work: &mut Work<'_>, resource: Element, request: &Request) {
         return;
     }
     let Ok(name) = AgentName::parse(&tree::agent_of(&work.cib, resource)) else { return };
+    create::check_single_lines(work, &name, &request.instance_attributes);
     let Some(metadata) = agent::metadata(work, &name, request.force) else { return };
     let stonith = name.is_stonith();
     let fencing = work.env.agents.described(Described::FencingDevice);
@@ -119,7 +120,10 @@ fn check_options(work: &mut Work<'_>, resource: Element, request: &Request) {
     reports.extend(check::deprecated(subject, &metadata, &set));
     work.report_all(reports);
     create::check_unique(work, &name, &metadata, &set, Some(resource), request.force);
-    if work.failed() || !metadata.has_action("validate-all") {
+    if work.failed()
+        || !metadata.has_action("validate-all")
+        || !work.may_validate(request.enable_agent_self_validation)
+    {
         return;
     }
     validate(work, request, &name, &current, &after);

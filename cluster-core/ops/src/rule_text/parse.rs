@@ -26,13 +26,15 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
                 found.push(Token { text: c.to_string(), column, quoted: false });
             }
             '"' | '\'' => {
-                chars.next();
                 let mut word = String::new();
-                loop {
-                    match chars.next() {
-                        Some((_, end)) if end == c => break,
-                        Some((_, inner)) => word.push(inner),
-                        None => return Err(ParseError { column }),
+                // Adjacent quoted parts are one word, as in a shell: a value may have both kinds of quote.
+                while let Some((_, quote)) = chars.next_if(|(_, next)| matches!(next, '"' | '\'')) {
+                    loop {
+                        match chars.next() {
+                            Some((_, end)) if end == quote => break,
+                            Some((_, inner)) => word.push(inner),
+                            None => return Err(ParseError { column }),
+                        }
                     }
                 }
                 found.push(Token { text: word, column, quoted: true });

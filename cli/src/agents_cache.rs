@@ -1,0 +1,50 @@
+//! Remembers what agents have answered during one command, so that a batch of many resources reads each
+//! agent's metadata once and validates equal options once.
+
+use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Metadata, Validation};
+use std::cell::{OnceCell, RefCell};
+use std::collections::HashMap;
+use std::sync::Arc;
+
+type AgentWithOptions = (String, Vec<(String, String)>);
+
+pub struct CachedAgents<A> {
+    agents: A,
+    installed: OnceCell<Vec<AgentName>>,
+    metadata: RefCell<HashMap<String, Arc<Metadata>>>,
+    validations: RefCell<HashMap<AgentWithOptions, Validation>>,
+}
+
+impl<A> CachedAgents<A> {
+    pub fn new(agents: A) -> Self {
+        let (metadata, validations) = Default::default();
+        CachedAgents { agents, installed: OnceCell::new(), metadata, validations }
+    }
+}
+
+impl<A: Agents> Agents for CachedAgents<A> {
+    fn installed(&self) -> Vec<AgentName> {
+        self.installed.get_or_init(|| self.agents.installed()).clone()
+    }
+
+    fn standards(&self) -> Vec<String> {
+        self.agents.standards()
+    }
+
+    /// A failure is not remembered: the user of an interactive `crm` may install the agent and try again.
+    fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
+        let key = name.to_string();
+        if let Some(known) = self.metadata.borrow().get(&key) {
+            return Ok(known.clone());
+        }
+        let found = self.agents.metadata(name)?;
+        self.metadata.borrow_mut().insert(key, found.clone());
+        Ok(found)
+    }
+
+    fn validate(&self, name: &AgentName, options: &[(String, String)]) -> Validation {
+        let mut known = self.validations.borrow_mut();
+        let entry = known.entry((name.to_string(), options.to_vec()));
+        entry.or_insert_with(|| self.agents.validate(name, options)).clone()
+    }
+}

@@ -1,0 +1,85 @@
+//! What the exported commands cannot express. Nothing may be left out of an export silently.
+
+use rhapsody_ops::configuration::Configuration;
+use rhapsody_ops::dto::nvset::Nvset;
+use rhapsody_ops::dto::resources::{Op, Resources};
+
+/// One warning for each part of `all` that its commands leave out.
+pub fn warnings(all: &Configuration) -> Vec<String> {
+    let mut found = Omissions::default();
+    if let Some(properties) = &all.properties {
+        found.check_sets("the cluster properties", &[&properties.nvsets]);
+        found.check_empty_values("the cluster properties", &properties.nvsets);
+    }
+    for node in all.nodes.iter().flat_map(|nodes| &nodes.nodes) {
+        let owner = format!("node '{}'", node.uname);
+        found.check_sets(&owner, &[&node.instance_attributes, &node.utilization]);
+        found.check_empty_values(&owner, &node.instance_attributes);
+    }
+    if let Some(resources) = &all.resources {
+        found.check_resources(resources);
+    }
+    for alert in all.alerts.iter().flat_map(|alerts| &alerts.alerts) {
+        let owner = format!("alert '{}'", alert.id);
+        found.check_sets(&owner, &[&alert.instance_attributes, &alert.meta_attributes]);
+        found.check_empty_values(&owner, &alert.instance_attributes);
+    }
+    found.0
+}
+
+#[derive(Default)]
+struct Omissions(Vec<String>);
+
+impl Omissions {
+    fn add(&mut self, owner: &str, what: &str) {
+        self.0.push(format!(
+            "Commands cannot express {what} of {owner}; 'crm configure show' and 'cluster cib' can"
+        ));
+    }
+
+    fn check_resources(&mut self, all: &Resources) {
+        for primitive in &all.primitives {
+            let owner = format!("resource '{}'", primitive.id);
+            if primitive.agent_name.kind.is_empty() {
+                self.add(&owner, "the template");
+            }
+            let (parameters, meta) = (&primitive.instance_attributes, &primitive.meta_attributes);
+            self.check_sets(&owner, &[parameters, meta, &primitive.utilization]);
+            for op in primitive.operations.iter().filter(|op| has_own_attributes(op)) {
+                self.add(&owner, &format!("the attribute sets of operation '{}'", op.name));
+            }
+        }
+        let groups = all.groups.iter().map(|it| (&it.id, &it.meta_attributes, &it.instance_attributes));
+        let clones = all.clones.iter().map(|it| (&it.id, &it.meta_attributes, &it.instance_attributes));
+        let bundles = all.bundles.iter().map(|it| (&it.id, &it.meta_attributes, &it.instance_attributes));
+        for (id, meta, parameters) in groups.chain(clones).chain(bundles) {
+            let owner = format!("resource '{id}'");
+            self.check_sets(&owner, &[meta]);
+            self.check_empty_values(&owner, meta);
+            if parameters.iter().any(|set| !set.nvpairs.is_empty()) {
+                self.add(&owner, "the instance attributes");
+            }
+        }
+    }
+
+    /// Commands write the first set of each kind, without a rule.
+    fn check_sets(&mut self, owner: &str, kinds: &[&[Nvset]]) {
+        let is_lost = |(at, set): (usize, &Nvset)| !set.nvpairs.is_empty() && (at > 0 || set.rule.is_some());
+        if kinds.iter().any(|sets| sets.iter().enumerate().any(is_lost)) {
+            self.add(owner, "the rules and further attribute sets");
+        }
+    }
+
+    /// In most commands `name=` removes the attribute.
+    fn check_empty_values(&mut self, owner: &str, sets: &[Nvset]) {
+        for pair in sets.iter().flat_map(|set| &set.nvpairs).filter(|pair| pair.value.is_empty()) {
+            self.add(owner, &format!("the empty attribute '{}'", pair.name));
+        }
+    }
+}
+
+fn has_own_attributes(op: &Op) -> bool {
+    let mut parameters = op.instance_attributes.iter().flat_map(|set| &set.nvpairs);
+    parameters.any(|pair| pair.name != "OCF_CHECK_LEVEL")
+        || op.meta_attributes.iter().any(|set| !set.nvpairs.is_empty())
+}

@@ -1,0 +1,146 @@
+//! Every export rebuilds the same values, whatever they are.
+//!
+//! RHAPSODY_FUZZ_SEED=N starts with that seed; RHAPSODY_FUZZ_ROUNDS=N runs that many.
+
+use super::{Place, run, stderr, stdout};
+use rhapsody_xml::{Document, Element};
+use std::fs;
+
+const RICH: &str = include_str!("../../src/proofs/rich.xml");
+
+/// Values are made of one to three of these.
+#[rustfmt::skip]
+const PARTS: &[&str] = &[
+    "a", " ", "  ", "\t", "\n", "\r", "\r\n", "\\", "\\\\", "\\n", "\\\n", "'", "\"", "\\\"", "$", "$'", "$(x)", "`", "#",
+    ";", "&", "&amp;", "<", ">", "=", ":", ",", "(", ")", "{", "}", "[", "*", "%", "@", "-", "--", "--force", "-1", "ü",
+    "😀", "–", "“", "\u{a0}", "\u{feff}", "\u{85}", "\u{9b}", "\u{7f}", "\u{202e}", "\u{2028}", "op", "meta", "rule",
+    "and", "or", "string", "id=", "score=1", "description=", "xml ",
+];
+
+/// The attributes that hold free text.
+fn free_text(doc: &Document) -> Vec<(Element, &'static str)> {
+    let mut found = Vec::new();
+    for e in doc.descendants(doc.root()) {
+        let name = doc.attr(e, "name").unwrap_or_default();
+        let attributes: &[&str] = match doc.name(e) {
+            "nvpair"
+                if ["rack", "config", "note", "how", "a", "priority", "migration-threshold"]
+                    .contains(&name) =>
+            {
+                &["value"]
+            }
+            "primitive" | "group" | "clone" | "bundle" | "op" | "acl_role" => &["description"],
+            "alert" => &["description", "path"],
+            "recipient" => &["description", "value"],
+            "expression" if doc.has_attr(e, "value") => &["value"],
+            "podman" => &["run-command", "options"],
+            "storage-mapping" => &["target-dir"],
+            "fencing-level" if doc.has_attr(e, "target-value") => &["target-value"],
+            _ => &[],
+        };
+        found.extend(attributes.iter().map(|attribute| (e, *attribute)));
+    }
+    found
+}
+
+/// A CIB with something of everything, and `value` in some or `all` of the attributes that hold free text.
+pub fn with_values(mut value: impl FnMut() -> String, all: bool) -> String {
+    let mut doc = Document::parse(RICH).unwrap();
+    for (e, attribute) in free_text(&doc) {
+        let value = value();
+        // One value that crm cannot write turns its whole object into XML, which would hide the others.
+        if all || value.len().is_multiple_of(2) {
+            doc.set_attr(e, attribute, &value);
+        }
+    }
+    doc.to_xml()
+}
+
+fn values(xml: &str) -> Vec<String> {
+    let doc = Document::parse(xml).unwrap();
+    let line = |(e, attribute): (Element, &str)| {
+        let name = doc.attr(e, "name").unwrap_or_default();
+        Some(format!("{} {name} {attribute}={:?}", doc.name(e), doc.attr(e, attribute)?))
+    };
+    let mut values: Vec<String> = free_text(&doc).into_iter().filter_map(line).collect();
+    values.sort();
+    values
+}
+
+const EMPTY: &str =
+    "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0'><configuration>
+    <crm_config/><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>
+    <resources/><constraints/></configuration><status/></cib>";
+
+/// Exports `cib` and imports the result into an empty CIB, which is returned.
+fn rebuilt(place: &Place, cib: &str, (export, import): (&str, &str)) -> Result<String, String> {
+    fs::write(place.file(), cib).unwrap();
+    let exported = stdout(place, export);
+    fs::write(place.file(), EMPTY).unwrap();
+    let output = run(place, import, exported.as_bytes());
+    if output.status.success() { Ok(place.text()) } else { Err(stderr(&output)) }
+}
+
+const EXPORTS: [(&str, &str); 3] = [
+    ("config --output-format cmd", "batch"),
+    ("config --output-format json", "apply input"),
+    ("crm configure show", "crm -F configure load update input"),
+];
+
+#[test]
+fn every_export_rebuilds_any_value() {
+    let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
+    let first = number("RHAPSODY_FUZZ_SEED").unwrap_or(1);
+    let place = Place::new("exports");
+    for seed in first..first + number("RHAPSODY_FUZZ_ROUNDS").unwrap_or(12) {
+        let mut state = seed;
+        let mut below = |n: usize| {
+            state = state.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
+            (state >> 33) as usize % n
+        };
+        let cib = with_values(|| (0..=below(3)).map(|_| PARTS[below(PARTS.len())]).collect(), seed % 3 == 0);
+        for export in EXPORTS {
+            let again = rebuilt(&place, &cib, export)
+                .unwrap_or_else(|said| panic!("seed {seed}, {export:?}: {said}"));
+            let (mut lost, mut found) = (values(&cib), values(&again));
+            lost.retain(|value| {
+                found.iter().position(|other| other == value).map(|at| found.remove(at)).is_none()
+            });
+            assert!(
+                lost.is_empty() && found.is_empty(),
+                "seed {seed}, {export:?}: {lost:#?} became {found:#?}"
+            );
+        }
+    }
+}
+
+/// The CIB that a crm script makes.
+fn from_crm(place: &Place, script: &str) -> String {
+    fs::write(place.file(), EMPTY).unwrap();
+    let output = run(place, EXPORTS[2].1, script.as_bytes());
+    assert!(output.status.success(), "{}", stderr(&output));
+    place.text()
+}
+
+#[test]
+fn defaults_that_crm_leaves_out_keep_their_meaning() {
+    let place = Place::new("defaults");
+    let script = "primitive a ocf:test:Service params config=x note=\"\"\nprimitive b systemd:daemon\n\
+                  order plain Mandatory: a b\norder stops Mandatory: b:stop a\n";
+    let cib = from_crm(&place, script);
+    for export in &EXPORTS[..2] {
+        let again = Document::parse(&rebuilt(&place, &cib, *export).unwrap()).unwrap();
+        let then = |id| again.attr(again.by_id(id).unwrap(), "then-action");
+        assert_eq!((then("plain"), then("stops")), (Some("start"), Some("stop")));
+        assert!(again.to_xml().contains("name=\"note\" value=\"\""));
+    }
+}
+
+#[test]
+fn what_commands_cannot_express_is_reported() {
+    let place = Place::new("omitted");
+    let cib = from_crm(&place, "primitive a systemd:daemon\ngroup g a params x=1\n");
+    let warning = "Commands cannot express the instance attributes of resource 'g'";
+    assert!(stderr(&run(&place, EXPORTS[0].0, b"")).contains(warning));
+    assert!(rebuilt(&place, &cib, EXPORTS[1]).unwrap_err().contains(warning));
+}

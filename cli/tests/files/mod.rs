@@ -1,0 +1,157 @@
+//! Files as people save them, and values that are hard to quote.
+
+mod exports;
+
+use super::{CIB, Place, rhapsody};
+use std::fs;
+use std::process::Output;
+
+/// Runs a command in the directory of the CIB, with `input` as the file `input` and as standard input.
+fn run(place: &Place, line: &str, input: &[u8]) -> Output {
+    let path = place.0.join("input");
+    fs::write(&path, input).unwrap();
+    let mut command = rhapsody(&place.file(), line);
+    command.current_dir(&place.0).stdin(fs::File::open(path).unwrap()).output().unwrap()
+}
+
+fn stderr(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+fn stdout(place: &Place, line: &str) -> String {
+    let output = run(place, line, b"");
+    assert!(output.status.success(), "{line}: {}", stderr(&output));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// Each reader with an input that sets the property `site` to Zürich.
+const READERS: [(&str, &str); 4] = [
+    ("batch", "# first\nproperty set --force \\\n site=Zürich\n"),
+    ("crm -F configure load update input", "# first\nproperty \\\n site=Zürich\n"),
+    (
+        "apply input",
+        "{\"properties\": {\"nvsets\":\n[{\"nvpairs\": [{\"name\": \"site\", \"value\": \"Zürich\"}]}]}}\n",
+    ),
+    (
+        "cluster cib-push input scope=crm_config",
+        "\n<?xml version='1.0'?>\n<cib><configuration><crm_config><cluster_property_set id='s'>\n\
+         <nvpair id='p' name='site' value='Zürich'/></cluster_property_set></crm_config></configuration></cib>\n",
+    ),
+];
+
+#[test]
+fn every_reader_takes_marks_utf_16_and_any_line_end() {
+    for (line, text) in READERS {
+        for bytes in [
+            format!("\u{feff}{}", text.replace('\n', "\r")).into_bytes(),
+            format!("\u{feff}{}", text.replace('\n', "\r\n"))
+                .encode_utf16()
+                .flat_map(u16::to_le_bytes)
+                .collect(),
+        ] {
+            let place = Place::new("saved");
+            let output = run(&place, line, &bytes);
+            assert!(place.text().contains("value=\"Zürich\""), "{line}: {}", stderr(&output));
+        }
+    }
+}
+
+#[test]
+fn every_reader_names_typographic_quotes() {
+    for (line, text) in READERS {
+        let place = Place::new("pasted");
+        let text = ["=Zürich", "'Zürich'", "\"Zürich\""].iter().fold(text.to_owned(), |text, plain| {
+            text.replace(plain, if plain.starts_with('=') { "=“Zürich”" } else { "“Zürich”" })
+        });
+        let said = stderr(&run(&place, line, text.as_bytes()));
+        assert!(
+            said.contains("line ") && said.contains("column ") && said.contains("U+201C"),
+            "{line}: {said}"
+        );
+        assert_eq!(place.text(), CIB);
+    }
+}
+
+#[test]
+fn a_batch_past_the_limit_applies_nothing() {
+    let place = Place::new("too-long");
+    let mut batch = b"resource disable a\n".to_vec();
+    batch.resize((64 << 20) + 1, b'\n');
+    let output = run(&place, "batch", &batch);
+    assert!(!output.status.success() && stderr(&output).contains("limit of 64 MiB"), "{}", stderr(&output));
+    assert_eq!(place.text(), CIB);
+}
+
+#[test]
+fn a_batch_names_the_line_that_makes_the_cib_invalid() {
+    let place = Place::new("invalid");
+    let batch = "resource disable a\nresource op add a start record-pending=true on-fail=x --force\nresource enable a\n";
+    let output = run(&place, "batch", batch.as_bytes());
+    assert!(!output.status.success() && stderr(&output).contains("line 2: "), "{}", stderr(&output));
+    assert_eq!(place.text(), CIB);
+}
+
+#[test]
+fn a_fence_device_takes_no_value_with_a_line_break() {
+    let place = Place::new("line-break");
+    let said = stderr(&run(&place, "batch", b"stonith create f fence_test 'ip=hunter2\n' --force"));
+    assert!(said.contains("the value of 'ip' has a line break"), "{said}");
+    assert_eq!(place.text(), CIB);
+}
+
+#[test]
+fn crm_reads_the_options_of_a_clone_without_a_keyword() {
+    let place = Place::new("clone");
+    let output = run(&place, "crm -F configure load update input", b"clone c a notify=true\n");
+    assert!(place.text().contains("name=\"notify\" value=\"true\""), "{}", stderr(&output));
+}
+
+#[test]
+fn a_value_makes_no_line_of_its_own_in_any_text() {
+    let place = Place::new("forged");
+    fs::write(place.file(), exports::with_values(|| "x\nFORGED\r\u{9b}".to_owned(), true)).unwrap();
+    fs::write(place.0.join("conf"), "totem {\ncluster_name: a\n}\n").unwrap();
+    for line in [
+        "config",
+        "status --full --corosync_conf conf",
+        "resource config",
+        "resource defaults config",
+        "stonith config",
+        "constraint config --full",
+        "node attribute",
+        "alert config",
+        "acl config",
+        "crm configure show",
+    ] {
+        let text = stdout(&place, line);
+        assert!(text.contains("FORGED"), "{line}: {text}");
+        assert!(!text.contains("\nFORGED") && !text.contains('\r'), "{line}: {text}");
+        // The XML that crm shows is exact when it does not go to a terminal.
+        assert!(line.starts_with("crm") || !text.contains('\u{9b}'), "{line}: {text}");
+    }
+}
+
+#[test]
+fn corosync_conf_may_be_old_or_saved_by_another_editor() {
+    let place = Place::new("corosync");
+    let show = |conf: &[u8]| {
+        fs::write(place.0.join("conf"), conf).unwrap();
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_rhapsody"));
+        command
+            .args(["cluster", "config", "show", "--corosync_conf"])
+            .arg(place.0.join("conf"))
+            .output()
+            .unwrap()
+    };
+    let old = show(b"\xef\xbb\xbfcompatibility: whitetank\r# Z\xfcrich\rtotem {\rcluster_name: shop\r}\r");
+    assert!(String::from_utf8_lossy(&old.stdout).contains("shop"), "{}", stderr(&old));
+    let pasted = stderr(&show("totem {\n cluster_name: “shop”\n}\n".as_bytes()));
+    assert!(pasted.contains("line 2") && pasted.contains("column 16 has the typographic quote"), "{pasted}");
+}
+
+#[test]
+fn an_empty_file_does_not_replace_the_configuration() {
+    let place = Place::new("empty");
+    assert!(stderr(&run(&place, "crm configure load replace input", b"")).contains("defines nothing"));
+    assert_eq!(place.text(), CIB);
+}
