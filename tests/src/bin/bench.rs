@@ -1,7 +1,7 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|scheduler|ours|peer|machines|reboots] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|machines|reboots] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
 //! are measured where they lie in FOLDER.
 
@@ -11,6 +11,8 @@ mod clusters;
 mod commands;
 #[path = "bench/crm.rs"]
 mod crm;
+#[path = "bench/large_input.rs"]
+mod large_input;
 #[path = "bench/live.rs"]
 mod live;
 #[path = "bench/machines.rs"]
@@ -37,10 +39,13 @@ fn main() {
         crm::measure(&mut table, runs * 10);
         commands::measure(&mut table, runs * 10);
     }
+    if wanted("input") {
+        large_input::measure(&mut table, runs);
+    }
     if wanted("scheduler") {
         scheduler::measure(&mut table, runs, option("--shared").as_deref());
     }
-    if matches!(only.as_deref(), Some("files" | "scheduler")) || !rhapsody_tests::can_run_live() {
+    if matches!(only.as_deref(), Some("files" | "input" | "scheduler")) || !rhapsody_tests::can_run_live() {
         println!("{table}");
         return;
     }
