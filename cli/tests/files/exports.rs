@@ -144,3 +144,10 @@ fn what_commands_cannot_express_is_reported() {
     assert!(stderr(&run(&place, EXPORTS[0].0, b"")).contains(warning));
     assert!(rebuilt(&place, &cib, EXPORTS[1]).unwrap_err().contains(warning));
 }
+
+#[test]
+fn crm_reads_the_permissions_that_it_shows() {
+    let place = Place::new("permissions");
+    let cib = from_crm(&place, "role r read type:node attribute:uname\n");
+    assert!(rebuilt(&place, &cib, EXPORTS[2]).unwrap().contains("object-type=\"node\" attribute=\"uname\""));
+}

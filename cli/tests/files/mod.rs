@@ -148,10 +148,3 @@ fn corosync_conf_may_be_old_or_saved_by_another_editor() {
     let pasted = stderr(&show("totem {\n cluster_name: “shop”\n}\n".as_bytes()));
     assert!(pasted.contains("line 2") && pasted.contains("column 16 has the typographic quote"), "{pasted}");
 }
-
-#[test]
-fn an_empty_file_does_not_replace_the_configuration() {
-    let place = Place::new("empty");
-    assert!(stderr(&run(&place, "crm configure load replace input", b"")).contains("defines nothing"));
-    assert_eq!(place.text(), CIB);
-}

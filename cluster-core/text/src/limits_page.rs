@@ -28,7 +28,7 @@ const LIMITS: &[(&str, Unit, &str, &str)] = &[
     ("Nodes in `cluster setup`", Count("nodes"), "pcsd/src/commands/setup.rs", "NODES_MAX"),
     ("Nodes discovered without a node list", Count("nodes"), "cluster-core/conf/src/found.rs", "NODES_MAX"),
     ("Known hosts", Count("hosts"), "cluster-core/host/src/known_hosts.rs", "HOSTS_MAX"),
-    ("Cluster authkey", Bytes, "cluster-core/daemon/src/node_process/setup.rs", "AUTHKEY_BYTES_MAX"),
+    ("Cluster authkey", Bytes, "cluster-core/daemon/src/node_process/authkey.rs", "BYTES"),
     ("Archive for `config restore`", Bytes, "cli/src/commands/config/restore.rs", "BYTES_MAX"),
     ("Archive for `config restore`, after decompression", Bytes, "pcsd/src/backup.rs", "BYTES_MAX"),
     ("Metadata of an OCF agent", Bytes, "cluster-core/agents-run/src/installed.rs", "METADATA_BYTES_MAX"),
@@ -42,9 +42,10 @@ const LIMITS: &[(&str, Unit, &str, &str)] = &[
 
 const BEGIN: &str = "| Input | Limit |\n|---|---|\n";
 
-/// The value of `const NAME: TYPE = N;` or `= N << M;`.
+/// The value of `const NAME: TYPE = N;`, `= N << M;` or `= MIN..=N;`.
 fn constant(source: &str, name: &str) -> Option<u64> {
     let value = source.split_once(&format!("const {name}:"))?.1.split_once('=')?.1.split_once(';')?.0;
+    let value = value.rsplit("..=").next()?;
     let number = |text: &str| text.trim().replace('_', "").parse::<u64>().ok();
     let (base, shift) = value.split_once("<<").unwrap_or((value, "0"));
     Some(number(base)? << number(shift)?)

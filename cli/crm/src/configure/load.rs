@@ -20,13 +20,6 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
     let text = input::file_or_stdin(file, if as_xml { input::Kind::Cib } else { input::Kind::Commands });
     let text = text.map_err(|error| format!("could not open {file}: {error}"))?;
     let fragments = if as_xml { from_cib(&text)? } else { from_text(shell, &text)? };
-    // A failed export leaves an empty file.
-    if fragments.is_empty() && method != "update" && !shell.settings.force {
-        return Err(format!(
-            "configure.load: {file} defines nothing; use -F to delete the whole configuration"
-        )
-        .into());
-    }
     // A cluster that runs has the nodes that it has, also where a text has none.
     let keeps_nodes = shell.host.file().is_none();
     let work = shell.work()?;

@@ -93,6 +93,7 @@ fn permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), 
     let root = doc.root();
     let mut description = None;
     let mut last: Option<Element> = None;
+    let mut of_next = None;
     while let Some(word) = words.peek().filter(|_| !words.is_any(&KINDS)) {
         if let Some(text) = words.take_value("description") {
             description = Some(text);
@@ -100,8 +101,12 @@ fn permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), 
         }
         let (name, text) = word.split_once(':').unwrap_or((word, ""));
         if matches!(name, "attribute" | "attr") {
+            let mut ahead = words.clone();
+            ahead.next();
             match last.filter(|e| doc.has_attr(*e, "object-type")) {
                 Some(e) => doc.set_attr(e, "attribute", text),
+                // `show` writes the attribute first, as crmsh does.
+                None if ahead.peek().is_some_and(|next| next.starts_with("type:")) => of_next = Some(text),
                 None => return Err(words.fail("attribute is only valid after type:<element>")),
             }
             words.next();
@@ -126,6 +131,9 @@ fn permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), 
             doc.set_attr(e, "description", text);
         }
         doc.set_attr(e, attribute, &text);
+        if let Some(name) = of_next.take() {
+            doc.set_attr(e, "attribute", name);
+        }
         last = Some(e);
         words.next();
     }
@@ -170,17 +178,10 @@ pub fn write_role(page: &Page, e: Element, lines: &mut Vec<Line>) {
         if let Some(id) = part("reference") {
             line.word(format!("ref:{id}"));
         }
-        // As crmsh has it; typed, the type comes first.
         if let Some(name) = part("attribute") {
-            line.shown_as(
-                format!("attr:{name}"),
-                format!("type:{}", part("object-type").unwrap_or_default()),
-            );
-            line.shown_as(
-                format!("type:{}", part("object-type").unwrap_or_default()),
-                format!("attr:{name}"),
-            );
-        } else if let Some(name) = part("object-type") {
+            line.word(format!("attr:{name}"));
+        }
+        if let Some(name) = part("object-type") {
             line.word(format!("type:{name}"));
         }
         lines.push(line);

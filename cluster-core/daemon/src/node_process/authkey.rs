@@ -70,7 +70,7 @@ impl KeyReader {
         let (requests, waiting) = sync_channel(1);
         workers::spawn("authkey", STACK_BYTES, move || {
             for () in waiting {
-                let conf = std::fs::read_to_string(paths.corosync_conf())
+                let conf = rhapsody_host::text_file::read_settings(paths.corosync_conf())
                     .ok()
                     .and_then(|text| Conf::parse(&text).ok());
                 let key = conf.and_then(|conf| read(&paths, &conf).ok());
