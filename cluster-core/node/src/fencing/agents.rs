@@ -3,7 +3,7 @@
 use rhapsody_agents_catalog::Metadata;
 
 /// The default is an agent of which nothing is known: better ask it than not.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Agent {
     pub reboots: bool,
     pub lists: bool,
@@ -12,11 +12,20 @@ pub(crate) struct Agent {
     pub plug: bool,
     /// Its `on` is for the node where it runs.
     pub on_target: bool,
+    /// Pairs of names for one parameter: the deprecated name and its replacement.
+    pub aliases: Vec<(String, String)>,
 }
 
 impl Default for Agent {
     fn default() -> Agent {
-        Agent { reboots: true, lists: true, tells_status: true, plug: false, on_target: false }
+        Agent {
+            reboots: true,
+            lists: true,
+            tells_status: true,
+            plug: false,
+            on_target: false,
+            aliases: Vec::new(),
+        }
     }
 }
 
@@ -33,7 +42,19 @@ impl Agent {
             tells_status: metadata.has_action("status"),
             plug: has("plug") && !has("port"),
             on_target: metadata.actions.iter().any(|action| action.name == "on" && action.on_target),
+            aliases: metadata
+                .parameters
+                .iter()
+                .flat_map(|old| old.deprecated_by.iter().map(|new| (old.name.clone(), new.clone())))
+                .collect(),
         }
+    }
+
+    /// Whether the agent reads both names into the same option.
+    pub fn is_same_parameter(&self, a: &str, b: &str) -> bool {
+        let declared = self.aliases.iter().map(|(old, new)| (old.as_str(), new.as_str()));
+        // The library of fence-agents treats these two as one, whatever the metadata say.
+        a == b || declared.chain([("port", "plug")]).any(|pair| pair == (a, b) || pair == (b, a))
     }
 }
 
@@ -52,7 +73,7 @@ mod tests {
             "<parameter name='port'/><parameter name='plug'/>",
             "<action name='off'/><action name='list'/>",
         );
-        let want = Agent { reboots: false, lists: true, tells_status: false, plug: false, on_target: false };
+        let want = Agent { reboots: false, lists: true, tells_status: false, ..Agent::default() };
         assert_eq!(Agent::read(&old), want);
         let new = text(
             "<parameter name='plug'/>",
@@ -60,6 +81,11 @@ mod tests {
         );
         let read = Agent::read(&new);
         assert!(read.plug && read.on_target && read.reboots && !read.lists);
+        let renamed = Agent::read(&text(
+            "<parameter name='ip' obsoletes='ipaddr'/><parameter name='ipaddr' deprecated='1'/>",
+            "<action name='off'/>",
+        ));
+        assert!(renamed.is_same_parameter("ip", "ipaddr") && !renamed.is_same_parameter("ip", "port"));
         assert_eq!(Agent::read("no metadata"), Agent::default());
     }
 }

@@ -137,7 +137,7 @@ impl Node {
         };
         let calls = &self.fencing.calls;
         let agent = match calls.agents.get(&device.agent) {
-            Some(Some(agent)) => *agent,
+            Some(Some(agent)) => agent.clone(),
             _ => return Next::Wait,
         };
         let here = self.name(self.me()) == call.target;

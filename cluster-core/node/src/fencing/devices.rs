@@ -148,14 +148,27 @@ impl Device {
         let agents_word = self.param(&format!("pcmk_{action}_action")).unwrap_or(action);
         params.insert("action".to_owned(), agents_word.to_owned());
         if let Some(node) = target {
-            params.insert("nodename".to_owned(), node.to_owned());
-            let usual = if agent.plug { "plug" } else { "port" };
-            let argument = self.param("pcmk_host_argument").unwrap_or(usual);
-            if argument != "none" {
-                params.entry(argument.to_owned()).or_insert_with(|| self.port(node));
-            }
+            self.add_target(&mut params, node, agent);
         }
         params
+    }
+
+    /// Names the target in `pcmk_host_argument`, unless that parameter is configured under any of its names.
+    /// Agents take the last of two lines for one option, so a second one could switch off another machine.
+    fn add_target(&self, params: &mut BTreeMap<String, String>, node: &str, agent: &Agent) {
+        params.insert("nodename".to_owned(), node.to_owned());
+        let usual = if agent.plug { "plug" } else { "port" };
+        let argument = self.param("pcmk_host_argument").unwrap_or(usual);
+        if argument == "none" {
+            return;
+        }
+        let is_argument = |name: &str| agent.is_same_parameter(name, argument);
+        // `dynamic` asks for the target explicitly.
+        let is_placeholder = |value: &str| value.is_empty() || same(value, "dynamic");
+        params.retain(|name, value| !(is_argument(name) && is_placeholder(value)));
+        if !self.params.iter().any(|(name, value)| is_argument(name) && !is_placeholder(value)) {
+            params.insert(argument.to_owned(), self.port(node));
+        }
     }
 
     pub fn timeout_ms(&self, action: &str, default: u64) -> u64 {
@@ -294,6 +307,28 @@ mod tests {
             let call = device(params).call("reboot", Some(node), &agent);
             let text: Vec<String> = call.iter().map(|(k, v)| format!("{k}={v}")).collect();
             assert_eq!(text.join(" "), want);
+        }
+    }
+
+    #[test]
+    fn a_configured_plug_is_never_overridden() {
+        let agent = Agent { aliases: vec![("ipaddr".into(), "ip".into())], ..agent() };
+        let (map, argument) = (("pcmk_host_map", "n2:7"), |name| ("pcmk_host_argument", name));
+        for (params, want) in [
+            (&[("plug", "guest-b")][..], "nodename=n2 plug=guest-b"),
+            (&[("plug", "guest-b"), map][..], "nodename=n2 plug=guest-b"),
+            (&[("plug", "guest-b"), argument("port")][..], "nodename=n2 plug=guest-b"),
+            (&[("port", "guest-b"), argument("plug")][..], "nodename=n2 port=guest-b"),
+            (&[("ip", "bmc"), argument("ipaddr")][..], "ip=bmc nodename=n2"),
+            (&[("port", "dynamic"), map][..], "nodename=n2 port=7"),
+            (&[("plug", "dynamic")][..], "nodename=n2 port=n2"),
+            (&[("plug", "guest-b"), ("port", "dynamic")][..], "nodename=n2 plug=guest-b"),
+            (&[("port", "")][..], "nodename=n2 port=n2"),
+            (&[argument("nodename"), map][..], "nodename=7"),
+        ] {
+            let call = device(params).call("off", Some("n2"), &agent);
+            let text: Vec<String> = call.iter().map(|(k, v)| format!("{k}={v}")).collect();
+            assert_eq!(text.join(" "), format!("action=off {want}"), "{params:?}");
         }
     }
 
