@@ -2,7 +2,6 @@
 
 use super::asking::Asked;
 use super::course::Course;
-use super::devices;
 use super::levels::levels;
 use super::wire::{Call, End, Word};
 use crate::requests::Origin;
@@ -132,7 +131,7 @@ impl Node {
             return;
         }
         let cib = &self.replica.held.cib;
-        let devices = devices::devices(cib, self.wall_s());
+        let devices = self.devices_for(target);
         let mut levels = levels(cib, &devices, target, word);
         if self.has_bug(Bug::LevelWithoutTheMissing) {
             levels.iter_mut().for_each(|level| level.retain(|m| devices.iter().any(|d| d.id == m.device)));
@@ -219,7 +218,7 @@ impl Node {
         // Every round takes a device away or returns.
         for _ in 0..1000 {
             let Some(step) = self.fencing.acts[i].course.next() else { return false };
-            if devices::device(&self.replica.held.cib, &step.device, self.wall_s()).is_none() {
+            if self.own_device(&step.device).is_none() {
                 let why = format!("{} is disabled or does not exist", step.device);
                 self.fencing.acts[i].course.give_up_level(Some(why));
                 continue;
@@ -300,7 +299,7 @@ impl Node {
     }
 
     fn device_delay_ms(&self, device: &str, i: usize) -> u64 {
-        let device = devices::device(&self.replica.held.cib, device, self.wall_s());
+        let device = self.own_device(device);
         // Two nodes that do this at the same time must not draw the same number.
         let chance = spread(self.config.incarnation ^ (u64::from(self.me()) << 48) ^ self.now.mono_ms);
         device.map_or(0, |device| device.delay_ms(&self.fencing.acts[i].target, chance))

@@ -22,7 +22,11 @@ impl Node {
         let view = self.view()?;
         let cib = &self.replica.held.cib;
         let target = self.id_of(&act.target);
-        let device = devices::device(cib, &step.device, self.wall_s())?;
+        let device = self.own_device(&step.device)?;
+        let excludes = |id: NodeId| {
+            let there = devices::device(cib, &step.device, &self.name(id), self.wall_s());
+            there.is_some_and(|device| device.excludes(&act.target))
+        };
         let own_first = step.word == Word::On && device.unfences;
         // A node that stood still would do it between the two `off` with which the others fence it.
         let not_itself =
@@ -36,7 +40,13 @@ impl Node {
             .filter(|id| *id == self.me() || !self.has_bug(Bug::OnlyTheCoordinatorActs))
             .min_by_key(|id| {
                 let own = Some(*id) == target;
-                (own != own_first, !self.device_runs_on(&step.device, *id), *id != self.me(), *id)
+                (
+                    excludes(*id),
+                    own != own_first,
+                    !self.device_runs_on(&step.device, *id),
+                    *id != self.me(),
+                    *id,
+                )
             })
     }
 
@@ -64,7 +74,7 @@ impl Node {
             return;
         };
         let id = self.fencing.number(self.config.incarnation);
-        let device = devices::device(&self.replica.held.cib, &step.device, self.wall_s());
+        let device = devices::device(&self.replica.held.cib, &step.device, &self.name(member), self.wall_s());
         let default = self.fencing_timeout_ms();
         let timeout = device.map_or(default, |d| d.timeout_ms(step.word.as_str(), default));
         let act = &mut self.fencing.acts[i];

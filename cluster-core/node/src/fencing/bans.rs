@@ -35,12 +35,19 @@ fn is_about(cib: &Cib, location: Element, id: &str) -> bool {
         || cib.descendants(location).any(|e| cib.name(e) == "resource_ref" && cib.attr(e, "id") == Some(id))
 }
 
-fn attributes(cib: &Cib, node: &str, now: i64) -> nvpair::Values {
+/// What rules can ask about a node, as far as the configuration has it.
+pub(super) fn attributes(cib: &Cib, node: &str, now: i64) -> nvpair::Values {
     let mut all = cib.nodes().into_iter().flat_map(|all| cib.children_named(all, "node"));
     let own = all.find(|e| cib.attr(*e, "uname") == Some(node));
+    let id = own.and_then(|e| cib.attr(e, "id"));
     let own = own.map(|e| nvpair::resolve(cib, e, "instance_attributes", &RuleContext::at(now)));
     let mut values = own.unwrap_or_default();
     values.extend([("#uname".into(), node.into()), ("#kind".into(), "cluster".into())]);
+    let cluster = cib.property("cluster-name");
+    let site = values.get("site-name").cloned().or(cluster.map(Into::into));
+    let known =
+        [("#id", id.map(Into::into)), ("#cluster-name", cluster.map(Into::into)), ("#site-name", site)];
+    values.extend(known.into_iter().filter_map(|(name, value)| Some((name.into(), value?))));
     values
 }
 

@@ -4,6 +4,7 @@
 use super::agents::Agent;
 use super::devices::{self, Check, Device};
 use super::wire::{Call, End, Word};
+use crate::local::Job;
 use crate::wire::Message;
 use crate::{FenceRequest, FenceResult, Node, NodeId, Output};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,7 +24,7 @@ pub(crate) struct Calls {
     uses: Vec<Use>,
     /// By name; `None` while it is asked.
     agents: BTreeMap<String, Option<Agent>>,
-    /// By device: when it was asked, and its machines (`None`: it does not tell).
+    /// By device: when it was asked, and its machines in lower case (`None`: it does not tell).
     lists: BTreeMap<String, (u64, Option<BTreeSet<String>>)>,
     answers: VecDeque<(NodeId, u64, End)>,
     /// Metadata that are asked for, by the number of the run.
@@ -40,6 +41,11 @@ struct Use {
     status: bool,
     /// It was asked whether it has shut this node out.
     own_status: bool,
+    /// Failed tries of the `list` or `status` that is being asked, and when the first began.
+    query_tries: u32,
+    query_began: u64,
+    /// It has waited for a start or monitor of the device, and may have missed its time slot in a fence race.
+    delayed: bool,
     tries: u32,
     began: u64,
     not_before: u64,
@@ -64,6 +70,8 @@ enum Next {
     Ask(Question, Box<Device>, Agent),
     /// The agent's metadata, or a device that is busy.
     Wait,
+    /// A start or monitor uses the device.
+    Monitored,
     End(End),
 }
 
@@ -100,6 +108,9 @@ impl Node {
                     running,
                     status,
                     own_status,
+                    query_tries: 0,
+                    query_began: 0,
+                    delayed: false,
                     tries,
                     began,
                     not_before,
@@ -120,6 +131,15 @@ impl Node {
             }
             match self.next_of_call(one) {
                 Next::Wait => i += 1,
+                Next::Monitored => {
+                    self.fencing.calls.uses[i].delayed = true;
+                    i += 1;
+                }
+                Next::Ask(Question::Tell, ..) if one.delayed && one.call.word.ends_a_life() => {
+                    let slot = self.race_turn(&one.call.target, now);
+                    let one = &mut self.fencing.calls.uses[i];
+                    (one.delayed, one.not_before) = (false, slot);
+                }
                 Next::Ask(question, device, agent) => {
                     self.ask_device(i, question, &device, agent);
                     i += 1;
@@ -132,7 +152,7 @@ impl Node {
     fn next_of_call(&self, one: &Use) -> Next {
         let call = &one.call;
         let cannot = |why: String| Next::End(End::Cannot(why));
-        let Some(device) = devices::device(&self.replica.held.cib, &call.device, self.wall_s()) else {
+        let Some(device) = self.own_device(&call.device) else {
             return cannot(format!("{} is disabled or does not exist", call.device));
         };
         let calls = &self.fencing.calls;
@@ -144,14 +164,18 @@ impl Node {
         if call.word == Word::On && agent.on_target && !here {
             return cannot(format!("{} lets in only the node where it runs", device.id));
         }
+        let ask = |question| {
+            self.wait_for(&device)
+                .unwrap_or_else(|| Next::Ask(question, Box::new(device.clone()), agent.clone()))
+        };
         match device.check(&call.target, &agent) {
             Check::Yes => {}
             Check::No => return Next::End(End::Foreign),
             _ if one.status => {}
-            Check::Status => return Next::Ask(Question::Status, Box::new(device), agent),
+            Check::Status => return ask(Question::Status),
             Check::List => match calls.lists.get(&device.id) {
                 Some((at, Some(list))) if self.now.mono_ms < at + LIST_MS => {
-                    if !list.contains(&device.port(&call.target)) {
+                    if !list.contains(&device.port(&call.target).to_ascii_lowercase()) {
                         return Next::End(End::Foreign);
                     }
                 }
@@ -159,9 +183,9 @@ impl Node {
                     if device.must_list() || !agent.tells_status {
                         return cannot(format!("{} does not tell its machines", device.id));
                     }
-                    return Next::Ask(Question::Status, Box::new(device), agent);
+                    return ask(Question::Status);
                 }
-                _ => return Next::Ask(Question::List, Box::new(device), agent),
+                _ => return ask(Question::List),
             },
         }
         // Also while it waits for the device: until that is free the target may have left again, in order.
@@ -170,9 +194,8 @@ impl Node {
             let failed = || End::Failed(format!("{} failed, and is not tried again", device.id));
             return Next::End(if one.tries == 0 { End::NotNow } else { failed() });
         }
-        let busy = calls.uses.iter().filter(|u| u.running.is_some() && u.call.device == device.id).count();
-        if busy >= device.limit() {
-            return Next::Wait;
+        if let Some(wait) = self.wait_for(&device) {
+            return wait;
         }
         if call.word.ends_a_life() && self.is_condemned() {
             return cannot("this node is fenced itself".to_owned());
@@ -181,6 +204,36 @@ impl Node {
             return Next::Ask(Question::OwnStatus, Box::new(device), agent);
         }
         Next::Ask(Question::Tell, Box::new(device), agent)
+    }
+
+    /// `pcmk_action_limit` counts every run of the agent. `None`: the device is free.
+    fn wait_for(&self, device: &Device) -> Option<Next> {
+        let uses = self.fencing.calls.uses.iter();
+        let fencing = uses.filter(|u| u.running.is_some() && u.call.device == device.id).count();
+        let monitors = self.local.running.values().filter(|job| self.device_of(job) == Some(&device.id));
+        if fencing >= device.limit() {
+            return Some(Next::Wait);
+        }
+        (fencing + monitors.count() >= device.limit()).then_some(Next::Monitored)
+    }
+
+    /// The fence device whose agent this resource operation runs.
+    fn device_of<'a>(&self, job: &'a Job) -> Option<&'a str> {
+        let resource = &job.intent.resource;
+        let runs_agent = match job.intent.task.as_str() {
+            _ if resource.class != "stonith" => false,
+            // A probe runs the agent only where the device was started.
+            "monitor" => job.intent.interval_ms > 0 || self.local.started.contains_key(&resource.id),
+            task => task == "start",
+        };
+        runs_agent.then(|| without_instance(&resource.id))
+    }
+
+    /// Whether a start or monitor has to wait for fencing. Calls that only wait count too, so that fencing goes first.
+    pub(crate) fn awaits_device(&self, job: &Job) -> bool {
+        let Some(id) = self.device_of(job) else { return false };
+        let calls = self.fencing.calls.uses.iter().filter(|u| u.call.device == id).count();
+        calls > 0 && self.own_device(id).is_some_and(|device| calls >= device.limit())
     }
 
     fn ask_device(&mut self, i: usize, question: Question, device: &Device, agent: Agent) {
@@ -207,6 +260,11 @@ impl Node {
             }
             one.tries += 1;
             timeout_ms = timeout_ms.saturating_sub(now - one.began).max(1);
+        } else {
+            if one.query_tries == 0 {
+                one.query_began = now;
+            }
+            timeout_ms = timeout_ms.saturating_sub(now - one.query_began).max(1);
         }
         one.running = Some(Run { id, question, deadline: now + timeout_ms + GRACE_MS });
         let request = FenceRequest {
@@ -238,12 +296,31 @@ impl Node {
         let now = self.now.mono_ms;
         let default = self.fencing_timeout_ms();
         let device = self.fencing.calls.uses.get(i).map(|u| u.call.device.clone()).unwrap_or_default();
-        let known = devices::device(&self.replica.held.cib, &device, self.wall_s());
+        let known = self.own_device(&device);
         let again =
             self.fencing.calls.uses.get(i).map_or(now, |u| self.race_turn(&u.call.target, now + AGAIN_MS));
         let calls = &mut self.fencing.calls;
         let Some(one) = calls.uses.get_mut(i) else { return };
         let Some(run) = one.running.take() else { return };
+        let query = match (run.question, &result) {
+            (Question::List, FenceResult::Failed { .. }) => Some("list"),
+            // 2 is an answer: the machine is off.
+            (Question::Status, FenceResult::Failed { rc, .. }) if *rc != 2 => Some("status"),
+            _ => None,
+        };
+        if let Some((action, device)) = query.zip(known.as_ref()) {
+            one.query_tries += 1;
+            if may_retry(
+                one.query_tries,
+                device.tries(action),
+                now - one.query_began,
+                device.timeout_ms(action, default),
+            ) {
+                one.not_before = now + AGAIN_MS;
+                return;
+            }
+        }
+        one.query_tries = 0;
         let end = match (run.question, result) {
             (Question::List, FenceResult::Ok { stdout }) => {
                 calls.lists.insert(device, (now, Some(parse_list(&stdout))));
@@ -277,8 +354,7 @@ impl Node {
                 let reason = rhapsody_cib::secrets::scrub_given(reason, &params);
                 let (tries, whole) =
                     known.map_or((1, default), |d| (d.tries(word), d.timeout_ms(word, default)));
-                // As Pacemaker: not when most of the time is used up.
-                if one.tries < tries && now - one.began < whole * 7 / 10 {
+                if may_retry(one.tries, tries, now - one.began, whole) {
                     one.not_before = again;
                     return;
                 }
@@ -311,6 +387,10 @@ impl Node {
             }
             self.tell_end(node, id, end.clone());
         }
+        let waiting = self.local.queues.keys().filter(|id| without_instance(id) == one.call.device);
+        for id in waiting.cloned().collect::<Vec<_>>() {
+            self.run_queue(id);
+        }
     }
 
     fn tell_end(&mut self, to: NodeId, id: u64, end: End) {
@@ -325,7 +405,7 @@ impl Node {
 
     /// Every agent is asked once, before it is needed.
     pub(crate) fn know_agents(&mut self) {
-        let devices = devices::devices(&self.replica.held.cib, self.wall_s());
+        let devices = self.own_devices();
         for device in devices {
             if self.fencing.calls.agents.contains_key(&device.agent) {
                 continue;
@@ -378,8 +458,18 @@ impl Node {
     }
 }
 
+/// As with Pacemaker there is no retry when most of the timeout is used up.
+fn may_retry(tries: u32, tries_max: u32, elapsed_ms: u64, timeout_ms: u64) -> bool {
+    tries < tries_max && elapsed_ms < timeout_ms * 7 / 10
+}
+
+/// `f` for the clone instance `f:1`.
+fn without_instance(id: &str) -> &str {
+    id.split_once(':').map_or(id, |(id, _)| id)
+}
+
 /// `port,alias,...` or `port alias ...`, one machine a line.
 fn parse_list(stdout: &str) -> BTreeSet<String> {
     let names = stdout.split(['\n', ',', ' ', '\t', ';']).map(|s| s.trim_matches(['\'', '"', '\r']));
-    names.filter(|s| !s.is_empty()).map(str::to_owned).collect()
+    names.filter(|s| !s.is_empty()).map(str::to_ascii_lowercase).collect()
 }

@@ -1,8 +1,9 @@
 //! Fence devices as they are configured: whom they fence, and in which words they are told.
 
 use super::agents::Agent;
-use crate::Cib;
+use super::bans;
 use crate::fencing::wire::Word;
+use crate::{Cib, Node};
 use rhapsody_cib::{Element, RuleContext, duration, nvpair};
 use std::collections::BTreeMap;
 
@@ -30,17 +31,52 @@ pub(crate) enum Check {
     Status,
 }
 
-/// The devices of a CIB, in order. Disabled ones are left out.
-pub(crate) fn devices(cib: &Cib, now: i64) -> Vec<Device> {
-    let context = RuleContext::at(now);
-    elements(cib).filter(|e| !disabled(cib, *e, &context)).map(|e| read(cib, e, &context)).collect()
+/// The devices of a CIB, in order, with the parameters that they have when `node` runs the agent. Disabled ones
+/// are left out.
+pub(crate) fn devices(cib: &Cib, node: &str, now: i64) -> Vec<Device> {
+    let enabled = elements(cib).filter(|e| !disabled(cib, *e, &RuleContext::at(now)));
+    let attributes = bans::attributes(cib, node, now);
+    let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
+    enabled.map(|e| read(cib, e, &context)).collect()
 }
 
 /// One of them.
-pub(crate) fn device(cib: &Cib, id: &str, now: i64) -> Option<Device> {
-    let context = RuleContext::at(now);
+pub(crate) fn device(cib: &Cib, id: &str, node: &str, now: i64) -> Option<Device> {
     let e = elements(cib).find(|e| cib.attr(*e, "id") == Some(id))?;
-    (!disabled(cib, e, &context)).then(|| read(cib, e, &context))
+    let attributes = bans::attributes(cib, node, now);
+    let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
+    (!disabled(cib, e, &RuleContext::at(now))).then(|| read(cib, e, &context))
+}
+
+impl Node {
+    /// The devices as this node would use them.
+    pub(super) fn own_devices(&self) -> Vec<Device> {
+        devices(&self.replica.held.cib, &self.name(self.me()), self.wall_s())
+    }
+
+    pub(super) fn own_device(&self, id: &str) -> Option<Device> {
+        device(&self.replica.held.cib, id, &self.name(self.me()), self.wall_s())
+    }
+
+    /// The devices to choose from for `target`. Rules can give a device another host list on each node, so one
+    /// that excludes the target here is taken as it is on a member where it does not.
+    pub(super) fn devices_for(&self, target: &str) -> Vec<Device> {
+        let cib = &self.replica.held.cib;
+        let has_rules = |id: &str| {
+            let e = elements(cib).find(|e| cib.attr(*e, "id") == Some(id));
+            let mut parts = e.into_iter().flat_map(|e| [e, kind(cib, e)]).flat_map(|e| cib.descendants(e));
+            parts.any(|e| cib.name(e) == "rule" || cib.attr(e, "id-ref").is_some())
+        };
+        let members = self.view().map(|view| view.ids()).unwrap_or_default();
+        let elsewhere = |id: &str| {
+            let mut all = members.iter().filter_map(|m| device(cib, id, &self.name(*m), self.wall_s()));
+            all.find(|device| !device.excludes(target))
+        };
+        let choose = |own: Device| {
+            if own.excludes(target) && has_rules(&own.id) { elsewhere(&own.id).unwrap_or(own) } else { own }
+        };
+        self.own_devices().into_iter().map(choose).collect()
+    }
 }
 
 pub(super) fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
@@ -129,6 +165,11 @@ impl Device {
             _ if agent.tells_status => Check::Status,
             _ => Check::Yes,
         }
+    }
+
+    /// The configuration alone shows that it does not fence this node.
+    pub fn excludes(&self, node: &str) -> bool {
+        self.check(node, &Agent::default()) == Check::No
     }
 
     /// Without its list saying so the device is asked how the machine is, unless that was ruled out.
@@ -365,6 +406,31 @@ mod tests {
              <primitive id='f' template='t'><instance_attributes id='fi'><nvpair name='ip' value='own'/>\
              </instance_attributes></primitive></resources></configuration></cib>",
         );
-        assert_eq!(devices(&cib.unwrap(), 0), [device(&[("user", "all"), ("ip", "own")])]);
+        assert_eq!(devices(&cib.unwrap(), "n1", 0), [device(&[("user", "all"), ("ip", "own")])]);
+    }
+
+    #[test]
+    fn rules_in_parameters_are_evaluated_for_the_executing_node() {
+        let block = |expression: &str, ip: &str| {
+            format!(
+                "<instance_attributes score='1'><rule score='INFINITY'><expression operation='eq' {expression}/></rule>\
+                 <nvpair name='ip' value='{ip}'/></instance_attributes>"
+            )
+        };
+        let blocks = [
+            block("attribute='#uname' value='n1'", "by-name"),
+            block("attribute='site' value='far'", "by-attribute"),
+            block("attribute='#id' value='3'", "by-id"),
+        ];
+        let cib = Cib::parse(&format!(
+            "<cib><configuration><nodes><node id='2' uname='n2'><instance_attributes><nvpair name='site' value='far'/>\
+             </instance_attributes></node><node id='3' uname='n3'/></nodes><resources>\
+             <primitive id='f' class='stonith' type='fence_x'>{}<instance_attributes><nvpair name='ip' value='other'/>\
+             </instance_attributes></primitive></resources></configuration></cib>",
+            blocks.concat()
+        ))
+        .unwrap();
+        let ip = |node| super::device(&cib, "f", node, 0).unwrap().params["ip"].clone();
+        assert_eq!(["n1", "n2", "n3", "n4"].map(ip), ["by-name", "by-attribute", "by-id", "other"]);
     }
 }

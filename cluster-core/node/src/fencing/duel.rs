@@ -12,7 +12,7 @@ impl Node {
     /// fenced then is lost, so that neither does before it knows which one it is, or that nobody is
     /// fenced. 0: it knows.
     pub(crate) fn duel_until(&self) -> u64 {
-        let can_fence = |_: &NodeId| !devices::devices(&self.replica.held.cib, self.wall_s()).is_empty();
+        let can_fence = |_: &NodeId| !self.own_devices().is_empty();
         let until = |rival| self.membership.installed_at.max(self.awaited_until(rival)) + DUEL_MS;
         self.rival().filter(can_fence).map_or(0, until)
     }

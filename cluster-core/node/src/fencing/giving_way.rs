@@ -26,7 +26,8 @@ impl Node {
             return 0;
         };
         let cib = &self.replica.held.cib;
-        let (devices, me) = (devices::devices(cib, self.wall_s()), self.name(self.me()));
+        let me = self.name(self.me());
+        let devices = [target, &me].map(|node| devices::devices(cib, node, self.wall_s())).concat();
         let delays =
             devices.iter().flat_map(|device| [target, &me].map(|node| device.longest_delay_ms(node)));
         let by_priority = cib.property("priority-fencing-delay").and_then(duration::parse_ms);

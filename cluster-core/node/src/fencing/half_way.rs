@@ -1,7 +1,7 @@
 //! A level has failed half way, and its target is back: with one power supply, or without its storage.
 
+use super::UNFENCED;
 use super::wire::{Call, End};
-use super::{UNFENCED, devices};
 use crate::replica::entry::Entry;
 use crate::{Bug, Node};
 
@@ -23,7 +23,7 @@ impl Node {
             End::Done => self.is_back(&call.target, call.life + 1),
             _ => false,
         };
-        let device = devices::device(&self.replica.held.cib, &call.device, self.wall_s());
+        let device = self.own_device(&call.device);
         if may_have && device.is_some_and(|device| device.unfences) {
             self.note_half_way(call);
         }
@@ -50,9 +50,7 @@ impl Node {
         // Another coordinator may be fencing it, and an `on` would undo a part of that.
         let off = self.fencing.half_off.remove(&target).filter(|_| self.may_decide());
         let Some((off, node)) = off.zip(self.id_of(&target)) else { return };
-        let unfences = |id: &String| {
-            devices::device(&self.replica.held.cib, id, self.wall_s()).is_some_and(|d| d.unfences)
-        };
+        let unfences = |id: &String| self.own_device(id).is_some_and(|d| d.unfences);
         let (storage, power): (Vec<String>, Vec<String>) = off.into_iter().partition(unfences);
         if !storage.is_empty() {
             // The scheduler has it let in again, and restarts what has lost its storage.

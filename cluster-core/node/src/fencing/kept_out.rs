@@ -143,7 +143,7 @@ impl Node {
         for (id, attributes) in parts.filter_map(|(id, part)| Some((*id, digests(part)?))).collect::<Vec<_>>()
         {
             let target = self.name(id);
-            let devices = devices::devices(&self.replica.held.cib, self.wall_s());
+            let devices = self.own_devices();
             if !self.replica.fences() || !devices.iter().any(|device| device.unfences) {
                 self.end_keeping_out(id);
             } else if !self.acts_on(&target) && !self.fencing.rests(&target, Word::On, self.now.mono_ms) {

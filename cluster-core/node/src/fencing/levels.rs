@@ -1,7 +1,6 @@
 //! Which devices fence a node, level by level: the fencing topology, or what there is.
 
-use super::agents::Agent;
-use super::devices::{Check, Device};
+use super::devices::Device;
 use super::wire::Word;
 use crate::Cib;
 use regex::RegexBuilder;
@@ -26,7 +25,7 @@ pub(crate) fn levels(cib: &Cib, devices: &[Device], node: &str, word: Word) -> V
         let stays = |d: &Device| d.unfences || d.param("pcmk_reboot_action") == Some("off");
         Member { device: id.to_owned(), comes_on: !device.is_some_and(stays) }
     };
-    let may = |d: &&Device| d.check(node, &Agent::default()) != Check::No;
+    let may = |d: &&Device| !d.excludes(node);
     if word == Word::On {
         // Each of the devices that let a node in has to.
         let unfencing: Level =
@@ -90,7 +89,7 @@ mod tests {
 
     fn shown(cib: &Cib, node: &str, word: Word) -> Vec<String> {
         let show = |level: Level| level.into_iter().map(|m| m.device).collect::<Vec<_>>().join("+");
-        levels(cib, &devices(cib, 0), node, word).into_iter().map(show).collect()
+        levels(cib, &devices(cib, "n1", 0), node, word).into_iter().map(show).collect()
     }
 
     fn cib(topology: &str) -> Cib {

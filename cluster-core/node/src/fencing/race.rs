@@ -57,15 +57,16 @@ impl Node {
         let cib = &self.replica.held.cib;
         let rival = self.contender().filter(|id| self.id_of(target) == Some(*id));
         let has_own_delays = || {
-            let all = devices::devices(cib, self.wall_s());
             // The others may never be used.
-            let wait = |node: &str| {
+            let wait = |node: &str, fenced_by: &str| {
+                let all = devices::devices(cib, fenced_by, self.wall_s());
                 let mut members = levels(cib, &all, node, Word::Reboot).into_iter().flatten();
                 let first = members.find_map(|member| all.iter().find(|d| d.id == member.device));
                 let device = first.filter(|device| device.has_delay())?;
                 Some((device.delay_ms(node, 0), device.longest_delay_ms(node)))
             };
-            match (wait(target), wait(&self.name(self.me()))) {
+            let me = self.name(self.me());
+            match (wait(target, &me), wait(&me, target)) {
                 // The same time for both keeps nobody apart; who says that it is none wants nobody to wait.
                 (Some((least, most)), mine) if mine == Some((least, most)) && least == most => {
                     most == 0 || self.has_bug(Bug::TrustsEqualDelays)

@@ -4,7 +4,7 @@
 //! node knows in which view it was let in. One of a pair asks the device before it shuts out the other.
 
 use super::UNFENCED;
-use super::devices::{self, Device};
+use super::devices::Device;
 use crate::wire::FlushState;
 use crate::{Bug, Node, NodeId};
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ pub(super) const UNFENCED_IN: &str = "#unfenced-in-view";
 impl Node {
     /// The present life of this node was fenced, or one that nobody here knows.
     pub(crate) fn note_shut_out(&mut self, node: NodeId) {
-        let unfences = devices::devices(&self.replica.held.cib, self.wall_s()).iter().any(|d| d.unfences);
+        let unfences = self.own_devices().iter().any(|d| d.unfences);
         let Some(view) = self.view_id().filter(|_| unfences && !self.has_bug(Bug::ForgetsWhoWasShutOut))
         else {
             return;

@@ -93,7 +93,7 @@ fn the_device_is_asked_about_its_machines() {
     answer(&mut one, ok("n2,\nn3,\n"));
     assert!(told(&one).is_empty() && matches!(one.replies[..], [Response::Error(_)]), "it is none of them");
     // Where there is no list its status tells, on or off.
-    let mut one = with_device(&[], &actions);
+    let mut one = with_device(&[("pcmk_list_retries", "1")], &actions);
     fence(&mut one, FenceAction::On);
     answer(&mut one, no());
     assert_eq!(told(&one), ["status"]);
@@ -145,4 +145,52 @@ fn the_password_that_a_device_tells_goes_no_further() {
     answer(&mut one, FenceResult::Failed { rc: 1, reason: "no login with tiger".to_owned() });
     let replies = format!("{:?}", one.replies);
     assert!(replies.contains("no login with ****"), "{replies}");
+}
+
+#[test]
+fn names_in_a_list_match_in_any_case() {
+    let mut one = with_device(&[], &["on", "list"]);
+    fence(&mut one, FenceAction::On);
+    answer(&mut one, ok("other,\nN1,\n"));
+    assert_eq!(told(&one), ["on"]);
+}
+
+#[test]
+fn list_and_status_are_retried_as_configured() {
+    for (check, retries, action) in
+        [("dynamic-list", "pcmk_list_retries", "list"), ("status", "pcmk_status_retries", "status")]
+    {
+        for succeeds in [true, false] {
+            let mut one = with_device(&[("pcmk_host_check", check), (retries, "3")], &["on", action]);
+            fence(&mut one, FenceAction::On);
+            for _ in 0..2 {
+                assert_eq!(told(&one), [action]);
+                answer(&mut one, no());
+                assert!(told(&one).is_empty() && one.replies.is_empty());
+                one.pass(1000);
+            }
+            answer(&mut one, if succeeds { ok("n1,\n") } else { no() });
+            one.pass(1000);
+            assert_eq!((told(&one) == ["on"], one.replies.is_empty()), (succeeds, succeeds), "{action}");
+        }
+    }
+}
+
+#[test]
+fn monitors_count_in_the_action_limit() {
+    for limit in ["1", "2"] {
+        let mut one = with_device(&[("pcmk_action_limit", limit)], &["on", "list"]);
+        let mut monitor = action(1, "monitor 3000", "f", "");
+        monitor.resource.as_mut().unwrap().class = "stonith".into();
+        one.plan(vec![monitor]);
+        fence(&mut one, FenceAction::On);
+        assert_eq!((one.executes.len(), told(&one).is_empty()), (1, limit == "1"));
+        one.ends(0);
+        assert_eq!(told(&one), ["list"]);
+        answer(&mut one, ok("n1,\n"));
+        one.pass(4000);
+        assert_eq!((told(&one), one.executes.is_empty()), (vec!["on"], limit == "1"));
+        answer(&mut one, ok(""));
+        assert_eq!(one.executes.len(), 1);
+    }
 }

@@ -50,7 +50,10 @@ impl Node {
                 self.forget_job(job.id);
                 continue;
             }
-            if job.delayed_until().is_some_and(|at| self.now.mono_ms < at) || self.awaits_target(&job) {
+            if job.delayed_until().is_some_and(|at| self.now.mono_ms < at)
+                || self.awaits_target(&job)
+                || self.awaits_device(&job)
+            {
                 return self.local.queues.entry(key).or_default().push_front(job);
             }
             if job.purpose == Purpose::Ordered && job.intent.interval_ms > 0 && job.intent.delay_ms() > 0 {
