@@ -179,7 +179,7 @@ fn look(netlink: &mut Netlink, plan: &Plan) -> io::Result<Option<(Link, Announce
         return Ok(None);
     };
     let Some(mac) = link.mac else { return Ok(None) };
-    let announcer = Announcer::open(plan.index, plan.ip, mac)?;
+    let announcer = Announcer::open(&link, plan.ip, mac)?;
     Ok(Some((link, announcer)))
 }
 

@@ -138,7 +138,7 @@ fn monitor(env: &Env) -> Outcome {
         && let Some(mac) = link.mac
     {
         let announcer =
-            Announcer::open(link.index, place.ip, mac).map_err(failed("cannot open a packet socket"))?;
+            Announcer::open(link, place.ip, mac).map_err(failed("cannot open a packet socket"))?;
         for _ in 0..refresh.min(100) {
             let _ = announcer.announce();
         }
@@ -254,10 +254,15 @@ fn wait_for_dad(netlink: &mut Netlink, params: &Params, link: &Link) -> Result<(
 
 fn tell_the_segment(env: &Env, params: &Params, link: &Link) -> Result<(), Failure> {
     let Some(mac) = link.mac.filter(|_| !link.loopback) else {
+        if link.infiniband {
+            eprintln!(
+                "WARNING: {} is not announced on InfiniBand; the IPaddr2 of resource-agents can do that",
+                params.ip
+            );
+        }
         return Ok(());
     };
-    let announcer =
-        Announcer::open(link.index, params.ip, mac).map_err(failed("cannot open a packet socket"))?;
+    let announcer = Announcer::open(link, params.ip, mac).map_err(failed("cannot open a packet socket"))?;
     // A link without carrier refuses; the background sender waits for it.
     let _ = announcer.announce();
     let interval = Duration::from_millis(u64::from(params.arp_interval_ms));

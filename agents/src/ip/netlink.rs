@@ -13,7 +13,7 @@ use netlink_packet_core::{
 use netlink_packet_route::address::{
     AddressAttribute, AddressFlags, AddressMessage, AddressScope, CacheInfo,
 };
-use netlink_packet_route::link::{LinkAttribute, LinkFlags, LinkMessage};
+use netlink_packet_route::link::{LinkAttribute, LinkFlags, LinkLayerType, LinkMessage};
 use netlink_packet_route::route::{RouteAddress, RouteAttribute, RouteHeader, RouteMessage, RouteType};
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_ROUTE};
@@ -31,6 +31,7 @@ pub struct Link {
     /// The carrier is there and the interface is up.
     pub running: bool,
     pub loopback: bool,
+    pub infiniband: bool,
     /// Ethernet-like: six bytes of hardware address.
     pub mac: Option<[u8; 6]>,
 }
@@ -316,6 +317,7 @@ pub fn link(message: &LinkMessage) -> Link {
         up: flags.contains(LinkFlags::Up),
         running: flags.contains(LinkFlags::Up) && flags.contains(LinkFlags::Running),
         loopback: flags.contains(LinkFlags::Loopback),
+        infiniband: message.header.link_layer_type == LinkLayerType::Infiniband,
         mac: None,
     };
     for attribute in &message.attributes {

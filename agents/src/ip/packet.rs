@@ -3,10 +3,13 @@
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use super::netlink::Link;
 use super::raw::PacketSocket;
 
 const ETH_ARP: u16 = 0x0806;
 const ETH_IPV6: u16 = 0x86dd;
+const ROUTER: u8 = 0x80;
+const OVERRIDE: u8 = 0x20;
 const BROADCAST: [u8; 6] = [0xff; 6];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,15 +23,19 @@ pub struct Announcer {
     socket: PacketSocket,
     ip: IpAddr,
     mac: [u8; 6],
+    router: bool,
 }
 
 impl Announcer {
-    pub fn open(index: u32, ip: IpAddr, mac: [u8; 6]) -> io::Result<Self> {
+    pub fn open(link: &Link, ip: IpAddr, mac: [u8; 6]) -> io::Result<Self> {
         let protocol = match ip {
             IpAddr::V4(_) => ETH_ARP,
             IpAddr::V6(_) => ETH_IPV6,
         };
-        Ok(Announcer { socket: PacketSocket::sender(index, protocol)?, ip, mac })
+        let forwarding =
+            || std::fs::read_to_string(format!("/proc/sys/net/ipv6/conf/{}/forwarding", link.name));
+        let router = ip.is_ipv6() && forwarding().is_ok_and(|value| value.trim() != "0");
+        Ok(Announcer { socket: PacketSocket::sender(link.index, protocol)?, ip, mac, router })
     }
 
     /// The socket, for a process that is to keep it open.
@@ -47,7 +54,9 @@ impl Announcer {
                 Ok(())
             }
             // All nodes, ff02::1, is 33:33:00:00:00:01 on Ethernet.
-            IpAddr::V6(ip) => self.socket.send([0x33, 0x33, 0, 0, 0, 1], &advertisement(self.mac, ip)),
+            IpAddr::V6(ip) => {
+                self.socket.send([0x33, 0x33, 0, 0, 0, 1], &advertisement(self.mac, ip, self.router))
+            }
         }
     }
 }
@@ -104,8 +113,9 @@ fn owner(frame: &[u8], ip: Ipv4Addr) -> Option<[u8; 6]> {
     claims.then(|| frame[8..14].try_into().ok()).flatten()
 }
 
-/// An IPv6 packet to all nodes: unsolicited, override, with our link-layer address.
-fn advertisement(mac: [u8; 6], ip: Ipv6Addr) -> [u8; 72] {
+/// An IPv6 packet to all nodes: unsolicited, override, with our link-layer address. A router must say that it
+/// is one, or hosts drop it as their gateway (RFC 4861, 7.2.5).
+fn advertisement(mac: [u8; 6], ip: Ipv6Addr, router: bool) -> [u8; 72] {
     let all_nodes = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
     let mut packet = [0; 72];
     packet[0] = 0x60;
@@ -115,7 +125,7 @@ fn advertisement(mac: [u8; 6], ip: Ipv6Addr) -> [u8; 72] {
     packet[8..24].copy_from_slice(&ip.octets());
     packet[24..40].copy_from_slice(&all_nodes.octets());
     packet[40] = 136; // neighbour advertisement
-    packet[44] = 0x20; // override
+    packet[44] = if router { ROUTER | OVERRIDE } else { OVERRIDE };
     packet[48..64].copy_from_slice(&ip.octets());
     packet[64..66].copy_from_slice(&[2, 1]); // target link-layer address, 8 bytes
     packet[66..72].copy_from_slice(&mac);
@@ -153,10 +163,12 @@ mod tests {
     }
 
     #[test]
-    fn advertisement_checksum_verifies() {
-        let packet = advertisement(MAC, "fd00:77::200".parse().unwrap());
-        // Summing a packet with its checksum in place gives zero.
-        assert_eq!(icmp6_checksum(&packet[8..40], &packet[40..]), 0);
-        assert_eq!(&packet[66..], &MAC);
+    fn advertisement_has_its_flags_and_checksum() {
+        for (router, flags) in [(false, 0x20), (true, 0xa0)] {
+            let packet = advertisement(MAC, "fd00:77::200".parse().unwrap(), router);
+            // Summing a packet with its checksum in place gives zero.
+            assert_eq!(icmp6_checksum(&packet[8..40], &packet[40..]), 0);
+            assert_eq!((packet[44], &packet[66..]), (flags, &MAC[..]));
+        }
     }
 }
