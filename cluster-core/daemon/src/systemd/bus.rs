@@ -43,6 +43,7 @@ pub struct Message {
     /// The name of an error.
     pub error: String,
     signature: String,
+    big_endian: bool,
     body: Vec<u8>,
 }
 
@@ -128,17 +129,18 @@ impl Bus {
     pub fn next(&mut self) -> anyhow::Result<Message> {
         let mut head = [0; 16];
         self.fill(&mut head)?;
-        let number = |at: usize| u32::from_le_bytes([head[at], head[at + 1], head[at + 2], head[at + 3]]);
-        // Who is asked in one byte order answers in it, and so do signals of the same machine.
+        // Each message names its own byte order, which need not be that of the call.
+        let big_endian = head[0] == b'B';
+        let number = |at: usize| number([head[at], head[at + 1], head[at + 2], head[at + 3]], big_endian);
         let (body, fields) = (number(4) as usize, number(12) as usize);
-        if head[0] != b'l' || body > MESSAGE_BYTES_MAX || fields > MESSAGE_BYTES_MAX {
+        if !matches!(head[0], b'l' | b'B') || body > MESSAGE_BYTES_MAX || fields > MESSAGE_BYTES_MAX {
             bail!("a message that is none");
         }
         let mut rest = vec![0; fields.next_multiple_of(8) + body];
         self.fill(&mut rest)?;
         let body = rest.split_off(fields.next_multiple_of(8));
         rest.truncate(fields);
-        decode(head[1], &rest, body).context("a message that is not understood")
+        decode(head[1], big_endian, &rest, body).context("a message that is not understood")
     }
 
     /// Waits for the next message for as long as it takes.
@@ -207,7 +209,7 @@ impl Message {
     }
 
     fn reader(&self) -> Option<(Reader<'_>, String)> {
-        let mut reader = Reader { bytes: &self.body, at: 0 };
+        let mut reader = Reader { bytes: &self.body, at: 0, big_endian: self.big_endian };
         let signature = match self.signature.as_str() {
             "v" => reader.signature()?,
             // An error may say more than its text.
@@ -220,6 +222,11 @@ impl Message {
 struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,
+    big_endian: bool,
+}
+
+fn number(bytes: [u8; 4], big_endian: bool) -> u32 {
+    if big_endian { u32::from_be_bytes(bytes) } else { u32::from_le_bytes(bytes) }
 }
 
 impl Reader<'_> {
@@ -236,7 +243,7 @@ impl Reader<'_> {
         self.align(4);
         let bytes = self.bytes.get(self.at..)?.first_chunk::<4>()?;
         self.at += 4;
-        Some(u32::from_le_bytes(*bytes))
+        Some(number(*bytes, self.big_endian))
     }
 
     fn characters(&mut self, length: usize) -> Option<String> {
@@ -256,9 +263,9 @@ impl Reader<'_> {
     }
 }
 
-fn decode(kind: u8, fields: &[u8], body: Vec<u8>) -> Option<Message> {
-    let mut message = Message { kind, body, ..Message::default() };
-    let mut reader = Reader { bytes: fields, at: 0 };
+fn decode(kind: u8, big_endian: bool, fields: &[u8], body: Vec<u8>) -> Option<Message> {
+    let mut message = Message { kind, big_endian, body, ..Message::default() };
+    let mut reader = Reader { bytes: fields, at: 0, big_endian };
     while reader.at < fields.len() {
         reader.align(8);
         let code = reader.byte()?;
@@ -325,7 +332,7 @@ mod tests {
         let number = |at: usize| u32::from_le_bytes(*bytes[at..].first_chunk().unwrap()) as usize;
         let (body, fields) = (number(4), number(12));
         assert_eq!(bytes.len(), 16 + fields.next_multiple_of(8) + body);
-        let message = decode(bytes[1], &bytes[16..16 + fields], bytes[bytes.len() - body..].to_vec());
+        let message = decode(bytes[1], false, &bytes[16..16 + fields], bytes[bytes.len() - body..].to_vec());
         let message = message.unwrap();
         assert_eq!((message.member.as_str(), message.signature.as_str()), ("Start", "ss"));
         assert_eq!(message.text().as_deref(), Some("x.service"));
@@ -351,5 +358,17 @@ mod tests {
         assert_eq!(variant("as", &list[..14]).texts(), None);
         assert_eq!(variant("s", b"\xff\xff\xff\xffab\0").text(), None);
         assert_eq!(variant("u", b"\x01").number(), None);
+    }
+
+    #[test]
+    fn a_big_endian_reply_is_read() {
+        let (stream, mut peer) = UnixStream::pair().unwrap();
+        let head = b"B\x02\0\x01\0\0\0\x07\0\0\0\x09\0\0\0\x0f";
+        // The serial of the call, and the signature.
+        let fields = b"\x05\x01u\0\0\0\0\x01\x08\x01g\0\x01s\0\0";
+        peer.write_all(&[&head[..], fields, b"\0\0\0\x02ok\0"].concat()).unwrap();
+        stream.set_read_timeout(Some(ANSWER)).unwrap();
+        let mut bus = Bus { stream, serial: 0, descriptors: Vec::new() };
+        assert_eq!(bus.call(OBJECT, "Get", &[]).unwrap().unwrap().text().as_deref(), Some("ok"));
     }
 }
