@@ -82,6 +82,9 @@ struct Leaving {
 
 /// Runs until the node process leaves; the exit code of the program.
 pub fn run(options: Options) -> anyhow::Result<i32> {
+    // Agents and the node process are watched by it. Without it each would count as lost, although it runs.
+    rustix::process::pidfd_open(rustix::process::getpid(), rustix::process::PidfdFlags::empty())
+        .context("the system call pidfd_open does not work here; Rhapsody needs Linux 5.3 or later")?;
     let run = options.paths.run();
     let folder = run.join("executor");
     // Others come through here to the socket of pcsd.
