@@ -90,12 +90,13 @@ pub async fn get(
     let snapshot = app.engine.snapshot().await?;
     let fencing = app.engine.fence_history().await?;
     let quorum = if options.full { app.engine.quorum().await.ok() } else { None };
-    let around = Surroundings {
+    let mut around = Surroundings {
         cluster_name: cluster_files::cluster_name(app),
         local_node: app.engine.members().await.ok().map(|members| members.local),
         daemons: daemons(enabled),
         pcsd: pcsd.clone(),
         quorum,
+        agent_stderr: Vec::new(),
     };
     let may_keep = user.is_superuser();
     let (of_maker, user) = (app.clone(), user.clone());
@@ -116,6 +117,9 @@ pub async fn get(
         status.warnings.splice(..0, refusals);
         if sight::elements(&cib) < elements {
             status.seen_in_part();
+        }
+        if options.full {
+            around.agent_stderr = rhapsody_status::AgentStderr::all(&cib);
         }
         let text =
             status.pcs_text(&around, PcsOptions { full: options.full, hide_inactive: options.hide_inactive });

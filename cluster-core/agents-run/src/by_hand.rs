@@ -1,9 +1,11 @@
 //! An agent's action run here and now, for somebody who wants to see what it says.
 
-use crate::exec::{self, Command, Finished};
+use crate::exec::{self, Command, End, Finished};
 use crate::installed::{Installed, ocf_environment};
 use crate::surroundings::Surroundings;
+use crate::{local_secrets, lsb};
 use rhapsody_agents_catalog::AgentName;
+use std::collections::BTreeMap;
 
 /// What to run, of which resource.
 #[derive(Debug, Clone)]
@@ -21,38 +23,79 @@ pub struct Call<'a> {
 }
 
 impl Installed {
-    /// Runs the action; None when there is no such agent on this machine.
+    /// Runs the action; None when there is no such agent on this machine. Exit codes are those of OCF for all kinds.
     pub fn call(&self, call: &Call<'_>) -> Option<Finished> {
-        let (command, mut words) = match call.agent.standard.as_str() {
-            "systemd" | "service" => {
-                let verb = if call.action == "monitor" { "is-active" } else { call.action };
-                (Command::new("systemctl"), vec![verb.to_owned(), call.agent.kind.clone()])
-            }
-            _ => {
-                let (program, words) = self.program(call.agent)?;
-                (Command::new(program), words)
-            }
+        let (kind, is_monitor) = (&call.agent.kind, call.action == "monitor");
+        let script = |path| Command::new(path).arg(if is_monitor { "status" } else { call.action });
+        let unit =
+            || Command::new("systemctl").arg(if is_monitor { "is-active" } else { call.action }).arg(kind);
+        let command = match call.agent.standard.as_str() {
+            "systemd" => unit(),
+            "service" => self.script_of_service(kind).map_or_else(unit, script),
+            "lsb" => script(self.script(kind)?),
+            _ => return self.call_ocf(call),
         };
         let mut command = command.timeout_ms(call.timeout_ms);
         call.surroundings.give(&mut command);
-        match call.agent.standard.as_str() {
-            "ocf" => {
-                words.push(call.action.to_owned());
-                command = ocf_environment(command, call.agent, self.ocf_root())
-                    .env("OCF_RESOURCE_INSTANCE", call.instance)
-                    .env("OCF_RESKEY_CRM_meta_timeout", call.timeout_ms.to_string());
-                for (name, value) in call.options {
-                    command = command.env(format!("OCF_RESKEY_{name}"), value.clone());
-                }
-                for (name, value) in call.meta {
-                    command =
-                        command.env(format!("OCF_RESKEY_CRM_meta_{}", name.replace('-', "_")), value.clone());
-                }
-            }
-            "lsb" => words.push(if call.action == "monitor" { "status" } else { call.action }.to_owned()),
-            _ => {}
+        let mut finished = exec::run(&command);
+        if let End::Exited(code) = &mut finished.end {
+            // systemctl uses the codes of init scripts too.
+            *code = if is_monitor { lsb::status_rc(*code) } else { lsb::action_rc(*code) };
         }
-        command.args = words;
+        Some(finished)
+    }
+
+    fn call_ocf(&self, call: &Call<'_>) -> Option<Finished> {
+        let (program, args) = self.program(call.agent)?;
+        let mut options: BTreeMap<String, String> = call.options.iter().cloned().collect();
+        if let Err(why) = local_secrets::resolve(&call.surroundings.secrets, call.instance, &mut options) {
+            let (stdout, stderr) = (String::new(), String::new());
+            return Some(Finished { end: End::Missing(why), stdout, stderr, cut: false, elapsed_ms: 0 });
+        }
+        let mut command =
+            Command { args, ..Command::new(program) }.arg(call.action).timeout_ms(call.timeout_ms);
+        // Room for a trace of the shell.
+        command.stderr_bytes_max = 4 << 20;
+        call.surroundings.give(&mut command);
+        command = ocf_environment(command, call.agent, self.ocf_root())
+            .env("OCF_RESOURCE_INSTANCE", call.instance)
+            .env("OCF_RESKEY_CRM_meta_timeout", call.timeout_ms.to_string());
+        for (name, value) in options {
+            command = command.env(format!("OCF_RESKEY_{name}"), value);
+        }
+        for (name, value) in call.meta {
+            command = command.env(format!("OCF_RESKEY_CRM_meta_{}", name.replace('-', "_")), value.clone());
+        }
         Some(exec::run(&command))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stopped_init_script_is_reported_as_not_running() {
+        let root = std::env::temp_dir().join(format!("rhapsody-by-hand-{}", std::process::id()));
+        let surroundings = &Surroundings::find(&root, &root, root.join("tmp"), Some(&root));
+        // A script that is written here could still be open in a child of another test.
+        for (script, action, rc) in
+            [("/bin/false", "monitor", 7), ("/bin/false", "start", 1), ("/bin/true", "monitor", 0)]
+        {
+            for standard in ["lsb", "service"] {
+                let agent = &AgentName::new(standard, None, script);
+                let call = Call {
+                    agent,
+                    action,
+                    instance: "a",
+                    options: &[],
+                    meta: &[],
+                    timeout_ms: 10_000,
+                    surroundings,
+                };
+                assert_eq!(Installed::system().call(&call).unwrap().end, End::Exited(rc), "{agent} {action}");
+            }
+        }
+        std::fs::remove_dir_all(root).unwrap();
     }
 }

@@ -15,6 +15,22 @@ use std::sync::Arc;
 /// Ends of the names of systemd's units; one without any is a service.
 pub const UNIT_KINDS: [&str; 8] =
     [".service", ".socket", ".target", ".timer", ".path", ".mount", ".automount", ".slice"];
+/// "Unit File Load Path" of systemd.unit(5). Generators make units of fstab and of Podman's quadlets.
+const UNIT_PATH: [&str; 13] = [
+    "/etc/systemd/system.control",
+    "/run/systemd/system.control",
+    "/run/systemd/transient",
+    "/run/systemd/generator.early",
+    system::ADMIN_UNITS,
+    "/etc/systemd/system.attached",
+    system::RUNTIME_UNITS,
+    "/run/systemd/system.attached",
+    "/run/systemd/generator",
+    "/usr/local/lib/systemd/system",
+    "/usr/lib/systemd/system",
+    "/lib/systemd/system",
+    "/run/systemd/generator.late",
+];
 /// OCF types of ours that stand in for missing ones of provider heartbeat.
 const STAND_INS: &[&str] = &["IPaddr2", "Dummy"];
 const OWN_FENCE_AGENTS: &[&str] = &["fence_rhapsody_lab"];
@@ -42,14 +58,7 @@ impl Installed {
             ocf_root: ocf_root.map_or_else(|| PathBuf::from("/usr/lib/ocf"), PathBuf::from),
             fence_folder: PathBuf::from("/usr/sbin"),
             init_folder: PathBuf::from(system::INIT_SCRIPTS),
-            unit_folders: [
-                system::ADMIN_UNITS,
-                "/run/systemd/system",
-                "/usr/lib/systemd/system",
-                "/lib/systemd/system",
-            ]
-            .map(PathBuf::from)
-            .to_vec(),
+            unit_folders: UNIT_PATH.map(PathBuf::from).to_vec(),
             own: own_program(),
             cache: Cache::system(),
         }
@@ -83,21 +92,32 @@ impl Installed {
                     None => Some((self.own.clone().filter(|_| is_own(&name.kind))?, vec![name.kind.clone()])),
                 }
             }
-            ("lsb", None) => Some((self.init_folder.join(plain(&name.kind)?), Vec::new()))
-                .filter(|(path, _)| is_program(path)),
+            ("lsb", None) => Some((self.script(&name.kind)?, Vec::new())),
             _ => None,
+        }
+    }
+
+    pub(crate) fn script(&self, name: &str) -> Option<PathBuf> {
+        init_script(&self.init_folder, name).filter(|path| is_program(path))
+    }
+
+    /// See [`service_script`].
+    pub(crate) fn script_of_service(&self, name: &str) -> Option<PathBuf> {
+        if Path::new(system::RUNTIME_UNITS).is_dir() {
+            service_script(&self.init_folder, name)
+        } else {
+            self.script(name)
         }
     }
 
     fn unit(&self, name: &str) -> Option<PathBuf> {
         let kind = UNIT_KINDS.into_iter().find(|kind| name.ends_with(kind)).unwrap_or(".service");
         let name = name.strip_suffix(kind).unwrap_or(name);
-        // An instance `name@instance` comes from the template `name@`.
-        let file = match name.split_once('@') {
-            Some((template, _)) => format!("{}@{kind}", plain(template)?),
-            None => format!("{}{kind}", plain(name)?),
-        };
-        self.unit_folders.iter().map(|folder| folder.join(&file)).find(|path| path.exists())
+        // An instance `name@instance` has a file of its own, or comes from the template `name@`.
+        let template = name.split_once('@').map(|(template, _)| format!("{template}@{kind}"));
+        let files = [Some(format!("{}{kind}", plain(name)?)), template].into_iter().flatten();
+        let mut paths = files.flat_map(|file| self.unit_folders.iter().map(move |folder| folder.join(&file)));
+        paths.find(|path| path.exists())
     }
 
     /// What an agent says of itself, in its own words.
@@ -201,10 +221,7 @@ impl Agents for Installed {
         let missing = |reason: &str| AgentUnavailable { agent: name.to_string(), reason: reason.to_owned() };
         let service = match name.standard.as_str() {
             "systemd" => Some(self.unit(&name.kind).is_some()),
-            "service" => Some(
-                self.unit(&name.kind).is_some()
-                    || plain(&name.kind).is_some_and(|kind| is_program(&self.init_folder.join(kind))),
-            ),
+            "service" => Some(self.unit(&name.kind).is_some() || self.script(&name.kind).is_some()),
             "lsb" => Some(self.program(name).is_some()),
             _ => None,
         };
@@ -240,7 +257,13 @@ pub fn validate_with(
     ocf_root: &Path,
     options: &[(String, String)],
 ) -> Validation {
+    if options.iter().any(|(_, value)| value == crate::local_secrets::PLACEHOLDER) {
+        return Validation::Unknown;
+    }
     let mut command = Command::new(program).timeout_ms(VALIDATE_TIMEOUT_MS);
+    // Agents of clouds connect to validate, and need their proxy for it.
+    let variables = crate::environment::load(&rhapsody_host::Paths::from_env());
+    command.env.extend(variables.into_iter().filter(|(name, _)| name != "PATH"));
     if name.is_stonith() {
         let mut text = String::from("action=validate-all\n");
         for (option, value) in options.iter().filter(|(option, _)| option != "action") {
@@ -321,8 +344,37 @@ pub fn is_own(fence_agent: &str) -> bool {
     OWN_FENCE_AGENTS.contains(&fence_agent) || OLD_FENCE_AGENTS.contains(&fence_agent)
 }
 
+/// Where the init script `name` would be: a full path, or a file of `directory`.
+pub fn init_script(directory: &Path, name: &str) -> Option<PathBuf> {
+    if name.starts_with('/') { Some(PathBuf::from(name)) } else { Some(directory.join(plain(name)?)) }
+}
+
+/// The init script that `service:NAME` stands for where systemd runs; `None` if it is the unit. The script goes
+/// first, as in Pacemaker Explained, "System Services", with two exceptions.
+pub fn service_script(directory: &Path, name: &str) -> Option<PathBuf> {
+    script_before_unit(init_script(directory, name)?, name, Path::new("/"))
+}
+
+fn script_before_unit(script: PathBuf, name: &str, root: &Path) -> Option<PathBuf> {
+    let exists = |directory: &str, file: &str| {
+        plain(name).is_some() && root.join(&directory[1..]).join(format!("{name}.service{file}")).exists()
+    };
+    // What was started as a unit stays one until it is stopped: a script would not know its processes.
+    let runs_as_unit = exists(system::RUNTIME_UNITS, &format!(".d/{}", system::DROP_IN));
+    // A script that uses the distribution's functions only calls systemctl. Units that systemd derives from scripts
+    // do not count: one appears at the next reload, while the script's service runs.
+    let has_unit = UNIT_PATH.iter().any(|directory| !directory.ends_with(".late") && exists(directory, ""));
+    let redirects = || {
+        let text = std::fs::read(&script).unwrap_or_default();
+        let text = String::from_utf8_lossy(&text);
+        ["/lsb/init-functions", "/init.d/functions", "/init-d-script"].iter().any(|file| text.contains(file))
+    };
+    let is_unit = !is_program(&script) || runs_as_unit || (has_unit && redirects());
+    (!is_unit).then_some(script)
+}
+
 /// A file name that stays in its folder.
-fn plain(name: &str) -> Option<&str> {
+pub(crate) fn plain(name: &str) -> Option<&str> {
     (!name.is_empty() && !name.contains('/') && !name.contains('\0') && name != "." && name != "..")
         .then_some(name)
 }
@@ -407,5 +459,50 @@ mod tests {
         let name = AgentName::parse("ocf:nobody:nothing").unwrap();
         assert!(agents.metadata(&name).unwrap_err().agent == "ocf:nobody:nothing");
         assert_eq!(agents.validate(&name, &[]), Validation::Unknown);
+    }
+
+    #[test]
+    fn generated_units_and_scripts_by_path_are_found() {
+        let directory = std::env::temp_dir().join(format!("rhapsody-units-{}", std::process::id()));
+        let below = |path: &PathBuf| directory.join(path.strip_prefix("/").unwrap());
+        let system = Installed::system();
+        let unit_folders = system.unit_folders.iter().map(below).collect();
+        let agents = Installed { cache: Cache::none(), own: None, unit_folders, ..system };
+        let script = directory.join("control").to_string_lossy().into_owned();
+        for (file, standard, name) in [
+            ("run/systemd/generator/srv.mount", "systemd", "srv.mount"),
+            ("run/systemd/generator/crypt@data.service", "systemd", "crypt@data"),
+            ("usr/local/lib/systemd/system/app@.service", "service", "app@one"),
+            ("control", "lsb", &script),
+        ] {
+            let name = AgentName::new(standard, None, name);
+            assert!(agents.metadata(&name).is_err(), "{name}");
+            rhapsody_host::files::write_volatile(&directory.join(file), b"", 0o755).unwrap();
+            assert!(agents.metadata(&name).is_ok(), "{name}");
+        }
+        assert_eq!(init_script(&directory, "../control"), None);
+        std::fs::remove_dir_all(directory).unwrap();
+    }
+
+    #[test]
+    fn a_service_is_its_script_unless_systemd_has_it_anyway() {
+        let root = std::env::temp_dir().join(format!("rhapsody-service-{}", std::process::id()));
+        let packaged = ". /lib/lsb/init-functions";
+        for (text, file, is_script) in [
+            ("", "lib/systemd/system/app.service", true),
+            (packaged, "run/systemd/generator.late/app.service", true),
+            (packaged, "lib/systemd/system/app.service", false),
+            ("", "run/systemd/system/app.service.d/zz-rhapsody.conf", false),
+        ] {
+            for (file, text) in [("app", text), (file, "")] {
+                rhapsody_host::files::write_volatile(&root.join(file), text.as_bytes(), 0o755).unwrap();
+            }
+            assert_eq!(
+                script_before_unit(root.join("app"), "app", &root).is_some(),
+                is_script,
+                "{text} {file}"
+            );
+            std::fs::remove_dir_all(&root).unwrap();
+        }
     }
 }

@@ -2,6 +2,8 @@
 
 use crate::exec::Command;
 use crate::installed::is_program;
+use rhapsody_host::Paths;
+use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
@@ -23,8 +25,14 @@ const TOOLS: [&str; 12] = [
 
 #[derive(Debug, Clone)]
 pub struct Surroundings {
-    /// First in the PATH of agents, and their `HA_SBIN_DIR`.
+    /// First in the PATH of agents.
     pub tools: PathBuf,
+    /// `HA_SBIN_DIR`: links to the tools and to the system's programs.
+    pub sbin: PathBuf,
+    /// What the administrator has set for all agents.
+    pub environment: BTreeMap<String, String>,
+    /// See [`local_secrets`](crate::local_secrets).
+    pub secrets: PathBuf,
     /// `HA_RSCTMP`: state of agents that a reboot must clear.
     pub temporary: PathBuf,
     pub log_file: PathBuf,
@@ -39,8 +47,12 @@ impl Surroundings {
     pub fn find(run: &Path, log: &Path, temporary: PathBuf, root: Option<&Path>) -> Surroundings {
         let _ = std::fs::DirBuilder::new().recursive(true).mode(0o755).create(&temporary);
         let beside = beside();
+        let paths = root.map(Paths::below).unwrap_or_default();
         Surroundings {
             tools: tools(run, beside.as_deref(), program("rhapsody")),
+            sbin: run.join("sbin"),
+            environment: crate::environment::load(&paths),
+            secrets: paths.local_secrets(),
             temporary,
             log_file: log.join("agents.log"),
             syslog: Path::new("/dev/log").exists(),
@@ -53,7 +65,6 @@ impl Surroundings {
         let path = |path: &Path| path.to_string_lossy().into_owned();
         let usual = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
         let mut set = |name: &str, value: &str| command.env.insert(name.to_owned(), value.to_owned());
-        set("PATH", &format!("{}:{usual}", self.tools.display()));
         set("LANG", "C");
         set("HOME", "/root");
         // resource-agents' functions call "$SHELL" with process substitution, which sh may not have
@@ -61,11 +72,23 @@ impl Surroundings {
         for name in ["HA_debug", "PCMK_debug"] {
             set(name, "0");
         }
+        // The administrator may change the variables above, and none of those below.
+        for (name, value) in &self.environment {
+            set(name, value);
+        }
+        let own = self.environment.get("PATH").map_or("", String::as_str);
+        let own: Vec<&str> = own.split(':').filter(|directory| directory.starts_with('/')).collect();
+        let missing = usual.split(':').filter(|directory| !own.contains(directory));
+        let search: Vec<&str> = own.iter().copied().chain(missing).collect();
+        set("PATH", &format!("{}:{}", self.tools.display(), search.join(":")));
         for name in ["HA_cluster_type", "HA_quorum_type", "PCMK_cluster_type", "PCMK_quorum_type"] {
             set(name, "corosync");
         }
         set("HA_use_logd", "off");
-        set("HA_SBIN_DIR", &path(&self.tools));
+        // With a full /run the tools matter most.
+        let merged =
+            crate::sbin::merge(&self.sbin, &[Path::new("/sbin"), Path::new("/usr/sbin"), &self.tools]);
+        set("HA_SBIN_DIR", &path(if merged.is_ok() { &self.sbin } else { &self.tools }));
         set("HA_RSCTMP", &path(&self.temporary));
         // With another file for debugging, even /dev/null, an agent runs `date` twice for each line that it logs.
         for name in ["HA_LOGFILE", "HA_DEBUGLOG"] {
@@ -115,4 +138,31 @@ fn tools(run: &Path, beside: Option<&Path>, cli: Option<PathBuf>) -> PathBuf {
         }
     }
     folder
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn agents_get_the_administrators_variables_and_the_systems_programs() {
+        let root = std::env::temp_dir().join(format!("rhapsody-surroundings-{}", std::process::id()));
+        let paths = Paths::below(&root);
+        let texts = ["no_proxy=local\n", "https_proxy=p\nPATH=/opt/bin\nHA_debug=1\nHA_SBIN_DIR=/x\n"];
+        for (file, text) in paths.agent_environment().iter().zip(texts) {
+            rhapsody_host::files::write_volatile(file, text.as_bytes(), 0o644).unwrap();
+        }
+        std::fs::create_dir_all(paths.run()).unwrap();
+        let surroundings = Surroundings::find(&paths.run(), &paths.log(), root.join("tmp"), paths.root());
+        let mut command = Command::new("agent");
+        surroundings.give(&mut command);
+        assert_eq!(
+            ["no_proxy", "https_proxy", "HA_debug"].map(|name| &command.env[name]),
+            ["local", "p", "1"]
+        );
+        let search = format!("{}:/opt/bin:/usr/local/sbin:", surroundings.tools.display());
+        assert!(command.env["PATH"].starts_with(&search), "{}", command.env["PATH"]);
+        assert!(is_program(&Path::new(&command.env["HA_SBIN_DIR"]).join("ldconfig")));
+        std::fs::remove_dir_all(root).unwrap();
+    }
 }

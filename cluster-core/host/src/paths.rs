@@ -59,6 +59,14 @@ impl Paths {
     pub fn sbd(&self) -> [PathBuf; 2] {
         ["/etc/sysconfig/sbd", "/etc/default/sbd"].map(|path| self.at(path))
     }
+    /// Variables for agents: Red Hat's file, and Debian's.
+    pub fn agent_environment(&self) -> [PathBuf; 2] {
+        ["/etc/sysconfig/pacemaker", "/etc/default/pacemaker"].map(|path| self.at(path))
+    }
+    /// Values of parameters that are `lrm://` in the CIB, as `RESOURCE/PARAMETER`.
+    pub fn local_secrets(&self) -> PathBuf {
+        self.at("/var/lib/pacemaker/lrm/secrets")
+    }
     pub fn pam_service(&self) -> PathBuf {
         self.at("/etc/pam.d/rhapsody")
     }

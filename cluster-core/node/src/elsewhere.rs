@@ -51,11 +51,14 @@ impl Node {
 
     pub(crate) fn operation_event(&mut self, outcome: &Outcome) {
         let (r, node) = (&outcome.record, self.name(outcome.node));
-        let fields = json!({
+        let mut fields = json!({
             "node": node, "resource": outcome.resource.id, "operation": r.task, "phase": "done",
             "interval_ms": r.interval_ms, "rc": r.rc, "target_rc": r.target_rc(), "status": r.status,
             "exec_ms": r.exec_ms, "failed": r.has_failed(), "reason": r.exit_reason,
         });
+        if !r.stderr.is_empty() {
+            fields["stderr"] = r.stderr.as_str().into();
+        }
         let text = format!("{} on {node}: rc {} after {} ms", r.key, r.rc, r.exec_ms);
         self.event_of(outcome.node, "operation", text, fields);
     }

@@ -210,6 +210,9 @@ pub struct Executed {
     pub rc: i32,
     /// One line for people (`ocf_exit_reason`, or what the executor has to say).
     pub exit_reason: String,
+    /// The last lines that the agent wrote to stderr, without exit reasons.
+    #[serde(default)]
+    pub stderr: String,
     pub exec_ms: u64,
     pub queue_ms: u64,
 }

@@ -188,7 +188,15 @@ impl One {
     }
 
     pub fn ended(&mut self, id: u64, status: OpStatus, rc: i32) {
-        let executed = Executed { id, status, rc, exit_reason: String::new(), exec_ms: 1, queue_ms: 0 };
+        let executed = Executed {
+            id,
+            status,
+            rc,
+            exit_reason: String::new(),
+            stderr: String::new(),
+            exec_ms: 1,
+            queue_ms: 0,
+        };
         self.give(Input::Executed(executed));
     }
 

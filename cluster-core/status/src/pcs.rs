@@ -16,6 +16,9 @@ pub struct Surroundings {
     /// Node and what its pcsd answers; shown with `--full`.
     pub pcsd: Vec<(String, String)>,
     pub quorum: Option<rhapsody_api::core::Quorum>,
+    /// Shown with `--full`.
+    #[serde(skip)]
+    pub agent_stderr: Vec<crate::AgentStderr>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -49,6 +52,7 @@ impl Status {
             sections: if options.full { Sections::DEFAULT.with(more) } else { Sections::DEFAULT },
             inactive: !options.hide_inactive,
             detail: options.full,
+            agent_stderr: if options.full { around.agent_stderr.clone() } else { Vec::new() },
             ..self.live_show()
         }));
         if options.full {

@@ -129,6 +129,8 @@ pub struct Show {
     pub stack: Option<String>,
     /// Another line of the summary.
     pub note: Option<String>,
+    /// Shown below the failures that they belong to.
+    pub agent_stderr: Vec<crate::AgentStderr>,
 }
 
 impl Default for Show {
@@ -146,6 +148,7 @@ impl Default for Show {
             colours: false,
             stack: None,
             note: None,
+            agent_stderr: Vec::new(),
         }
     }
 }

@@ -332,3 +332,18 @@ fn resources_report_unclean_and_allowed_nodes() {
         assert_eq!(clone.allowed, [("n1".to_owned(), None), ("n2".to_owned(), None)]);
     }
 }
+
+#[test]
+fn full_status_shows_stderr_below_the_failure() {
+    let history = started("vip", "IPaddr2")
+        .replace("vip_last_0", "vip_last_failure_0")
+        .replace(r#"rc-code="0""#, r#"rc-code="1" on_node="n1" rhapsody-stderr="one&#10;two""#)
+        .replace("0:0;", "0:1;");
+    let cib = Cib::parse(&cib(OFF, VIP, &history, ONLINE)).unwrap();
+    let around = Surroundings { agent_stderr: rhapsody_status::AgentStderr::all(&cib), ..around() };
+    let text = |full| Status::new(&cib, 0).pcs_text(&around, PcsOptions { full, hide_inactive: false });
+    let full = text(true);
+    let lines: Vec<&str> = full.lines().skip_while(|line| !line.contains("* vip_start_0 on n1")).collect();
+    assert_eq!(lines[1..3], ["    * stderr: one", "    * stderr: two"], "{full}");
+    assert!(!text(false).contains("stderr"));
+}

@@ -111,7 +111,11 @@ impl Story {
             "view_installed" => return self.view(event),
             "operation" => {
                 let lines = operation::tell(event);
-                return lines.into_iter().chain(self.failover.operation(event)).collect();
+                return lines
+                    .into_iter()
+                    .chain(operation::stderr(event))
+                    .chain(self.failover.operation(event))
+                    .collect();
             }
             "transition" => return self.failover.transition(event).into_iter().collect(),
             "fence" => self.fence(event),

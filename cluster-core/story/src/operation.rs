@@ -78,3 +78,12 @@ pub fn tell(event: &Event) -> Option<Line> {
         _ => None,
     }
 }
+
+/// What a failed agent wrote to stderr, one log line for each of its lines.
+pub fn stderr(event: &Event) -> impl Iterator<Item = Line> + '_ {
+    let (node, resource, task) = (text(event, "node"), text(event, "resource"), text(event, "operation"));
+    let lines = text(event, "stderr").lines();
+    lines.map(move |said| {
+        line(Priority::Warning, format!("Resource {resource} {task} on {node}, stderr: {said}"))
+    })
+}

@@ -227,3 +227,13 @@ fn a_value_makes_no_line_and_no_escape_sequence() {
         Event { number: 1, wall_ms: 0, mono_ms: 0, code: "attribute".into(), text: String::new(), fields };
     assert_eq!(Story::default().tell(&event)[0].text, "Attribute a of node n1 is x\\nforged\\u001b[2J.");
 }
+
+#[test]
+fn stderr_follows_the_failure() {
+    let mut failure = operation("done", "start", 0, 1, true);
+    failure.2["stderr"] = "one\ntwo".into();
+    let seen = told(&[failure]);
+    let want = ["one", "two"].map(|line| format!("warning Resource web start on n3, stderr: {line}"));
+    assert!(seen[0].starts_with("error Resource web could not start"), "{seen:?}");
+    assert_eq!(seen[1..], want);
+}

@@ -42,7 +42,13 @@ pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
     let (options, meta) = (pairs(&resource.instance_attributes), pairs(&resource.meta_attributes));
     let paths = Paths::from_env();
     let temporary = paths.at("/run/resource-agents");
-    let surroundings = &Surroundings::find(&paths.run(), &paths.log(), temporary, paths.root());
+    let mut surroundings = Surroundings::find(&paths.run(), &paths.log(), temporary, paths.root());
+    let full = context.options.has("--full");
+    if full {
+        // The shell library of resource-agents then prints each command that the agent runs.
+        let trace = [("OCF_TRACE_RA", "1"), ("OCF_TRACE_FILE", "/dev/stderr")];
+        surroundings.environment.extend(trace.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    }
     let call = Call {
         agent: &agent,
         action,
@@ -50,7 +56,7 @@ pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
         options: &options,
         meta: &meta,
         timeout_ms,
-        surroundings,
+        surroundings: &surroundings,
     };
     let Some(finished) = Installed::system().call(&call) else {
         return Err(Failure::Message(format!("agent '{agent}' is not installed on this node")));
@@ -64,7 +70,6 @@ pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
     // As crm_resource calls it.
     let word = if action == "monitor" { "check" } else { action };
     context.line(format!("Operation force-{word} for {id} ({agent}) returned {code} ({meaning})"));
-    let full = context.options.has("--full");
     if full {
         for (name, value) in &options {
             context.line(format!(" >  option: {name}={value}"));

@@ -19,6 +19,7 @@ pub mod status;
 mod switch;
 mod utilization;
 mod why;
+mod why_stderr;
 
 pub mod update;
 

@@ -28,14 +28,14 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     if format == "json" {
         let value = Value::Array(all.iter().map(as_json).collect());
-        context.line(json::line(&value));
+        context.line(json::line(&super::why_stderr::with_json(value, &cib, node)));
         return Ok(());
     }
     for (i, reasons) in all.iter().enumerate() {
         if i > 0 {
             context.line("");
         }
-        for line in lines(reasons) {
+        for line in lines(reasons).into_iter().chain(super::why_stderr::lines(&cib, &reasons.id, node)) {
             context.line(rhapsody_text::printable::line(&line));
         }
     }

@@ -66,8 +66,11 @@ fn of_files(context: &mut Context, options: PcsOptions) -> Done {
         warnings.push(verdict.to_owned());
     }
     status.warnings = warnings.into_iter().map(|text| Warning { code: "VERIFY", text }).collect();
-    let around =
-        Surroundings { cluster_name: membership.map(|found| found.cluster_name), ..Surroundings::default() };
+    let around = Surroundings {
+        cluster_name: membership.map(|found| found.cluster_name),
+        agent_stderr: rhapsody_status::AgentStderr::all(&cib),
+        ..Surroundings::default()
+    };
     colour::status(context, status.pcs_text(&around, options).trim_end())
 }
 

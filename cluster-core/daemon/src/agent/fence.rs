@@ -2,8 +2,14 @@
 
 use super::{Places, Plan, last_line};
 use rhapsody_agents_run::exec::{Command, End, Finished};
+use rhapsody_agents_run::local_secrets;
 use rhapsody_node::{FenceRequest, FenceResult, Operation};
 use std::collections::BTreeMap;
+
+/// Of a device's list: more than a hundred thousand machines.
+const LIST_BYTES_MAX: usize = 8 << 20;
+/// So many of the last lines of stderr are the reason of a failure: the very last is often a hint at `--help`.
+const REASON_LINES: usize = 3;
 
 /// A stonith resource as a resource: `start` and `monitor` ask the device whether it answers,
 /// `stop` has nothing to do. (Whether a probe finds it started is not asked of the agent: see the
@@ -38,11 +44,16 @@ pub fn request(places: &Places, request: &FenceRequest) -> Result<Command, Strin
     }
     let mut params = request.params.clone();
     params.retain(|name, _| !is_ours(name));
+    local_secrets::resolve(&places.surroundings.secrets, &request.device, &mut params)?;
     // Older agents read `option`.
     if let (true, Some(action)) = (params.contains_key("option"), params.get("action").cloned()) {
         params.insert("option".to_owned(), action);
     }
-    command(places, &request.agent, &params, request.timeout_ms)
+    let mut command = command(places, &request.agent, &params, request.timeout_ms)?;
+    if request.action == "list" {
+        command.stdout_bytes_max = LIST_BYTES_MAX;
+    }
+    Ok(command)
 }
 
 /// The call that makes the agent describe itself.
@@ -64,8 +75,13 @@ pub fn is_metadata(finished: &Finished) -> bool {
 /// What the exit means.
 pub fn read(finished: &Finished) -> FenceResult {
     match &finished.end {
+        // Half a list would deny machines that the device has, and could end in half a name.
+        End::Exited(0) if finished.stdout.len() >= LIST_BYTES_MAX => FenceResult::Failed {
+            rc: 1,
+            reason: format!("its list is longer than {} MiB", LIST_BYTES_MAX >> 20),
+        },
         End::Exited(0) => FenceResult::Ok { stdout: finished.stdout.clone() },
-        End::Exited(rc) => FenceResult::Failed { rc: *rc, reason: last_line(finished) },
+        End::Exited(rc) => FenceResult::Failed { rc: *rc, reason: reason(finished) },
         End::Signaled(signal) => {
             FenceResult::Failed { rc: 1, reason: format!("agent was ended by signal {signal}") }
         }
@@ -74,6 +90,14 @@ pub fn read(finished: &Finished) -> FenceResult {
             FenceResult::NotRun { reason: text.clone() }
         }
     }
+}
+
+fn reason(finished: &Finished) -> String {
+    let lines: Vec<&str> = finished.stderr.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    if lines.is_empty() {
+        return last_line(finished);
+    }
+    lines[lines.len().saturating_sub(REASON_LINES)..].join("; ")
 }
 
 fn program(places: &Places, agent: &str) -> Result<(std::path::PathBuf, Vec<String>), String> {
@@ -92,6 +116,8 @@ fn command(
     command.args = before;
     command.timeout_ms = timeout_ms;
     command.grace_ms = 1_000;
+    // With this fence-agents switch their own short timeouts off, so that the cluster's alone counts.
+    command.env.insert("PCMK_service".to_owned(), "pacemaker-fenced".to_owned());
     // A line break in a value would be another parameter.
     let lines = params.iter().filter(|(name, value)| !name.contains(['\n', '=']) && !value.contains('\n'));
     command.stdin = Some(lines.map(|(name, value)| format!("{name}={value}\n")).collect());
@@ -133,6 +159,9 @@ mod tests {
         assert_eq!(command.args, ["fence_rhapsody_lab"]);
         assert_eq!(command.stdin.as_deref(), Some("action=off\npasswd=secret\nport=n2\n"));
         assert!(!format!("{:?}", command.env).contains("secret"));
+        assert_eq!(command.env["PCMK_service"], "pacemaker-fenced");
+        let list = FenceRequest { action: "list".into(), ..asked.clone() };
+        assert_eq!(request(&places, &list).unwrap().stdout_bytes_max, LIST_BYTES_MAX);
         asked.agent = "fence_nothing".into();
         assert!(request(&places, &asked).unwrap_err().contains("fence_nothing"));
         std::fs::remove_dir_all(root).unwrap();
@@ -142,6 +171,13 @@ mod tests {
     fn exits() {
         let failed = read(&finished(End::Exited(1), "", "Failed: Timed out\n"));
         assert_eq!(failed, FenceResult::Failed { rc: 1, reason: "Failed: Timed out".into() });
+        let failed = read(&finished(End::Exited(1), "", "Failed: no address\n\nPlease use '-h' for usage\n"));
+        assert_eq!(
+            failed,
+            FenceResult::Failed { rc: 1, reason: "Failed: no address; Please use '-h' for usage".into() }
+        );
+        let cut = read(&finished(End::Exited(0), &"n".repeat(LIST_BYTES_MAX), ""));
+        assert!(matches!(cut, FenceResult::Failed { reason, .. } if reason.contains("8 MiB")));
         let list = read(&finished(End::Exited(0), "n1,\n", ""));
         assert_eq!(list, FenceResult::Ok { stdout: "n1,\n".into() });
         assert!(matches!(read(&finished(End::Exited(2), "", "")), FenceResult::Failed { rc: 2, .. }));

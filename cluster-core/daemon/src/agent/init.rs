@@ -2,23 +2,22 @@
 
 use super::{Places, Plan, Reading};
 use rhapsody_agents_run::exec::Command;
+use rhapsody_agents_run::installed::{init_script, service_script};
 use rhapsody_node::Operation;
 
 pub fn lsb(places: &Places, operation: &Operation) -> (Plan, Reading) {
     let name = &operation.resource.agent;
-    let script = places.init_d.join(name);
     let (action, reading) = match operation.task.as_str() {
         "monitor" => ("status", Reading::LsbStatus),
         "start" => ("start", Reading::Lsb),
         "stop" => ("stop", Reading::Lsb),
         other => return (no_action("an init script", other), Reading::Lsb),
     };
-    if name.contains('/') || !script.exists() {
-        return (
-            Plan::missing(format!("init script {} is not installed on this node", script.display())),
-            reading,
-        );
-    }
+    let Some(script) = init_script(&places.init_d, name).filter(|script| script.exists()) else {
+        let path = places.init_d.join(name);
+        let reason = format!("init script {} is not installed on this node", path.display());
+        return (Plan::missing(reason), reading);
+    };
     (Plan::Run(Box::new(command(places, operation, script.to_string_lossy().as_ref(), &[action]))), reading)
 }
 
@@ -39,9 +38,13 @@ pub fn systemd(places: &Places, operation: &Operation) -> (Plan, Reading) {
     (Plan::Run(Box::new(command(places, operation, &program, &["unit", action, name, &limit]))), Reading::Ocf)
 }
 
-/// The unit where systemd runs, else the init script.
+/// The init script if there is one, else the unit; see [`service_script`].
 pub fn service(places: &Places, operation: &Operation) -> (Plan, Reading) {
-    if places.systemd_runs { systemd(places, operation) } else { lsb(places, operation) }
+    if places.systemd_runs && service_script(&places.init_d, &operation.resource.agent).is_none() {
+        systemd(places, operation)
+    } else {
+        lsb(places, operation)
+    }
 }
 
 fn no_action(what: &str, action: &str) -> Plan {
@@ -65,21 +68,27 @@ mod tests {
     use rhapsody_host::Paths;
 
     #[test]
-    fn without_systemd_a_unit_is_refused_by_name() {
+    fn a_service_is_its_init_script_or_else_its_unit() {
         let root = std::env::temp_dir().join(format!("rhapsody-init-{}", std::process::id()));
         let found = Places::find(&Paths::below(&root));
         let without = Places { systemd_runs: false, init_d: root.clone(), ..found.clone() };
         let (plan, _) = systemd(&without, &operation("systemd", None, "httpd", "start"));
         assert!(matches!(plan, Plan::Answer { rc: 5, reason, .. } if reason.contains("systemd:httpd")));
-        let with = Places { systemd_runs: true, ..found };
+        let with = Places { systemd_runs: true, init_d: root.clone(), ..found };
         let (plan, reading) = service(&with, &operation("service", None, "httpd", "monitor"));
         let Plan::Run(command) = plan else { panic!("{plan:?}") };
         assert_eq!((command.args.join(" "), reading), ("unit monitor httpd 20000".to_owned(), Reading::Ocf));
 
-        std::fs::write(root.join("httpd"), "").unwrap();
-        let (plan, reading) = service(&without, &operation("service", None, "httpd", "monitor"));
-        let Plan::Run(command) = plan else { panic!("{plan:?}") };
-        assert_eq!((command.args, reading), (vec!["status".to_owned()], Reading::LsbStatus));
+        let script = root.join("httpd");
+        rhapsody_host::files::write_volatile(&script, b"", 0o755).unwrap();
+        for (places, name) in [(&without, "httpd"), (&with, "httpd"), (&with, script.to_str().unwrap())] {
+            let (plan, reading) = service(places, &operation("service", None, name, "monitor"));
+            let Plan::Run(command) = plan else { panic!("{plan:?}") };
+            assert_eq!(
+                (&command.program, command.args.join(" "), reading),
+                (&script, "status".to_owned(), Reading::LsbStatus)
+            );
+        }
         let (plan, _) = lsb(&without, &operation("lsb", None, "httpd", "promote"));
         assert!(matches!(plan, Plan::Answer { rc: 3, .. }));
         std::fs::remove_dir_all(root).unwrap();

@@ -10,10 +10,12 @@ pub mod fence;
 mod init;
 mod ocf;
 mod places;
+pub mod secrets;
 
 pub use places::Places;
 
 use rhapsody_agents_run::exec::{Command, End, Finished};
+use rhapsody_agents_run::lsb;
 use rhapsody_node::{Executed, OpStatus, Operation};
 use serde::{Deserialize, Serialize};
 
@@ -64,6 +66,13 @@ pub enum Reading {
 
 /// The program for an operation and how to read its exit.
 pub fn plan(places: &Places, operation: &Operation) -> (Plan, Reading) {
+    match secrets::for_operation(places, operation) {
+        Ok(operation) => plan_by_class(places, &operation),
+        Err(reason) => (Plan::missing(reason), Reading::Ocf),
+    }
+}
+
+fn plan_by_class(places: &Places, operation: &Operation) -> (Plan, Reading) {
     let resource = &operation.resource;
     match resource.class.as_str() {
         "ocf" if resource.provider.as_deref() == Some("pacemaker") && resource.agent == "remote" => {
@@ -118,27 +127,16 @@ pub fn read(id: u64, reading: Reading, finished: &Finished, queue_ms: u64) -> Ex
         End::NotStarted(text) => (OpStatus::Done, rc::GENERIC, text.clone()),
     };
     let exit_reason = one_line(&reason);
-    Executed { id, status, rc, exit_reason, exec_ms: finished.elapsed_ms, queue_ms }
+    let lines = finished.stderr.lines().filter(|line| !line.starts_with("ocf-exit-reason:"));
+    let stderr = lines.collect::<Vec<_>>().join("\n");
+    Executed { id, status, rc, exit_reason, stderr, exec_ms: finished.elapsed_ms, queue_ms }
 }
 
 fn translate(reading: Reading, code: i32) -> i32 {
     match reading {
         Reading::Ocf => code,
-        Reading::LsbStatus => match code {
-            0 => rc::OK,
-            // Dead with a pid file, dead with a lock file, not running.
-            1..=3 => rc::NOT_RUNNING,
-            150 => rc::INSTALLED,
-            151 => rc::PERM,
-            _ => rc::GENERIC,
-        },
-        // The first seven codes of init scripts and of OCF agree.
-        Reading::Lsb => match code {
-            0..=7 => code,
-            150 => rc::INSTALLED,
-            151 => rc::PERM,
-            _ => rc::GENERIC,
-        },
+        Reading::LsbStatus => lsb::status_rc(code),
+        Reading::Lsb => lsb::action_rc(code),
         Reading::FenceMonitor => match code {
             0 => rc::OK,
             _ => rc::GENERIC,
@@ -186,6 +184,13 @@ pub mod tests {
                 "{task}"
             );
         }
+    }
+
+    #[test]
+    fn stderr_is_passed_on_without_the_exit_reason() {
+        let ended = finished(End::Exited(1), "out", "one\nocf-exit-reason:why\ntwo\n");
+        let executed = read(1, Reading::Ocf, &ended, 0);
+        assert_eq!((executed.exit_reason.as_str(), executed.stderr.as_str()), ("why", "one\ntwo"));
     }
 
     #[test]

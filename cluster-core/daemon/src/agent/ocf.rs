@@ -120,7 +120,7 @@ pub mod tests {
         for (name, value) in wanted {
             assert_eq!(command.env.get(name).map(String::as_str), Some(value), "{name}");
         }
-        assert!(command.env["PATH"].starts_with(&command.env["HA_SBIN_DIR"]));
+        assert!(command.env["PATH"].starts_with(places.surroundings.tools.to_str().unwrap()));
         assert!(!command.env.keys().any(|name| name.contains('=')));
         let missing = plan(&places, &operation("ocf", Some("heartbeat"), "apache", "start"));
         assert!(

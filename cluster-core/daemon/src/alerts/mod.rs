@@ -12,6 +12,7 @@ use crate::executor::protocol::Run;
 use crate::{log, sys};
 use config::{Kind, Target, targets};
 use rhapsody_agents_run::exec::{Command, End, Finished};
+use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_api::core::Event;
 use rhapsody_cib::Cib;
@@ -29,8 +30,8 @@ const WAITING_MAX: usize = 1_000;
 /// The account that Pacemaker runs them by, and what is used where there is none.
 const ACCOUNT: &str = "hacluster";
 const NOBODY: &str = "65534";
-/// What agents take the version of Pacemaker for.
-const VERSION: &str = "2.1.5";
+/// What agents take the version of Pacemaker for: the one that the tools print.
+const VERSION: &str = "3.0.2";
 
 pub struct Alerts {
     surroundings: Surroundings,
@@ -176,7 +177,17 @@ impl Alerts {
         self.sequence += 1;
         let mut command = Command::new("/usr/bin/setpriv").timeout_ms(target.timeout_ms);
         self.surroundings.give(&mut command);
-        command.env.extend(target.options.clone());
+        as_account(&mut command, &std::fs::read_to_string(rhapsody_host::system::PASSWD).unwrap_or_default());
+        for (name, value) in target.options.clone() {
+            if value == PLACEHOLDER {
+                log::warning(format!(
+                    "alert {}: option '{name}' is left out: alerts have no {PLACEHOLDER} secrets",
+                    target.id
+                ));
+            } else {
+                command.env.insert(name, value);
+            }
+        }
         let seconds = wall_ms / 1000;
         let facts = news.facts.iter().map(|(name, value)| (*name, value.clone())).chain([
             ("kind", news.kind.word().to_owned()),
@@ -191,7 +202,6 @@ impl Alerts {
             command.env.insert(format!("CRM_notify_{name}"), value.clone());
             command.env.insert(format!("CRM_alert_{name}"), value);
         }
-        command.args = as_account();
         command.args.extend(["--".to_owned(), target.path.clone()]);
         command
     }
@@ -285,16 +295,18 @@ fn described(status: i64, rc: i64) -> &'static str {
     }
 }
 
-/// Words of setpriv that make a process an ordinary one.
-fn as_account() -> Vec<String> {
-    let accounts = std::fs::read_to_string(rhapsody_host::system::PASSWD).unwrap_or_default();
-    let entry = accounts.lines().find(|line| line.split(':').next() == Some(ACCOUNT));
-    let ids = entry.and_then(|line| Some((line.split(':').nth(2)?, line.split(':').nth(3)?)));
-    let (user, group, groups) = match ids {
-        Some((user, group)) => (user, group, "--init-groups"),
-        None => (NOBODY, NOBODY, "--clear-groups"),
+/// Has setpriv run the agent as the account that `passwd` has for it, with that account's home.
+fn as_account(command: &mut Command, passwd: &str) {
+    let entry =
+        passwd.lines().map(|line| line.split(':').collect::<Vec<_>>()).find(|entry| entry[0] == ACCOUNT);
+    let (name, user, group, home, groups) = match entry.as_deref() {
+        Some([name, _, user, group, _, home, ..]) => (*name, *user, *group, *home, "--init-groups"),
+        _ => ("nobody", NOBODY, NOBODY, "/", "--clear-groups"),
     };
-    vec![format!("--reuid={user}"), format!("--regid={group}"), groups.to_owned()]
+    command.args = vec![format!("--reuid={user}"), format!("--regid={group}"), groups.to_owned()];
+    for (variable, value) in [("HOME", home), ("USER", name), ("LOGNAME", name)] {
+        command.env.insert(variable.to_owned(), value.to_owned());
+    }
 }
 
 #[cfg(test)]

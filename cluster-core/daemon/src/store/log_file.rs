@@ -31,9 +31,7 @@ impl LogFile {
         match &mut self.file {
             Some(file) => Ok(file),
             none => {
-                if fs::metadata(&self.path).is_ok_and(|it| it.len() > self.bytes_max) {
-                    move_aside(&self.path, self.older);
-                }
+                rotate(&self.path, self.bytes_max, self.older);
                 Ok(none.insert(open(&self.path)?))
             }
         }
@@ -56,7 +54,11 @@ pub fn older(path: &Path, n: u32) -> PathBuf {
     PathBuf::from(name)
 }
 
-fn move_aside(path: &Path, kept: u32) {
+/// Renames a file that is longer than `bytes_max`, and keeps `kept` older ones.
+pub fn rotate(path: &Path, bytes_max: u64, kept: u32) {
+    if !fs::metadata(path).is_ok_and(|it| it.len() > bytes_max) {
+        return;
+    }
     for n in (1..kept).rev() {
         let _ = fs::rename(older(path, n), older(path, n + 1));
     }

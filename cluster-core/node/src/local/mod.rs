@@ -10,6 +10,7 @@ pub mod recover;
 pub mod recurring;
 pub(crate) mod reported_failure;
 pub(crate) mod started;
+mod stderr;
 pub(crate) mod stopping_alone;
 pub(crate) mod tended;
 
@@ -246,7 +247,7 @@ impl Node {
         let compared = as_it_runs.as_ref().unwrap_or(intent);
         let (restart, secure) = self.digests(compared);
         let started = job.queued_wall_s + i64::try_from(executed.queue_ms / 1000).unwrap_or(0);
-        let record = OpRecord {
+        let mut record = OpRecord {
             key: intent.key.clone(),
             task: intent.task.clone(),
             interval_ms: intent.interval_ms,
@@ -263,9 +264,13 @@ impl Node {
             migration: intent.migration(),
             // Here, for it goes into status, journals and reports, and outlives the password.
             exit_reason: secrets::scrub_given(executed.exit_reason.clone(), &intent.params),
+            stderr: String::new(),
             shutdown_lock: intent.shutdown_lock(),
             previous: None,
         };
+        if record.has_failed() {
+            record.stderr = stderr::excerpt(&executed.stderr, &intent.params);
+        }
         Outcome {
             node: self.me(),
             incarnation: self.config.incarnation,
@@ -338,6 +343,7 @@ impl Node {
             status: OpStatus::NotExecuted,
             rc: 1,
             exit_reason: why.to_owned(),
+            stderr: String::new(),
             exec_ms: 0,
             queue_ms: 0,
         };

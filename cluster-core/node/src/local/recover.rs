@@ -143,6 +143,7 @@ impl Node {
                 status,
                 rc: 1,
                 exit_reason: "the node process was restarted".to_owned(),
+                stderr: String::new(),
                 exec_ms: 0,
                 queue_ms: 0,
             };

@@ -59,8 +59,15 @@ impl Node {
     /// does it where the delay is longer than five minutes: neither a transition nor a stop waits for it.
     pub(super) fn begin_later(&mut self, job: &Job) {
         let (id, rc) = (job.id, job.intent.target_rc());
-        let begun =
-            Executed { id, status: OpStatus::Done, rc, exit_reason: String::new(), exec_ms: 0, queue_ms: 0 };
+        let begun = Executed {
+            id,
+            status: OpStatus::Done,
+            rc,
+            exit_reason: String::new(),
+            stderr: String::new(),
+            exec_ms: 0,
+            queue_ms: 0,
+        };
         self.finish(job, &begun);
         self.forget_job(id);
     }

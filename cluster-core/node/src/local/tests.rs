@@ -364,6 +364,7 @@ fn the_password_that_an_agent_tells_is_in_no_history() {
         status: OpStatus::Done,
         rc: 1,
         exit_reason,
+        stderr: String::new(),
         exec_ms: 1,
         queue_ms: 0,
     }));
@@ -421,5 +422,17 @@ fn a_degraded_resource_has_no_fail_count() {
         one.plan(vec![action(1, "monitor 2000", "a", "")]);
         one.ends(rc);
         assert_eq!(one.node.own_attribute("fail-count-a#monitor_2000"), count);
+    }
+}
+
+#[test]
+fn stderr_is_recorded_for_failures_only() {
+    for (rc, want) in [(1, Some("no settings")), (0, None)] {
+        let mut one = One::new(CONFIGURATION);
+        one.plan(vec![action(1, "start", "a", "")]);
+        let (id, exit_reason, stderr) = (one.executes[0].id, String::new(), "no settings\n".to_owned());
+        let status = OpStatus::Done;
+        one.give(Input::Executed(Executed { id, status, rc, exit_reason, stderr, exec_ms: 1, queue_ms: 0 }));
+        assert_eq!(one.history("a_last_0").unwrap().get("rhapsody-stderr").map(String::as_str), want);
     }
 }

@@ -265,6 +265,7 @@ pub(crate) fn pending_record(intent: &super::entry::Intent) -> OpRecord {
         secure: None,
         migration: intent.migration(),
         exit_reason: String::new(),
+        stderr: String::new(),
         shutdown_lock: intent.shutdown_lock(),
         previous: None,
     }

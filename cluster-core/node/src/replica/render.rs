@@ -142,6 +142,9 @@ fn lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &st
     ] {
         cib.set_attr(e, name, value);
     }
+    if !op.stderr.is_empty() {
+        cib.set_attr(e, "rhapsody-stderr", &op.stderr);
+    }
     if let Some((source, target)) = &op.migration {
         cib.set_attr(e, "migrate_source", source);
         cib.set_attr(e, "migrate_target", target);

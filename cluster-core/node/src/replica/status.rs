@@ -90,6 +90,9 @@ pub struct OpRecord {
     pub migration: Option<(String, String)>,
     #[serde(skip_serializing_if = "is_default")]
     pub exit_reason: String,
+    /// Of a failed operation: the end of the agent's stderr.
+    #[serde(skip_serializing_if = "is_default")]
+    pub stderr: String,
     /// Of a stop: since when the resource is to wait for the node that shuts down.
     #[serde(skip_serializing_if = "is_default")]
     pub shutdown_lock: Option<i64>,

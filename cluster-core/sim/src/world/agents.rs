@@ -20,6 +20,7 @@ impl World {
                 status: OpStatus::NotExecuted,
                 rc: 1,
                 exit_reason: "too late".to_owned(),
+                stderr: String::new(),
                 exec_ms: 0,
                 queue_ms: 0,
             });
@@ -149,6 +150,7 @@ impl World {
             status,
             rc,
             exit_reason: String::new(),
+            stderr: String::new(),
             exec_ms: self.now - running.begun,
             queue_ms: 0,
         });
@@ -162,7 +164,15 @@ impl World {
         let machine = &mut self.machines[m];
         if machine.running.remove(&id).is_some() {
             let (status, exit_reason, boot) = (OpStatus::Cancelled, String::new(), machine.boot);
-            machine.unreported.push(Executed { id, status, rc: 1, exit_reason, exec_ms: 0, queue_ms: 0 });
+            machine.unreported.push(Executed {
+                id,
+                status,
+                rc: 1,
+                exit_reason,
+                stderr: String::new(),
+                exec_ms: 0,
+                queue_ms: 0,
+            });
             self.after(1, Event::Result { m, boot, id });
         }
     }

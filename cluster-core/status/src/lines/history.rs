@@ -3,6 +3,7 @@
 use super::fencing;
 use super::nodes::named;
 use super::{Line, Titled};
+use crate::agent_stderr;
 use crate::show::{Section, Show};
 use crate::types::{Attribute, Ban, Failure, OperationHistory, ResourceHistory, Status, Ticket};
 use crate::words;
@@ -64,7 +65,9 @@ pub(crate) fn history_sections(status: &Status, show: &Show) -> Vec<Titled> {
     }
     if has(Section::Failures) {
         let words = if show.detail { technical } else { friendly };
-        let lines = status.failures.iter().map(|failure| Line::new(words(failure)));
+        let lines = status.failures.iter().flat_map(|failure| {
+            std::iter::once(Line::new(words(failure))).chain(agent_stderr::below(failure, &show.agent_stderr))
+        });
         all.extend(list("Failed Resource Actions", lines.collect()));
     }
     all.extend(fencing::sections(status, show));

@@ -3,12 +3,13 @@
 mod descriptions;
 mod vetting;
 
-use crate::agent::{self, Places, Plan, Reading, described, fence};
+use crate::agent::{self, Places, Plan, Reading, described, fence, secrets};
 use crate::clock;
 use crate::executor::protocol::{Known, OperationResult, Run};
+use crate::store::log_file;
 pub use descriptions::Descriptions;
 use descriptions::Program;
-use rhapsody_agents_run::exec::End;
+use rhapsody_agents_run::exec::{End, Finished};
 use rhapsody_node::{
     Executed, FenceRequest, FenceResult, Input, OpStatus, Operation, agent_name, needs_agent,
 };
@@ -20,6 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const FENCE_NUMBERS: u64 = 1 << 63;
 /// Between two tries of a fence device's monitor: some take one connection at a time.
 const AGAIN_MS: u64 = 1_000;
+/// At this size agents.log is rotated; one older file is kept.
+const LOG_BYTES_MAX: u64 = 8 << 20;
 
 pub struct Agents {
     places: Places,
@@ -42,8 +45,12 @@ enum Running {
         cancelled: bool,
         again: Option<Box<Again>>,
     },
-    /// The machine's number for it, and the agent.
-    Fence(u64, String),
+    Fence {
+        /// The machine's number for it.
+        id: u64,
+        agent: String,
+        secrets_of: Option<String>,
+    },
     /// What a program says about itself that is to be run as a fence agent then.
     Vetting {
         agent: String,
@@ -74,6 +81,9 @@ struct Tag {
     /// The machine must know what the agent of this resource says before it gets the result.
     #[serde(default)]
     described: Option<ActionResource>,
+    /// The resource, if it has `lrm://` parameters.
+    #[serde(default)]
+    secrets_of: Option<String>,
 }
 
 /// What to do now.
@@ -120,6 +130,8 @@ impl Agents {
     }
 
     pub fn execute(&mut self, operation: &Operation) -> Begun {
+        // Agents open the file for each line, so it can be renamed at any time.
+        log_file::rotate(&self.places.surroundings.log_file, LOG_BYTES_MAX, 1);
         let resource = &operation.resource;
         let device = (resource.class == "stonith").then(|| (resource.id.clone(), operation.task.clone()));
         let probe = operation.task == "monitor" && operation.interval_ms == 0;
@@ -145,7 +157,8 @@ impl Agents {
         };
         let compared = resource.class == "ocf" && needs_agent(&operation.task, operation.interval_ms);
         let described = compared.then(|| resource.clone());
-        let tag = Tag { reading, asked_mono_ms: clock::mono_ms(), device, described };
+        let secrets_of = secrets::any(&operation.params).then(|| resource.id.clone());
+        let tag = Tag { reading, asked_mono_ms: clock::mono_ms(), device, described, secrets_of };
         let active = matches!(operation.task.as_str(), "start" | "promote");
         let run = Run {
             id: operation.id,
@@ -169,7 +182,15 @@ impl Agents {
         self.running.remove(&id);
         let (status, rc) = (OpStatus::Cancelled, agent::rc::GENERIC);
         let exit_reason = String::new();
-        Some(Input::Executed(Executed { id, status, rc, exit_reason, exec_ms: 0, queue_ms: 0 }))
+        Some(Input::Executed(Executed {
+            id,
+            status,
+            rc,
+            exit_reason,
+            stderr: String::new(),
+            exec_ms: 0,
+            queue_ms: 0,
+        }))
     }
 
     pub fn fence(&mut self, request: &FenceRequest) -> Begun {
@@ -185,7 +206,8 @@ impl Agents {
         let whom = request.target.as_deref().unwrap_or("itself");
         let label = format!("{} of {} for {whom}", request.action, request.device);
         let start_before_mono_ms = Some(request.exec_before_ms).filter(|at| *at > 0);
-        self.running.insert(self.next_fence, Running::Fence(id, request.agent.clone()));
+        let secrets_of = secrets::any(&request.params).then(|| request.device.clone());
+        self.running.insert(self.next_fence, Running::Fence { id, agent: request.agent.clone(), secrets_of });
         let run = Run { id: self.next_fence, tag: String::new(), label, command, start_before_mono_ms };
         if request.action == "metadata" { Begun::Run(Box::new(run)) } else { self.vet(&request.agent, run) }
     }
@@ -293,11 +315,17 @@ impl Agents {
                 (Some(Input::Executed(executed)), None)
             }
             Some(Running::Vetting { agent, then }) => self.vetted(agent, *then, result),
-            Some(Running::Fence(id, agent)) => {
+            Some(Running::Fence { id, agent, secrets_of }) => {
                 if fence::is_metadata(&result.finished) {
                     self.fence_agents.insert(agent);
                 }
-                (Some(Input::Fenced { id, result: fence::read(&result.finished) }), None)
+                (
+                    Some(Input::Fenced {
+                        id,
+                        result: fence::read(&self.scrubbed(secrets_of.as_deref(), result)),
+                    }),
+                    None,
+                )
             }
             Some(Running::Description(resource, program)) => {
                 (Some(self.described(*resource, program, result)), None)
@@ -310,7 +338,8 @@ impl Agents {
     fn read(&mut self, id: u64, tag: &Tag, result: &OperationResult) -> Executed {
         let queue_ms = result.started_mono_ms.saturating_sub(tag.asked_mono_ms);
         let queue_ms = if result.started_mono_ms == 0 { 0 } else { queue_ms };
-        let mut executed = agent::read(id, tag.reading, &result.finished, queue_ms);
+        let mut executed =
+            agent::read(id, tag.reading, &self.scrubbed(tag.secrets_of.as_deref(), result), queue_ms);
         if result.lost {
             executed.status = OpStatus::Lost;
         } else if result.refused {
@@ -320,6 +349,14 @@ impl Agents {
             self.note_device(name, task, executed.status == OpStatus::Done && executed.rc == agent::rc::OK);
         }
         executed
+    }
+
+    fn scrubbed(&self, secrets_of: Option<&str>, result: &OperationResult) -> Finished {
+        let mut finished = result.finished.clone();
+        if let Some(resource) = secrets_of {
+            secrets::scrub(&self.places, resource, &mut finished);
+        }
+        finished
     }
 
     fn note_device(&mut self, name: &str, task: &str, ok: bool) {
@@ -361,7 +398,7 @@ impl Again {
 }
 
 fn answered(id: u64, status: OpStatus, rc: i32, exit_reason: String) -> Begun {
-    let executed = Executed { id, status, rc, exit_reason, exec_ms: 0, queue_ms: 0 };
+    let executed = Executed { id, status, rc, exit_reason, stderr: String::new(), exec_ms: 0, queue_ms: 0 };
     Begun::Answered(Box::new(Input::Executed(executed)))
 }
 

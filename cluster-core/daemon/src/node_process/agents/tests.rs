@@ -1,5 +1,4 @@
 use super::*;
-use rhapsody_agents_run::exec::Finished;
 use rhapsody_host::Paths;
 use rhapsody_transition::ActionResource;
 
@@ -199,4 +198,47 @@ fn a_program_without_metadata_is_no_fence_agent() {
     assert!(matches!(end, (None, Some(Run { id: 1, start_before_mono_ms: None, .. }))));
     assert_eq!(run(agents.fence(&off)).label, "off of f for n2");
     std::fs::remove_dir_all(folder).unwrap();
+}
+
+#[test]
+fn a_local_secret_reaches_the_agent_and_nothing_else() {
+    let root = std::env::temp_dir().join(format!("rhapsody-agents-secret-{}", std::process::id()));
+    let mut agents = agents();
+    agents.places.surroundings.secrets.clone_from(&root);
+    let params = BTreeMap::from([("key".to_owned(), "lrm://".to_owned())]);
+    let with_secret = |id, task| Operation { params: params.clone(), ..operation(id, "ocf", task, 0) };
+    let off = FenceRequest { params: params.clone(), ..request("off") };
+
+    for refused in [agents.execute(&with_secret(1, "start")), agents.fence(&off)] {
+        assert!(
+            matches!(refused, Begun::Answered(input) if format!("{input:?}").contains("parameter 'key'"))
+        );
+    }
+    assert!(!run(agents.execute(&with_secret(2, "stop"))).command.env.contains_key("OCF_RESKEY_key"));
+
+    rhapsody_host::files::write_volatile(&root.join("f/key"), b"tiger\n", 0o600).unwrap();
+    let (stop, off) = (run(agents.execute(&with_secret(3, "stop"))), run(agents.fence(&off)));
+    assert_eq!(stop.command.env["OCF_RESKEY_key"], "tiger");
+    assert_eq!(off.command.stdin.as_deref(), Some("key=tiger\n"));
+    let mut failed = result(End::Exited(1), "");
+    failed.finished.stderr = "no login with tiger".to_owned();
+    for id in [stop.id, off.id] {
+        let input = format!("{:?}", agents.finished(id, &failed).0);
+        assert!(input.contains("no login with ****"), "{input}");
+    }
+    std::fs::remove_dir_all(root).unwrap();
+}
+
+#[test]
+fn the_log_of_agents_is_rotated() {
+    let root = std::env::temp_dir().join(format!("rhapsody-agents-log-{}", std::process::id()));
+    let (mut agents, log) = (agents(), root.join("agents.log"));
+    agents.places.surroundings.log_file.clone_from(&log);
+    std::fs::create_dir_all(&root).unwrap();
+    for (id, bytes, rotated) in [(1, LOG_BYTES_MAX, false), (2, LOG_BYTES_MAX + 1, true)] {
+        std::fs::File::create(&log).unwrap().set_len(bytes).unwrap();
+        agents.execute(&operation(id, "ocf", "monitor", 1000));
+        assert_eq!((log.exists(), root.join("agents.log.1").exists()), (!rotated, rotated));
+    }
+    std::fs::remove_dir_all(root).unwrap();
 }

@@ -1,0 +1,77 @@
+//! Parameters whose value in the CIB is `lrm://`. Pacemaker's `cibsecret` keeps the real value in a file on each
+//! node, and that is what the agent must get.
+
+use crate::installed::plain;
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+pub const PLACEHOLDER: &str = "lrm://";
+
+/// Replaces each placeholder with its value. Parameters whose file cannot be read are removed, and the error names
+/// one of them.
+pub fn resolve(
+    directory: &Path,
+    resource: &str,
+    params: &mut BTreeMap<String, String>,
+) -> Result<(), String> {
+    let mut result = Ok(());
+    params.retain(|name, value| {
+        if value != PLACEHOLDER {
+            return true;
+        }
+        let file = of_resource(directory, resource).zip(plain(name)).map(|(all, name)| all.join(name));
+        let secret =
+            file.ok_or_else(|| "its name is not that of a file".to_owned()).and_then(|file| read(&file));
+        match secret {
+            Ok(secret) => *value = secret,
+            Err(why) => {
+                result = Err(format!(
+                    "parameter '{name}' is a secret ({PLACEHOLDER}) that this node lacks: {why}"
+                ));
+                return false;
+            }
+        }
+        true
+    });
+    result
+}
+
+/// All secrets of a resource, to be hidden in what its agent prints.
+pub fn values(directory: &Path, resource: &str) -> impl Iterator<Item = String> + use<> {
+    let files = of_resource(directory, resource).and_then(|all| fs::read_dir(all).ok());
+    files.into_iter().flatten().flatten().filter_map(|file| read(&file.path()).ok())
+}
+
+/// The instances of a clone share their secrets.
+fn of_resource(directory: &Path, resource: &str) -> Option<PathBuf> {
+    Some(directory.join(plain(resource.split(':').next()?)?))
+}
+
+fn read(file: &Path) -> Result<String, String> {
+    let text = fs::read_to_string(file).map_err(|error| format!("{}: {error}", file.display()))?;
+    Ok(text.lines().next().unwrap_or_default().trim_end().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_placeholder_is_replaced_or_reported() {
+        let root = std::env::temp_dir().join(format!("rhapsody-local-secrets-{}", std::process::id()));
+        fs::create_dir_all(root.join("db")).unwrap();
+        fs::write(root.join("db/password"), "tiger\n").unwrap();
+        let resolved = |name: &str| {
+            let mut params = BTreeMap::from([(name.to_owned(), PLACEHOLDER.to_owned())]);
+            (resolve(&root, "db:1", &mut params), params.into_values().collect::<Vec<_>>())
+        };
+        assert_eq!(resolved("password"), (Ok(()), vec!["tiger".to_owned()]));
+        for name in ["key", "../db/password"] {
+            let (result, left) = resolved(name);
+            assert!(result.unwrap_err().contains(name) && left.is_empty());
+        }
+        assert_eq!(values(&root, "db").collect::<Vec<_>>(), ["tiger"]);
+        fs::remove_dir_all(root).unwrap();
+    }
+}

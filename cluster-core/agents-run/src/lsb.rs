@@ -1,0 +1,30 @@
+//! Exit codes of init scripts, translated to those of OCF.
+
+const OK: i32 = 0;
+const GENERIC: i32 = 1;
+const PERM: i32 = 4;
+const INSTALLED: i32 = 5;
+const NOT_RUNNING: i32 = 7;
+
+/// Of the `status` action.
+pub fn status_rc(code: i32) -> i32 {
+    match code {
+        0 => OK,
+        // Dead with a pid file, dead with a lock file, not running.
+        1..=3 => NOT_RUNNING,
+        150 => INSTALLED,
+        151 => PERM,
+        _ => GENERIC,
+    }
+}
+
+/// Of all other actions.
+pub fn action_rc(code: i32) -> i32 {
+    match code {
+        // The first seven codes of init scripts and of OCF agree.
+        0..=7 => code,
+        150 => INSTALLED,
+        151 => PERM,
+        _ => GENERIC,
+    }
+}

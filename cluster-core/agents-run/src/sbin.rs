@@ -1,0 +1,71 @@
+//! The directory that agents get as `HA_SBIN_DIR`.
+//!
+//! Agents expect both the cluster's tools (`crm_master`) and the system's programs (`sm-notify`) in it. Our tools
+//! are not in /usr/sbin, where Pacemaker's may be, so the directory is made of links to both.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::path::Path;
+
+/// Has the state of the source directories when the links were made.
+const STAMP: &str = ".sources";
+
+/// Brings `merged` up to date with `sources`, of which later ones take precedence. It is called before each agent,
+/// because programs are installed while the cluster runs, and costs a few system calls if nothing has changed.
+pub(crate) fn merge(merged: &Path, sources: &[&Path]) -> io::Result<()> {
+    let state = |source: &&Path| {
+        let modified = fs::metadata(source).ok().map(|it| (it.mtime(), it.mtime_nsec()));
+        format!("{} {modified:?}\n", source.display())
+    };
+    let stamp: String = sources.iter().map(state).collect();
+    if fs::read_to_string(merged.join(STAMP)).is_ok_and(|known| known == stamp) {
+        return Ok(());
+    }
+    tolerate_existing(fs::create_dir(merged))?;
+    // Some agents call the tools as the user of their service.
+    fs::set_permissions(merged, fs::Permissions::from_mode(0o755))?;
+    let entries = sources.iter().filter_map(|source| fs::read_dir(source).ok()).flatten().flatten();
+    let programs: BTreeMap<_, _> = entries.map(|entry| (entry.file_name(), entry.path())).collect();
+    for (name, program) in programs.into_iter().filter(|(name, _)| name != STAMP) {
+        let link = merged.join(name);
+        match fs::read_link(&link) {
+            Ok(target) if target == program => continue,
+            Ok(_) => fs::remove_file(&link)?,
+            Err(_) => {}
+        }
+        // `resource debug-start` may do the same at the same time.
+        tolerate_existing(symlink(program, link))?;
+    }
+    fs::write(merged.join(STAMP), stamp)
+}
+
+fn tolerate_existing(result: io::Result<()>) -> io::Result<()> {
+    result.or_else(|error| if error.kind() == io::ErrorKind::AlreadyExists { Ok(()) } else { Err(error) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn our_tools_take_precedence_and_new_programs_appear() {
+        let root = std::env::temp_dir().join(format!("rhapsody-sbin-{}", std::process::id()));
+        let [system, tools, merged] = ["system", "tools", "merged"].map(|name| root.join(name));
+        let install = |directory: &Path, name: &str, text: &str, second: u64| {
+            fs::create_dir_all(directory).unwrap();
+            fs::write(directory.join(name), text).unwrap();
+            // The clock of the file system is coarser than this test is fast.
+            let time = std::time::UNIX_EPOCH + std::time::Duration::from_secs(second);
+            fs::File::open(directory).unwrap().set_modified(time).unwrap();
+            merge(&merged, &[&system, &tools]).unwrap();
+        };
+        let read = |name| fs::read_to_string(merged.join(name)).unwrap();
+        install(&system, "crm_mon", "theirs", 1);
+        install(&tools, "crm_mon", "ours", 2);
+        install(&system, "sm-notify", "system", 3);
+        assert_eq!([read("crm_mon"), read("sm-notify")], ["ours", "system"]);
+        fs::remove_dir_all(root).unwrap();
+    }
+}

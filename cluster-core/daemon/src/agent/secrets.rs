@@ -1,0 +1,43 @@
+//! Parameters that are `lrm://` in the CIB: their values go to the agent, and no further.
+
+use super::Places;
+use crate::log;
+use rhapsody_agents_run::exec::Finished;
+use rhapsody_agents_run::local_secrets::{self, PLACEHOLDER};
+use rhapsody_node::Operation;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+pub fn any(params: &BTreeMap<String, String>) -> bool {
+    params.values().any(|value| value == PLACEHOLDER)
+}
+
+/// The operation with the real values, or why it cannot run.
+pub(super) fn for_operation<'a>(
+    places: &Places,
+    operation: &'a Operation,
+) -> Result<Cow<'a, Operation>, String> {
+    if !any(&operation.params) {
+        return Ok(Cow::Borrowed(operation));
+    }
+    let mut operation = operation.clone();
+    let (id, task) = (&operation.resource.id, operation.task.as_str());
+    if let Err(reason) = local_secrets::resolve(&places.surroundings.secrets, id, &mut operation.params) {
+        // A refused stop would get the node fenced, and a refused probe would hide a running service.
+        if task != "stop" && (task, operation.interval_ms) != ("monitor", 0) {
+            return Err(reason);
+        }
+        log::warning(format!("{task} of {id}: {reason}; the agent runs without it"));
+    }
+    Ok(Cow::Owned(operation))
+}
+
+/// Hides the secrets of a resource in its agent's output. The node hides only the values that are in the CIB.
+pub fn scrub(places: &Places, resource: &str, finished: &mut Finished) {
+    let secrets = local_secrets::values(&places.surroundings.secrets, resource).collect();
+    finished.stderr = rhapsody_cib::secrets::scrub(std::mem::take(&mut finished.stderr), &secrets);
+    // The stdout of a success is the answer of a fence agent, and is not shown.
+    if finished.end != rhapsody_agents_run::exec::End::Exited(0) {
+        finished.stdout = rhapsody_cib::secrets::scrub(std::mem::take(&mut finished.stdout), &secrets);
+    }
+}
