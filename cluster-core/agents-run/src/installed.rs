@@ -36,6 +36,8 @@ const STAND_INS: &[&str] = &["IPaddr2", "Dummy"];
 const OWN_FENCE_AGENTS: &[&str] = &["fence_rhapsody_lab"];
 /// By the names that cluster-glue had for them: they work, and nobody is offered them.
 const OLD_FENCE_AGENTS: &[&str] = &["external/ipmi", "external/stonith-helper", "meatware"];
+/// Of a fence device's list: more than a hundred thousand machines.
+pub const LIST_BYTES_MAX: usize = 8 << 20;
 const METADATA_TIMEOUT_MS: u64 = 20_000;
 const METADATA_BYTES_MAX: usize = 1 << 20;
 const VALIDATE_TIMEOUT_MS: u64 = 20_000;

@@ -60,6 +60,13 @@ impl Surroundings {
         }
     }
 
+    /// As [`give`](Self::give). With `PCMK_service` fence-agents switch their own short timeouts off, so that the
+    /// cluster's alone counts.
+    pub fn give_to_fence_agent(&self, command: &mut Command) {
+        self.give(command);
+        command.env.insert("PCMK_service".to_owned(), "pacemaker-fenced".to_owned());
+    }
+
     /// Puts what every agent gets into the environment of one.
     pub fn give(&self, command: &mut Command) {
         let path = |path: &Path| path.to_string_lossy().into_owned();

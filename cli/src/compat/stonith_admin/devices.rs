@@ -4,10 +4,12 @@
 use crate::compat::now;
 use rhapsody_agents_catalog::{AgentName, Agents};
 use rhapsody_agents_run::exec::{self, Command, End};
-use rhapsody_agents_run::installed::Installed;
+use rhapsody_agents_run::installed::{Installed, LIST_BYTES_MAX};
+use rhapsody_agents_run::local_secrets;
+use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_cib::{Cib, Element, RuleContext, Values, nvpair};
+use rhapsody_host::Paths;
 
-const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// What `status` answers of a machine that the device knows, and that is off.
 const OFF: i32 = 2;
 
@@ -85,19 +87,31 @@ impl Device {
         let found = Installed::system().program(&self.agent);
         let (program, words) =
             found.ok_or_else(|| format!("{} is not installed on this node", self.agent))?;
-        let mut command = Command::new(program).env("PATH", PATH).timeout_ms(self.timeout_ms);
+        let paths = Paths::from_env();
+        let temporary = paths.at("/run/resource-agents");
+        let surroundings = Surroundings::find(&paths.run(), &paths.log(), temporary, paths.root());
+        let mut params =
+            self.params.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+        local_secrets::resolve(&surroundings.secrets, &self.id, &mut params)?;
+        let resolved = |name: &str| params.get(name).map_or("", String::as_str).into();
+        let params = self.params.keys().map(|name| (name.clone(), resolved(name))).collect();
+        let mut command = Command::new(program).timeout_ms(self.timeout_ms);
+        surroundings.give_to_fence_agent(&mut command);
+        command.stdout_bytes_max = LIST_BYTES_MAX;
         command.args = words;
-        command.stdin = Some(self.input(action, node));
+        command.stdin = Some(self.input(params, action, node));
         let finished = exec::run(&command);
         match finished.end {
+            _ if finished.stdout.len() >= LIST_BYTES_MAX => {
+                Err(format!("the answer to '{action}' is longer than {} MiB", LIST_BYTES_MAX >> 20))
+            }
             End::Exited(code) if code == 0 || (code == OFF && action == "status") => Ok(finished.stdout),
             End::TimedOut => Err(format!("no answer to '{action}' within {} s", self.timeout_ms / 1000)),
             _ => Err(format!("'{action}' failed: {}", finished.stderr.trim())),
         }
     }
 
-    fn input(&self, action: &str, node: Option<&str>) -> String {
-        let mut params = self.params.clone();
+    fn input(&self, mut params: Values, action: &str, node: Option<&str>) -> String {
         // A configured action, also by its older name, would switch the machine.
         params.retain(|name, _| {
             !name.starts_with("pcmk_")
@@ -106,8 +120,15 @@ impl Device {
         if let Some(node) = node {
             params.insert("nodename".into(), node.into());
             let argument = self.param("pcmk_host_argument").unwrap_or("port");
-            if argument != "none" {
-                params.entry(argument.into()).or_insert_with(|| self.mapped(node).unwrap_or(node).into());
+            // Agents read `plug` and `port` into one option, and `dynamic` stands for the node.
+            let is_argument = |name: &str| {
+                name == argument || [name, argument].iter().all(|name| matches!(*name, "plug" | "port"))
+            };
+            params.retain(|name, value| {
+                !(is_argument(name) && (value.is_empty() || value.eq_ignore_ascii_case("dynamic")))
+            });
+            if argument != "none" && !params.keys().any(|name| is_argument(name)) {
+                params.insert(argument.into(), self.mapped(node).unwrap_or(node).into());
             }
         }
         // A line break would begin another parameter; and without an action agents reboot.
@@ -141,6 +162,20 @@ mod tests {
     #[test]
     fn a_question_never_switches() {
         let device = device(&[("action", "off"), ("x", "\naction=off"), ("pcmk_host_map", "n1:7")]);
-        assert_eq!(device.input("status", Some("n1")), "nodename=n1\nport=7\naction=status\n");
+        assert_eq!(
+            device.input(device.params.clone(), "status", Some("n1")),
+            "nodename=n1\nport=7\naction=status\n"
+        );
+    }
+
+    #[test]
+    fn the_status_is_that_of_the_configured_plug() {
+        for (plug, want) in [("guest", "plug=guest\nnodename=n1\n"), ("dynamic", "nodename=n1\nport=n1\n")] {
+            let device = device(&[("plug", plug)]);
+            assert_eq!(
+                device.input(device.params.clone(), "status", Some("n1")),
+                format!("{want}action=status\n")
+            );
+        }
     }
 }

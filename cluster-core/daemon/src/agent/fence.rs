@@ -2,12 +2,11 @@
 
 use super::{Places, Plan, last_line};
 use rhapsody_agents_run::exec::{Command, End, Finished};
+use rhapsody_agents_run::installed::LIST_BYTES_MAX;
 use rhapsody_agents_run::local_secrets;
 use rhapsody_node::{FenceRequest, FenceResult, Operation};
 use std::collections::BTreeMap;
 
-/// Of a device's list: more than a hundred thousand machines.
-const LIST_BYTES_MAX: usize = 8 << 20;
 /// So many of the last lines of stderr are the reason of a failure: the very last is often a hint at `--help`.
 const REASON_LINES: usize = 3;
 
@@ -112,12 +111,10 @@ fn command(
 ) -> Result<Command, String> {
     let (program, before) = program(places, agent)?;
     let mut command = Command::new(program);
-    places.surroundings.give(&mut command);
+    places.surroundings.give_to_fence_agent(&mut command);
     command.args = before;
     command.timeout_ms = timeout_ms;
     command.grace_ms = 1_000;
-    // With this fence-agents switch their own short timeouts off, so that the cluster's alone counts.
-    command.env.insert("PCMK_service".to_owned(), "pacemaker-fenced".to_owned());
     // A line break in a value would be another parameter.
     let lines = params.iter().filter(|(name, value)| !name.contains(['\n', '=']) && !value.contains('\n'));
     command.stdin = Some(lines.map(|(name, value)| format!("{name}={value}\n")).collect());
