@@ -44,7 +44,7 @@ struct Use {
     /// Failed tries of the `list` or `status` that is being asked, and when the first began.
     query_tries: u32,
     query_began: u64,
-    /// It has waited for a start or monitor of the device, and may have missed its time slot in a fence race.
+    /// It has waited for a monitor of the device, and may have missed its time slot in a fence race.
     delayed: bool,
     tries: u32,
     began: u64,
@@ -70,7 +70,7 @@ enum Next {
     Ask(Question, Box<Device>, Agent),
     /// The agent's metadata, or a device that is busy.
     Wait,
-    /// A start or monitor uses the device.
+    /// A monitor uses the device.
     Monitored,
     End(End),
 }
@@ -136,7 +136,7 @@ impl Node {
                     i += 1;
                 }
                 Next::Ask(Question::Tell, ..) if one.delayed && one.call.word.ends_a_life() => {
-                    let slot = self.race_turn(&one.call.target, now);
+                    let slot = self.next_race_slot(&one.call.target);
                     let one = &mut self.fencing.calls.uses[i];
                     (one.delayed, one.not_before) = (false, slot);
                 }
@@ -206,32 +206,20 @@ impl Node {
         Next::Ask(Question::Tell, Box::new(device), agent)
     }
 
-    /// `pcmk_action_limit` counts every run of the agent. `None`: the device is free.
+    /// `pcmk_action_limit` counts queries and monitors too. `None`: the device is free.
     fn wait_for(&self, device: &Device) -> Option<Next> {
         let uses = self.fencing.calls.uses.iter();
         let fencing = uses.filter(|u| u.running.is_some() && u.call.device == device.id).count();
-        let monitors = self.local.running.values().filter(|job| self.device_of(job) == Some(&device.id));
+        let monitors = self.local.running.values().filter(|job| monitored_device(job) == Some(&device.id));
         if fencing >= device.limit() {
             return Some(Next::Wait);
         }
         (fencing + monitors.count() >= device.limit()).then_some(Next::Monitored)
     }
 
-    /// The fence device whose agent this resource operation runs.
-    fn device_of<'a>(&self, job: &'a Job) -> Option<&'a str> {
-        let resource = &job.intent.resource;
-        let runs_agent = match job.intent.task.as_str() {
-            _ if resource.class != "stonith" => false,
-            // A probe runs the agent only where the device was started.
-            "monitor" => job.intent.interval_ms > 0 || self.local.started.contains_key(&resource.id),
-            task => task == "start",
-        };
-        runs_agent.then(|| without_instance(&resource.id))
-    }
-
-    /// Whether a start or monitor has to wait for fencing. Calls that only wait count too, so that fencing goes first.
+    /// Whether a monitor has to wait for fencing. Calls that only wait count too, so that fencing goes first.
     pub(crate) fn awaits_device(&self, job: &Job) -> bool {
-        let Some(id) = self.device_of(job) else { return false };
+        let Some(id) = monitored_device(job) else { return false };
         let calls = self.fencing.calls.uses.iter().filter(|u| u.call.device == id).count();
         calls > 0 && self.own_device(id).is_some_and(|device| calls >= device.limit())
     }
@@ -461,6 +449,13 @@ impl Node {
 /// As with Pacemaker there is no retry when most of the timeout is used up.
 fn may_retry(tries: u32, tries_max: u32, elapsed_ms: u64, timeout_ms: u64) -> bool {
     tries < tries_max && elapsed_ms < timeout_ms * 7 / 10
+}
+
+/// The device of a recurring monitor. Starts do not count: the transition that fences a node also starts the devices
+/// that ran there, and waiting for that would make fencing miss its time slot in a fence race.
+fn monitored_device(job: &Job) -> Option<&str> {
+    let resource = &job.intent.resource;
+    (resource.class == "stonith" && job.intent.interval_ms > 0).then(|| without_instance(&resource.id))
 }
 
 /// `f` for the clone instance `f:1`.

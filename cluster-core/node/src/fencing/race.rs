@@ -105,6 +105,18 @@ impl Node {
         }
     }
 
+    /// The start of this node's next time slot, for fencing that has been delayed; now if there is no race.
+    pub(super) fn next_race_slot(&self, target: &str) -> u64 {
+        let now = self.now.mono_ms;
+        match self.race_turn(target, now) {
+            // The slot has begun, and its margin is needed for what the two nodes measure differently.
+            at if at == now && self.racer(target).is_some() => {
+                self.race_turn(target, now + self.race_late_ms() + 1)
+            }
+            at => at,
+        }
+    }
+
     /// When the first of the two has missed the other.
     pub(super) fn race_began(&self, rival: NodeId) -> u64 {
         let token_ms = self.config.corosync.token_ms;
