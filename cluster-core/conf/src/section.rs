@@ -195,7 +195,7 @@ impl Section {
 
     /// Can this be a value? There is no quoting in this format.
     pub fn can_hold(value: &str) -> bool {
-        !value.contains(|c: char| c.is_control() || matches!(c, '{' | '}')) && comment_at(value).is_none()
+        !value.contains(is_unwritable) && comment_at(value).is_none()
     }
 
     /// Removes all lines with this key.
@@ -314,10 +314,16 @@ pub(crate) fn comment_at(text: &str) -> Option<usize> {
     })
 }
 
+/// Characters that the parser refuses in a value, or reads as structure.
+fn is_unwritable(c: char) -> bool {
+    let is_look_alike = !c.is_whitespace() && rhapsody_text::typography::describe(c).is_some();
+    c.is_control() || matches!(c, '{' | '}') || is_look_alike
+}
+
 /// What would break the structure of the file (line ends, braces, comments) becomes a space, so that no
 /// value can smuggle in a section. Callers that want to refuse such values use [`Section::can_hold`].
 fn one_line(text: &str) -> String {
-    let mut text = text.replace(|c: char| c.is_control() || matches!(c, '{' | '}'), " ");
+    let mut text = text.replace(is_unwritable, " ");
     while let Some(at) = comment_at(&text) {
         text.replace_range(at..=at, " ");
     }

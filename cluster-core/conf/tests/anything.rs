@@ -49,7 +49,7 @@ proptest! {
         conf.set("totem", &key, &value);
         conf.remove("totem", &other);
         let again = Conf::parse(&conf.to_text()).unwrap();
-        let expected = (key != other).then(|| value.replace(['{', '}'], " ").trim().to_owned());
+        let expected = (key != other).then(|| value.replace(|c: char| !rhapsody_conf::Section::can_hold(&c.to_string()), " ").trim().to_owned());
         prop_assert_eq!(again.get("totem", &key), expected.as_deref());
     }
 }

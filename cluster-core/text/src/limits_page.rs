@@ -11,33 +11,33 @@ enum Unit {
 }
 use Unit::{Bytes, Count};
 
-/// What is limited, the unit, the source file and the constant.
+/// What is limited, the unit, and the constant as `file:NAME`.
 #[rustfmt::skip]
-const LIMITS: &[(&str, Unit, &str, &str)] = &[
-    ("CIB or other XML, from a file or standard input, after decompression", Bytes, "cluster-core/text/src/input.rs", "CIB_BYTES_MAX"),
-    ("Input of `batch`, `plan`, `apply` and `crm`", Bytes, "cluster-core/text/src/input.rs", "COMMANDS_BYTES_MAX"),
-    ("`corosync.conf`, `pcsd.toml`, booth and sbd configuration, certificates, keys, tokens", Bytes, "cluster-core/text/src/input.rs", "SETTINGS_BYTES_MAX"),
-    ("XML nesting", Count("levels"), "cluster-core/xml/src/parse/mod.rs", "MAX_DEPTH"),
-    ("Attributes of one XML element", Count("attributes"), "cluster-core/xml/src/parse/mod.rs", "MAX_ATTRIBUTES"),
-    ("Paths within the predicates of an XPath query", Count("levels"), "cluster-core/xml/src/xpath/parse.rs", "PATHS_DEEP_MAX"),
-    ("Section nesting in `corosync.conf`", Count("levels"), "cluster-core/conf/src/parse.rs", "MAX_DEPTH"),
-    ("Nesting of a rule in a command", Count("levels"), "cluster-core/ops/src/rule_text/parse.rs", "DEPTH_MAX"),
-    ("Length of a rule in a command", Count("words"), "cluster-core/ops/src/rule_text/parse.rs", "WORDS_MAX"),
-    ("Cluster name", Count("characters"), "cluster-core/ops/src/cluster/setup.rs", "NAME_LETTERS_MAX"),
-    ("Booth ticket name", Count("characters"), "cluster-core/ops/src/booth/file.rs", "TICKET_NAME_MAX"),
-    ("Nodes in `cluster setup`", Count("nodes"), "pcsd/src/commands/setup.rs", "NODES_MAX"),
-    ("Nodes discovered without a node list", Count("nodes"), "cluster-core/conf/src/found.rs", "NODES_MAX"),
-    ("Known hosts", Count("hosts"), "cluster-core/host/src/known_hosts.rs", "HOSTS_MAX"),
-    ("Cluster authkey", Bytes, "cluster-core/daemon/src/node_process/authkey.rs", "BYTES"),
-    ("Archive for `config restore`", Bytes, "cli/src/commands/config/restore.rs", "BYTES_MAX"),
-    ("Archive for `config restore`, after decompression", Bytes, "pcsd/src/backup.rs", "BYTES_MAX"),
-    ("Metadata of an OCF agent", Bytes, "cluster-core/agents-run/src/installed.rs", "METADATA_BYTES_MAX"),
-    ("Request to the core, such as a CIB pushed to a running cluster", Bytes, "cluster-core/daemon/src/node_process/socket.rs", "REQUEST_BYTES_MAX"),
-    ("Message between nodes", Bytes, "cluster-core/node/src/channel/mod.rs", "MESSAGE_BYTES_MAX"),
-    ("HTTP request to pcsd: header section", Bytes, "pcsd/src/serve.rs", "HEAD_BYTES_MAX"),
-    ("HTTP request to pcsd: number of headers", Count("headers"), "pcsd/src/serve.rs", "HEADERS_MAX"),
-    ("HTTP request to pcsd: body of a login", Bytes, "pcsd/src/serve.rs", "LOGIN_BYTES_MAX"),
-    ("User name or password for pcsd", Bytes, "pcsd/src/auth/mod.rs", "CREDENTIAL_BYTES_MAX"),
+const LIMITS: &[(&str, Unit, &str)] = &[
+    ("CIB or other XML, from a file or standard input, after decompression", Bytes, "cluster-core/text/src/input.rs:CIB_BYTES_MAX"),
+    ("Input of `batch`, `plan`, `apply` and `crm`", Bytes, "cluster-core/text/src/input.rs:COMMANDS_BYTES_MAX"),
+    ("`corosync.conf`, `pcsd.toml`, booth and sbd configuration, certificates, keys, tokens", Bytes, "cluster-core/text/src/input.rs:SETTINGS_BYTES_MAX"),
+    ("XML nesting", Count("levels"), "cluster-core/xml/src/parse/mod.rs:MAX_DEPTH"),
+    ("Attributes of one XML element", Count("attributes"), "cluster-core/xml/src/parse/mod.rs:MAX_ATTRIBUTES"),
+    ("Paths within the predicates of an XPath query", Count("levels"), "cluster-core/xml/src/xpath/parse.rs:PATHS_DEEP_MAX"),
+    ("Section nesting in `corosync.conf`", Count("levels"), "cluster-core/conf/src/parse.rs:MAX_DEPTH"),
+    ("Nesting of a rule in a command", Count("levels"), "cluster-core/ops/src/rule_text/parse.rs:DEPTH_MAX"),
+    ("Length of a rule in a command", Count("words"), "cluster-core/ops/src/rule_text/parse.rs:WORDS_MAX"),
+    ("Cluster name", Count("characters"), "cluster-core/ops/src/cluster/setup.rs:NAME_LETTERS_MAX"),
+    ("Booth ticket name", Count("characters"), "cluster-core/ops/src/booth/file.rs:TICKET_NAME_MAX"),
+    ("Nodes in `cluster setup`", Count("nodes"), "pcsd/src/commands/setup.rs:NODES_MAX"),
+    ("Nodes discovered without a node list", Count("nodes"), "cluster-core/conf/src/found.rs:NODES_MAX"),
+    ("Known hosts", Count("hosts"), "cluster-core/host/src/known_hosts.rs:HOSTS_MAX"),
+    ("Cluster authkey", Bytes, "cluster-core/daemon/src/node_process/authkey.rs:BYTES"),
+    ("Archive for `config restore`", Bytes, "cli/src/commands/config/restore.rs:BYTES_MAX"),
+    ("Archive for `config restore`, after decompression", Bytes, "pcsd/src/backup.rs:BYTES_MAX"),
+    ("Metadata of an OCF agent", Bytes, "cluster-core/agents-run/src/installed.rs:METADATA_BYTES_MAX"),
+    ("Request to the core, such as a CIB pushed to a running cluster", Bytes, "cluster-core/daemon/src/node_process/socket.rs:REQUEST_BYTES_MAX"),
+    ("Message between nodes", Bytes, "cluster-core/node/src/channel/mod.rs:MESSAGE_BYTES_MAX"),
+    ("HTTP request to pcsd: header section", Bytes, "pcsd/src/serve.rs:HEAD_BYTES_MAX"),
+    ("HTTP request to pcsd: number of headers", Count("headers"), "pcsd/src/serve.rs:HEADERS_MAX"),
+    ("HTTP request to pcsd: body of a login", Bytes, "pcsd/src/serve.rs:LOGIN_BYTES_MAX"),
+    ("User name or password for pcsd", Bytes, "pcsd/src/auth/mod.rs:CREDENTIAL_BYTES_MAX"),
 ];
 
 const BEGIN: &str = "| Input | Limit |\n|---|---|\n";
@@ -55,7 +55,8 @@ fn constant(source: &str, name: &str) -> Option<u64> {
 fn limits_page_matches_the_constants() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut table = BEGIN.to_owned();
-    for (what, unit, file, name) in LIMITS {
+    for (what, unit, place) in LIMITS {
+        let (file, name) = place.split_once(':').unwrap();
         let source = fs::read_to_string(root.join(file)).unwrap_or_default();
         let value = constant(&source, name).unwrap_or_else(|| panic!("{file} has no constant {name}"));
         let limit = match unit {
