@@ -16,6 +16,7 @@ mod peers_read_our_cib;
 mod plans;
 mod redis;
 mod rest;
+mod settings;
 mod simulate_live;
 mod systemd;
 mod three_nodes;
