@@ -255,7 +255,9 @@ impl<'a> Checker<'a> {
                         self.error(line, format!("the name `{name}` is used in line {other} already"));
                     }
                 }
-                _ if self.searching => {}
+                _ if self.searching => {
+                    self.warn(at, format!("{who} has no `name`; a new node takes its host name"))
+                }
                 _ => self.warn(at, format!("{who} has no `name`; its first address takes that place")),
             }
             if let Some((votes, line)) = find(node, "quorum_votes")

@@ -59,6 +59,7 @@ pub struct Found {
 pub fn in_force(text: String, found: Option<&str>) -> String {
     let Some(found) = found.and_then(|found| Found::of(&Conf::parse(found).ok()?)) else { return text };
     match Conf::parse(&text) {
+        Ok(conf) if conf.name_search().is_some() => conf.with_names(&found).canonical(),
         Ok(conf) if !conf.searches().is_empty() => {
             let mut conf = conf.with_found(&found);
             conf.remove("nodelist", FOUND);
@@ -94,7 +95,7 @@ impl Conf {
     /// This file in today's form, with these nodes.
     pub fn with_found(&self, found: &Found) -> Conf {
         if self.name_search().is_some() {
-            return self.with_names(found);
+            return self.with_named_only(found);
         }
         let settings = self.settings();
         let mut conf = Conf::new();

@@ -1,19 +1,18 @@
-//! A nodelist with entries that have only an IPv4 address.
+//! A nodelist with entries that have an IPv4 address and no name.
 //!
 //! Such nodes go by their host names, which only they know. They exchange them as nodes without a nodelist do
 //! (see [`Found`]), and the file in force lists those whose names are known.
 
 use crate::found::FOUND;
 use crate::settings::node_id;
-use crate::{Callers, Conf, Found, Search, Section, Transport, defaults};
+use crate::{Callers, Conf, Found, Node, Search, Section, Transport, defaults};
 use std::net::Ipv4Addr;
 
 impl Conf {
     /// The search among the listed addresses; `None` where the file gives every node a name.
     pub(crate) fn name_search(&self) -> Option<Search> {
         let entries = || self.root().sections("nodelist").flat_map(|list| list.sections("node"));
-        let is_unnamed = |node: &Section| node.get("name").is_none() && node.get("nodeid").is_none();
-        if !entries().any(is_unnamed) {
+        if entries().all(|node| node.get("name").is_some()) {
             return None;
         }
         let members: Option<Vec<Ipv4Addr>> =
@@ -23,24 +22,36 @@ impl Conf {
         Some(Search { link: 0, network: *members.first()?, port, ttl: 1, callers: Callers::Members(members) })
     }
 
-    /// This file with the entries of the nodes that were found, each with its name and ID.
+    /// This file with the names and IDs of the nodes that were found. The other entries stay as they are.
     pub(crate) fn with_names(&self, found: &Found) -> Conf {
         let settings = self.settings();
-        let known = |node: &Section| found.nodes.iter().find(|known| Some(known.id) == node_id(self, node));
         let mut conf = self.clone();
-        for list in conf.root_mut().sections_mut("nodelist") {
-            list.remove_sections("node", |node| known(node).is_none());
-            for node in list.sections_mut("node") {
-                let Some(known) = known(node) else { continue };
+        for node in conf.root_mut().sections_mut("nodelist").flat_map(|list| list.sections_mut("node")) {
+            if let Some(known) = self.found_as(found, node) {
                 node.set("name", &known.name);
                 node.set("nodeid", &known.id.to_string());
             }
         }
-        conf.set("nodelist", FOUND, &found.version.to_string());
         conf.set("totem", "config_version", &(settings.config_version + found.version).to_string());
         if settings.crypto.cipher != "none" {
             conf.set("totem", "transport", Transport::Knet.as_str());
         }
+        conf
+    }
+
+    fn found_as<'a>(&self, found: &'a Found, entry: &Section) -> Option<&'a Node> {
+        let id = node_id(self, entry)?;
+        found.nodes.iter().find(|node| node.id == id)
+    }
+
+    /// As [`with_names`](Self::with_names), without the other entries: a node cannot be a member before it has a name.
+    pub(crate) fn with_named_only(&self, found: &Found) -> Conf {
+        let settings = self.settings();
+        let mut conf = self.with_names(found);
+        for list in conf.root_mut().sections_mut("nodelist") {
+            list.remove_sections("node", |node| self.found_as(found, node).is_none());
+        }
+        conf.set("nodelist", FOUND, &found.version.to_string());
         // The missing entries still count, or each node would have quorum before it has met the others.
         if conf.settings().nodes.len() < settings.nodes.len() {
             conf.set("quorum", "expected_votes", &settings.quorum.expected_votes.to_string());
@@ -57,7 +68,7 @@ impl Conf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Node, Severity};
+    use crate::Severity;
 
     fn file(transport: &str, entries: &[&str]) -> Conf {
         let nodes: String = entries.iter().map(|entry| format!("node {{\n{entry}\n}}\n")).collect();
@@ -102,6 +113,9 @@ mod tests {
             let quorum = in_force.settings().quorum;
             assert_eq!((quorum.expected_votes, quorum.two_node), (4, false));
             assert!(is_valid(&in_force) && in_force.searches().is_empty());
+            let for_commands = Conf::parse(&crate::in_force(conf.to_text(), Some(&found.to_text()))).unwrap();
+            assert_eq!(for_commands.settings().nodes.len(), 3, "an edit must not lose an entry");
+            assert!(for_commands.settings().node(name).is_some());
             assert_eq!(Found::of(&in_force).as_ref(), Some(&found));
             assert_eq!(Found::of(&Conf::parse(&found.to_text()).unwrap()).as_ref(), Some(&found));
         }

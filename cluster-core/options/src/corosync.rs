@@ -94,8 +94,8 @@ pub const COROSYNC: &[Setting] = &[
     option("nodelist.node.nodeid", "", "ID of the node; required with `knet` and with IPv6 addresses")
         .note("Otherwise it is derived from `ring0_addr`: the IPv4 address as a number, or a hash of the host name."),
     option("nodelist.node.name", "", "Name of the node").note(
-        "Without it `ring0_addr` is the name. Nodes with only an IPv4 address and no `nodeid` take their host names, \
-         which they exchange on the UDP port below that of link 0.",
+        "Without it a host name in `ring0_addr` is the name. If all entries have IPv4 addresses, the nodes exchange \
+         their host names on the UDP port below that of link 0.",
     ),
     option("nodelist.node.quorum_votes", "1", "Votes of the node"),
     option("nodelist.found", "", "Marks a nodelist that the nodes have discovered; written by the cluster"),

@@ -31,6 +31,21 @@ pub fn keep(paths: &Paths, found: &Found) -> anyhow::Result<()> {
         .with_context(|| format!("cannot write {}", path.display()))
 }
 
+/// Whether the nodes or their names have to be found. A cluster that release 0.1.0 has run with a nodelist without
+/// names has stored the addresses as names, and keeps them.
+pub fn is_needed(paths: &Paths, conf: &Conf) -> bool {
+    let has_configuration = || {
+        let mut files = std::fs::read_dir(paths.cib()).into_iter().flatten().flatten();
+        files.any(|file| file.path().extension().is_some_and(|extension| extension == "xml"))
+    };
+    let is_named_by_address = || {
+        !conf.values("nodelist.node.nodeid").is_empty()
+            && !paths.found_nodes().exists()
+            && has_configuration()
+    };
+    !conf.searches().is_empty() && !is_named_by_address()
+}
+
 /// What this machine starts with.
 pub fn stand(paths: &Paths, conf: &Conf, name: Option<&str>) -> anyhow::Result<Setup> {
     setup::refuse_errors(conf)?;
@@ -107,16 +122,17 @@ pub fn search(
         found.clone(),
         move |found| drop(to_loop.try_send(Happened::Found(found))),
     )?;
-    if found.nodes.len() < 2 && setup.quorum.expected_votes < 2 {
+    let conf = Conf::parse(&rhapsody_host::text_file::read_settings(paths.corosync_conf())?)?;
+    let has_nodelist = !conf.settings().nodes.is_empty();
+    if found.nodes.len() < 2 && setup.quorum.expected_votes < 2 && !has_nodelist {
         log::info("corosync.conf lists no nodes, and one vote is enough: looking for others first");
         found = searching.look_around(LOOK_AROUND);
-        let conf = Conf::parse(&rhapsody_host::text_file::read_settings(paths.corosync_conf())?)?;
         let next = setup::parse(&conf.with_found(&found).canonical())?;
         *setup = next.of_the_node_of(setup);
         searching.in_force(Some(found.clone()));
     }
-    // Also when nobody is new: this machine may have another address now.
-    if found.nodes.len() > 1
+    // Also when nobody is new: this machine may have another address now. With a nodelist `is_needed` looks for the file.
+    if (found.nodes.len() > 1 || has_nodelist)
         && let Err(error) = keep(paths, &found)
     {
         log::error(format!("{error:#}"));
@@ -147,5 +163,25 @@ impl Shell {
         let names: Vec<&str> = found.nodes.iter().map(|node| node.name.as_str()).collect();
         log::info(format!("nodes that found each other: {}", names.join(", ")));
         Ok(Some(setup::parse(&conf.with_found(&found).canonical())?.corosync()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    #[test]
+    fn a_cluster_that_was_named_by_addresses_keeps_those_names() {
+        let root = std::env::temp_dir().join(format!("rhapsody-unnamed-{}", std::process::id()));
+        let paths = Paths::below(&root);
+        fs::create_dir_all(paths.cib()).unwrap();
+        let conf = Conf::parse("nodelist {\nnode {\nnodeid: 1\nring0_addr: 192.0.2.1\n}\n}\n").unwrap();
+        assert!(is_needed(&paths, &conf), "a new node");
+        fs::write(paths.cib().join("1.xml"), "").unwrap();
+        assert!(!is_needed(&paths, &conf), "it has run without looking for names");
+        keep(&paths, &Found::default()).unwrap();
+        assert!(is_needed(&paths, &conf), "it has run with host names");
+        fs::remove_dir_all(root).unwrap();
     }
 }

@@ -77,7 +77,7 @@ impl Setup {
         let conf = Conf::parse(&text).map_err(anyhow::Error::new);
         let setup = conf.and_then(|conf| {
             refuse_unsafe(&conf, in_force)?;
-            let setup = if conf.searches().is_empty() {
+            let setup = if !found::is_needed(paths, &conf) {
                 let mut setup = parse(&text)?;
                 (setup.id, setup.name) = setup.find_self(wanted)?;
                 setup
