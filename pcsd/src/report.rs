@@ -19,6 +19,15 @@ const LOG_BYTES_MAX: u64 = 4 << 20;
 /// Inputs of the scheduler, the newest of the time.
 const INPUTS_MAX: usize = 200;
 
+/// corosync.conf may hold the authkey itself. It goes by lines, because the file in a report may be one that is broken.
+fn without_key(conf: String) -> String {
+    let is_key =
+        |word: &str| word.strip_prefix("key").is_some_and(|rest| rest.is_empty() || rest.starts_with(':'));
+    let hidden = format!("    key: {}\n", secrets::HIDDEN);
+    let holds_key = |line: &str| line.contains(':') && line.split([' ', '\t', '{']).any(is_key);
+    conf.split_inclusive('\n').map(|line| if holds_key(line) { hidden.as_str() } else { line }).collect()
+}
+
 /// Files by name. What cannot be had is missing, and `errors.txt` says why.
 pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> {
     let mut found = BTreeMap::new();
@@ -30,7 +39,7 @@ pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<Stri
         Err(error) => errors.push(format!("{name}: {error}")),
     };
     put("sysinfo.txt", Ok(sysinfo(app)));
-    put("corosync.conf", read_text(&app.paths.corosync_conf()));
+    put("corosync.conf", read_text(&app.paths.corosync_conf()).map(without_key));
     let running = app.engine.snapshot().await;
     let cib = match &running {
         Ok(snapshot) => Ok(snapshot.cib.to_string()),
@@ -241,6 +250,12 @@ fn inputs(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_key_in_corosync_conf_is_hidden() {
+        let conf = "totem {\n\tkey: sixteen-characters\n\tkeyfile: /k\n}\n";
+        assert_eq!(without_key(conf.to_owned()), "totem {\n    key: ****\n\tkeyfile: /k\n}\n");
+    }
 
     #[test]
     fn secrets_are_hidden_wherever_they_stand() {
