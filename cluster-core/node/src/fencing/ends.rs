@@ -3,7 +3,7 @@
 use super::acts::Act;
 use super::shut_out::UNFENCED_IN;
 use super::wire::{End, Word};
-use super::{ATTEMPTS, GIVEN_UP_MS, UNFENCED, word_of};
+use super::{GIVEN_UP_MS, UNFENCED, word_of};
 use crate::replica::entry::Entry;
 use crate::{Bug, Incarnation, Node, NodeId};
 use rhapsody_api::core::{CoreError, Response};
@@ -115,12 +115,12 @@ impl Node {
         let (why, target) = (&act.course.error, &act.target);
         let mut attempt = 1;
         if act.planned {
-            let most = self.fencing_option("max-attempts").map(|n| n.trim().parse().unwrap_or(u32::MAX));
+            let most = self.options().score("fencing-max-attempts");
             let failures = self.fencing.failures.entry((target.clone(), act.word.ends_a_life())).or_default();
             failures.count += 1;
             attempt = failures.count;
             let wait = (500 << attempt.min(5)).min(10_000);
-            let given_up = attempt >= most.unwrap_or(ATTEMPTS);
+            let given_up = i64::from(attempt) >= i64::from(most.0);
             failures.not_before = self.now.mono_ms + if given_up { GIVEN_UP_MS } else { wait };
         }
         self.event(

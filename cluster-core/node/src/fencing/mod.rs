@@ -44,10 +44,6 @@ use wire::{End, Word};
 const UNFENCED: &str = "#node-unfenced";
 /// And those that say with what, each with its name in the plan.
 const DIGESTS: [(&str, &str); 2] = [("#digests-all", "digests_all"), ("#digests-secure", "digests_secure")];
-/// Without `stonith-timeout`.
-const TIMEOUT_DEFAULT_MS: u64 = 60_000;
-/// Without `stonith-max-attempts`.
-const ATTEMPTS: u32 = 10;
 /// Who has failed that often is tried only so often.
 const GIVEN_UP_MS: u64 = 60_000;
 
@@ -140,14 +136,8 @@ impl Node {
     }
 
     fn fencing_timeout_ms(&self) -> u64 {
-        let timeout = self.fencing_option("timeout").and_then(duration::parse_ms);
-        timeout.filter(|ms| *ms > 0).unwrap_or(TIMEOUT_DEFAULT_MS)
-    }
-
-    /// `stonith-NAME`, or `fencing-NAME` as it is called today.
-    fn fencing_option(&self, name: &str) -> Option<&str> {
-        let cib = &self.replica.held.cib;
-        cib.property(&format!("fencing-{name}")).or_else(|| cib.property(&format!("stonith-{name}")))
+        let positive = |text: &str| duration::parse_ms(text).filter(|ms| *ms > 0);
+        self.options().parsed("fencing-timeout", positive).unwrap_or_default()
     }
 
     // ---- lives that are over

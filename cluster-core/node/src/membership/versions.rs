@@ -66,7 +66,7 @@ impl Node {
     /// There is a cluster that this node cannot join: it has none of its own beside it. Of a pair that
     /// begins together, and where each would be quorate alone, the older one goes on.
     pub(super) fn is_refused(&self) -> bool {
-        let newer = |theirs: u16| self.config.corosync.quorum.two_node && theirs < self.config.speaks.0;
+        let newer = |theirs: u16| self.config.corosync.quorum.is_two_node() && theirs < self.config.speaks.0;
         let foreigners = self.foreigners();
         let mut beacons = foreigners.iter().map(|id| &self.net.rows[id].beacon);
         // A node of version 0 does not report whether it runs resources, so no new cluster is formed beside one.
