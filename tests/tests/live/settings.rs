@@ -68,7 +68,7 @@ fn nodes_with_only_an_address_take_their_host_names() {
         c.write(node, "/etc/corosync/corosync.conf", &conf);
         c.ok(node, "rhapsody cluster start");
     }
-    c.shows("n1", "crm_mon -1", &["Online: [ n1 n2 ]", "partition with quorum"]);
+    c.shows("n1", "crm_mon -1", &["partition with quorum", "Online: [ n1 n2 ]"]);
 }
 
 #[test]
