@@ -16,8 +16,6 @@ const JOURNAL: &str = "/run/systemd/journal/socket";
 /// What any other syslog has.
 const SYSLOG: &str = "/dev/log";
 const NAME: &str = "rhapsody-core";
-/// Syslog's number of `daemon`, where it has its place in a priority.
-const DAEMON: u8 = 3 << 3;
 /// At this size a log is moved aside; one older file is kept.
 const BYTES_MAX: u64 = 16 << 20;
 
@@ -25,6 +23,7 @@ pub struct Told {
     paths: Paths,
     node: String,
     story: Story,
+    logging: Logging,
     syslog: Option<(UnixDatagram, bool)>,
     file: Option<LogFile>,
 }
@@ -32,7 +31,8 @@ pub struct Told {
 impl Told {
     pub fn open(paths: &Paths, node: &str) -> Told {
         let (paths, node) = (paths.clone(), node.to_owned());
-        let mut told = Told { paths, node, story: Story::default(), syslog: None, file: None };
+        let logging = Conf::new().settings().logging;
+        let mut told = Told { paths, node, story: Story::default(), logging, syslog: None, file: None };
         told.read_settings();
         told
     }
@@ -41,7 +41,8 @@ impl Told {
     fn read_settings(&mut self) {
         let text = rhapsody_host::text_file::read_settings(self.paths.corosync_conf()).unwrap_or_default();
         let Ok(conf) = Conf::parse(&text) else { return };
-        let Logging { to_syslog, to_logfile, logfile, .. } = conf.settings().logging;
+        self.logging = conf.settings().logging;
+        let Logging { to_syslog, to_logfile, logfile, .. } = self.logging.clone();
         self.syslog = if to_syslog && self.paths.root().is_none() { syslog() } else { None };
         let path = logfile.filter(|_| to_logfile).map(|path| self.paths.at(&path));
         if self.file.as_ref().map(LogFile::path) != path.as_deref() {
@@ -54,12 +55,15 @@ impl Told {
             self.read_settings();
         }
         for line in self.story.tell(event) {
-            if let Some((socket, is_journal)) = &self.syslog {
-                let entry = if *is_journal { entry(event, &line) } else { plain(&line) };
+            let (level, facility) = (line.priority as u8, self.logging.syslog_facility);
+            if let Some((socket, is_journal)) =
+                self.syslog.as_ref().filter(|_| level <= self.logging.syslog_priority)
+            {
+                let entry = if *is_journal { entry(event, &line, facility) } else { plain(&line, facility) };
                 // One that is lost is in our own journal.
                 let _ = socket.send(&entry);
             }
-            if let Some(file) = &mut self.file {
+            if let Some(file) = self.file.as_mut().filter(|_| level <= self.logging.logfile_priority) {
                 // A disk that takes nothing costs lines, nothing else.
                 let _ = file.append(format!("{}\n", line.logged(event.wall_ms, &self.node)).as_bytes());
             }
@@ -78,9 +82,9 @@ fn syslog() -> Option<(UnixDatagram, bool)> {
 }
 
 /// An entry of systemd's journal: a field a line (no value of ours has two).
-fn entry(event: &Event, line: &Line) -> Vec<u8> {
+fn entry(event: &Event, line: &Line, facility: u8) -> Vec<u8> {
     let mut text = format!(
-        "MESSAGE={}\nPRIORITY={}\nSYSLOG_IDENTIFIER={NAME}\nRHAPSODY_EVENT={}\n",
+        "MESSAGE={}\nPRIORITY={}\nSYSLOG_FACILITY={facility}\nSYSLOG_IDENTIFIER={NAME}\nRHAPSODY_EVENT={}\n",
         printable::line(&line.text),
         line.priority as u8,
         event.code
@@ -96,8 +100,8 @@ fn entry(event: &Event, line: &Line) -> Vec<u8> {
     text.into_bytes()
 }
 
-fn plain(line: &Line) -> Vec<u8> {
-    let priority = DAEMON | line.priority as u8;
+fn plain(line: &Line, facility: u8) -> Vec<u8> {
+    let priority = (facility << 3) | line.priority as u8;
     format!("<{priority}>{NAME}[{}]: {}", std::process::id(), printable::line(&line.text)).into_bytes()
 }
 
@@ -105,6 +109,7 @@ fn plain(line: &Line) -> Vec<u8> {
 mod tests {
     use super::*;
     use serde_json::json;
+    use std::fs;
 
     fn event(code: &str, fields: Value) -> Event {
         Event { number: 1, wall_ms: 0, mono_ms: 0, code: code.into(), text: "x".into(), fields }
@@ -123,9 +128,29 @@ mod tests {
         fs::write(&conf, logging("/var/log/other.log")).unwrap();
         told.tell(&event("corosync_conf", Value::Null));
         told.tell(&event("peer_suspected", json!({"node": "n3"})));
-        let read = |file: &str| std::fs::read_to_string(paths.at(file)).unwrap();
+        let read = |file: &str| fs::read_to_string(paths.at(file)).unwrap();
         assert!(read("/var/log/cluster/corosync.log").ends_with(" n1 warning: Node n2 does not answer.\n"));
         assert!(read("/var/log/other.log").ends_with(" n1 warning: Node n3 does not answer.\n"));
+        fs::remove_dir_all(root).unwrap();
+    }
+
+    #[test]
+    fn priorities_and_the_facility_are_those_of_corosync_conf() {
+        let root = std::env::temp_dir().join(format!("rhapsody-priority-{}", std::process::id()));
+        let paths = Paths::below(&root);
+        fs::create_dir_all(paths.at("/etc/corosync")).unwrap();
+        for (priority, is_logged) in [("err", false), ("warning", true)] {
+            let options = format!(
+                "to_logfile: yes\nlogfile: /a.log\nlogfile_priority: {priority}\nsyslog_facility: local4"
+            );
+            fs::write(paths.corosync_conf(), format!("logging {{\n{options}\n}}\n")).unwrap();
+            let mut told = Told::open(&paths, "n1");
+            told.tell(&event("peer_suspected", json!({"node": "n2"})));
+            let log = fs::read_to_string(paths.at("/a.log")).unwrap_or_default();
+            assert_eq!(log.contains("n2"), is_logged, "{priority}");
+            let line = Line { priority: rhapsody_story::Priority::Error, text: "x".into() };
+            assert!(plain(&line, told.logging.syslog_facility).starts_with(b"<163>"));
+        }
         fs::remove_dir_all(root).unwrap();
     }
 
@@ -134,11 +159,11 @@ mod tests {
         let event =
             event("operation", json!({"node": "n1", "rc": 7, "reason": "a\nMESSAGE=b", "view": null}));
         let line = Line { priority: rhapsody_story::Priority::Error, text: "It failed.".into() };
-        let entry = String::from_utf8(entry(&event, &line)).unwrap();
+        let entry = String::from_utf8(entry(&event, &line, 3)).unwrap();
         let lines: Vec<&str> = entry.lines().collect();
-        assert_eq!(lines[..2], ["MESSAGE=It failed.", "PRIORITY=3"]);
+        assert_eq!(lines[..3], ["MESSAGE=It failed.", "PRIORITY=3", "SYSLOG_FACILITY=3"]);
         assert_eq!(
-            lines[3..],
+            lines[4..],
             ["RHAPSODY_EVENT=operation", "RHAPSODY_NODE=n1", "RHAPSODY_RC=7", "RHAPSODY_REASON=a MESSAGE=b"]
         );
     }
