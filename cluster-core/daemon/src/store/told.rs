@@ -164,7 +164,12 @@ mod tests {
         assert_eq!(lines[..3], ["MESSAGE=It failed.", "PRIORITY=3", "SYSLOG_FACILITY=3"]);
         assert_eq!(
             lines[4..],
-            ["RHAPSODY_EVENT=operation", "RHAPSODY_NODE=n1", "RHAPSODY_RC=7", "RHAPSODY_REASON=a MESSAGE=b"]
+            [
+                "RHAPSODY_EVENT=operation",
+                "RHAPSODY_NODE=n1",
+                "RHAPSODY_RC=7",
+                "RHAPSODY_REASON=a\\nMESSAGE=b"
+            ]
         );
     }
 }
