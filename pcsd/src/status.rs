@@ -6,7 +6,6 @@ use crate::auth::User;
 use crate::engine::{EngineError, VersionKey};
 use crate::{cluster_files, sight};
 use rhapsody_api::core::{CoreError, Quorum};
-use rhapsody_cib::boolean::is_true;
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_rest::state::Shown;
 use rhapsody_status::{Daemon, PcsOptions, Sections, Show, Status, Surroundings};
@@ -105,7 +104,7 @@ pub async fn get(
         let cib = Cib::parse(&snapshot.cib)
             .map_err(|error| EngineError::Failed(format!("the live CIB cannot be read: {error}")))?;
         let elements = sight::elements(&cib);
-        let for_all = !cib.property("enable-acl").is_some_and(is_true) && !secrets::of_nodes(&cib);
+        let for_all = !rhapsody_cib::acl::enabled(&cib) && !secrets::of_nodes(&cib);
         let cib = match for_all {
             true => cib,
             false => sight::of(&of_maker, &user, cib).ok_or_else(|| {

@@ -184,7 +184,7 @@ impl Node {
     /// The coordinator's: nobody is awaited for ever, as long as his power can be cut.
     pub(crate) fn tick_away(&mut self) {
         let now = self.now.mono_ms;
-        let can_fence = self.replica.fences();
+        let can_fence = self.options().fencing_enabled();
         let absent: BTreeMap<NodeId, u64> = self
             .replica
             .status

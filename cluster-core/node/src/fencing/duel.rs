@@ -26,7 +26,7 @@ impl Node {
         let was_here = || self.quorum.met.contains(&other) || lists(&self.replica.held.cib, other);
         let is_lost = !view.members.contains_key(&other)
             && part.map_or_else(was_here, |part| part.expected && !part.fenced && !part.away);
-        (is_lost && acts() && self.replica.fences() && !self.has_bug(Bug::AcknowledgesInDuels))
+        (is_lost && acts() && self.options().fencing_enabled() && !self.has_bug(Bug::AcknowledgesInDuels))
             .then_some(other)
     }
 
@@ -39,8 +39,7 @@ impl Node {
 
     fn open_duel(&self) -> Option<String> {
         let name = self.name(self.rival().filter(|rival| self.quorum.met.contains(rival))?);
-        let rests =
-            self.replica.held.cib.property("maintenance-mode").is_some_and(rhapsody_cib::boolean::is_true);
+        let rests = self.options().maintenance_mode();
         let way = if rests { "End maintenance-mode, in which nobody is fenced" } else { "Mend the fencing" };
         Some(format!(
             "{name} is lost and not fenced: it may be taking changes too, and those of one of the two would be \
@@ -51,7 +50,7 @@ impl Node {
 
     /// With `no-quorum-policy=ignore` the loser of a duel that boots into the split acts, and wins the next one.
     fn unseen_partner(&self) -> Option<String> {
-        let acts_early = self.view()?.quorum.waiting && self.may_decide() && self.replica.fences();
+        let acts_early = self.view()?.quorum.waiting && self.may_decide() && self.options().fencing_enabled();
         let name = self.name(self.partner().filter(|id| acts_early && !self.is_member(*id))?);
         Some(format!(
             "this node has not seen {name} since its start: what was changed there meanwhile would be lost. Bring \

@@ -8,7 +8,6 @@ use super::acts::Act;
 use super::devices;
 use crate::replica::entry::Entry;
 use crate::{Bug, Node, NodeId};
-use rhapsody_cib::duration;
 use rhapsody_transition::ActionKind;
 use serde_json::json;
 
@@ -30,8 +29,8 @@ impl Node {
         let devices = [target, &me].map(|node| devices::devices(cib, node, self.wall_s())).concat();
         let delays =
             devices.iter().flat_map(|device| [target, &me].map(|node| device.longest_delay_ms(node)));
-        let by_priority = cib.property("priority-fencing-delay").and_then(duration::parse_ms);
-        let delay = delays.max().unwrap_or(0).saturating_add(by_priority.unwrap_or(0));
+        let by_priority = self.options().duration_ms("priority-fencing-delay");
+        let delay = delays.max().unwrap_or(0).saturating_add(by_priority);
         (self.race_began(rival) + UNITS * self.race_unit_ms()).saturating_add(delay)
     }
 

@@ -144,7 +144,7 @@ impl Node {
         {
             let target = self.name(id);
             let devices = self.own_devices();
-            if !self.replica.fences() || !devices.iter().any(|device| device.unfences) {
+            if !self.options().fencing_enabled() || !devices.iter().any(|device| device.unfences) {
                 self.end_keeping_out(id);
             } else if !self.acts_on(&target) && !self.fencing.rests(&target, Word::On, self.now.mono_ms) {
                 let reason = "it gets no resources before".to_owned();

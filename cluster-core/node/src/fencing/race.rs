@@ -20,9 +20,6 @@ const BLOW_MS: u64 = 1_000;
 /// It may begin so late in its unit, and a beat later: a view and a plan come first.
 const LATE_MS: u64 = 200;
 
-/// Without `dc-deadtime`.
-const DEADTIME_MS: u64 = 20_000;
-
 impl Node {
     /// A node that nobody has seen since this one was started may be on its way: nodes are not switched on
     /// in the same moment. As long as Pacemaker waits for others at its start, they are not fenced. 0: it
@@ -35,9 +32,7 @@ impl Node {
         {
             return 0;
         }
-        let deadtime =
-            self.replica.held.cib.property("dc-deadtime").and_then(rhapsody_cib::duration::parse_ms);
-        self.membership.begun_at + deadtime.unwrap_or(DEADTIME_MS)
+        self.membership.begun_at + self.options().duration_ms("dc-deadtime")
     }
 
     pub(super) fn boot_wait_ms(&self, target: &str) -> u64 {
@@ -48,7 +43,7 @@ impl Node {
     /// The other one of a pair, if it may be fencing this node just now.
     pub(super) fn contender(&self) -> Option<NodeId> {
         // Otherwise at most one of them has quorum.
-        let acts_alone = || self.config.corosync.quorum.two_node || self.ignores_quorum();
+        let acts_alone = || self.config.corosync.quorum.is_two_node() || self.ignores_quorum();
         self.partner().filter(|id| !self.is_member(*id) && acts_alone())
     }
 
@@ -85,8 +80,7 @@ impl Node {
             return by_priority.max(2 * unit);
         }
         // With equal priorities the scheduler has neither of them wait.
-        let delay = self.replica.held.cib.property("priority-fencing-delay");
-        let by_priorities = delay.and_then(rhapsody_cib::duration::parse_ms).is_some_and(|ms| ms > 0);
+        let by_priorities = self.options().duration_ms("priority-fencing-delay") > 0;
         let turns = turns(me < rival, by_priorities || self.burden(me) >= self.burden(rival));
         (self.race_began(rival) + unit * turns).saturating_sub(self.now.mono_ms)
     }

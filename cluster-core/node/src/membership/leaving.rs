@@ -48,7 +48,7 @@ impl Node {
             None => fences_unseen && self.is_lost(&unseen),
         };
         let mut all = parts.keys().copied().chain(listed(cib));
-        all.find(|id| these(id) && is_lost(id)).filter(|_| self.replica.fences())
+        all.find(|id| these(id) && is_lost(id)).filter(|_| self.options().fencing_enabled())
     }
 
     /// Why this is not to be the next configuration. Nobody would fence a node that it does not list.

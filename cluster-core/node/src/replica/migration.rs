@@ -67,7 +67,7 @@ impl Node {
     }
 
     fn sends(&self, source: &Part, to: &OpRecord) -> bool {
-        to.is_pending() && (source.member || (source.expected && self.replica.fences()))
+        to.is_pending() && (source.member || (source.expected && self.options().fencing_enabled()))
     }
 
     /// A result of this node, before it is told.

@@ -40,17 +40,6 @@ pub(crate) struct Replica {
 }
 
 impl Replica {
-    /// Whether a lost node can be fenced, and so has to be.
-    pub fn fences(&self) -> bool {
-        self.is_on(&["fencing-enabled", "stonith-enabled"])
-    }
-
-    /// A cluster property that is true by default, by the first of its names that is set.
-    pub fn is_on(&self, names: &[&str]) -> bool {
-        let value = names.iter().find_map(|name| self.held.cib.property(name));
-        value.and_then(rhapsody_cib::boolean::parse).unwrap_or(true)
-    }
-
     pub fn empty() -> Replica {
         Replica {
             held: Held::new(Cib::empty(), Default::default(), None),
@@ -61,29 +50,6 @@ impl Replica {
             disk: Disk::default(),
             taken_back: None,
             stop_timeouts: BTreeMap::new(),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Or the node waits for a fencing that no plan has.
-    #[test]
-    fn fencing_is_off_in_every_spelling_that_the_scheduler_takes() {
-        for (name, value, fences) in [
-            ("stonith-enabled", "false", false),
-            ("stonith-enabled", "No", false),
-            ("fencing-enabled", "0", false),
-            ("stonith-enabled", "perhaps", true),
-        ] {
-            let mut replica = Replica::empty();
-            let cib = &mut replica.held.cib;
-            let config = cib.crm_config_mut();
-            let set = cib.append(config, "cluster_property_set");
-            rhapsody_cib::nvpair::set(cib, set, name, value);
-            assert_eq!(replica.fences(), fences, "{name}={value}");
         }
     }
 }

@@ -199,7 +199,9 @@ impl Node {
     fn may_be_outbid(&self) -> bool {
         let Some(view) = self.view().filter(|_| self.quorate()) else { return false };
         let knows_all = self.quorum.ordered == 0
-            && self.partner().is_none_or(|other| self.quorum.met.contains(&other) && self.replica.fences());
+            && self
+                .partner()
+                .is_none_or(|other| self.quorum.met.contains(&other) && self.options().fencing_enabled());
         knows_all
             && view.members.len() < self.config.corosync.nodes.len()
             && self.replica.held.stamp.made_in != view.id
