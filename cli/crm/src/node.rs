@@ -19,8 +19,14 @@ pub static LEVEL: Level = Level {
 
 static COMMANDS: [Command; 12] = [
     command("show", (0, 1), "[<node>]", "nodes and their attributes", show).once(&["list"]),
-    command("standby", (0, 2), "[<node>] [reboot|forever]", "move everything away from a node", standby),
-    command("online", (0, 1), "[<node>]", "end standby", standby),
+    command(
+        "standby",
+        (0, MANY),
+        "[--all|<node> ...] [reboot|forever]",
+        "move everything away from nodes",
+        standby,
+    ),
+    command("online", (0, MANY), "[--all|<node> ...]", "end standby", online),
     command("maintenance", (0, 1), "[<node>]", "leave everything on a node as it is", maintenance),
     command("ready", (0, 1), "[<node>]", "end maintenance", maintenance),
     command(
@@ -54,18 +60,20 @@ fn nodes(cib: &Cib) -> Vec<Object> {
     objects(cib).into_iter().filter(|object| object.kind == Kind::Node).collect()
 }
 
-/// The node that is named, or this one.
-fn named(shell: &mut Shell, words: &[String]) -> Result<String, Failure> {
-    let name = match words.get(1) {
-        Some(name) => name.clone(),
-        None => shell.host.local_node()?,
-    };
+/// The nodes that are named, all for `--all`, or else this one.
+fn named(shell: &mut Shell, words: &[String]) -> Result<Vec<String>, Failure> {
     let cib = shell.host.read()?;
-    if !nodes(&cib).into_iter().any(|node| name_of(&cib, node) == name) {
-        let near = hint(&name, nodes(&cib).into_iter().map(|node| name_of(&cib, node)));
+    let known: Vec<&str> = nodes(&cib).into_iter().map(|node| name_of(&cib, node)).collect();
+    let names = match words {
+        [] => vec![shell.host.local_node()?],
+        [all] if all == "--all" => known.iter().map(|name| (*name).to_owned()).collect(),
+        names => names.to_vec(),
+    };
+    if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
+        let near = hint(name, known.iter().copied());
         return Err(format!("node {name} not found{}", if near.is_empty() { "!" } else { &near }).into());
     }
-    Ok(name)
+    Ok(names)
 }
 
 fn show(shell: &mut Shell, words: &[String]) -> Done {
@@ -104,25 +112,57 @@ fn show(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 fn standby(shell: &mut Shell, words: &[String]) -> Done {
-    let node = named(shell, words)?;
-    let value = if words[0] == "standby" { "on" } else { "off" };
-    let lifetime = match words.get(2).map(String::as_str) {
-        None | Some("forever") => "forever",
-        Some("reboot") => "reboot",
-        Some(other) => return Err(format!("node.standby: Expected reboot or forever, not {other}").into()),
+    let (lifetime, names) = match words[1..].split_last() {
+        Some((last, names)) if last == "reboot" || last == "forever" => (last.as_str(), names),
+        _ => ("forever", &words[1..]),
     };
-    let options = ["--node", &node, "--name", "standby", "--update", value, "--lifetime", lifetime];
-    code(shell.host.tool("crm_attribute", &options))?;
+    for node in named(shell, names)? {
+        set_state(shell, &node, ("standby", "on"), lifetime)?;
+    }
+    shell.wait()
+}
+
+fn online(shell: &mut Shell, words: &[String]) -> Done {
+    for node in named(shell, &words[1..])? {
+        set_state(shell, &node, ("standby", "off"), "forever")?;
+    }
     shell.wait()
 }
 
 fn maintenance(shell: &mut Shell, words: &[String]) -> Done {
-    let node = named(shell, words)?;
-    if words[0] == "maintenance" {
-        return node_maintenance(shell, &node);
+    for node in named(shell, &words[1..])? {
+        if words[0] == "maintenance" {
+            node_maintenance(shell, &node)?;
+            delete_state(shell, &node, "maintenance", "reboot")?;
+        } else {
+            set_state(shell, &node, ("maintenance", "off"), "forever")?;
+        }
     }
-    let options = ["--type", "nodes", "--node", &node, "--name", "maintenance", "--update", "off"];
-    code(shell.host.tool("crm_attribute", &options))
+    shell.wait()
+}
+
+/// Sets an attribute for one lifetime and deletes it for the other, where it would contradict or outlast this one.
+fn set_state(shell: &mut Shell, node: &str, (name, value): (&str, &str), lifetime: &str) -> Done {
+    let options = ["--node", node, "--name", name, "--update", value, "--lifetime", lifetime];
+    code(shell.host.tool("crm_attribute", &options))?;
+    delete_state(shell, node, name, if lifetime == "reboot" { "forever" } else { "reboot" })
+}
+
+fn delete_state(shell: &mut Shell, node: &str, name: &str, lifetime: &str) -> Done {
+    let cib = shell.host.read()?;
+    let holder = match lifetime {
+        "reboot" => cib.node_state(node),
+        _ => nodes(&cib).into_iter().find(|known| name_of(&cib, *known) == node).map(|known| known.element),
+    };
+    if !holder.is_some_and(|holder| cib.descendants(holder).any(|pair| cib.attr(pair, "name") == Some(name)))
+    {
+        return Ok(());
+    }
+    code(
+        shell
+            .host
+            .quietly("crm_attribute", &["--node", node, "--name", name, "--delete", "--lifetime", lifetime]),
+    )
 }
 
 /// `attribute`, `utilization` and `status-attr`.
@@ -158,6 +198,9 @@ fn fence(shell: &mut Shell, words: &[String]) -> Done {
 fn clear_state(shell: &mut Shell, words: &[String]) -> Done {
     if shell.host.file().is_some() {
         let without = |now: &Cib| {
+            if now.node_state(&words[1]).is_none() {
+                return Err(format!("the status has no entry for node {}", words[1]));
+            }
             let mut after = now.clone();
             while let Some(state) = after.node_state(&words[1]) {
                 after.remove(state);

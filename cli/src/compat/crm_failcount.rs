@@ -76,7 +76,8 @@ pub fn run(words: &[String]) -> Outcome {
     };
     let fits = |name: &str| {
         name == wanted
-            || (operation.is_none() && name.strip_prefix(&wanted).is_some_and(|rest| rest.starts_with('#')))
+            || (operation.is_none()
+                && name.strip_prefix(&wanted).is_some_and(|rest| rest.starts_with(['#', ':'])))
     };
     let found = attributes::find(&cib, &Place::Transient { node }, None, &fits);
     let infinite = found.iter().any(|f| f.value.contains("INFINITY"));

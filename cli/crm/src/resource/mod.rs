@@ -3,6 +3,7 @@
 //! Attributes that steer a resource are set where they count (on the clone of what is cloned);
 //! everything that Pacemaker's own tool does is left to it.
 
+mod failcount;
 mod steer;
 mod trace;
 
@@ -19,7 +20,7 @@ pub static LEVEL: Level = Level {
 };
 
 static COMMANDS: [Command; 26] = [
-    command("status", (0, 1), "[<rsc>]", "where resources run", status).once(&["show", "list"]),
+    command("status", (0, MANY), "[<rsc> ...]", "where resources run", status).once(&["show", "list"]),
     command("start", (1, MANY), "<rsc> ...", "let resources run", steer::start),
     command("stop", (1, MANY), "<rsc> ...", "stop resources", steer::stop),
     command("restart", (1, MANY), "<rsc> ...", "stop and start resources", restart),
@@ -89,9 +90,9 @@ static COMMANDS: [Command; 26] = [
     command(
         "failcount",
         (3, 6),
-        "<rsc> {set <node> <value>|delete <node>|show <node>}",
+        "<rsc> {set <node> <value> [<operation> [<interval>]]|delete <node>|show <node>}",
         "how often a resource has failed",
-        failcount,
+        failcount::run,
     ),
     command("cleanup", (0, 3), "[<rsc>] [<node>] [force]", "forget failures, and look again", renew),
     command("refresh", (0, 3), "[<rsc>] [<node>] [force]", "forget all history, and look again", renew)
@@ -108,13 +109,11 @@ static COMMANDS: [Command; 26] = [
 ];
 
 fn status(shell: &mut Shell, words: &[String]) -> Done {
-    match words.get(1) {
-        Some(id) => {
-            shell.host.tool("crm_resource", &["--locate", "--resource", id]);
-            Ok(())
-        }
-        None => code(shell.host.tool("crm_resource", &["--list"])),
+    if words.len() == 1 {
+        return code(shell.host.tool("crm_resource", &["--list"]));
     }
+    let locate = |id: &String| shell.host.tool("crm_resource", &["--locate", "--resource", id]);
+    code(words[1..].iter().map(locate).max().unwrap_or(0))
 }
 
 fn locate(shell: &mut Shell, words: &[String]) -> Done {
@@ -138,8 +137,8 @@ fn tool_of_one(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 fn restart(shell: &mut Shell, words: &[String]) -> Done {
-    for id in &words[1..] {
-        code(shell.host.command(&["resource", "restart", id]))?;
+    for id in steer::untagged(&shell.host.read()?, &words[1..]) {
+        code(shell.host.command(&["resource", "restart", &id]))?;
     }
     Ok(())
 }
@@ -220,9 +219,10 @@ fn attribute(shell: &mut Shell, words: &[String]) -> Done {
         }
         ("show", None) => {
             options.extend(["--get-parameter", &words[3]]);
-            // That there is none is an answer.
-            shell.host.tool("crm_resource", &options);
-            Ok(())
+            // A missing attribute is an answer; a missing resource is an error.
+            let exit = shell.host.tool("crm_resource", &options);
+            let exists = crate::work::find(&shell.host.read()?, &words[1]).is_some();
+            code(if exists { 0 } else { exit })
         }
         _ => Err(format!(
             "resource.{}: Expected <rsc> set <name> <value>, delete <name> or show <name>",
@@ -232,26 +232,6 @@ fn attribute(shell: &mut Shell, words: &[String]) -> Done {
     }
 }
 
-fn failcount(shell: &mut Shell, words: &[String]) -> Done {
-    let (id, node) = (words[1].as_str(), words[3].as_str());
-    let mut options = vec!["--resource", id, "--node", node];
-    match (words[2].as_str(), words.get(4)) {
-        ("show", _) => options.push("--query"),
-        ("delete", _) => options.push("--delete"),
-        ("set", Some(value)) => {
-            let name = format!("fail-count-{id}");
-            let options = ["--type", "status", "--node", node, "--name", &name, "--update", value];
-            return code(shell.host.tool("crm_attribute", &options));
-        }
-        _ => {
-            return Err(
-                "resource.failcount: Expected <rsc> set <node> <value>, delete <node> or show <node>".into(),
-            );
-        }
-    }
-    code(shell.host.tool("crm_failcount", &options))
-}
-
 /// `cleanup` and `refresh`.
 fn renew(shell: &mut Shell, words: &[String]) -> Done {
     let mut line = vec!["resource", &words[0]];
@@ -259,6 +239,8 @@ fn renew(shell: &mut Shell, words: &[String]) -> Done {
     line.extend(given.first());
     let node = given.get(1).map(|node| format!("node={node}"));
     line.extend(node.as_deref());
+    // Without it the whole group or clone of the resource is meant.
+    line.extend((given.len() + 1 < words.len()).then_some("--strict"));
     code(shell.host.command(&line))
 }
 

@@ -22,6 +22,28 @@ pub fn resource(cib: &Cib, id: &str) -> Result<Object, String> {
     found.ok_or_else(|| format!("Resource not found: {id}{}", meant(cib, id)))
 }
 
+/// The ids with each tag replaced by the resources that it names.
+pub fn untagged(cib: &Cib, ids: &[String]) -> Vec<String> {
+    let mut resources: Vec<String> = Vec::new();
+    for id in ids {
+        let Some(tag) = find(cib, id).filter(|found| found.kind == Kind::Tag) else {
+            resources.push(id.clone());
+            continue;
+        };
+        // A tag may also name constraints and nodes.
+        let members = cib.children(tag.element).filter_map(|member| cib.attr(member, "id"));
+        let members =
+            members.filter(|member| find(cib, member).is_some_and(|found| found.kind.is_resource()));
+        let length = resources.len();
+        resources.extend(members.map(str::to_owned));
+        if resources.len() == length {
+            // Left in, it is reported as no resource.
+            resources.push(id.clone());
+        }
+    }
+    resources
+}
+
 /// What is cloned is steered by its clone.
 fn steered(cib: &Cib, object: Object) -> Object {
     let parent = cib.parent(object.element);
@@ -49,26 +71,48 @@ fn drop_empty(cib: &mut Cib, e: Element) {
     }
 }
 
+/// Removes an attribute from what is inside of `object`, where it would hide that of `object`. A different value
+/// of a group's member is that member's own setting, and only goes by force.
+fn unset_in_children(cib: &mut Cib, object: Object, (name, value): (&str, &str), force: bool) {
+    let inside = cib.descendants(object.element).skip(1);
+    for child in inside.filter(|e| is_child(cib.name(*e))).collect::<Vec<_>>() {
+        let is_member = cib.parent(child).is_some_and(|parent| cib.name(parent) == "group");
+        for pair in pairs(cib, child, name) {
+            let own = cib.attr(pair, "value").unwrap_or_default();
+            if !is_member || (force && !own.eq_ignore_ascii_case(value)) {
+                cib.remove(pair);
+            } else if !own.eq_ignore_ascii_case(value) {
+                let id = cib.attr(child, "id").unwrap_or_default();
+                say::warning(format!("{id} keeps its own {name}={own}; 'crm -F' overrides it"));
+            }
+        }
+        drop_empty(cib, child);
+    }
+}
+
 /// Sets a meta attribute; `other` is one that would contradict it.
-pub fn set(work: &mut Work, id: &str, name: &str, value: &str, other: Option<&str>) -> Result<(), String> {
-    let asked = resource(&work.cib, id)?;
-    let object = steered(&work.cib, asked);
+fn set(
+    work: &mut Work,
+    id: &str,
+    (name, value): (&str, &str),
+    other: Option<&str>,
+    force: bool,
+) -> Result<(), String> {
+    let object = steered(&work.cib, resource(&work.cib, id)?);
     let cib = &mut work.cib;
     let id = name_of(cib, object).to_owned();
-    if object != asked {
-        // The same attribute of the child would hide the clone's.
-        pairs(cib, asked.element, name).into_iter().for_each(|pair| cib.remove(pair));
-        drop_empty(cib, asked.element);
-    }
+    unset_in_children(cib, object, (name, value), force);
     if let Some(other) = other {
         for pair in pairs(cib, object.element, other) {
             say::info(format!("'{name}' conflicts with '{other}': that is removed from {id}"));
             cib.remove(pair);
         }
     }
-    if let Some(pair) = pairs(cib, object.element, name).first() {
+    let existing = pairs(cib, object.element, name);
+    for pair in &existing {
         cib.set_attr(*pair, "value", value);
-    } else {
+    }
+    if existing.is_empty() {
         let lists: Vec<Element> = cib.children_named(object.element, "meta_attributes").collect();
         let usable = lists.into_iter().find(|list| {
             cib.child(*list, "rule").is_none()
@@ -82,14 +126,14 @@ pub fn set(work: &mut Work, id: &str, name: &str, value: &str, other: Option<&st
         fill_ids(cib, object.element, &id);
     }
     drop_empty(cib, object.element);
-    for child in cib.children(object.element).filter(|child| is_child(cib.name(*child))).collect::<Vec<_>>() {
-        drop_empty(cib, child);
-    }
     Ok(())
 }
 
 fn all(shell: &mut Shell, words: &[String], name: &str, value: &str, other: Option<&str>) -> Done {
-    at_once(shell, |work| words[1..].iter().try_for_each(|id| set(work, id, name, value, other)))
+    let force = shell.settings.force;
+    at_once(shell, |work| {
+        untagged(&work.cib, &words[1..]).iter().try_for_each(|id| set(work, id, (name, value), other, force))
+    })
 }
 
 pub fn start(shell: &mut Shell, words: &[String]) -> Done {
@@ -130,7 +174,8 @@ fn role(shell: &mut Shell, words: &[String], role: &str) -> Done {
     }
     let id = name_of(&cib, clone);
     let options = ["--meta", "--resource", id, "--set-parameter", "target-role", "--parameter-value", role];
-    code(shell.host.tool("crm_resource", &options))
+    code(shell.host.tool("crm_resource", &options))?;
+    shell.wait()
 }
 
 pub fn promote(shell: &mut Shell, words: &[String]) -> Done {
@@ -141,13 +186,14 @@ pub fn demote(shell: &mut Shell, words: &[String]) -> Done {
     role(shell, words, "Unpromoted")
 }
 
-/// A node in maintenance: its resources need no such attribute of their own.
+/// Puts a node into maintenance. Resources lose their own `maintenance` only by force: it holds on other nodes too.
 pub fn node_maintenance(shell: &mut Shell, node: &str) -> Done {
+    let force = shell.settings.force;
     at_once(shell, |work| {
         let nodes = objects(&work.cib).into_iter().filter(|object| object.kind == Kind::Node);
         let found = nodes.into_iter().find(|object| name_of(&work.cib, *object) == node);
         let Some(found) = found else { return Err(format!("node {node} not found")) };
-        for object in objects(&work.cib).into_iter().filter(|object| object.kind.is_resource()) {
+        for object in objects(&work.cib).into_iter().filter(|object| force && object.kind.is_resource()) {
             for pair in pairs(&work.cib, object.element, "maintenance") {
                 say::info(format!("'maintenance' is removed from {}", name_of(&work.cib, object)));
                 work.cib.remove(pair);
