@@ -1,39 +1,172 @@
-//! Spellings of older pcs versions that people still paste, turned into today's.
+//! Rewrites command lines of pcs 0.9 to 0.11 into the current syntax, before anything else reads them.
 //!
-//! Each change is told on stderr in one line. Only whole command shapes are recognised; words that
-//! are also valid today are never touched.
+//! Each rewrite prints one deprecation warning. A line that is valid as it stands is never changed, and neither is
+//! one that two versions of pcs gave different meanings.
 
-/// Returns the command line as it is written today.
-pub fn today(mut words: Vec<String>) -> Vec<String> {
-    let command: Vec<&str> = words.iter().map(String::as_str).filter(|word| !word.starts_with('-')).collect();
-    let replaced = match command.as_slice() {
-        ["cluster", "auth", _, ..] => Some((["cluster", "auth"].as_slice(), ["host", "auth"].as_slice())),
-        ["resource", "show", ..] => {
-            Some((["resource", "show"].as_slice(), ["resource", "config"].as_slice()))
-        }
-        ["stonith", "show", ..] => Some((["stonith", "show"].as_slice(), ["stonith", "config"].as_slice())),
-        ["property", "show", ..] => {
-            Some((["property", "show"].as_slice(), ["property", "config"].as_slice()))
-        }
-        _ => None,
-    };
-    if let Some((old, new)) = replaced {
-        swap(&mut words, old, new);
-        eprintln!(
-            "Deprecation Warning: '{}' is the old spelling, please use '{}' instead",
-            old.join(" "),
-            new.join(" ")
-        );
+mod cluster;
+mod constraint;
+mod line;
+mod resource;
+
+use line::Line;
+
+/// What was written, and what to write instead.
+type Change = (&'static str, &'static str);
+
+/// Commands that only have another name now; their arguments are the same.
+const RENAMED: &[Change] = &[
+    ("acl show", "acl config"),
+    ("acl target", "acl user"),
+    ("cluster certkey", "pcsd certkey"),
+    ("cluster force_stop", "cluster kill"),
+    ("cluster push cib", "cluster cib-push"),
+    ("cluster quorum unblock", "quorum unblock"),
+    ("cluster remote-node add", "cluster node add-guest"),
+    ("cluster remote-node delete", "cluster node delete-guest"),
+    ("cluster remote-node remove", "cluster node remove-guest"),
+    ("cluster standby", "node standby"),
+    ("cluster uidgid rm", "cluster uidgid delete"),
+    ("cluster unstandby", "node unstandby"),
+    ("constraint colocation list", "constraint colocation config"),
+    ("constraint colocation rm", "constraint colocation delete"),
+    ("constraint colocation show", "constraint colocation config"),
+    ("constraint location list", "constraint location config"),
+    ("constraint location rm", "constraint delete"),
+    ("constraint location show", "constraint location config"),
+    ("constraint order list", "constraint order config"),
+    ("constraint order rm", "constraint order delete"),
+    ("constraint order show", "constraint order config"),
+    ("constraint rm", "constraint delete"),
+    ("constraint rule delete", "constraint delete"),
+    ("constraint rule remove", "constraint delete"),
+    ("constraint show", "constraint config"),
+    ("constraint ticket list", "constraint ticket config"),
+    ("constraint ticket show", "constraint ticket config"),
+    ("property show", "property config"),
+    ("resource add_operation", "resource op add"),
+    ("resource remove_operation", "resource op delete"),
+    ("resource rsc defaults", "resource defaults"),
+    ("resource start", "resource enable"),
+    ("resource stop", "resource disable"),
+    ("status groups", "resource group list"),
+    ("stonith level rm", "stonith level delete"),
+];
+
+/// Each changes the line if it is in the form that the rule knows. They run in this order.
+const RULES: &[fn(&mut Line) -> Option<Change>] = &[
+    renamed,
+    resource::show,
+    resource::defaults,
+    resource::no_check_expired,
+    resource::create_master,
+    resource::create_clone,
+    resource::double_colon,
+    resource::master,
+    resource::bundle_masters,
+    resource::bundle_reset_type,
+    resource::move_with_lifetime,
+    resource::failcount,
+    resource::cleanup_node,
+    resource::refresh_full,
+    constraint::all,
+    constraint::colocation_without_with,
+    constraint::colocation_role_options,
+    constraint::set_roles,
+    constraint::order_symmetry,
+    constraint::location_remove,
+    constraint::rule_add,
+    constraint::rule_score,
+    constraint::rule_dates,
+    constraint::level_keywords,
+    constraint::level_commas,
+    cluster::auth,
+    cluster::clear_auth,
+    cluster::setup,
+    cluster::ring_addresses,
+    cluster::sbd_options,
+    cluster::stop_wait,
+    cluster::verify,
+    cluster::node_property,
+    cluster::recipient_value,
+    cluster::export,
+];
+
+/// Returns the command line, options included, in the current syntax.
+pub fn today(words: Vec<String>) -> Vec<String> {
+    let (words, changes) = rewrite(words);
+    for (old, new) in changes {
+        eprintln!("Deprecation Warning: '{old}' is the old spelling, please use '{new}' instead");
     }
     words
 }
 
-fn swap(words: &mut [String], old: &[&str], new: &[&str]) {
-    let mut from = 0;
-    for (old, new) in old.iter().zip(new) {
-        if let Some(at) = words[from..].iter().position(|word| word == old) {
-            words[from + at] = (*new).to_owned();
-            from += at + 1;
+fn rewrite(words: Vec<String>) -> (Vec<String>, Vec<Change>) {
+    let mut line = Line::split(&words);
+    let changes: Vec<Change> = RULES.iter().filter_map(|rule| rule(&mut line)).collect();
+    (if changes.is_empty() { words } else { line.join() }, changes)
+}
+
+fn renamed(line: &mut Line) -> Option<Change> {
+    let (old, new) = *RENAMED.iter().find(|(old, _)| line.after(old).is_some())?;
+    // `constraint location show prefers n1` is about a resource that is called `show`.
+    let continues = |word: &String| ["prefers", "avoids", "rule", "then"].contains(&word.as_str());
+    if old.starts_with("constraint") && line.after(old)?.first().is_some_and(continues) {
+        return None;
+    }
+    line.rename(old, new);
+    Some((old, new))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::find;
+    use crate::options::Options;
+
+    fn words(line: &str) -> Vec<String> {
+        line.split_whitespace().map(str::to_owned).collect()
+    }
+
+    /// Each case is `OLD => CURRENT`, with the options of the current form last.
+    #[test]
+    fn old_command_lines_become_current_ones() {
+        for case in include_str!("dialect/cases.txt").lines().filter(|case| case.contains(" => ")) {
+            let (old, current) = case.split_once(" => ").unwrap();
+            let (got, changes) = rewrite(words(old));
+            assert!(!changes.is_empty(), "{old}");
+            let (options, plain) = Options::parse(got).unwrap_or_else(|problem| panic!("{old}: {problem}"));
+            let (expected_options, expected) = Options::parse(words(current)).unwrap();
+            assert_eq!(plain, expected, "{old}");
+            assert_eq!(format!("{options:?}"), format!("{expected_options:?}"), "{old}");
+            let verb = find(&plain).unwrap_or_else(|| panic!("{current} is no command"));
+            assert_eq!(options.beyond(verb.options).next(), None, "{old}");
+            assert_eq!(rewrite(words(current)).1, [], "{current}");
+        }
+    }
+
+    #[test]
+    fn current_command_lines_stay_as_they_are() {
+        let cases = include_str!("dialect/cases.txt").lines();
+        for case in cases.filter(|case| !case.contains(" => ") && !case.starts_with('#')) {
+            assert_eq!(rewrite(words(case)), (words(case), Vec::new()));
+        }
+    }
+
+    #[test]
+    fn every_new_name_is_a_command() {
+        for (old, new) in RENAMED {
+            assert!(find(&words(new)).is_some(), "{old}");
+        }
+    }
+
+    #[test]
+    fn truncated_lines_do_not_panic() {
+        for case in include_str!("dialect/cases.txt").lines() {
+            let all = words(case.split(" => ").next().unwrap());
+            for skipped in 0..all.len() {
+                rewrite(all[..skipped].to_vec());
+                rewrite([&all[..skipped], &all[skipped + 1..]].concat());
+            }
         }
     }
 }

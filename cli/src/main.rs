@@ -93,14 +93,13 @@ fn run(words: Vec<String>) -> u8 {
         Some("man") => return help::man::run(&words[1..]),
         _ => {}
     }
-    let (options, words) = match Options::parse(words) {
+    let (options, words) = match Options::parse(dialect::today(words)) {
         Ok(parsed) => parsed,
         Err(problem) => {
             eprintln!("Error: {problem}\nHint: 'rhapsody --help' shows the options there are");
             return 1;
         }
     };
-    let words = dialect::today(words);
     let mut context = Context::new(options);
     let result = commands::dispatch(&mut context, &words);
     let printed = context.flush();

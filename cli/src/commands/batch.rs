@@ -52,11 +52,10 @@ pub fn command(context: &mut Context, mut words: Vec<String>) -> Done {
     if words.first().is_some_and(|word| word == "rhapsody" || word == "pcs") {
         words.remove(0);
     }
-    let (options, words) = Options::parse(words).map_err(Failure::Message)?;
+    let (options, words) = Options::parse(dialect::today(words)).map_err(Failure::Message)?;
     if let Some(option) = OF_THE_BATCH.iter().find(|option| options.has(option)) {
         return Err(Failure::Message(format!("option {option} belongs to the whole batch")));
     }
-    let words = dialect::today(words);
     if let Some(verb) = find(&words) {
         let configures = verb.options.contains(&"-f");
         if !configures || super::WHOLE.contains(&words[0].as_str()) {

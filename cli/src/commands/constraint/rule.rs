@@ -1,9 +1,10 @@
-//! `constraint location RESOURCE rule ...`
+//! `constraint location RESOURCE rule ...`; with `constraint%ID` for the resource, a further rule of that constraint.
 
 use super::location::target;
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
+use crate::failure::Failure;
 use rhapsody_ops::constraint::rule::Request;
 use rhapsody_ops::constraint::set::Options;
 use rhapsody_ops::table;
@@ -11,6 +12,24 @@ use rhapsody_ops::table;
 const OPTIONS: &[&str] = &["id", "role", "score", "score-attribute", "resource-discovery", "constraint-id"];
 
 pub fn run(context: &mut Context, resource: &str, words: &[String]) -> Done {
+    let request = request(context, words)?;
+    if let Some(constraint) = resource.strip_prefix("constraint%") {
+        if !request.constraint_options.is_empty() {
+            return Err(usage());
+        }
+        let request = Request { add_to: Some(constraint.to_owned()), ..request };
+        return context.change(table::CONSTRAINT_LOCATION_CREATE_WITH_RULE, &request);
+    }
+    let (resource_id, pattern) = target(resource)?;
+    let resource_id_type = if pattern { "REGEX" } else { "PLAIN" }.to_owned();
+    context.change(
+        table::CONSTRAINT_LOCATION_CREATE_WITH_RULE,
+        &Request { resource_id_type, resource_id, ..request },
+    )
+}
+
+/// The options and the expression of a rule.
+fn request(context: &Context, words: &[String]) -> Result<Request, Failure> {
     let mut rule_options = Options::new();
     let mut constraint_options = Options::new();
     let mut at = 0;
@@ -30,16 +49,13 @@ pub fn run(context: &mut Context, resource: &str, words: &[String]) -> Done {
         return Err(usage());
     }
     warn_many_words(rule);
-    let (resource_id, pattern) = target(resource)?;
-    let request = Request {
-        resource_id_type: if pattern { "REGEX" } else { "PLAIN" }.to_owned(),
-        resource_id,
+    Ok(Request {
         rule: rule.join(" "),
         rule_options,
         constraint_options,
         force_flags: context.force_flags(),
-    };
-    context.change(table::CONSTRAINT_LOCATION_CREATE_WITH_RULE, &request)
+        ..Request::default()
+    })
 }
 
 /// A rule is best written as one word.

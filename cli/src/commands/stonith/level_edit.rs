@@ -110,9 +110,19 @@ pub fn clear(context: &mut Context, words: &[String]) -> Done {
     context.change(table::STONITH_LEVEL_REMOVE, &request)
 }
 
-/// Older versions took a node or devices without a keyword.
-fn clear_legacy(_context: &mut Context, _words: &[String]) -> Done {
-    Err(usage())
+/// Before pcs 0.12, a word without a keyword named a target or a device.
+fn clear_legacy(context: &mut Context, words: &[String]) -> Done {
+    let [word] = words else { return Err(usage()) };
+    eprintln!(
+        "Deprecation Warning: 'level clear <name>' is the old spelling, please use 'level clear target|stonith \
+         <name>' instead"
+    );
+    let resources = context.run(table::RESOURCE_GET_CONFIGURED_RESOURCES, &Default::default())?;
+    let is_device = resources.primitives.iter().any(|resource| resource.id == *word);
+    let (target, devices) =
+        if is_device { (None, vec![word.clone()]) } else { (Some(target(word)?), Vec::new()) };
+    let request = RemoveRequest { level: None, target, devices, ignore_missing: true };
+    context.change(table::STONITH_LEVEL_REMOVE, &request)
 }
 
 pub fn delete(context: &mut Context, words: &[String]) -> Done {

@@ -89,8 +89,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 /// Today's word of a role; the old words are taken, and answered.
 fn role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<String>, Stop> {
     let Some(given) = given else { return Ok(None) };
-    // Articles for pcs 0.9 say "with master X"; its counterpart went with Pacemaker 3.
-    let Some(role) = values::role(given).filter(|_| !given.eq_ignore_ascii_case("slave")) else {
+    let Some(role) = values::role(given) else {
         return work.stop(messages::invalid_option_value_allowed("role", given, values::ROLES));
     };
     if values::is_old_role(given) {

@@ -22,12 +22,16 @@ pub struct Request {
     /// `id`, `resource-discovery`.
     pub constraint_options: Options,
     pub force_flags: ForceFlags,
+    /// The id of an existing location constraint that gets the rule; the resource is then not given.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub add_to: Option<String>,
 }
 
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let force = request.force_flags.force();
     let pattern = request.resource_id_type == "REGEX";
-    if !pattern {
+    let existing = request.add_to.as_deref().map(|id| location(work, id)).transpose()?;
+    if !pattern && existing.is_none() {
         check_member(work, &request.resource_id, force);
     }
     check_options(work, &request, force);
@@ -36,15 +40,30 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     work.check()?;
     let Some(rule) = rule else { return Err(Stop) };
     work.require_schema((3, 9));
-    check_duplicates(work, &request, pattern, &rule, force);
-    work.check()?;
-    let id = match request.constraint_options.get("id") {
-        Some(id) => id.clone(),
-        None => ids::free(&work.cib, &ids::sanitized(&format!("location-{}", request.resource_id), "")),
+    let element = match existing {
+        Some(element) => {
+            // A location has a node and a score, or rules.
+            for name in ["node", "score"] {
+                work.cib.remove_attr(element, name);
+            }
+            element
+        }
+        None => {
+            check_duplicates(work, &request, pattern, &rule, force);
+            work.check()?;
+            let id = match request.constraint_options.get("id") {
+                Some(id) => id.clone(),
+                None => {
+                    ids::free(&work.cib, &ids::sanitized(&format!("location-{}", request.resource_id), ""))
+                }
+            };
+            let element = append(work, "rsc_location", &id);
+            work.cib.set_attr(element, if pattern { "rsc-pattern" } else { "rsc" }, &request.resource_id);
+            element
+        }
     };
-    let element = append(work, "rsc_location", &id);
+    let id = tree::id(&work.cib, element);
     let doc = &mut work.cib;
-    doc.set_attr(element, if pattern { "rsc-pattern" } else { "rsc" }, &request.resource_id);
     if let Some(discovery) = request.constraint_options.get("resource-discovery") {
         doc.set_attr(element, "resource-discovery", discovery);
     }
@@ -58,6 +77,13 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         (score, _) => work.cib.set_attr(written, "score", score.map_or("INFINITY", String::as_str)),
     }
     Ok(())
+}
+
+fn location(work: &mut Work<'_>, id: &str) -> Result<rhapsody_xml::Element, Stop> {
+    match ids::find(&work.cib, id).filter(|found| work.cib.name(*found) == "rsc_location") {
+        Some(element) => Ok(element),
+        None => work.stop(messages::constraint_not_found(id)),
+    }
 }
 
 fn check_options(work: &mut Work<'_>, request: &Request, force: bool) {

@@ -60,14 +60,6 @@ fn metadata(work: &Work<'_>, primitive: Element) -> Option<Arc<Metadata>> {
     work.env.agents.metadata(&name).ok()
 }
 
-/// Articles create resources with the old words of roles; who changes an operation writes today's.
-fn refuse_old_role(work: &mut Work<'_>, operation: &OperationOptions) -> Result<(), Stop> {
-    match operation.get("role").filter(|role| values::is_old_role(role)) {
-        None => Ok(()),
-        Some(role) => work.stop(messages::invalid_option_value("role", role, operations::ROLES)),
-    }
-}
-
 /// Checks one operation and gives it its interval; `old` is the one that it replaces.
 fn prepare(
     work: &mut Work<'_>,
@@ -76,7 +68,6 @@ fn prepare(
     old: Option<Element>,
     force: bool,
 ) -> Result<OperationOptions, Stop> {
-    refuse_old_role(work, &operation)?;
     let metadata = metadata(work, primitive);
     let mut list = [operation];
     operations::check(work, &mut list, metadata.as_deref(), force);
@@ -220,7 +211,13 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     let exact = wanted.len() > 1;
     let fits = |op: &Element| {
         let attributes: Vec<(&str, &str)> = doc.attrs(*op).filter(|(name, _)| *name != "id").collect();
-        wanted.iter().all(|(name, value)| attributes.contains(&(name, value)))
+        // A role has an old and a new name, and the CIB may hold either.
+        let same_role = |role: &str| {
+            values::role(role).is_some_and(|role| doc.attr(*op, "role").and_then(values::role) == Some(role))
+        };
+        wanted
+            .iter()
+            .all(|(name, value)| attributes.contains(&(name, value)) || (name == "role" && same_role(value)))
             && (!exact || attributes.len() == wanted.len())
     };
     let found: Vec<Element> = ops(doc, primitive).into_iter().filter(fits).collect();
