@@ -16,7 +16,8 @@ type Change = (&'static str, &'static str);
 /// Commands that only have another name now; their arguments are the same.
 const RENAMED: &[Change] = &[
     ("acl show", "acl config"),
-    ("acl target", "acl user"),
+    ("acl target create", "acl user create"),
+    ("acl target delete", "acl user delete"),
     ("cluster certkey", "pcsd certkey"),
     ("cluster force_stop", "cluster kill"),
     ("cluster push cib", "cluster cib-push"),

@@ -147,5 +147,5 @@ fn takes_value(name: &str) -> bool {
     }
     let exact = OPTIONS.iter().find(|(known, ..)| *known == name);
     let known = exact.or_else(|| OPTIONS.iter().find(|(known, ..)| known.starts_with(name)));
-    FORMER_WITH_VALUE.contains(&name) || known.is_some_and(|(_, _, takes, _)| *takes == Takes::Value)
+    FORMER_WITH_VALUE.contains(&name) || known.is_some_and(|(_, _, takes)| *takes == Takes::Value)
 }
