@@ -8,6 +8,7 @@ use super::{Job, Purpose};
 use crate::replica::entry::{Intent, Outcome};
 use crate::replica::status::is_reload;
 use crate::{Bug, Executed, Node, OpStatus, Output};
+use rhapsody_cib::{boolean, nvpair};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -28,7 +29,7 @@ pub(crate) struct Started {
     is_fresh: bool,
 }
 
-/// The error of a probe with what the resource was started with.
+/// The error, or the find, of a probe with what the resource was started with.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Refused {
     intent: Intent,
@@ -150,6 +151,9 @@ impl Node {
 
     /// A probe with what the resource was started with has not found it: the same order is carried out with what is
     /// configured, for hands may have changed the service to that. True then.
+    ///
+    /// An unmanaged resource is probed again even if it was found. If the configured parameters find it too, they
+    /// count from now on: that is how an administrator changes one without a restart.
     pub(super) fn probes_instead(&mut self, job: &mut Job, executed: &Executed) -> bool {
         let Some(intent) = job.instead.take() else { return false };
         let Some(started) = self.local.started.get(&intent.resource.id) else { return false };
@@ -157,7 +161,8 @@ impl Node {
         let refused = match (executed.status, executed.rc) {
             (OpStatus::Done, 7) => None,
             (OpStatus::Done, 1..=6) | (OpStatus::NotInstalled, _) if is_given_up => None,
-            (OpStatus::Done, rc @ 1..=6) => {
+            (OpStatus::Done, 0 | 8) if !self.is_unmanaged(&intent.resource.id) => return false,
+            (OpStatus::Done, rc @ (0..=6 | 8)) => {
                 let exit_reason = executed.exit_reason.clone();
                 Some(Box::new(Refused { intent: job.intent.clone(), rc, exit_reason }))
             }
@@ -172,7 +177,7 @@ impl Node {
         true
     }
 
-    /// The second probe after an error counts only if it finds the resource: the old one may run still.
+    /// The second probe after an error or a find counts only if it finds the resource: the old one may run still.
     pub(super) fn settle_refusal(&mut self, job: &mut Job, executed: &mut Executed) {
         let Some(refused) = job.refused.take().filter(|_| executed.status != OpStatus::NotExecuted) else {
             return;
@@ -183,6 +188,26 @@ impl Node {
             (executed.status, executed.rc) = (OpStatus::Done, refused.rc);
             (job.intent, executed.exit_reason) = (refused.intent, refused.exit_reason);
         }
+    }
+
+    /// Whether the cluster, this node or the resource is in maintenance, or the resource has `is-managed=false`.
+    fn is_unmanaged(&self, history: &str) -> bool {
+        let cib = &self.replica.held.cib;
+        let flag = |owner, kind, name| nvpair::value(cib, owner, kind, name).and_then(boolean::parse);
+        let (id, me) = (history.split(':').next(), self.name(self.me()));
+        let mut nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
+        let node = nodes.find(|node| cib.attr(*node, "uname") == Some(me.as_str()));
+        let mut resources = cib.resources().into_iter().flat_map(|all| cib.descendants(all));
+        let primitive = resources.find(|e| cib.name(*e) == "primitive" && cib.attr(*e, "id") == id);
+        // The innermost setting counts, then the defaults.
+        let meta = |name| {
+            let owners = std::iter::successors(primitive, |e| cib.parent(*e));
+            owners.chain(cib.section("rsc_defaults")).find_map(|owner| flag(owner, "meta_attributes", name))
+        };
+        self.options().maintenance_mode()
+            || node.and_then(|node| flag(node, "instance_attributes", "maintenance")) == Some(true)
+            || meta("maintenance") == Some(true)
+            || meta("is-managed") == Some(false)
     }
 
     /// For the history of a change of role. It is called with what is configured, and the resource goes on with what it
@@ -280,5 +305,35 @@ impl Node {
             Some(started) => self.local.started.insert(resource.to_owned(), started),
             None => self.local.started.remove(resource),
         };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::{One, action};
+
+    #[test]
+    fn an_unmanaged_resource_adopts_new_parameters_that_find_it() {
+        for (meta, second_probe, stopped_with) in [
+            ("name='maintenance' value='true'", Some(0), "new"),
+            ("name='is-managed' value='false'", Some(0), "new"),
+            ("name='maintenance' value='true'", Some(7), "old"),
+            ("name='maintenance' value='false'", None, "old"),
+        ] {
+            let mut one = One::new(&format!(
+                "<resources><group id='g'><meta_attributes id='m'><nvpair id='n' {meta}/></meta_attributes>\
+                 <primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></group></resources>"
+            ));
+            one.plan(vec![action(1, "start", "a", "address=old")]);
+            one.ends(0);
+            one.plan(vec![action(1, "monitor", "a", "address=new")]);
+            assert_eq!(one.ends(0).params["address"], "old");
+            if let Some(rc) = second_probe {
+                assert_eq!(one.ends(rc).params["address"], "new");
+            }
+            assert_eq!(one.history("a_last_0").unwrap()["rc-code"], "0", "{meta}");
+            one.plan(vec![action(1, "stop", "a", "address=newer")]);
+            assert_eq!(one.ends(0).params["address"], stopped_with, "{meta} {second_probe:?}");
+        }
     }
 }
