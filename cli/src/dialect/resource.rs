@@ -125,9 +125,9 @@ pub fn master(line: &mut Line) -> Option<Change> {
     Some(("resource master", "resource promotable"))
 }
 
-/// `masters=` without a value stays: it removes the old attribute.
+/// `masters=` without a value removes the old attribute, and `--force` writes it: both stay.
 pub fn bundle_masters(line: &mut Line) -> Option<Change> {
-    line.after("resource bundle")?;
+    line.after("resource bundle").filter(|_| !line.has("--force"))?;
     let is_next_part = |word: &str| ["network", "port-map", "storage-map", "meta"].contains(&word);
     let container = line.words.iter_mut().skip_while(|word| *word != "container");
     let word = container

@@ -83,7 +83,7 @@ fn unset_in_children(cib: &mut Cib, object: Object, (name, value): (&str, &str),
                 cib.remove(pair);
             } else if !own.eq_ignore_ascii_case(value) {
                 let id = cib.attr(child, "id").unwrap_or_default();
-                say::warning(format!("{id} keeps its own {name}={own}; 'crm -F' overrides it"));
+                say::info(format!("{id} keeps its own {name}={own}; 'crm -F' overrides it"));
             }
         }
         drop_empty(cib, child);
