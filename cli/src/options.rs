@@ -125,10 +125,7 @@ impl Options {
                 options.letters(&word, &mut line)?;
             } else {
                 if word.len() > 1 && word.starts_with('-') {
-                    eprintln!(
-                        "Deprecation Warning: Using '{word}' without '--' is deprecated, those parameters will be considered position \
-                         independent options in future versions"
-                    );
+                    eprintln!("Deprecation Warning: Put '--' before '{word}', which looks like an option");
                 }
                 words.push(word);
             }

@@ -9,8 +9,8 @@ pub fn refuse_on_file(context: &Context) -> Result<(), Failure> {
         return Ok(());
     }
     eprintln!(
-        "Deprecation Warning: Using '--wait' is deprecated. Instead, use 'rhapsody status wait' to wait until the cluster has \
-         settled, and 'rhapsody status query resource' to see what became of the resource."
+        "Deprecation Warning: '--wait' is deprecated; 'rhapsody status wait' waits until the cluster is \
+         idle, and 'rhapsody status query resource' checks the result"
     );
     if context.options.has("-f") {
         return Err(Failure::message("Cannot use '-f' together with '--wait'"));

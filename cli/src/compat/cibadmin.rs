@@ -73,8 +73,7 @@ pub fn run(words: &[String]) -> Outcome {
         return sum(&args, words);
     }
     if ["erase", "upgrade", "delete-all"].iter().any(|name| has(name)) && !has("force") {
-        let text = "The supplied command is considered dangerous. To prevent accidental destruction of the cluster, \
-                    the --force flag is required in order to proceed.";
+        let text = "This can destroy the cluster's configuration. Add --force to do it anyway.";
         return Err(Problem::new(Exit::Unsafe, text));
     }
     let mut store = Store::open("cibadmin")?;

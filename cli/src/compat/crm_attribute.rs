@@ -143,11 +143,7 @@ fn promoted_resource(args: &Args) -> Result<String, Problem> {
     let given = args.value("promotion").filter(|resource| !resource.is_empty()).map(str::to_owned);
     let resource = given.or_else(|| std::env::var("OCF_RESOURCE_INSTANCE").ok()).filter(|r| !r.is_empty());
     // With its number, which only instances of a unique clone have: each has a score of its own.
-    resource.ok_or_else(|| {
-        Problem::usage(
-            "-p/--promotion must be called from an OCF resource agent or with a resource ID specified",
-        )
-    })
+    resource.ok_or_else(|| Problem::usage("-p/--promotion needs a resource id, unless an OCF agent calls it"))
 }
 
 fn name(args: &Args) -> Result<Option<String>, Problem> {
@@ -234,7 +230,7 @@ fn update(store: &mut Store, wish: &Wish, value: &str) -> Outcome {
                 say!("Multiple attributes match name={name}");
                 found.iter().for_each(|one| say!("  Value: {} \t(id={})", one.value, one.id));
             }
-            let text = "Please choose from one of the matches below and supply the 'id' with --attr-id";
+            let text = "Several attributes match; select one by its 'id' with --attr-id";
             return Err(Problem::new(Exit::Multiple, text));
         }
     }

@@ -117,8 +117,8 @@ mod tests {
     fn the_same_number_means_different_things() {
         let text = |kind, word: &str| explain(&all(kind), kind, word).2;
         assert_eq!(text(Kind::Old, "2"), "No such file or directory");
-        assert_eq!(text(Kind::Old, "205"), "Update was older than existing configuration");
-        assert_eq!(text(Kind::Rc, "-1013"), "Update was older than existing configuration");
+        assert_eq!(text(Kind::Old, "205"), "The CIB is newer than the change");
+        assert_eq!(text(Kind::Rc, "-1013"), "The CIB is newer than the change");
         assert_eq!(text(Kind::Exit, "2"), "Invalid parameter");
         assert_eq!(text(Kind::Exit, "999"), "Unknown exit status");
         assert_eq!(text(Kind::Rc, "205"), "Error");

@@ -31,7 +31,7 @@ pub fn run(words: &[String]) -> Outcome {
     }
     if let Some(node) = args.value("remove") {
         if !args.has("force") {
-            let text = "The supplied command is considered dangerous: it needs --force to be carried out";
+            let text = "Removing a node cannot be undone. Add --force to do it anyway.";
             return Err(Problem::usage(text));
         }
         // It refuses a node that corosync.conf still has.

@@ -71,20 +71,20 @@ pub fn run(words: &[String]) -> Outcome {
         return call.create_empty(&name);
     }
     if let Some(name) = own("reset") {
-        call.is_meant("reset", "overwrites the active shadow configuration", "the shadow file", &name)?;
+        call.is_meant("reset", "replaces the shadow copy", "the shadow file", &name)?;
         return call.copy(&name);
     }
     if let Some(name) = own("commit") {
-        call.is_meant("commit", "overwrites the active cluster configuration", "the cluster", &name)?;
+        call.is_meant("commit", "replaces the cluster's configuration", "the cluster", &name)?;
         return call.commit(&name);
     }
     if let Some(name) = own("delete") {
-        call.is_meant("delete", "removes the specified shadow file", "the shadow file", &name)?;
+        call.is_meant("delete", "deletes the shadow copy", "the shadow file", &name)?;
         return call.delete(&name);
     }
     if let Some(name) = own("switch") {
         read(&name)?;
-        return call.instruct("To switch to the named shadow instance", &name);
+        return call.instruct("To work on this shadow copy", &name);
     }
     Err(Problem::usage(HELP))
 }
@@ -122,10 +122,7 @@ impl Call<'_> {
         if !shadow_path(name).exists() || self.args.has("force") {
             return Ok(());
         }
-        let text = format!(
-            "A shadow instance '{name}' already exists.\nTo prevent accidental destruction of the shadow file, the \
-             --force flag is required in order to proceed."
-        );
+        let text = format!("The shadow copy '{name}' exists already. Add --force to overwrite it.");
         Err(Problem::new(Exit::CannotCreate, text))
     }
 
@@ -135,14 +132,14 @@ impl Call<'_> {
             return Ok(());
         }
         let other = match &self.active {
-            Some(active) if active != name => format!(
-                "\nAdditionally, the supplied shadow instance ({name}) is not the same as the active one ({active})."
-            ),
+            Some(active) if active != name => {
+                format!("\nNote that the shadow copy in use is {active}, not {name}.")
+            }
             _ => String::new(),
         };
         Err(Problem::usage(format!(
-            "The {command} command {what}.{other}\nTo prevent accidental destruction of {of}, the --force flag is \
-             required in order to proceed."
+            "The {command} command {what}.{other}\nAdd --force if the present contents of {of} may be \
+             lost."
         )))
     }
 
@@ -193,7 +190,7 @@ impl Call<'_> {
 
     /// Says how to go on. At a terminal the tool could start a shell; the variable does the same.
     fn instruct(&self, what: &str, name: &str) -> Outcome {
-        self.tell(&format!("{what}, enter the following into your shell:\n\texport CIB_shadow={name}"))
+        self.tell(&format!("{what}, run:\n\texport CIB_shadow={name}"))
     }
 
     fn tell(&self, text: &str) -> Outcome {
@@ -210,7 +207,7 @@ impl Call<'_> {
     fn copy(&self, name: &str) -> Outcome {
         let (_, text) = real()?;
         replace(&shadow_path(name), &text)?;
-        self.instruct("A new shadow instance was created. To begin using it", name)
+        self.instruct("The shadow copy is ready. To work on it", name)
     }
 
     fn create_empty(&self, name: &str) -> Outcome {
@@ -223,7 +220,7 @@ impl Call<'_> {
         if !self.is_xml() {
             say!("Created new {} configuration", cib.schema().unwrap_or_default());
         }
-        self.instruct("A new shadow instance was created. To begin using it", name)
+        self.instruct("The shadow copy is ready. To work on it", name)
     }
 
     /// The configuration alone, or, with `--all`, the status too.
@@ -273,9 +270,7 @@ impl Call<'_> {
             _ => {}
         }
         if self.active.as_deref() == Some(name) {
-            return self.tell(
-                "Remember to unset the CIB_shadow variable by entering the following into your shell:\n\tunset CIB_shadow",
-            );
+            return self.tell("To work on the live cluster again, run:\n\tunset CIB_shadow");
         }
         if self.is_xml() {
             return answer("crm_shadow", self.words, |_, _| {});

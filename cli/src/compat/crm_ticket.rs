@@ -106,9 +106,8 @@ pub fn run(words: &[String]) -> Outcome {
     let warning = match grants {
         _ if args.has("force") => None,
         Some(true) => Some(format!(
-            "This command cannot help you verify whether '{ticket}' has been already granted elsewhere.\n\
-             If you really want to grant '{ticket}' to this site now, and you know what you are doing,\n\
-             please specify --force."
+            "If another site holds '{ticket}', its resources would run at both sites, and crm_ticket \
+             cannot check that.\nMake sure that no site holds '{ticket}', then grant it with --force."
         )),
         Some(false) => Some(revoking(ticket)),
         None => None,
@@ -218,12 +217,9 @@ fn changes(args: &Args) -> Result<BTreeMap<String, Option<String>>, Problem> {
 
 fn revoking(ticket: &str) -> String {
     format!(
-        "Revoking '{ticket}' can trigger the specified 'loss-policy'(s) relating to '{ticket}'.\n\n\
-         You can check that with:\ncrm_ticket --ticket {ticket} --constraints\n\n\
-         Otherwise before revoking '{ticket}', you may want to make '{ticket}' standby with:\n\
-         crm_ticket --ticket {ticket} --standby\n\n\
-         If you really want to revoke '{ticket}' from this site now, and you know what you are doing,\n\
-         please specify --force."
+        "Without '{ticket}', its resources follow their 'loss-policy', which may fence nodes.\nTo see \
+         the policies: crm_ticket --ticket {ticket} --constraints\nTo stop the resources cleanly first: \
+         crm_ticket --ticket {ticket} --standby\nAdd --force to revoke '{ticket}' now."
     )
 }
 

@@ -88,8 +88,8 @@ fn findings(cib: &Cib) -> Findings {
     let options = &outcome.model.options;
     if options.fencing && !outcome.model.has_fence_device && !options.have_watchdog {
         found.errors.push(
-            "Resource start-up disabled since no fencing resources have been defined. Either configure some or \
-             disable fencing with the fencing-enabled option."
+            "No resource will start: fencing is enabled, but there is no fence device. Add one, or set \
+             fencing-enabled=false."
                 .to_owned(),
         );
     }
@@ -129,8 +129,8 @@ fn same_operations(cib: &Cib, primitive: Element) -> Vec<String> {
         }
         match seen.iter().find(|(name, known, _)| *name == text("name") && *known == interval) {
             Some((.., first)) => found.push(format!(
-                "Operation {} is duplicate of {first} (do not use same name and interval combination more than once \
-                 per resource)",
+                "Operation {} has the same name and interval as {first}; each combination may occur only \
+                 once in a resource",
                 text("id")
             )),
             None => seen.push((text("name"), interval, text("id"))),
@@ -156,8 +156,6 @@ fn service_in(cib: &Cib, clone: Element) -> Option<String> {
     let class = cib.attr(primitive, "class").filter(|class| !matches!(*class, "ocf" | "stonith"))?;
     (promotable == Some(true)).then(|| {
         let id = cib.attr(primitive, "id").unwrap_or_default();
-        format!(
-            "Resource {id}:0 is of type {class} and therefore cannot be used as a promotable clone resource"
-        )
+        format!("Resource {id}:0 cannot be promotable: {class} agents have no promote action")
     })
 }

@@ -14,7 +14,7 @@ pub fn all(constraints: &Constraints) -> Commands {
     for found in &constraints.location_set {
         let id = &found.attributes.constraint_id;
         out.warnings.push(format!(
-            "Location set constraint with id '{id}' configured but it's not supported by this command. Command for creating the constraint is omitted."
+            "Constraint '{id}' is left out: no command creates a location constraint with sets"
         ));
     }
     for found in &constraints.colocation {
@@ -77,9 +77,8 @@ fn line(options: &Options) -> String {
 }
 
 fn unsupported(out: &mut Commands, what: &str, id: &str) {
-    out.warnings.push(format!(
-        "{what} detected in constraint '{id}' but not supported by this command. Command for creating the constraint is omitted."
-    ));
+    out.warnings
+        .push(format!("Constraint '{id}' is left out, because no command sets this part of it: {what}"));
 }
 
 fn location(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Location) {
@@ -112,7 +111,7 @@ fn location(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Location
     }
     if attributes.rules.len() > 1 {
         out.warnings.push(format!(
-            "Constraint '{id}' contains more than one rule, which is no longer supported. Instead, each rule will be put in a separate constraint."
+            "Constraint '{id}' has several rules; the commands create one constraint for each"
         ));
     }
     for (position, rule) in attributes.rules.iter().enumerate() {
@@ -191,7 +190,8 @@ fn order(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Order) {
 fn sets(out: &mut Commands, head: &str, sets: &[Set], options: Options) {
     if let Some(set) = sets.iter().find(|set| set.ordering.is_some()) {
         out.warnings.push(format!(
-            "Option 'ordering' detected in resource set '{}' but not supported by this command. Command for creating the constraint is omitted.",
+            "A constraint is left out, because no command sets the option 'ordering' of its resource set \
+             '{}'",
             set.set_id
         ));
         return;

@@ -150,7 +150,7 @@ pub fn all(resources: &Resources) -> Commands {
     for bundle in &resources.bundles {
         if let Some(member) = bundle.member_id.as_ref().filter(|member| is_stonith(member)) {
             out.warnings.push(format!(
-                "Bundle resource '{}' contains stonith resource: '{member}', which is unsupported. The bundle resource will be omitted.",
+                "Bundle '{}' is left out: no command puts the fence device '{member}' into a bundle",
                 bundle.id
             ));
             continue;
@@ -179,7 +179,7 @@ pub fn all(resources: &Resources) -> Commands {
             let s = if stonith.len() == 1 { "" } else { "s" };
             let what = if all { "group".to_owned() } else { format!("stonith resource{s}") };
             out.warnings.push(format!(
-                "Group '{}' contains stonith resource{s}: {names}, which is unsupported. The {what} will be omitted.",
+                "No command can give group '{}' its fence device{s} {names}, so the {what} is left out",
                 group.id
             ));
             if all {
@@ -201,7 +201,7 @@ pub fn all(resources: &Resources) -> Commands {
             let names = stonith.iter().map(|id| format!("'{id}'")).collect::<Vec<_>>().join(", ");
             let s = if stonith.len() == 1 { "" } else { "s" };
             out.warnings.push(format!(
-                "Clone '{}' contains stonith resource{s}: {names}, which is unsupported. The clone will be omitted.",
+                "No command can give clone '{}' its fence device{s} {names}, so the clone is left out",
                 clone.id
             ));
             continue;

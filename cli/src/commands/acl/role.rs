@@ -44,9 +44,7 @@ pub fn permit(context: &mut Context, words: &[String]) -> Done {
 fn warn_autodelete(context: &Context) -> bool {
     let given = context.options.has("--autodelete");
     if given {
-        eprintln!(
-            "Deprecation Warning: Flag '--autodelete' is deprecated and might be removed in a future release."
-        );
+        eprintln!("Deprecation Warning: '--autodelete' is deprecated");
     }
     given
 }
@@ -109,8 +107,8 @@ fn run(
         }
         [id] => {
             eprintln!(
-                "Deprecation Warning: Assigning / unassigning a role to a user / group without specifying 'user' or 'group' \
-                 keyword is deprecated and might be removed in a future release."
+                "Deprecation Warning: Write 'user' or 'group' before the name; leaving it out is \
+                 deprecated"
             );
             context.change(operations.any, &AssignAny { role_id, id: id.clone(), autodelete })
         }

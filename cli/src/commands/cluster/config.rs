@@ -25,7 +25,7 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
     }
     if format == "cmd" {
         if conf.quorum_device.is_some() {
-            eprintln!("Warning: Quorum device configuration detected but not yet supported by this command.");
+            eprintln!("Warning: The quorum device is left out of this output");
         }
         context.line(command(&conf));
     } else {

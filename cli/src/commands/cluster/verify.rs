@@ -53,7 +53,7 @@ pub fn problems(cib: &Cib) -> Vec<(&'static str, String)> {
         found.push((if issue.is_error { "error" } else { "warning" }, issue.text.clone()));
     }
     if cib.descendants(cib.root()).any(|e| cib.name(e) == "rsc_order" && cib.attr(e, "score").is_some()) {
-        let text = "Support for 'score' in rsc_order is deprecated and will be removed in a future release (use 'kind' instead)";
+        let text = "'score' in rsc_order is deprecated; use 'kind'";
         found.push(("warning", text.to_owned()));
     }
     let status = Status::new(cib, now);

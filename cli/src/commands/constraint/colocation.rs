@@ -18,7 +18,8 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     if right.iter().any(|word| word == "with") {
         return Err(Failure::Usage {
             problem: Some(
-                "Multiple 'with's cannot be specified.\nHint: Use the 'constraint colocation set' command for more than two resources."
+                "Multiple 'with's cannot be specified.\nHint: 'constraint colocation set' takes more \
+                 than two resources"
                     .to_owned(),
             ),
             usage: String::new(),
@@ -38,9 +39,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     };
     let mut options: Vec<String> = rest.to_vec();
     if let Some(first) = rest.first().filter(|first| !first.contains('=')) {
-        eprintln!(
-            "Deprecation Warning: Specifying score as a standalone value is deprecated and might be removed in a future release, use score=value instead"
-        );
+        eprintln!("Deprecation Warning: A score without its name is deprecated; write score=<value>");
         options[0] = format!("score={first}");
     }
     let request = Request {

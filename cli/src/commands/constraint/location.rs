@@ -58,9 +58,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     if let Some((first, others)) = rest.split_first()
         && !first.contains('=')
     {
-        eprintln!(
-            "Deprecation Warning: Specifying score as a standalone value is deprecated and might be removed in a future release, use score=value instead"
-        );
+        eprintln!("Deprecation Warning: A score without its name is deprecated; write score=<value>");
         score = first.clone();
         options = others;
     }

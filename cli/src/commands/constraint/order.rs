@@ -18,7 +18,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if rest.iter().any(|word| word == "then") {
         return Err(Failure::Usage {
             problem: Some(
-                "Multiple 'then's cannot be specified.\nHint: Use the 'constraint order set' command for more than two resources."
+                "Multiple 'then's cannot be specified.\nHint: 'constraint order set' takes more than two \
+                 resources"
                     .to_owned(),
             ),
             usage: String::new(),

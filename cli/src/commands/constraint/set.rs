@@ -67,9 +67,7 @@ pub fn ticket_add(context: &mut Context, words: &[String]) -> Done {
     };
     let mut options = grammar::pairs(&options)?;
     if options.contains_key("rsc-role") {
-        return Err(Failure::message(
-            "Resource role must not be specified among options, specify it before resource id",
-        ));
+        return Err(Failure::message("Write the role before the resource id, not as an option"));
     }
     if let Some(role) = role {
         options.insert("rsc-role".to_owned(), role);

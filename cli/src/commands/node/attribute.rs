@@ -31,8 +31,8 @@ pub fn warn_placement(context: &mut Context) -> Done {
         properties.nvsets.iter().find_map(|block| block.get("placement-strategy")).unwrap_or("default");
     if strategy == "default" {
         eprintln!(
-            "Warning: Utilization attributes configuration has no effect until cluster property option 'placement-strategy' is \
-             set to one of the values: 'balanced', 'minimal', 'utilization'"
+            "Warning: The cluster ignores utilization until 'placement-strategy' is 'balanced', \
+             'minimal' or 'utilization'"
         );
     }
     Ok(())

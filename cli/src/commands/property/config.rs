@@ -27,9 +27,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         )));
     }
     if context.options.has("--defaults") {
-        eprintln!(
-            "Deprecation Warning: Option --defaults is deprecated and will be removed. Please use command 'rhapsody property defaults' instead."
-        );
+        eprintln!("Deprecation Warning: --defaults is deprecated; use 'rhapsody property defaults'");
         let known = metadata(context)?;
         let all: Vec<&Parameter> = known.properties_metadata.iter().collect();
         return print_defaults(context, &all);

@@ -21,8 +21,8 @@ pub fn unblock(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let warning = "WARNING: If the nodes that the cluster waits for are not powered off or they do have access to shared \
-                   resources, data corruption and/or cluster failure may occur";
+    let warning = "WARNING: Every missing node must be powered off or cut off from shared storage. One \
+                   that still runs can corrupt data.";
     let sure = context.options.force() || context.options.has("--yes");
     if !sure && !confirm::confirmed(warning, "if you have seen that they are down, repeat with --force")? {
         return Err(Failure::message("Canceled, nothing was changed"));

@@ -92,7 +92,7 @@ fn changes(parts: &Groups, keyword: &str) -> Result<(Vec<Pairs>, Vec<String>), F
             }
             _ => {
                 return Err(Failure::Message(format!(
-                    "When using '{keyword}' you must specify either 'add' and options or either of 'delete' or 'remove' and id(s)"
+                    "'{keyword}' takes 'add' with options, or 'delete' or 'remove' with ids"
                 )));
             }
         }

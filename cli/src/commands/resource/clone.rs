@@ -28,8 +28,7 @@ fn run(context: &mut Context, words: &[String], promotable: bool) -> Done {
     if !parts.head.is_empty() {
         let word = if promotable { "promotable" } else { "clone" };
         eprintln!(
-            "Deprecation Warning: Configuring {word} meta attributes without specifying the 'meta' keyword is deprecated and \
-             will be removed in a future release."
+            "Deprecation Warning: Write 'meta' before the {word} options; leaving it out is deprecated"
         );
         meta.extend(grammar::pairs(&parts.head)?);
     }

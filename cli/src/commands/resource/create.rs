@@ -132,9 +132,8 @@ fn warn_inner(keyword: &str, inner: &Groups) {
         if inner.has(word) {
             let future = if clone && word == "meta" { "set those of the clone" } else { "be removed" };
             eprintln!(
-                "Deprecation Warning: Specifying '{word}' after '{keyword}' sets {what} of the resource itself. In a \
-                 future release it will {future}. Write '{word}' before '{keyword}', or specify --future to switch to \
-                 the future behavior."
+                "Deprecation Warning: '{word}' after '{keyword}' sets {what} of the resource itself, but \
+                 with --future it will {future}; write '{word}' before '{keyword}'"
             );
         }
     }
@@ -163,9 +162,8 @@ fn clone_place(keyword: &str, words: &Groups, future: bool) -> Result<Place, Fai
             return Err(usage());
         }
         eprintln!(
-            "Deprecation Warning: Configuring {keyword} meta attributes without specifying the 'meta' keyword after the \
-             '{keyword}' keyword is deprecated and will be removed in a future release. Specify --future to switch to the \
-             future behavior."
+            "Deprecation Warning: Options directly after '{keyword}' are deprecated; write 'meta' before \
+             them and add --future"
         );
         all.extend(grammar::pairs(rest)?);
     }
@@ -224,10 +222,7 @@ fn option_group(context: &Context, future: bool) -> Result<Place, Failure> {
 fn warn_group_options(context: &Context) {
     for (old, new) in [("--group", "group"), ("--before", "before"), ("--after", "after")] {
         if context.options.has(old) {
-            eprintln!(
-                "Deprecation Warning: Using '{old}' is deprecated and will be replaced with '{new}' in a future release. \
-                 Specify --future to switch to the future behavior."
-            );
+            eprintln!("Deprecation Warning: '{old}' is deprecated; write '{new}' and add --future");
         }
     }
 }

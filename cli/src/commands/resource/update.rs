@@ -62,8 +62,8 @@ fn operation(name: &str, options: &[String]) -> Result<Pairs, Failure> {
     let given = grammar::pairs(options)?;
     if given.contains_key("name") {
         eprintln!(
-            "Deprecation Warning: Specifying an operation name with 'name=<value>' syntax is deprecated and might be removed in \
-             a future release. Use the operation name as the first argument instead."
+            "Deprecation Warning: 'name=<value>' is deprecated in an operation; its first argument is \
+             its name"
         );
     }
     operation.extend(given);

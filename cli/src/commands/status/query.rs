@@ -166,7 +166,7 @@ impl About<'_> {
         }
         let kinds: Vec<String> = kinds.iter().map(|kind| format!("'{kind}'")).collect();
         Err(Failure::Message(format!(
-            "Resource '{}' has unexpected type '{}'. This command works only for resources of type {}",
+            "Resource '{}' is of type '{}', but this query needs one of {}",
             self.id,
             self.kind(),
             kinds.join(", ")

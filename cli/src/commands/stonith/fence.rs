@@ -29,8 +29,8 @@ fn one_node(what: &str) -> Failure {
 
 fn confirmed(node: &str) -> Result<bool, Failure> {
     let warning = format!(
-        "WARNING: If node {node} is not powered off or it does have access to shared resources, data corruption \
-         and/or cluster failure may occur"
+        "WARNING: Node {node} must be powered off or cut off from shared storage. If it still runs, it \
+         can corrupt data."
     );
     confirm::confirmed(&warning, "if you have seen that it is down, confirm with --yes")
 }

@@ -21,7 +21,7 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     };
     if !AGENTS.contains(&device.agent_name.kind.as_str()) {
         return Err(Failure::Message(format!(
-            "Resource '{id}' is not a stonith resource or its type '{}' is not supported for devices update. Supported types: {}",
+            "The devices of '{id}' (type '{}') cannot be updated; only these fence agents allow it: {}",
             device.agent_name.kind,
             AGENTS.join(", ")
         )));

@@ -135,7 +135,8 @@ pub fn parse(words: &[String]) -> Result<Wish, Problem> {
     let (daemon, agent) = (args.has("daemonize"), own("external-agent"));
     if daemon && to.is_none() && agent.is_none() {
         return Err(Problem::usage(
-            "--daemonize requires at least one of --output-to (with value not set to '-') and --external-agent",
+            "--daemonize needs somewhere to report to: a file for --output-to (not '-'), or \
+             --external-agent",
         ));
     }
     let interval = match args.value("interval") {
@@ -235,7 +236,7 @@ fn sections(args: &Args, form: Form, words: &[String]) -> Result<(Sections, Stri
         .iter()
         .any(|word| word.len() == 3 && word.starts_with("-m") && word.as_bytes()[2].is_ascii_digit())
     {
-        eprintln!("Deprecated argument format '-m0' used.\nPlease use '-m 0' instead.");
+        eprintln!("'-m0' is deprecated; write '-m 0'");
     }
     Ok((on, bans))
 }

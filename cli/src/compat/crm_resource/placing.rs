@@ -46,8 +46,8 @@ fn node(call: &Call, cib: &Cib) -> Result<String, Problem> {
         return Ok(one.clone());
     }
     Err(Problem::usage(format!(
-        "Resource '{resource}' not moved: active in {} locations.\nTo prevent '{resource}' from running on a specific \
-         location, specify a node (-N NODE).",
+        "Resource '{resource}' not moved: active in {} locations.\nName the node that '{resource}' is to \
+         leave: --ban -N NODE.",
         nodes.len()
     )))
 }
@@ -70,10 +70,8 @@ fn keep_off(call: &mut Call, node: &str) -> Result<(), Problem> {
     let end = end(call)?;
     if !call.is_xml() && !call.args.has("quiet") {
         say!(
-            "WARNING: Creating rsc_location constraint '{id}' with a score of -INFINITY for resource {resource} on \
-             {node}.\n\tThis will prevent {resource} from running on {node} until the constraint is removed using the \
-             clear option or by editing the CIB with an appropriate tool.\n\tThis will be the case even if {node} is \
-             the last node in the cluster"
+            "WARNING: Constraint '{id}' (score -INFINITY) now keeps {resource} off {node}, even if no \
+             other node is left.\n\tRemove it with: crm_resource --clear -r {resource} -N {node}"
         );
     }
     let role = if call.is_promoted() { "Promoted" } else { "Started" };

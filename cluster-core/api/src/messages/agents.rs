@@ -33,16 +33,15 @@ pub fn agent_name_is_template(agent: &str) -> Message {
 
 pub fn invalid_resource_agent_name(name: &str) -> Message {
     let text = format!(
-        "Invalid resource agent name '{name}'. Use standard:provider:type when standard is 'ocf' or standard:type \
-         otherwise."
+        "Invalid resource agent name '{name}': write ocf:<provider>:<type>, or <standard>:<type> for \
+         other standards"
     );
     Message::new("INVALID_RESOURCE_AGENT_NAME", text).with("name", name)
 }
 
 pub fn invalid_stonith_agent_name(name: &str) -> Message {
     let text = format!(
-        "Invalid stonith agent name '{name}'. Agent name cannot contain the ':' character, do not use the 'stonith:' \
-         prefix."
+        "Invalid stonith agent name '{name}': give the type alone, without 'stonith:' or any other ':'"
     );
     Message::new("INVALID_STONITH_AGENT_NAME", text).with("name", name)
 }
@@ -60,17 +59,15 @@ pub fn agent_self_validation_result(output: &str) -> Message {
 }
 
 pub fn agent_self_validation_auto_on_with_warnings() -> Message {
-    let text = "Validating resource options using the resource agent itself is enabled by default and produces \
-                warnings. In a future version, this might be changed to errors. Specify --agent-validation to switch to \
-                the future behavior.";
+    let text = "The agent has checked these options. Its complaints are only warnings; \
+                --agent-validation makes them errors.";
     Message::new("AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS", text)
 }
 
 /// `output` is what the agent said of the options as they were.
 pub fn agent_self_validation_skipped_updated_resource_misconfigured(output: &str) -> Message {
     let text = format!(
-        "The resource was misconfigured before the update, therefore agent self-validation will not be run for the \
-         updated configuration. Validation output of the original configuration:\n  {}",
+        "The agent does not check the new options, because it already rejects the current ones:\n  {}",
         output.trim_end().replace('\n', "\n  ")
     );
     Message::new("AGENT_SELF_VALIDATION_SKIPPED_UPDATED_RESOURCE_MISCONFIGURED", text).with("result", output)

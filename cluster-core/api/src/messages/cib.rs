@@ -48,8 +48,8 @@ pub fn cannot_do_action_with_absent_property(names: &[String], set: &str) -> Mes
 
 pub fn no_stonith_means_would_be_left_due_to_properties(name: &str, value: &str) -> Message {
     let text = format!(
-        "Setting property {name} to {value} leaves the cluster with no enabled means to fence nodes: after the loss of \
-         a node a resource may run in two places, or not be recovered"
+        "{name}={value} turns fencing off: after the loss of a node, a resource may run in two places or \
+         not be recovered"
     );
     Message::new("NO_STONITH_MEANS_WOULD_BE_LEFT_DUE_TO_PROPERTIES", text)
         .with("property_name", name)
@@ -78,15 +78,13 @@ pub fn pair_without_waiting() -> Message {
 // Defaults.
 
 pub fn cib_nvset_ambiguous_provide_nvset_id(ids: &[String]) -> Message {
-    let text = format!(
-        "Several options sets exist, please use the 'set update' command and specify an option set ID: {}",
-        quoted(ids)
-    );
+    let text =
+        format!("There is more than one set of defaults; choose one with 'set update': {}", quoted(ids));
     Message::new("CIB_NVSET_AMBIGUOUS_PROVIDE_NVSET_ID", text).with("nvset_ids", ids)
 }
 
 pub fn defaults_can_be_overridden() -> Message {
-    let text = "Defaults do not apply to resources which override them with their own defined values";
+    let text = "A value that is set on a resource takes precedence over these defaults";
     Message::new("DEFAULTS_CAN_BE_OVERRIDDEN", text)
 }
 
@@ -94,8 +92,8 @@ pub fn defaults_can_be_overridden() -> Message {
 
 pub fn cannot_check_resources_stopped_before_deletion(ids: &[String]) -> Message {
     let text = format!(
-        "Not checking if resource{} {} {} stopped before deletion because the command does not run on a live cluster. \
-         Deleting unstopped resources may result in orphaned resources being present in the cluster.",
+        "Without a live cluster it is unknown whether resource{} {} {} stopped. One that still runs when \
+         this configuration is pushed becomes an orphan.",
         plural(ids.len(), "", "s"),
         quoted(ids),
         plural(ids.len(), "is", "are")
@@ -115,8 +113,7 @@ pub fn cib_remove_dependant_elements(elements: &BTreeMap<String, String>) -> Mes
 }
 
 pub fn stopping_resources_before_deleting_skipped() -> Message {
-    let text = "Resources are not going to be stopped before deletion because the command does not run on a live \
-                cluster";
+    let text = "Nothing is stopped first: this command changes a file, not a live cluster";
     Message::new("STOPPING_RESOURCES_BEFORE_DELETING_SKIPPED", text)
 }
 
@@ -153,9 +150,9 @@ pub fn cib_push_error_scope_missing(scope: &str) -> Message {
 /// Versions are the first two numbers: "0.12".
 pub fn cib_push_error_older(pushed: &str, existing: &str) -> Message {
     let text = format!(
-        "Unable to push to the CIB because pushed configuration ({pushed}) is older than existing one ({existing}). \
-         If you are sure you want to push this configuration, try to use --config to replace only configuration part \
-         instead of whole CIB. Otherwise get current configuration by running command 'pcs cluster cib' and update that"
+        "Unable to push the CIB: its version ({pushed}) is older than the cluster's ({existing}). Repeat \
+         your change on a fresh copy from 'rhapsody cluster cib', or add --config to overwrite the \
+         configuration regardless of its version"
     );
     Message::new("CIB_PUSH_ERROR", text).with("pushed_version", pushed).with("current_version", existing)
 }
@@ -163,9 +160,9 @@ pub fn cib_push_error_older(pushed: &str, existing: &str) -> Message {
 /// Times are those of the CIB: when the cluster last wrote its configuration, now and in the copy.
 pub fn cib_push_error_changed_meanwhile(now: &str, copied: &str) -> Message {
     let text = format!(
-        "Unable to push to the CIB because the cluster's configuration was changed ({now}) after the pushed one was \
-         copied ({copied}), and that would be undone. Push only what you have changed, with diff-against=ORIGINAL, \
-         or use --config to replace the configuration all the same"
+        "Unable to push the CIB: the cluster's configuration changed ({now}) after this copy was taken \
+         ({copied}), and the push would undo that. Push only your changes with diff-against=ORIGINAL, or \
+         add --config to overwrite the configuration anyway"
     );
     Message::new("CIB_PUSH_ERROR", text).with("last_written", now).with("last_written_in_copy", copied)
 }

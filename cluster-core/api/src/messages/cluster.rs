@@ -130,7 +130,7 @@ pub fn corosync_quorum_will_be_lost(stopping: &[String]) -> Message {
 }
 
 pub fn corosync_quorum_loss_unable_to_check() -> Message {
-    let text = "Unable to determine whether stopping the nodes will cause a loss of the quorum";
+    let text = "Cannot tell whether the remaining nodes would keep quorum";
     Message::new("COROSYNC_QUORUM_LOSS_UNABLE_TO_CHECK", text)
 }
 

@@ -48,14 +48,14 @@ pub fn duplicate_constraints_list(ids: &[String]) -> Message {
 }
 
 pub fn location_node_existence_not_checked() -> Message {
-    let text = "Validation for node existence in the cluster will be skipped";
+    let text = "Node names are not checked without a live cluster";
     Message::new("LOCATION_NODE_EXISTENCE_NOT_CHECKED", text)
 }
 
 /// `parent_type` is `clone` or `bundle`.
 pub fn resource_for_constraint_is_multiinstance(resource: &str, parent_type: &str, parent: &str) -> Message {
     let text = format!(
-        "{resource} is a {parent_type} resource, you should use the {parent_type} id: {parent} when adding constraints"
+        "{resource} is part of a {parent_type}; name the {parent_type} {parent} in the constraint instead"
     );
     Message::new("RESOURCE_FOR_CONSTRAINT_IS_MULTIINSTANCE", text)
         .with("resource_id", resource)

@@ -61,8 +61,8 @@ pub fn cannot_group_resource_wrong_type(id: &str, what: &str, parent: Option<(&s
 
 pub fn cannot_leave_group_empty_after_move(group: &str, resources: &[String]) -> Message {
     let text = format!(
-        "Unable to move {} {} as it would leave group '{group}' empty. Please, use the 'rhapsody resource ungroup \
-         {group}' command first.",
+        "Moving {} {} would leave group '{group}' empty; dissolve it first with 'rhapsody resource \
+         ungroup {group}'",
         plural(resources.len(), "resource", "resources"),
         quoted(resources)
     );
@@ -147,8 +147,7 @@ pub fn resource_bundle_already_contains_a_resource(bundle: &str, resource: &str)
 
 pub fn resource_bundle_unsupported_container_type(bundle: &str, supported: &[&str]) -> Message {
     let text = format!(
-        "Bundle '{bundle}' uses unsupported container type, therefore it is not possible to set its container options. \
-         Supported container types are: {}",
+        "The container options of bundle '{bundle}' cannot be changed: its container type is none of {}",
         quoted(supported)
     );
     Message::new("RESOURCE_BUNDLE_UNSUPPORTED_CONTAINER_TYPE", text)
@@ -158,8 +157,8 @@ pub fn resource_bundle_unsupported_container_type(bundle: &str, supported: &[&st
 
 pub fn resource_in_bundle_not_accessible(bundle: &str, resource: &str) -> Message {
     let text = format!(
-        "Resource '{resource}' will not be accessible by the cluster inside bundle '{bundle}', at least one of bundle \
-         options 'control-port' or 'ip-range-start' has to be specified"
+        "The cluster could not reach resource '{resource}' inside bundle '{bundle}': give the bundle a \
+         'control-port' or an 'ip-range-start'"
     );
     Message::new("RESOURCE_IN_BUNDLE_NOT_ACCESSIBLE", text)
         .with("bundle_id", bundle)

@@ -33,23 +33,20 @@ pub fn corosync_config_unsupported_transport(actual: &str, supported: &[&str]) -
 }
 
 pub fn corosync_config_missing_ids_of_nodes() -> Message {
-    let text = "Some nodes are missing IDs in corosync.conf. \
-                Edit corosync.conf and make sure all nodes have their nodeid set.";
+    let text = "corosync.conf has a node without an ID; add a nodeid to each node there";
     Message::new("COROSYNC_CONFIG_MISSING_IDS_OF_NODES", text)
 }
 
 pub fn corosync_config_missing_names_of_nodes() -> Message {
-    let text = "Some nodes are missing names in corosync.conf, unable to continue. \
-                Edit corosync.conf and make sure all nodes have their name set.";
+    let text = "corosync.conf has a node without a name; add a name to each node there";
     Message::new("COROSYNC_CONFIG_MISSING_NAMES_OF_NODES", text).with("fatal", true)
 }
 
 pub fn corosync_cluster_name_invalid_for_gfs2(name: &str, max_length: usize) -> Message {
     let characters = "a-z A-Z 0-9 _-";
     let text = format!(
-        "Chosen cluster name '{name}' will prevent mounting GFS2 volumes in the cluster, \
-         use at most {max_length} of {characters} characters; \
-         you may safely override this if you do not intend to use GFS2"
+        "GFS2 cannot be mounted in a cluster named '{name}': it allows up to {max_length} characters out \
+         of {characters}. Without GFS2 the name does no harm"
     );
     Message::new("COROSYNC_CLUSTER_NAME_INVALID_FOR_GFS2", text)
         .with("cluster_name", name)
@@ -130,10 +127,7 @@ pub fn invalid_authkey(actual: usize, min: usize, max: usize) -> Message {
 // Links.
 
 pub fn corosync_too_many_links_options(options: usize, links: usize) -> Message {
-    let text = format!(
-        "Cannot specify options for more links ({options}) \
-         than how many is defined by number of addresses per node ({links})"
-    );
+    let text = format!("Options are given for {options} links, but the nodes have addresses for {links}");
     Message::new("COROSYNC_TOO_MANY_LINKS_OPTIONS", text)
         .with("links_options_count", options)
         .with("links_count", links)
@@ -219,8 +213,7 @@ pub fn corosync_address_ip_version_wrong_for_link(address: &str, expected: &str,
 
 pub fn corosync_ip_version_mismatch_in_links(links: &[impl AsRef<str>]) -> Message {
     let text = format!(
-        "Using both IPv4 and IPv6 on one link is not allowed; \
-         please, use either IPv4 or IPv6 on link(s): {}",
+        "All addresses of a link must be IPv4, or all IPv6; they are mixed on link(s): {}",
         quoted(links)
     );
     Message::new("COROSYNC_IP_VERSION_MISMATCH_IN_LINKS", text).with("link_numbers", list(links))
@@ -282,7 +275,7 @@ pub fn corosync_options_incompatible_with_qdevice(options: &[impl AsRef<str>]) -
 }
 
 pub fn corosync_quorum_heuristics_enabled_with_no_exec() -> Message {
-    let text = "No exec_NAME options are specified, so heuristics are effectively disabled";
+    let text = "The heuristics have no effect without an exec_NAME option";
     Message::new("COROSYNC_QUORUM_HEURISTICS_ENABLED_WITH_NO_EXEC", text)
 }
 

@@ -76,8 +76,8 @@ pub fn resource_already_running_on_node(id: &str, nodes: &BTreeSet<String>) -> M
 
 pub fn resource_move_not_affecting_resource(id: &str) -> Message {
     let text = format!(
-        "Unable to move resource '{id}' using a location constraint. Current location of the resource may be affected by some \
-         other constraint."
+        "A location constraint would not move resource '{id}': another constraint probably keeps it in \
+         place"
     );
     of_resource("RESOURCE_MOVE_NOT_AFFECTING_RESOURCE", id, text)
 }
@@ -95,8 +95,8 @@ pub fn resource_move_affects_other_resources(id: &str, others: &BTreeSet<String>
 
 pub fn resource_move_autoclean_simulation_failure(id: &str) -> Message {
     let text = format!(
-        "Unable to ensure that moved resource '{id}' will stay on the same node after a constraint created for moving the \
-         resource is removed; 'rhapsody resource move-with-constraint' moves it and keeps the constraint"
+        "Resource '{id}' would move back once the temporary constraint is removed; 'rhapsody resource \
+         move-with-constraint' moves it and keeps the constraint"
     );
     of_resource("RESOURCE_MOVE_AUTOCLEAN_SIMULATION_FAILURE", id, text)
 }

@@ -116,8 +116,8 @@ pub fn nodes_to_remove_run_alone(nodes: &[impl AsRef<str>]) -> Message {
 
 pub fn nodes_to_remove_unreachable(nodes: &[impl AsRef<str>]) -> Message {
     let text = format!(
-        "Removed node(s) {} could not be reached and subsequently deconfigured. \
-         If they run, the cluster no longer knows of them: run 'rhapsody cluster destroy' on them",
+        "No answer from {}, so the cluster's files remain there. Run 'rhapsody cluster destroy' on each \
+         before it is used again",
         list(nodes).join(", ")
     );
     Message::new("NODES_TO_REMOVE_UNREACHABLE", text).with("node_list", list(nodes))
@@ -153,7 +153,7 @@ fn still_in_cib(code: &str, nodes: &[impl AsRef<str>]) -> Message {
 /// As [`node_remove_in_pacemaker_skipped`], for a CIB in a file.
 pub fn node_remove_in_pacemaker_skipped_not_live(nodes: &[impl AsRef<str>]) -> Message {
     let text = format!(
-        "Skipping removal of node{} {} from pacemaker because the command does not run on a live cluster",
+        "The CIB keeps its entry for node{} {}: only a live cluster can remove it",
         plural(nodes.len(), "", "s"),
         quoted(nodes)
     );
@@ -161,10 +161,7 @@ pub fn node_remove_in_pacemaker_skipped_not_live(nodes: &[impl AsRef<str>]) -> M
 }
 
 pub fn node_to_clear_is_still_in_cluster(node: &str) -> Message {
-    let text = format!(
-        "node '{node}' seems to be still in the cluster; \
-         this command should be used only with nodes that have been removed from the cluster"
-    );
+    let text = format!("node '{node}' is still in the cluster; remove it before you clear it");
     Message::new("NODE_TO_CLEAR_IS_STILL_IN_CLUSTER", text).with("node", node)
 }
 
@@ -195,8 +192,8 @@ pub fn cib_node_rename_no_change() -> Message {
 // Remote and guest nodes.
 
 pub fn corosync_node_conflict_check_skipped() -> Message {
-    let text = "Unable to check if there is a conflict with nodes set in corosync because \
-                the command does not run on a live cluster (e.g. -f was used)";
+    let text = "Without a live cluster, the name and address are not compared with the nodes in \
+                corosync.conf";
     Message::new("COROSYNC_NODE_CONFLICT_CHECK_SKIPPED", text)
 }
 
@@ -204,18 +201,14 @@ pub fn corosync_node_conflict_check_skipped() -> Message {
 fn not_done(live: bool) -> &'static str {
     match live {
         true => "this version does not do it",
-        false => "the command does not run on a live cluster (e.g. -f was used)",
+        false => "the command works on a file",
     }
 }
 
 /// `live`: there is a cluster, and it is not done for another reason.
 pub fn files_distribution_skipped(files: &[&str], nodes: &[impl AsRef<str>], live: bool) -> Message {
     let reason = not_done(live);
-    let text = format!(
-        "Distribution of {} to {} was skipped because {reason}. Please, distribute the file(s) manually.",
-        quoted(files),
-        quoted(nodes)
-    );
+    let text = format!("Copy {} to {} yourself: {reason}", quoted(files), quoted(nodes));
     Message::new("FILES_DISTRIBUTION_SKIPPED", text)
         .with("reason", reason)
         .with("file_list", files)
@@ -225,11 +218,7 @@ pub fn files_distribution_skipped(files: &[&str], nodes: &[impl AsRef<str>], liv
 /// `live`: as for [`files_distribution_skipped`].
 pub fn files_remove_from_nodes_skipped(files: &[&str], nodes: &[impl AsRef<str>], live: bool) -> Message {
     let reason = not_done(live);
-    let text = format!(
-        "Removing {} from {} was skipped because {reason}. Please, remove the file(s) manually.",
-        quoted(files),
-        quoted(nodes)
-    );
+    let text = format!("Delete {} from {} yourself: {reason}", quoted(files), quoted(nodes));
     Message::new("FILES_REMOVE_FROM_NODES_SKIPPED", text)
         .with("reason", reason)
         .with("file_list", files)
@@ -239,11 +228,7 @@ pub fn files_remove_from_nodes_skipped(files: &[&str], nodes: &[impl AsRef<str>]
 /// `live`: as for [`files_distribution_skipped`].
 pub fn service_commands_on_nodes_skipped(actions: &[&str], nodes: &[impl AsRef<str>], live: bool) -> Message {
     let reason = not_done(live);
-    let text = format!(
-        "Running action(s) {} on {} was skipped because {reason}. Please, run the action(s) manually.",
-        quoted(actions),
-        quoted(nodes)
-    );
+    let text = format!("Run {} on {} yourself: {reason}", quoted(actions), quoted(nodes));
     Message::new("SERVICE_COMMANDS_ON_NODES_SKIPPED", text)
         .with("reason", reason)
         .with("action_list", actions)

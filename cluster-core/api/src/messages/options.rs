@@ -159,11 +159,7 @@ pub fn deprecated_option(kind: &str, name: &str, replaced_by: &[impl AsRef<str>]
         0 => String::new(),
         _ => format!(", use {} instead", quoted(replaced_by)),
     };
-    let text = format!(
-        "{}option '{name}' is deprecated and might be removed in a future release, \
-         therefore it should not be used{instead}",
-        before(kind)
-    );
+    let text = format!("{}option '{name}' is deprecated{instead}", before(kind));
     Message::new("DEPRECATED_OPTION", text)
         .with("option_name", name)
         .with("replaced_by", list(replaced_by))
@@ -202,10 +198,7 @@ pub fn deprecated_option_value_role(role: &str, replaced_by: &str) -> Message {
 }
 
 pub fn deprecated_option_value_to_be_removed(name: &str, value: &str) -> Message {
-    let text = format!(
-        "Value '{value}' of option {name} is deprecated and might be removed in a future release, \
-         therefore it should not be used"
-    );
+    let text = format!("Value '{value}' of option {name} is deprecated");
     Message::new("DEPRECATED_OPTION_VALUE", text).with("option_name", name).with("deprecated_value", value)
 }
 
@@ -270,9 +263,7 @@ pub fn invalid_option_value_without_hint(name: &str, value: &str) -> Message {
 }
 
 pub fn deprecated_option_value(name: &str, value: &str, replaced_by: &str) -> Message {
-    let text = format!(
-        "Value '{value}' of option {name} is deprecated and should not be used, use '{replaced_by}' value instead"
-    );
+    let text = format!("Value '{value}' of option {name} is deprecated, use '{replaced_by}'");
     Message::new("DEPRECATED_OPTION_VALUE", text)
         .with("option_name", name)
         .with("deprecated_value", value)

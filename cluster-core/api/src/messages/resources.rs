@@ -33,15 +33,13 @@ pub fn resource_instance_attr_value_not_unique(
     };
     if let [(name, value)] = options {
         return message(format!(
-            "Value '{value}' of option '{name}' is not unique across '{agent}' resources. Following resources are \
-             configured with the same value of the instance attribute: "
+            "Each '{agent}' resource needs its own value of '{name}', but '{value}' is already used by: "
         ))
         .with("instance_attr_name", name)
         .with("instance_attr_value", value);
     }
     message(format!(
-        "Value {} of options {} is not unique across '{agent}' resources. Following resources are configured with the \
-         same values of the instance attributes: ",
+        "The values {} of options {} must be unique among '{agent}' resources, but are already used by: ",
         listed(options.iter().map(|(_, value)| value)),
         listed(options.iter().map(|(name, _)| name))
     ))
@@ -56,9 +54,7 @@ pub fn meta_attrs_not_validated_unsupported_type(types: &[&str]) -> Message {
 
 /// `noun` is `resource` or `stonith`: whose command checks them.
 pub fn meta_attrs_not_validated_by_command(noun: &str) -> Message {
-    let text = format!(
-        "Meta attributes are not validated by this command. For validation, please use 'rhapsody {noun} meta' instead."
-    );
+    let text = format!("This command does not check meta attributes; 'rhapsody {noun} meta' does");
     Message::new("META_ATTRS_NOT_VALIDATED_BY_COMMAND", text).with("command", format!("{noun} meta"))
 }
 
@@ -73,7 +69,7 @@ pub fn meta_attrs_unknown_to_pcmk(
         first.make_ascii_uppercase();
     }
     let text = format!(
-        "{whose} meta {} {} {} no effect on cluster resource handling, meta attributes with effect: {}",
+        "{whose} meta {} {} {} no effect; the cluster knows these: {}",
         plural(unknown.len(), "attribute", "attributes"),
         quoted(unknown),
         plural(unknown.len(), "has", "have"),
@@ -86,26 +82,24 @@ pub fn meta_attrs_unknown_to_pcmk(
 }
 
 pub fn use_command_node_add_remote() -> Message {
-    let text = "this command is not sufficient for creating a remote connection, use 'rhapsody cluster node add-remote'";
+    let text = "a remote node also needs a key and a service, which 'rhapsody cluster node add-remote' \
+                sets up";
     Message::new("USE_COMMAND_NODE_ADD_REMOTE", text)
 }
 
 pub fn use_command_node_add_guest() -> Message {
-    let text =
-        "this command is not sufficient for creating a guest node, use 'rhapsody cluster node add-guest'";
+    let text = "a guest node also needs a key and a service, which 'rhapsody cluster node add-guest' sets up";
     Message::new("USE_COMMAND_NODE_ADD_GUEST", text)
 }
 
 pub fn use_command_node_remove_guest() -> Message {
-    let text =
-        "this command is not sufficient for removing a guest node, use 'rhapsody cluster node remove-guest'";
+    let text = "the guest node would keep its key and its service; 'rhapsody cluster node remove-guest' removes \
+         them too";
     Message::new("USE_COMMAND_NODE_REMOVE_GUEST", text)
 }
 
 pub fn guest_node_name_already_exists(node: &str) -> Message {
-    let text = format!(
-        "Cannot set name of the guest node to '{node}' because that ID already exists in the cluster configuration."
-    );
+    let text = format!("The guest node cannot be named '{node}': the configuration already uses that id");
     Message::new("GUEST_NODE_NAME_ALREADY_EXISTS", text).with("node_name", node)
 }
 
@@ -190,8 +184,7 @@ pub fn resource_is_unmanaged(id: &str) -> Message {
 }
 
 pub fn resource_managed_no_monitor_enabled(id: &str) -> Message {
-    let text =
-        format!("Resource '{id}' has no enabled monitor operations. Re-run with '--monitor' to enable them.");
+    let text = format!("All monitors of resource '{id}' are disabled; add '--monitor' to enable them");
     Message::new("RESOURCE_MANAGED_NO_MONITOR_ENABLED", text).with("resource_id", id)
 }
 
@@ -217,9 +210,8 @@ pub fn resource_constraint_lifetime(end: &str) -> Message {
 pub fn resource_ban_constraint_created(id: &str, node: &str, constraint: &str, promoted: bool) -> Message {
     let what = if promoted { "being promoted" } else { "running" };
     let text = format!(
-        "Creating location constraint '{constraint}' with a score of -INFINITY for resource {id} on {node}.\n\tThis will \
-         prevent {id} from {what} on {node} until the constraint is removed.\n\tThis will be the case even if {node} is \
-         the last node in the cluster"
+        "Constraint '{constraint}' (score -INFINITY) now keeps {id} from {what} on {node}, even if no \
+         other node is left.\n\tRemove it with: rhapsody resource clear {id} {node}"
     );
     Message::new("RESOURCE_BAN_CONSTRAINT_CREATED", text)
         .with("resource_id", id)
@@ -229,9 +221,8 @@ pub fn resource_ban_constraint_created(id: &str, node: &str, constraint: &str, p
 }
 
 pub fn resource_move_constraint_created(id: &str) -> Message {
-    let text = format!(
-        "A move constraint has been created and the resource '{id}' may or may not move depending on other configuration"
-    );
+    let text =
+        format!("Resource '{id}' now has a move constraint; other constraints may still keep it in place");
     Message::new("RESOURCE_MOVE_CONSTRAINT_CREATED", text).with("resource_id", id)
 }
 

@@ -27,19 +27,22 @@ pub fn service_not_installed(services: &[&str]) -> Message {
 
 pub fn host_already_in_cluster_services(services: &[&str]) -> Message {
     let text = format!(
-        "The host seems to be in a cluster already as the following services are found to be running: {}. If the host is not part of a cluster, stop the services and retry",
+        "The host already runs cluster services: {}. Stop them if it belongs to no cluster, then repeat \
+         the command",
         listed(services)
     );
     Message::new("HOST_ALREADY_IN_CLUSTER_SERVICES", text).with("service_list", services)
 }
 
 pub fn host_already_in_cluster_config() -> Message {
-    let text = "The host seems to be in a cluster already as cluster configuration files have been found on the host. If the host is not part of a cluster, run 'rhapsody cluster destroy' on it to remove those configuration files";
+    let text = "The host already has a cluster configuration. If that is a leftover, delete it there \
+                with 'rhapsody cluster destroy'";
     Message::new("HOST_ALREADY_IN_CLUSTER_CONFIG", text)
 }
 
 pub fn cluster_will_be_destroyed() -> Message {
-    let text = "Some nodes are already in a cluster. Enforcing this will destroy existing cluster on those nodes. You should remove the nodes from their clusters instead to keep the clusters working properly";
+    let text = "Some hosts belong to a cluster, which would be destroyed on them. To keep that cluster \
+                intact, first remove them from it";
     Message::new("CLUSTER_WILL_BE_DESTROYED", text)
 }
 

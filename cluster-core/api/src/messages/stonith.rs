@@ -4,8 +4,8 @@ use super::{deprecated_option, listed};
 use crate::Message;
 
 pub fn no_stonith_means_would_be_left() -> Message {
-    let text = "Requested action leaves the cluster with no enabled means to fence nodes, resulting in the cluster not \
-                being able to recover from certain failure conditions";
+    let text = "No enabled fence device would be left, so the cluster could not recover from a lost node \
+                or a failed stop";
     Message::new("NO_STONITH_MEANS_WOULD_BE_LEFT", text)
 }
 

@@ -13,9 +13,7 @@ pub fn tag_add_remove_ids_duplication(ids: &[&String], add: bool) -> Message {
 }
 
 pub fn tag_adjacent_reference_id_not_in_the_tag(adjacent: &str, tag: &str) -> Message {
-    let text = format!(
-        "There is no reference id '{adjacent}' in the tag '{tag}', cannot put reference ids next to it in the tag"
-    );
+    let text = format!("Tag '{tag}' does not contain '{adjacent}', so nothing can be placed next to it");
     Message::new("TAG_ADJACENT_REFERENCE_ID_NOT_IN_THE_TAG", text)
         .with("adjacent_id", adjacent)
         .with("tag_id", tag)
@@ -49,10 +47,7 @@ pub fn tag_cannot_remove_adjacent_id(adjacent: &str) -> Message {
 }
 
 pub fn tag_cannot_remove_references_without_removing_tag(tag: &str) -> Message {
-    let text = format!(
-        "There would be no references left in the tag '{tag}', please remove the whole tag using the 'rhapsody tag \
-         remove {tag}' command"
-    );
+    let text = format!("Tag '{tag}' would be empty; to delete it, run 'rhapsody tag remove {tag}'");
     Message::new("TAG_CANNOT_REMOVE_REFERENCES_WITHOUT_REMOVING_TAG", text).with("tag_id", tag)
 }
 

@@ -21,10 +21,10 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
     let quoted = quoted.join(", ");
     if !context.options.force() {
         return Err(Failure::Message(format!(
-            "All current content on device(s) {quoted} will be overwritten, use --force to override"
+            "Everything on {quoted} will be overwritten, use --force to override"
         )));
     }
-    eprintln!("Warning: All current content on device(s) {quoted} will be overwritten");
+    eprintln!("Warning: Everything on {quoted} will be overwritten");
     let mut line: Vec<&str> = devices.iter().flat_map(|device| ["-d", device]).collect();
     line.extend(options.iter().flat_map(|(letter, seconds)| [*letter, seconds]));
     line.push("create");

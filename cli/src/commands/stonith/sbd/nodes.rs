@@ -105,7 +105,7 @@ pub fn disable(context: &mut Context, words: &[String]) -> Done {
         rest::SBD_DISABLE_SBD,
         &DisableSbd { force_flags: context.force_flags(), ..DisableSbd::default() },
     )?;
-    eprintln!("Warning: Cluster restart is required in order to apply these changes.");
+    eprintln!("Warning: The change takes effect at the next start of the cluster");
     Ok(())
 }
 

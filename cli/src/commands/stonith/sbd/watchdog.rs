@@ -64,8 +64,7 @@ pub fn test(context: &mut Context, words: &[String]) -> Done {
     };
     if !context.options.force() && !context.options.has("--yes") {
         return Err(Failure::message(
-            "This operation is expected to force-reboot this system without following any shutdown procedures, use --yes \
-             to go on",
+            "The test resets this machine at once, without a shutdown; add --yes to run it",
         ));
     }
     run("sbd", &["-w", &path, "test-watchdog"])

@@ -11,11 +11,11 @@ const KEYS: &[(u8, &str)] = &[
     (b'n', "Group resources by node"),
     (b'o', "Display resource operation history"),
     (b'r', "Display inactive resources"),
-    (b't', "Display resource operation history with timing details"),
+    (b't', "Operations with their timing"),
     (b'A', "Display node attributes"),
     (b'L', "Display negative location constraints"),
     (b'D', "Hide all headers"),
-    (b'R', "Show more details (node IDs, individual clone instances)"),
+    (b'R', "Node ids and each clone instance"),
     (b'b', "Brief output"),
     (b'm', "Show fence history"),
 ];
@@ -94,7 +94,7 @@ pub fn help(asked: &Asked) -> String {
         };
         let _ = writeln!(text, "{} {}: \t{what}", if is_on { '*' } else { ' ' }, char::from(*key));
     }
-    text + "\nToggle fields via field letter, type any other key to return\n"
+    text + "\nPress a letter to show or hide its section, any other key to go back\n"
 }
 
 #[cfg(test)]
