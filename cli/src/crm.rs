@@ -76,7 +76,7 @@ impl Here {
         patience: Duration,
     ) -> Result<T, String> {
         if let Some(file) = &self.live {
-            return Err(format!("{} stands for the cluster, and knows only how things are", file.display()));
+            return Err(format!("{} is a CIB file; this command needs a live cluster", file.display()));
         }
         told(&Live::local().map_err(|error| error.to_string())?, call, request, patience)
     }

@@ -137,7 +137,10 @@ impl FileTarget {
         let _lock = Lock::of(&self.path);
         if self.changed_meanwhile()?.is_some() {
             let shown = self.path.display();
-            let text = format!("the CIB file '{shown}' was changed meanwhile, nothing is written: try again");
+            let text = format!(
+                "the CIB file '{shown}' was changed concurrently, nothing was written: \
+                                try again"
+            );
             return Err(Failure::Message(text));
         }
         self.put(text)

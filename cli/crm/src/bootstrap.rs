@@ -70,7 +70,8 @@ pub fn init(shell: &mut Shell, words: &[String]) -> Done {
     let host = shell.host.machine();
     let addresses = addresses(&given.interfaces, &host, None)?;
     let name = given.name.unwrap_or_else(|| NAME.to_owned());
-    let question = format!("A new cluster '{name}' begins with {host} ({}). Go on?", addresses.join(", "));
+    let question =
+        format!("A new cluster '{name}' will be created on {host} ({}). Continue?", addresses.join(", "));
     if !given.yes && !shell.confirm(&question) {
         return Err("nothing is changed".into());
     }
@@ -104,7 +105,7 @@ pub fn join(shell: &mut Shell, words: &[String]) -> Done {
     let node = node.rsplit('@').next().unwrap_or_default().to_owned();
     let host = shell.host.machine();
     let addresses = addresses(&given.interfaces, &host, Some(&node))?;
-    let question = format!("{host} ({}) joins the cluster of {node}. Go on?", addresses.join(", "));
+    let question = format!("{host} ({}) will join the cluster of {node}. Continue?", addresses.join(", "));
     if !given.yes && !shell.confirm(&question) {
         return Err("nothing is changed".into());
     }
@@ -112,7 +113,7 @@ pub fn join(shell: &mut Shell, words: &[String]) -> Done {
     let mut login = vec!["host", "auth", &node, "-u", user];
     login.extend(given.password.iter().flat_map(|password| ["-p", password]));
     if given.password.is_none() {
-        say::info(format!("{node} wants to know the password that {user} has there"));
+        say::info(format!("the password of {user} on {node} is required"));
     }
     run(shell, &login, &[])?;
     shell.host.introduce(&host, &addresses, Some(&node))?;
@@ -149,7 +150,7 @@ fn addresses(interfaces: &[String], host: &str, node: Option<&str>) -> Result<Ve
         None => by_name().or_else(|| towards(ANYWHERE)),
     };
     let found = found.filter(|ip| !ip.is_loopback());
-    let found = found.ok_or("which address others reach this machine at is not clear: name one with -i")?;
+    let found = found.ok_or("cannot choose an address for this machine: name one with -i")?;
     Ok(vec![found.to_string()])
 }
 

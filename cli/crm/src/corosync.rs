@@ -75,7 +75,8 @@ fn remove_node(shell: &mut Shell, words: &[String]) -> Done {
     let nodes = shell.host.nodes()?;
     let node = nodes.iter().find(|node| node.addresses.contains(&words[1]));
     let node = node.ok_or_else(|| format!("no node has the address {}", words[1]))?;
-    if !shell.confirm(&format!("{} is stopped, and forgets the cluster. Is that meant?", node.name)) {
+    if !shell.confirm(&format!("{} will be stopped and lose its cluster configuration. Continue?", node.name))
+    {
         return Err("nothing is changed".into());
     }
     run(shell, &["cluster", "node", "remove", &node.name], &[])

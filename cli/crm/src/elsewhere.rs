@@ -7,7 +7,7 @@ use rhapsody_status::Status;
 
 pub static CLUSTER: Level = Level {
     name: "cluster",
-    about: "the life of the cluster and its nodes",
+    about: "set up, start and stop the cluster and its nodes",
     commands: &OF_CLUSTER,
     levels: &[],
 };
@@ -39,7 +39,7 @@ static OF_CLUSTER: [Command; 16] = [
     command("restart", (0, MANY), "[--all|<node> ...]", "stop and start cluster services", restart),
     command("enable", (0, MANY), "[--all|<node> ...]", "start at boot", ours),
     command("disable", (0, MANY), "[--all|<node> ...]", "do not start at boot", ours),
-    command("status", (0, 0), "", "are the services at work?", ours),
+    command("status", (0, 0), "", "are the services running?", ours),
     command("health", (0, 0), "", "is everything in order?", health),
     command("wait_for_startup", (0, 1), "[<seconds>]", "until the cluster has settled", ours),
     command(

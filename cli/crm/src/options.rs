@@ -42,7 +42,7 @@ fn show(shell: &mut Shell, words: &[String]) -> Done {
 fn set(shell: &mut Shell, words: &[String]) -> Done {
     let name = words[1].replace('_', "-");
     if !NAMES.iter().any(|(known, _, _)| *known == name) {
-        return Err(format!("options.set: {name} is no preference; 'show' lists them").into());
+        return Err(format!("options.set: {name} is not a preference; 'show' lists them").into());
     }
     shell.settings.set(&name, &words[2]);
     shell.settings.save()?;

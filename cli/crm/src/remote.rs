@@ -33,7 +33,7 @@ fn nodes(shell: &mut Shell, names: &[String]) -> Result<Vec<Node>, Failure> {
     }
     let known = |name: &String| {
         let node = all.iter().find(|node| node.name == *name || node.addresses.contains(name));
-        node.cloned().ok_or_else(|| Failure::Text(format!("{name} is no node of this cluster")))
+        node.cloned().ok_or_else(|| Failure::Text(format!("{name} is not a node of this cluster")))
     };
     names.iter().map(known).collect()
 }
@@ -153,7 +153,7 @@ pub fn diff(shell: &mut Shell, words: &[String]) -> Done {
         && !node.is_here
     {
         let here = shell.host.nodes()?.into_iter().find(|node| node.is_here);
-        nodes.insert(0, here.ok_or("this host is no node of the cluster; name two")?);
+        nodes.insert(0, here.ok_or("this host is not a node of the cluster; name two")?);
     }
     let quoted = format!("'{}'", path.replace('\'', r"'\''"));
     let command = if checksum { format!("md5sum < {quoted}") } else { format!("cat < {quoted}") };

@@ -27,7 +27,7 @@ fn folder() -> Result<PathBuf, Failure> {
 
 fn path(name: &str) -> Result<PathBuf, Failure> {
     if name.is_empty() || name.contains('/') {
-        return Err(format!("'{name}' is no name for a copy").into());
+        return Err(format!("'{name}' is not a valid name for a copy").into());
     }
     Ok(folder()?.join(format!("shadow.{name}")))
 }

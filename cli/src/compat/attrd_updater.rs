@@ -49,13 +49,13 @@ pub fn run(words: &[String]) -> Outcome {
     if args.has("pattern") {
         return Err(Problem::not_there_yet("--pattern"));
     }
-    let dampen_ms = match args.value("delay") {
-        None => None,
-        Some(text) => Some(
-            rhapsody_cib::duration::parse_ms(text)
-                .ok_or_else(|| Problem::usage(format!("'{text}' is no delay, use for example 5s")))?,
-        ),
-    };
+    let dampen_ms =
+        match args.value("delay") {
+            None => None,
+            Some(text) => Some(rhapsody_cib::duration::parse_ms(text).ok_or_else(|| {
+                Problem::usage(format!("'{text}' is not a valid delay, use for example 5s"))
+            })?),
+        };
     let dampen_ms = args.has("private").then_some(PRIVATE).or(dampen_ms.filter(|_| !args.has("update-both")));
     let mut store = Store::open("attrd_updater")?;
     let local = store.local_node()?;

@@ -100,7 +100,9 @@ pub fn run(words: &[String]) -> Outcome {
     let name = name(&args)?;
     let pattern = args
         .value("pattern")
-        .map(|text| Regex::new(text).map_err(|e| Problem::usage(format!("'{text}' is no pattern: {e}"))))
+        .map(|text| {
+            Regex::new(text).map_err(|e| Problem::usage(format!("'{text}' is not a valid pattern: {e}")))
+        })
         .transpose()?;
     let wish = Wish {
         place,
@@ -159,7 +161,7 @@ fn place(args: &Args, store: &mut Store) -> Result<Place, Problem> {
         Some("reboot") => Some(true),
         Some("forever") => Some(false),
         Some(other) => {
-            let text = format!("'{other}' is no lifetime, use 'reboot' or 'forever'");
+            let text = format!("'{other}' is not a valid lifetime, use 'reboot' or 'forever'");
             return Err(Problem::new(Exit::Protocol, text));
         }
         None => None,
@@ -173,7 +175,8 @@ fn place(args: &Args, store: &mut Store) -> Result<Place, Problem> {
         Some("nodes" | "status") | None => {}
         Some(other) => {
             let text = format!(
-                "'{other}' is no section, use crm_config, rsc_defaults, op_defaults, nodes or status"
+                "'{other}' is not a valid section, use crm_config, rsc_defaults, op_defaults, nodes or \
+                 status"
             );
             return Err(Problem::new(Exit::NoSuch, text));
         }

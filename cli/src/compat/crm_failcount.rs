@@ -40,9 +40,10 @@ pub fn run(words: &[String]) -> Outcome {
     };
     let interval_ms = match args.value("interval") {
         None => None,
-        Some(text) => {
-            Some(duration::parse_ms(text).ok_or_else(|| Problem::usage(format!("'{text}' is no interval")))?)
-        }
+        Some(text) => Some(
+            duration::parse_ms(text)
+                .ok_or_else(|| Problem::usage(format!("'{text}' is not a valid interval")))?,
+        ),
     };
     let operation = args.value("operation");
     let mut store = Store::open("crm_failcount")?;

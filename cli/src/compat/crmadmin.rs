@@ -88,7 +88,7 @@ pub fn run(given: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     }
     let Some(dc) = dc else {
-        return Err(Problem::new(Exit::Disconnect, "nobody coordinates the cluster at the moment"));
+        return Err(Problem::new(Exit::Disconnect, "the cluster has no DC at the moment"));
     };
     if command == "dc_lookup" {
         if is_xml {

@@ -29,7 +29,7 @@ const CIB: &[&str] = &["enable-acl", "cluster-ipc-limit"];
 
 fn tell(name: &str, words: &[String], about: &str, options: &[Parameter]) -> Outcome {
     if words != ["metadata"] {
-        let text = format!("{name} only tells its options here (metadata); rhapsody-core does its work");
+        let text = format!("{name} only prints its options here (metadata); rhapsody-core does its work");
         return Err(Problem::usage(text));
     }
     say!("{}", metadata(name, about, options).to_xml().trim_end());
@@ -44,7 +44,7 @@ fn tell_version(name: &str, words: &[String], asked: &[&str], versions: &str) ->
             Ok(Exit::Ok)
         }
         _ => Err(Problem::usage(format!(
-            "{name} only tells its version here ({}); 'rhapsody cluster start' starts the cluster",
+            "{name} only prints its version here ({}); 'rhapsody cluster start' starts the cluster",
             asked.join(", ")
         ))),
     }
@@ -64,7 +64,7 @@ fn of_cluster(fits: impl Fn(&str) -> bool) -> Vec<Parameter> {
 
 pub fn based(words: &[String]) -> Outcome {
     let options = of_cluster(|name| CIB.contains(&name));
-    tell("pacemaker-based", words, "Cluster options of who keeps the CIB", &options)
+    tell("pacemaker-based", words, "Cluster options of the CIB manager", &options)
 }
 
 pub fn controld(words: &[String]) -> Outcome {

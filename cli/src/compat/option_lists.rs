@@ -57,7 +57,7 @@ struct List {
 fn list(what: Described) -> List {
     let (name, title, about) = match what {
         Described::ClusterProperties => {
-            ("cluster-options", "Pacemaker cluster options", "What holds for the whole cluster (crm_config)")
+            ("cluster-options", "Pacemaker cluster options", "Options of the whole cluster (crm_config)")
         }
         Described::PrimitiveMeta => {
             ("primitive-meta", "Primitive meta-attributes", "How the cluster treats a resource")
@@ -65,7 +65,7 @@ fn list(what: Described) -> List {
         Described::FencingDevice => (
             "fence-attributes",
             "Fencing resource common parameters",
-            "What the cluster understands of every fence device, whatever its agent",
+            "Parameters that every fence device accepts, whatever its agent",
         ),
     };
     List { name, title, about }

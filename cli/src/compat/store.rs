@@ -269,7 +269,7 @@ fn check(old: &Cib, new: &Cib) -> Result<(), Problem> {
 }
 
 pub fn unexpected(response: &Response) -> Problem {
-    Problem::new(Exit::Unavailable, format!("the cluster core answered something else: {response:?}"))
+    Problem::new(Exit::Unavailable, format!("unexpected response from the cluster core: {response:?}"))
 }
 
 fn user() -> Option<String> {

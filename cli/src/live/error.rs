@@ -36,14 +36,14 @@ pub enum LiveError {
     )]
     Unreachable { host: String, address: String, port: u16, text: String },
 
-    #[error("no answer from {host} within {seconds} s; the command may still be at work there")]
+    #[error("no answer from {host} within {seconds} s; the command may still be running there")]
     TimedOut { host: String, seconds: u64 },
 
     #[error(
-        "{host} shows another certificate than at `host auth`, and was sent nothing\n  before: {known}\n  now:    {shown}\n\
-         If rhapsody-pcsd made a new one there (`openssl x509 -noout -fingerprint -sha256 -in \
-         /var/lib/rhapsody/pcsd/pcsd.crt` tells), type `rhapsody host auth {host} --force`; \
-         if not, somebody may be standing between you and that machine"
+        "{host} has changed its certificate since `host auth`, so nothing was sent\n  before: {known}\n  \
+         now:    {shown}\nIf rhapsody-pcsd made a new one there (`openssl x509 -noout -fingerprint \
+         -sha256 -in /var/lib/rhapsody/pcsd/pcsd.crt` shows it), type `rhapsody host auth {host} \
+         --force`; if not, another machine may be intercepting the connection to that machine"
     )]
     WrongCertificate { host: String, known: String, shown: String },
 

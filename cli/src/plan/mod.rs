@@ -51,8 +51,8 @@ pub fn carry_out(context: &mut Context, wanted: &Configuration) -> Result<Vec<St
     match steps.commands.first() {
         None => Ok(done),
         Some(command) => Err(Failure::Message(format!(
-            "the configuration in the file cannot be reached with commands, this one does not bring it nearer: {command}; \
-             nothing was changed"
+            "commands cannot produce the configuration in the file; this one makes no progress: \
+             {command}; nothing was changed"
         ))),
     }
 }

@@ -150,7 +150,7 @@ pub fn between(there: &Configuration, wanted: &Configuration) -> Steps {
         for node in &wanted.nodes {
             let Some(old) = there.iter().find(|old| old.uname == node.uname) else {
                 steps.impossible.push(format!(
-                    "there is no node '{}'; a node is not made by its configuration",
+                    "there is no node '{}'; add it with 'rhapsody cluster node add'",
                     node.uname
                 ));
                 continue;

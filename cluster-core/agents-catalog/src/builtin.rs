@@ -69,7 +69,7 @@ const META: &[Row] = &[
         "target-role",
         "select:Stopped,Started,Unpromoted,Promoted",
         Some("Started"),
-        "What the resource shall be",
+        "Role that the cluster should bring the resource to",
     ),
     ("is-managed", "boolean", Some("true"), "May the cluster start and stop it"),
     ("maintenance", "boolean", Some("false"), "Leave it as it is, monitor nothing"),
@@ -83,14 +83,14 @@ const META: &[Row] = &[
         Some("stop_start"),
         "What to do when it is found active in two places",
     ),
-    ("allow-migrate", "boolean", None, "Move it alive where the agent can"),
+    ("allow-migrate", "boolean", None, "Use live migration if the agent supports it"),
     ("allow-unhealthy-nodes", "boolean", Some("false"), "May run on unhealthy nodes"),
     ("container-attribute-target", "string", None, "Where attributes of a bundle's instances are looked up"),
     ("remote-node", "string", None, "Name of the guest node that this resource is"),
     ("remote-addr", "string", None, "Address of the guest node"),
     ("remote-port", "port", Some("3121"), "Port of the guest node"),
     ("remote-connect-timeout", "timeout", Some("60s"), "How long connecting to the guest node may take"),
-    ("remote-allow-migrate", "boolean", Some("true"), "May the guest node's connection move alive"),
+    ("remote-allow-migrate", "boolean", Some("true"), "Whether the guest node's connection may migrate live"),
 ];
 
 #[cfg(test)]

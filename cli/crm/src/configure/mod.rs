@@ -150,7 +150,7 @@ static COMMANDS: [Command; 43] = [
         "alert",
         (0, MANY),
         "<id> <path> [attributes ...] [meta ...] [select ...] to <recipient> ...",
-        "a program that is told of events",
+        "a program that is notified of events",
         define::run,
     ),
     command(

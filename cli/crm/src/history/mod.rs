@@ -61,9 +61,10 @@ fn source(shell: &mut Shell, words: &[String]) -> Done {
 /// From now on a report that `cluster report` made and somebody has unpacked.
 pub fn look_at(shell: &mut Shell, folder: &str) -> Done {
     if !std::path::Path::new(folder).is_dir() {
-        return Err(
-            format!("{folder} is no folder; unpack a report first (tar xf) and name its folder").into()
-        );
+        return Err(format!(
+            "{folder} is not a directory; unpack the report first (tar xf) and name its directory"
+        )
+        .into());
     }
     shell.report = Some(folder.into());
     Ok(())

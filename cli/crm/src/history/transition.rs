@@ -35,7 +35,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
         ("showdot", []) => dot(shell, input),
         ("log", []) => log(shell, input),
         ("save", [] | [_]) => save(shell, input, rest.first()),
-        ("tags", []) => Err("tags are not there yet; 'transition log' tells what happened".into()),
+        ("tags", []) => Err("tags are not there yet; 'transition log' shows what happened".into()),
         (what, _) => Err(format!("history.transition: Expected {what} [<input>]").into()),
     }
 }

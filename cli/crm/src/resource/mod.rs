@@ -100,7 +100,7 @@ static COMMANDS: [Command; 26] = [
     command(
         "trace",
         (1, 4),
-        "<rsc> [<operation> [<interval>]] [<folder>]",
+        "<rsc> [<operation> [<interval>]] [<directory>]",
         "let an agent write what it does",
         trace::trace,
     ),
@@ -166,8 +166,10 @@ fn relocate(shell: &mut Shell, words: &[String]) -> Done {
         } else if word.starts_with('P') {
             options.extend(["--lifetime", word]);
         } else {
-            let text =
-                format!("resource.{name}: No target node: {word} is no node, and no lifetime such as PT5M");
+            let text = format!(
+                "resource.{name}: No target node: {word} is neither a node nor a lifetime such \
+                         as PT5M"
+            );
             return Err(text.into());
         }
     }

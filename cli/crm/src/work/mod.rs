@@ -123,8 +123,8 @@ impl Work {
         settle(&mut theirs);
         merge(&self.settled, &self.cib, &theirs).map_err(|clashes| {
             format!(
-                "somebody else has changed the same meanwhile, nothing is committed:\n{}\n\
-                 'refresh' in configure takes what there is now, and forgets what was not committed",
+                "the same objects were changed concurrently, nothing is committed:\n{}\n'refresh' in \
+                 configure loads the current configuration and discards uncommitted changes",
                 clashes.join("\n")
             )
         })

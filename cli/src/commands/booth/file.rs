@@ -39,7 +39,7 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
     if context.options.has("--dry-run") {
         let before = text_file::read_settings(&paths.conf).unwrap_or_default();
         show_change(context, &paths.conf, &before, &conf);
-        context.line(format!("Booth key '{}' would be made anew.", paths.key));
+        context.line(format!("Booth key '{}' would be regenerated.", paths.key));
         return Ok(());
     }
     write_key(&paths.key)?;

@@ -11,7 +11,7 @@ use rhapsody_rest::files::{BoothOf, BoothSync};
 pub fn config(context: &mut Context, node: &str) -> Done {
     let request = BoothOf { node: node.to_owned(), instance_name: instance(context)? };
     let text = context.run(rest::BOOTH_CONFIG_OF, &request)?;
-    let text = text.ok_or_else(|| Failure::message("the answer is no configuration of booth"))?;
+    let text = text.ok_or_else(|| Failure::message("the response is not a booth configuration"))?;
     context.line(text.trim_end());
     Ok(())
 }

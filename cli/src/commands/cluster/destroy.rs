@@ -16,8 +16,10 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let where_ = if all { "all nodes" } else { "the local node" };
     let sure = context.options.force() || context.options.has("--yes");
     // A script that says `cluster destroy` means it; pcs asks people only.
-    let warning =
-        format!("WARNING: the cluster will be stopped on {where_} and its configuration removed for ever.");
+    let warning = format!(
+        "WARNING: the cluster will be stopped on {where_} and its configuration removed \
+                 permanently."
+    );
     if !sure && std::io::stdin().is_terminal() && !confirm::answered(&warning)? {
         return Err(Failure::message("destroy was not confirmed, nothing was changed"));
     }

@@ -19,7 +19,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let from = time(context, "--from")?;
     let to = time(context, "--to")?;
     if from.is_none() && to.is_some() {
-        return Err(Failure::message("--to says until when, --from must say since when"));
+        return Err(Failure::message("--to requires --from"));
     }
     let to = to.unwrap_or_else(now);
     let from = from.unwrap_or(to - DAY_S);

@@ -35,7 +35,7 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let entry = Entry::parse(words)?;
     let folder = settings::corosync_uidgid()
-        .ok_or_else(|| Failure::message("there is no folder for uidgid files here"))?;
+        .ok_or_else(|| Failure::message("this host has no directory for uidgid files"))?;
     if entries()?.iter().any(|(_, there)| *there == entry) {
         return Err(Failure::Message(format!(
             "uidgid file with uid={} and gid={} already exists",
@@ -99,7 +99,10 @@ impl Entry {
         let named = |c: char| c.is_ascii_alphanumeric() || "_-.$".contains(c);
         for value in [&entry.uid, &entry.gid] {
             if !value.chars().all(named) || value.starts_with('.') {
-                return Err(Failure::Message(format!("'{}' is no user and no group", value.escape_debug())));
+                return Err(Failure::Message(format!(
+                    "'{}' is neither a user nor a group",
+                    value.escape_debug()
+                )));
             }
         }
         Ok(entry)

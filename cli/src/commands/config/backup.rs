@@ -22,7 +22,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     match &path {
         Some(path) => check_free(path, force)?,
         None if io::stdout().is_terminal() => {
-            return Err(Failure::message("a tarball is nothing for a terminal, name a file"));
+            return Err(Failure::message("refusing to write a tarball to a terminal, name a file"));
         }
         None => {}
     }

@@ -26,7 +26,7 @@ pub fn parse(text: &str) -> Result<Destination, String> {
         }
     };
     if addr.is_empty() {
-        return Err("an empty address is no address, write addr=ADDRESS[:PORT]".to_owned());
+        return Err("the address is empty, write addr=ADDRESS[:PORT]".to_owned());
     }
     let port = match port {
         None => PORT,

@@ -51,7 +51,7 @@ pub fn safe_disable(context: &mut Context, words: &[String]) -> Done {
         return simulate_disable(context, words);
     }
     if context.options.force() {
-        eprintln!("Warning: '--force' was given, so it is not looked at what else would be affected");
+        eprintln!("Warning: '--force' was given, so the effect on other resources is not checked");
         wait::refuse_on_file(context)?;
         context.change(table::RESOURCE_DISABLE, &request(context, words))?;
         return Ok(());

@@ -92,7 +92,7 @@ pub fn run(words: &[String]) -> Outcome {
     if args.has("track") || args.has("track-prefix") {
         return Err(Problem::new(
             Exit::Error,
-            "keys cannot be tracked; 'rhapsody log --follow' tells of changes",
+            "keys cannot be tracked; 'rhapsody log --follow' shows changes",
         ));
     }
     if args.value("map").is_some_and(|map| map != "icmap") {

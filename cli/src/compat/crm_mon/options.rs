@@ -141,9 +141,9 @@ pub fn parse(words: &[String]) -> Result<Wish, Problem> {
     }
     let interval = match args.value("interval") {
         None => Duration::from_secs(5),
-        Some(text) => duration::parse_ms(text)
-            .map(Duration::from_millis)
-            .ok_or_else(|| Problem::usage(format!("'{text}' is no time, use for example 10s")))?,
+        Some(text) => duration::parse_ms(text).map(Duration::from_millis).ok_or_else(|| {
+            Problem::usage(format!("'{text}' is not a valid duration, use for example 10s"))
+        })?,
     };
     let (sections, bans) = sections(&args, form, words)?;
     let show = Show {

@@ -57,7 +57,7 @@ pub fn show(call: &Call, cib: &Cib) -> Outcome {
 fn parameters(cib: &Cib, id: &str, node: &str) -> Result<Values, Problem> {
     let primitive = find(cib, id).filter(|e| cib.name(*e) == "primitive");
     let primitive = primitive.ok_or_else(|| {
-        Problem::new(Exit::Unimplemented, format!("'{id}' is no primitive, and has no digests"))
+        Problem::new(Exit::Unimplemented, format!("'{id}' is not a primitive, and has no digests"))
     })?;
     let cluster = rhapsody_scheduler::unpack(cib, now());
     let there = cluster.node_order.iter().map(|&at| &cluster[at]).find(|known| known.name == node);

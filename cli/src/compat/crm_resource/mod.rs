@@ -175,7 +175,7 @@ pub fn run(words: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     }
     if !args.rest.iter().all(|word| args.has("digests") && word.contains('=')) {
-        return Err(Problem::usage(format!("'{}' is no option of crm_resource", args.rest.join("', '"))));
+        return Err(Problem::usage(format!("'{}' is not an option of crm_resource", args.rest.join("', '"))));
     }
     if let Some(answer) = agents::answer_about(&args, words) {
         return answer;
@@ -333,7 +333,7 @@ fn cleaned(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<String>
 
 fn milliseconds(text: &str) -> Result<u64, Problem> {
     duration::parse_ms(text)
-        .ok_or_else(|| Problem::usage(format!("'{text}' is no time, use for example 30s")))
+        .ok_or_else(|| Problem::usage(format!("'{text}' is not a valid duration, use for example 30s")))
 }
 
 /// A resource by its id; `redis:1` is the configured `redis`.

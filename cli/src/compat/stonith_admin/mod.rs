@@ -106,8 +106,9 @@ pub fn run(words: &[String]) -> Outcome {
 /// None also for what is not above 0.
 fn seconds(args: &Args, option: &str) -> Result<Option<u64>, Problem> {
     let Some(text) = args.value(option) else { return Ok(None) };
-    let number: i32 =
-        text.parse().map_err(|_| Problem::usage(format!("--{option}: '{text}' is no number of seconds")))?;
+    let number: i32 = text
+        .parse()
+        .map_err(|_| Problem::usage(format!("--{option}: '{text}' is not a number of seconds")))?;
     Ok(u64::try_from(number).ok().filter(|seconds| *seconds > 0))
 }
 

@@ -26,8 +26,8 @@ pub fn cib_upgrade_successful() -> Message {
 pub fn secret_is_hidden(name: &str, owner: &str) -> Message {
     let what = if name.is_empty() { "the address of a recipient" } else { name };
     let text = format!(
-        "{what} of '{owner}' is no value but '****', which stands where a secret was hidden from somebody who may \
-         only read; give the value itself"
+        "{what} of '{owner}' is '****', the placeholder that read-only users see for a secret; give the \
+         real value"
     );
     Message::new("SECRET_IS_HIDDEN", text).with("option_name", name).with("owner_id", owner)
 }
@@ -58,8 +58,8 @@ pub fn no_stonith_means_would_be_left_due_to_properties(name: &str, value: &str)
 
 pub fn quorum_ignored(nodes: usize) -> Message {
     let text = format!(
-        "no-quorum-policy=ignore is not safe with {nodes} nodes: when they lose sight of each other, every part goes \
-         on by itself, and a resource may be active in several of them, also with fencing"
+        "no-quorum-policy=ignore is not safe with {nodes} nodes: after a network split every partition \
+         keeps running, so a resource may be active in several of them, even with fencing"
     );
     Message::new("QUORUM_IGNORED", text).with("node_count", nodes)
 }
@@ -70,8 +70,8 @@ pub fn property_without_effect(name: &str) -> Message {
 }
 
 pub fn pair_without_waiting() -> Message {
-    let text = "with wait_for_all=0 one of two nodes goes on alone after its start: if it does not reach the other, \
-                it fences it, and what was changed there meanwhile may be lost";
+    let text = "with wait_for_all=0 a node of a two-node cluster has quorum as soon as it starts: if it \
+                cannot reach its peer, it fences it, and changes made there may be lost";
     Message::new("PAIR_WITHOUT_WAITING", text)
 }
 

@@ -91,9 +91,9 @@ pub fn wait_for_node_startup_started(nodes: &[String]) -> Message {
 
 pub fn wait_for_node_startup_timed_out(nodes: &[String]) -> Message {
     let text = match nodes {
-        [] => "the time was up before this node was online; see 'rhapsody status'".to_owned(),
+        [] => "timed out waiting for this node to come online; see 'rhapsody status'".to_owned(),
         nodes => format!(
-            "the time was up before these nodes were online: {}; see 'rhapsody status' there",
+            "timed out waiting for these nodes to come online: {}; see 'rhapsody status' there",
             nodes.join(", ")
         ),
     };
@@ -141,14 +141,14 @@ pub fn no_quorum() -> Message {
 
 /// There seems to be nothing to change.
 pub fn no_quorum_to_be_sure() -> Message {
-    let text = "by the configuration of this node there is nothing to change, but it has no quorum and cannot know \
-                whether that is still true; bring more nodes up";
+    let text = "this node's copy of the configuration needs no change, but without quorum it may be out \
+                of date; bring more nodes up";
     Message::new("NO_QUORUM", text)
 }
 
 pub fn changed_without_quorum() -> Message {
-    let text = "this part of the cluster has no quorum: the change was made here only. When the others are \
-                back it counts for all nodes, unless they have changed something meanwhile: then it is lost";
+    let text = "this partition has no quorum: the change was made here only. It applies to the other \
+                nodes when they rejoin, but is lost if they have changed the configuration meanwhile";
     Message::new("CHANGED_WITHOUT_QUORUM", text)
 }
 
@@ -196,7 +196,7 @@ pub fn cluster_not_ready(reason: &str) -> Message {
 
 /// Whoever asks again may have it done twice.
 pub fn cluster_outcome_unknown(reason: &str) -> Message {
-    because("CLUSTER_OUTCOME_UNKNOWN", "nobody knows what became of it: ", reason)
+    because("CLUSTER_OUTCOME_UNKNOWN", "the outcome is unknown: ", reason)
 }
 
 /// It did not answer.
@@ -207,7 +207,7 @@ pub fn cluster_timed_out(seconds: u64) -> Message {
 
 /// It answered that it needs longer than it was given.
 pub fn cluster_timed_out_before_done() -> Message {
-    Message::new("CLUSTER_TIMED_OUT", "the time was up before the cluster was done")
+    Message::new("CLUSTER_TIMED_OUT", "timed out waiting for the cluster")
 }
 
 pub fn cluster_request_failed(reason: impl Display) -> Message {
@@ -226,7 +226,7 @@ pub fn cluster_request_failed_unsupported() -> Message {
 /// The version is what it is now.
 pub fn cib_changed_meanwhile(admin_epoch: u64, epoch: u64) -> Message {
     let text = format!(
-        "the configuration was changed by somebody else meanwhile (it is {admin_epoch}.{epoch} now); try again"
+        "the configuration was changed concurrently (its version is {admin_epoch}.{epoch} now); try again"
     );
     Message::new("CIB_CHANGED_MEANWHILE", text).with("admin_epoch", admin_epoch).with("epoch", epoch)
 }

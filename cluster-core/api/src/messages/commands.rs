@@ -22,7 +22,7 @@ pub fn command_invalid_payload_nodes_to_destroy() -> Message {
 }
 
 pub fn command_invalid_payload_report() -> Message {
-    let reason = "a report needs a name for its folder, and a begin that is before its end";
+    let reason = "a report needs a directory name, and a start time before its end time";
     because("COMMAND_INVALID_PAYLOAD", "", reason)
 }
 
@@ -34,7 +34,8 @@ pub fn command_invalid_payload_wait() -> Message {
 /// `other` says who does what, and where.
 pub fn another_change_in_progress(other: &str) -> Message {
     let text = format!(
-        "another administrator is just changing what all nodes share ({other}); nothing was changed here, try again when that is done"
+        "another command is changing cluster-wide files ({other}); nothing was changed, try again when \
+         it has finished"
     );
     Message::new("ANOTHER_CHANGE_IN_PROGRESS", text).with("other", other)
 }
@@ -57,11 +58,11 @@ pub fn not_authorized_to_ask(user: &str) -> Message {
 }
 
 pub fn not_authorized_to_change_all_nodes() -> Message {
-    Message::new("NOT_AUTHORIZED", "only who has full permission may change what all nodes share")
+    Message::new("NOT_AUTHORIZED", "changing cluster-wide files requires the full permission")
 }
 
 pub fn not_authorized_to_grant_full() -> Message {
-    let text = "only who has full permission may give it to others or take it from them";
+    let text = "granting or revoking the full permission requires the full permission";
     Message::new("NOT_AUTHORIZED", text)
 }
 
@@ -77,7 +78,7 @@ pub fn not_authorized_to_see(user: &str) -> Message {
 
 pub fn not_authorized_to_see_log(user: &str) -> Message {
     let text = format!(
-        "Permission denied: the log tells of the whole cluster, and the ACLs hide a part of it from '{user}'"
+        "Permission denied: the log covers the whole cluster, and the ACLs hide a part of it from '{user}'"
     );
     Message::new("NOT_AUTHORIZED", text).with("user", user)
 }
@@ -94,7 +95,7 @@ pub fn permissions_not_saved(reason: impl Display) -> Message {
 
 /// The request for a node to take them had no success; `why` says more.
 pub fn permissions_not_sent(mut why: Message) -> Message {
-    why.message.push_str("; it goes on with the old permissions until it hears of the new ones");
+    why.message.push_str("; it keeps the old permissions until it receives the new ones");
     why
 }
 
@@ -124,8 +125,15 @@ pub fn permissions_without_effect_superuser(name: &str) -> Message {
 
 /// Only members of `group` can log in.
 pub fn permissions_without_effect_no_member(name: &str, group: &str) -> Message {
-    without_effect("user", name, format!("user '{name}' cannot log in: he is not in the group '{group}'"))
-        .with("group", group)
+    without_effect(
+        "user",
+        name,
+        format!(
+            "user '{name}' cannot log in: the account is not in the group \
+                                          '{group}'"
+        ),
+    )
+    .with("group", group)
 }
 
 fn without_effect(kind: &str, name: &str, text: String) -> Message {

@@ -92,13 +92,13 @@ pub fn corosync_config_invalid_not_sent(reason: &str) -> Message {
 }
 
 pub fn corosync_config_changed_meanwhile() -> Message {
-    let text = "corosync.conf was changed by somebody else meanwhile; begin again from what it is now";
+    let text = "corosync.conf was changed concurrently; start again from the current file";
     Message::new("COROSYNC_CONFIG_CHANGED_MEANWHILE", text)
 }
 
 pub fn corosync_config_other_nodes() -> Message {
-    let text = "nodes come, go and change their names by 'cluster node add', 'remove' and 'rename-corosync': \
-                there is more to do for that than to change corosync.conf";
+    let text = "use 'cluster node add', 'remove' or 'rename-corosync' to change the nodes: editing \
+                corosync.conf is not enough";
     Message::new("COROSYNC_CONFIG_OTHER_NODES", text)
 }
 
@@ -309,8 +309,8 @@ pub fn corosync_config_differs_newer(host: &str) -> Message {
 /// The node has another file than `host`, and neither is newer.
 pub fn corosync_config_differs(host: &str) -> Message {
     let text = format!(
-        "this node has another corosync.conf than {host}; \
-         run 'rhapsody cluster sync corosync' on the node that has the right one, then repeat the command"
+        "corosync.conf differs between this node and {host}; run 'rhapsody cluster sync corosync' on the \
+         node that has the right one, then repeat the command"
     );
     Message::new("COROSYNC_CONFIG_DIFFERS", text).with("host", host)
 }
@@ -355,8 +355,8 @@ pub fn corosync_config_distribution_failed_given_back(destroyed: &[String], left
 
 pub fn corosync_config_leaves_out_members(nodes: &[impl AsRef<str>]) -> Message {
     let text = format!(
-        "corosync.conf does not list {}, where the cluster runs; stop it there first, or put the file right and use \
-         'rhapsody cluster node remove'",
+        "corosync.conf does not list {}, where the cluster runs; stop it there first, or correct the \
+         file and use 'rhapsody cluster node remove'",
         quoted(nodes)
     );
     Message::new("COROSYNC_CONFIG_LEAVES_OUT_MEMBERS", text).with("node_list", list(nodes))
@@ -368,8 +368,9 @@ pub fn corosync_config_reloaded() -> Message {
 
 pub fn corosync_config_too_few_nodes(reached: &[impl AsRef<str>]) -> Message {
     let text = format!(
-        "corosync.conf is not changed: only {} would get it, and the other nodes may have quorum and go on by another \
-         one. Bring more of them up; where they are gone for good, take them out by 'rhapsody cluster node remove'",
+        "corosync.conf is not changed: only {} would get it, and the other nodes may have quorum with a \
+         different file. Bring more of them up, or remove those that will not return with 'rhapsody \
+         cluster node remove'",
         quoted(reached)
     );
     Message::new("COROSYNC_CONFIG_TOO_FEW_NODES", text).with("node_list", list(reached))

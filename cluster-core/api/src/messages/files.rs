@@ -91,8 +91,10 @@ pub fn cib_seen_in_part(user: &str) -> Message {
 
 /// `hidden` is what stands in place of a secret.
 pub fn secrets_are_hidden(hidden: &str) -> Message {
-    let text =
-        format!("'{hidden}' stands in place of passwords and other secrets, which only who may write sees");
+    let text = format!(
+        "'{hidden}' stands in place of passwords and other secrets, which only users with write \
+                 permission see"
+    );
     Message::new("SECRETS_ARE_HIDDEN", text).with("hidden", hidden)
 }
 

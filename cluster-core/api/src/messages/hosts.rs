@@ -67,7 +67,10 @@ pub fn incorrect_credentials() -> Message {
 /// `known` and `shown` are fingerprints.
 pub fn host_certificate_changed(known: &str, shown: &str) -> Message {
     let text = format!(
-        "it shows another certificate than before, and was not sent the password\n  before: {known}\n  now:    {shown}\nCompare the second with what 'openssl x509 -noout -fingerprint -sha256 -in /var/lib/rhapsody/pcsd/pcsd.crt' says on that host; if it is the same, repeat the command with --force"
+        "its certificate has changed, so the password was not sent\n  before: {known}\n  now:    \
+         {shown}\nCompare the second with what 'openssl x509 -noout -fingerprint -sha256 -in \
+         /var/lib/rhapsody/pcsd/pcsd.crt' says on that host; if it is the same, repeat the command with \
+         --force"
     );
     Message::new("HOST_CERTIFICATE_CHANGED", text).with("known", known).with("shown", shown)
 }
@@ -132,7 +135,8 @@ pub fn node_communication_command_unsuccessful(command: &str, reason: &str) -> M
 }
 
 pub fn node_communication_error_certificate(command: &str) -> Message {
-    let reason = "its certificate is not the one seen at 'host auth'; if the host was installed anew, run 'rhapsody host auth' for it again, otherwise somebody else answers at its address";
+    let reason = "its certificate is not the one seen at 'host auth'; if the host was reinstalled, run \
+                  'rhapsody host auth' for it again, otherwise another machine answers at its address";
     because("NODE_COMMUNICATION_ERROR", "", reason).with("command", command)
 }
 

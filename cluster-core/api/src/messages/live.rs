@@ -145,7 +145,7 @@ pub fn resource_restart_using_parent_resource(id: &str, parent: &str) -> Message
 }
 
 pub fn invalid_option_value_timeout(value: &Value) -> Message {
-    Message::new("INVALID_OPTION_VALUE", "'timeout' is no number of seconds up to a day")
+    Message::new("INVALID_OPTION_VALUE", "'timeout' must be a number of seconds, at most a day")
         .with("option_name", "timeout")
         .with("option_value", value)
 }

@@ -94,8 +94,8 @@ pub fn cannot_remove_all_cluster_nodes() -> Message {
 
 pub fn node_to_remove_runs_unmanaged(node: &str, resources: &[impl AsRef<str>]) -> Message {
     let text = format!(
-        "{} {} on node '{node}' and will not be stopped there, for the node is in maintenance or the cluster does not \
-         manage {}: the other nodes would run {0} once more",
+        "{} {} on node '{node}' and will not be stopped there, for the node is in maintenance or the \
+         cluster does not manage {}: the other nodes would start {0} a second time",
         quoted(resources),
         plural(resources.len(), "runs", "run"),
         plural(resources.len(), "it", "them"),

@@ -190,7 +190,7 @@ pub fn mutually_exclusive_pair(kind: &str, one: &str, other: &str) -> Message {
 
 /// A role as it was called before Pacemaker 2.1.
 pub fn deprecated_option_value_role(role: &str, replaced_by: &str) -> Message {
-    let text = format!("role '{role}' is the old word for '{replaced_by}', please use '{replaced_by}'");
+    let text = format!("role '{role}' is the old name of '{replaced_by}', please use '{replaced_by}'");
     Message::new("DEPRECATED_OPTION_VALUE", text)
         .with("option_name", "role")
         .with("deprecated_value", role)

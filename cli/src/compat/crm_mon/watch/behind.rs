@@ -23,7 +23,7 @@ pub fn go_behind(asked: &Asked, words: &[String]) -> Option<Outcome> {
 }
 
 fn start(words: &[String]) -> Outcome {
-    let failed = |error| Problem::new(Exit::Error, format!("cannot go on in the background: {error}"));
+    let failed = |error| Problem::new(Exit::Error, format!("cannot continue in the background: {error}"));
     Command::new(std::env::current_exe().map_err(failed)?)
         .args(["tools", "crm_mon"])
         .args(words)
