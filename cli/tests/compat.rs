@@ -3,7 +3,7 @@
 //!
 //! A line `# FILE` says which CIB of `compat/` the cases after it run on. A case is a line `$ COMMAND`, what it prints on stdout, `+ TAG` for each start tag that it adds
 //! to the file, `- TAG` for each that it removes, and `= EXIT CODE`. With `>` instead of `$` it is answered
-//! otherwise by Pacemaker before 3.0. `UPDATE=1` writes the
+//! otherwise by Pacemaker before 3.0, or in our own words. `UPDATE=1` writes the
 //! transcript anew from ours.
 
 #[path = "compat/agent_calls.rs"]
@@ -25,7 +25,7 @@ const CIBS: &[(&str, &str)] = &[
 struct Case {
     cib: &'static (&'static str, &'static str),
     command: String,
-    /// `$`, or `>` for what only Pacemaker 3.0 answers so.
+    /// `$`, or `>` for what the installed Pacemaker answers differently.
     sign: char,
     answer: String,
 }

@@ -175,7 +175,7 @@ fn votes_are_set_and_waiting_is_ended_by_hand() {
         let met = text.contains("Total votes:      2") && text.contains("Quorate:          No");
         if met { Ok(()) } else { Err(text) }
     });
-    c.refused("n1", "rhapsody quorum unblock < /dev/null", &["data corruption"]);
+    c.refused("n1", "rhapsody quorum unblock < /dev/null", &["corrupt data"]);
     c.ok("n1", "rhapsody quorum unblock --force");
     c.see("n2", "the two go on", 20, |view| view.quorate);
     c.shows("n2", "rhapsody status", &["OFFLINE: [ n3 ]"]);

@@ -44,7 +44,7 @@ fn resources_are_moved_restarted_and_asked_about() {
     c.ok("n1", &format!("rhapsody constraint location lone prefers {to}=1000"));
     c.ok("n1", "rhapsody status wait 30");
     runs_on(&c, "lone", &to);
-    c.refused("n1", "rhapsody resource move lone", &["will stay on the same node", "move-with-constraint"]);
+    c.refused("n1", "rhapsody resource move lone", &["would move back", "move-with-constraint"]);
     runs_on(&c, "lone", &to);
     assert!(!constraints(&c).contains("cli-"), "{}", constraints(&c));
 
