@@ -107,7 +107,8 @@ pub fn run(words: &[String]) -> Outcome {
         _ if args.has("force") => None,
         Some(true) => Some(format!(
             "If another site holds '{ticket}', its resources would run at both sites, and crm_ticket \
-             cannot check that.\nMake sure that no site holds '{ticket}', then grant it with --force."
+             cannot check that.\nMake sure that '{ticket}' is granted to no other site, then add \
+             --force."
         )),
         Some(false) => Some(revoking(ticket)),
         None => None,

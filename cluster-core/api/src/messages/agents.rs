@@ -33,8 +33,8 @@ pub fn agent_name_is_template(agent: &str) -> Message {
 
 pub fn invalid_resource_agent_name(name: &str) -> Message {
     let text = format!(
-        "Invalid resource agent name '{name}': write ocf:<provider>:<type>, or <standard>:<type> for \
-         other standards"
+        "Invalid resource agent name '{name}': an 'ocf' agent is named ocf:<provider>:<type>, any other \
+         <standard>:<type>"
     );
     Message::new("INVALID_RESOURCE_AGENT_NAME", text).with("name", name)
 }
