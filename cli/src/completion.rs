@@ -1,11 +1,12 @@
 //! Shell completion.
 //!
-//! The scripts for bash, zsh and fish know no command. They ask `rhapsody completion words -- WORDS...`,
+//! The scripts for bash, zsh and fish ask `rhapsody completion words -- WORDS...`,
 //! the last of which is being typed ([`candidates`]), and treat the answer as text, never as code: names
 //! come from a CIB that others may have written. `completions/` holds copies for the packages.
 
 mod candidates;
 mod parameters;
+mod tables;
 
 use crate::live::Live;
 use rhapsody_api::core::{Request, Response};
@@ -28,7 +29,7 @@ pub fn run(words: &[String]) -> u8 {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     match words.as_slice() {
         ["bash"] => {
-            say_part!("{BASH}");
+            say_part!("{}", bash());
             0
         }
         ["zsh"] => {
@@ -54,6 +55,10 @@ pub fn run(words: &[String]) -> u8 {
             1
         }
     }
+}
+
+fn bash() -> String {
+    format!("{BASH}{}", tables::bash())
 }
 
 /// A completion that finds nothing says nothing.
@@ -122,7 +127,7 @@ mod tests {
     #[test]
     fn the_checked_in_scripts_are_current() {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../completions");
-        for (name, text) in [("bash", BASH), ("zsh", ZSH), ("fish", FISH)] {
+        for (name, text) in [("bash", bash().as_str()), ("zsh", ZSH), ("fish", FISH)] {
             let path = format!("{folder}/rhapsody.{name}");
             if std::env::var_os("UPDATE").is_some() {
                 std::fs::write(&path, text).unwrap();

@@ -135,10 +135,26 @@ pub fn first_words() -> Vec<Term> {
     all
 }
 
-/// The options that all or most commands take.
+/// The options that are not specific to one noun.
 pub fn global_options() -> Vec<Term> {
-    const NAMES: &[&str] =
-        &["-f", "--dry-run", "--host", "--request-timeout", "--debug", "--help", "--version"];
+    const NAMES: &[&str] = &[
+        "-f",
+        "--corosync_conf",
+        "--dry-run",
+        "--force",
+        "--yes",
+        "--wait",
+        "--follow",
+        "--output-format",
+        "--skip-offline",
+        "--host",
+        "-u",
+        "-p",
+        "--request-timeout",
+        "--debug",
+        "--help",
+        "--version",
+    ];
     NAMES.iter().filter_map(|name| option(name)).collect()
 }
 

@@ -39,7 +39,7 @@ fn overview() -> String {
     let mut text = usage_line("rhapsody [options] <command> ...");
     text.push_str("\nConfigure and watch a high-availability cluster.\n");
     section(&mut text, "Commands", &first_words());
-    section(&mut text, "Options", &global_options());
+    section(&mut text, "Common options", &global_options());
     text.push_str("\n'rhapsody <command> --help' shows the arguments and options of a command.\n");
     text
 }
