@@ -156,6 +156,19 @@ mod tests {
     }
 
     #[test]
+    fn the_manual_page_lists_every_setting_with_its_default() {
+        let (_, page) = include_str!("../../cli/help/programs.txt").split_once("## pcsd.toml").unwrap();
+        let terms = page.lines().filter_map(|line| line.strip_prefix("* ")?.split_once(": "));
+        let lines: Vec<&str> = terms.map(|(setting, _)| setting).collect();
+        assert_eq!(Settings::parse(&lines.join("\n")).unwrap(), Settings::default());
+        let fields = format!("{:#?}", Settings::default());
+        assert_eq!(
+            lines.len(),
+            fields.lines().filter(|line| line.contains(": ") && !line.ends_with('{')).count()
+        );
+    }
+
+    #[test]
     fn port_and_addresses_of_pcs_apply_unless_overridden() {
         let paths = Paths::below(crate::testing::folder("pcs-defaults"));
         let write = |path: &std::path::Path, text: &str| {

@@ -36,58 +36,91 @@ struct Which {
 
 #[derive(Subcommand)]
 enum Words {
-    /// Make a lab and boot its nodes n1, n2, ... (10.77.0.11, .12, ...)
+    /// Create a lab and boot its nodes n1, n2, ... (10.77.0.11, .12, ...)
+    #[command(after_help = "Example: rhapsody lab up --nodes 3 --cluster")]
     Up {
+        /// The number of nodes
         #[arg(long, default_value_t = 3)]
         nodes: u8,
-        /// What `cluster setup` in the nodes takes as the token timeout when it is told none
+        /// The default token timeout of `cluster setup` on the nodes (1000 otherwise)
         #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u32).range(50..=600_000))]
         token: Option<u32>,
         /// Also set up and start a cluster of all nodes
         #[arg(long)]
         cluster: bool,
-        /// Boot a real systemd in each node, with our units in it: for reboots, logins, services
+        /// Boot a real systemd in each node, with Rhapsody's units: for reboots, logins, services
         #[arg(long)]
         systemd: bool,
-        /// Namespaces only, no daemons (with --systemd: none of ours)
+        /// Namespaces only, no daemons (with --systemd: none of Rhapsody's)
         #[arg(long, conflicts_with_all = ["token", "cluster"])]
         bare: bool,
-        /// A further folder that each node has for itself (repeatable)
+        /// Another directory that is private to each node (repeatable)
         #[arg(long, value_name = "DIR", conflicts_with = "systemd")]
         private: Vec<PathBuf>,
     },
     /// Show the labs and their nodes
+    #[command(after_help = "Example: rhapsody lab list")]
     List,
-    /// Run a command in a node (or in `client`): exec n1 -- CMD...
+    /// Run a command on a node, or on `client`
+    #[command(after_help = "Example: rhapsody lab exec n1 -- rhapsody status")]
     Exec {
+        /// The name of the node
         node: String,
+        /// The command and its arguments
         #[arg(trailing_var_arg = true, allow_hyphen_values = true, required = true)]
         command: Vec<OsString>,
     },
-    /// Open a shell in a node (or in `client`)
-    Shell { node: String },
-    /// Cut a node's power: all of its processes die and its link is cut at once
-    Crash { node: String },
-    /// Switch a node on again
-    Boot { node: String },
-    /// Pull a node's network cable, or plug it in
-    Link {
+    /// Open a shell on a node, or on `client`
+    #[command(after_help = "Example: rhapsody lab shell n1")]
+    Shell {
+        /// The name of the node
         node: String,
+    },
+    /// Cut a node's power: its processes and its link die at once
+    #[command(after_help = "Example: rhapsody lab crash n2")]
+    Crash {
+        /// The name of the node
+        node: String,
+    },
+    /// Switch a node on again
+    #[command(after_help = "Example: rhapsody lab boot n2")]
+    Boot {
+        /// The name of the node
+        node: String,
+    },
+    /// Pull a node's network cable, or plug it in
+    #[command(after_help = "Example: rhapsody lab link n2 down")]
+    Link {
+        /// The name of the node
+        node: String,
+        /// The new state of the link
         #[arg(value_parser = ["up", "down"])]
         to: String,
     },
-    /// Drop what goes between groups of nodes: partition n1,n2 / n3
+    /// Drop the traffic between groups of nodes
+    #[command(after_help = "Example: rhapsody lab partition n1,n2 / n3")]
     Partition {
+        /// Lists of nodes, separated by `/`
         #[arg(required = true)]
         groups: Vec<String>,
     },
     /// End the partition
+    #[command(after_help = "Example: rhapsody lab heal")]
     Heal,
-    /// Stop a node's clockwork, as a host does with a virtual machine
-    Pause { node: String },
-    /// Let it run again
-    Resume { node: String },
-    /// Ask an address every few ms from the client and print each outage
+    /// Suspend a node, as a hypervisor does with a virtual machine
+    #[command(after_help = "Example: rhapsody lab pause n2")]
+    Pause {
+        /// The name of the node
+        node: String,
+    },
+    /// Resume a suspended node
+    #[command(after_help = "Example: rhapsody lab resume n2")]
+    Resume {
+        /// The name of the node
+        node: String,
+    },
+    /// Ping an address from the client, and print each outage
+    #[command(after_help = "Example: rhapsody lab probe 10.77.0.100 --duration 8 --crash n2")]
     Probe {
         /// The address (not with --from)
         #[arg(required_unless_present = "from")]
@@ -95,22 +128,24 @@ enum Words {
         /// Once it answers steadily, cut this node's power; --duration counts from there
         #[arg(long, value_name = "NODE", requires = "duration", conflicts_with = "count")]
         crash: Option<String>,
-        /// Stop after so many echoes
+        /// Stop after this many pings
         #[arg(long)]
         count: Option<u64>,
-        /// Stop after so many seconds
+        /// Stop after this many seconds
         #[arg(long, value_name = "SECONDS")]
         duration: Option<f64>,
+        /// The time between two pings
         #[arg(long, value_name = "MS", default_value_t = 5)]
         interval: u64,
-        /// Keep the raw log here (by default in the lab's folder, which goes with the lab)
+        /// Keep the raw log here (default: in the lab's directory, which `down` deletes)
         #[arg(long, value_name = "FILE")]
         log: Option<PathBuf>,
         /// Compute the figures of a raw log again
         #[arg(long, value_name = "FILE", conflicts_with_all = ["address", "count", "duration", "log", "crash"])]
         from: Option<PathBuf>,
     },
-    /// End a lab and remove everything of it
+    /// Stop a lab and delete everything in it
+    #[command(after_help = "Example: rhapsody lab down")]
     Down {
         /// All labs of this user
         #[arg(long, conflicts_with = "name")]
