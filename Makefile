@@ -12,7 +12,7 @@ RELEASE := target/release
 SHARED  := ../shared
 
 .DEFAULT_GOAL := help
-.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes soak fuzz completions rest man install install-files deb clean
+.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes soak fuzz completions rest reference man docs install install-files deb clean
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -83,9 +83,16 @@ completions: ## writes completions/ anew from the commands
 rest: ## writes the tables of docs/rest.md anew from the commands
 	UPDATE=1 $(CARGO) test -q -p rhapsody-rest documentation
 
-man: ## writes the manual page, target/rhapsody.8
+reference: ## regenerates docs/reference and the tables of docs/rest.md from the code
+	UPDATE=1 $(CARGO) test -q -p rhapsody-options -p rhapsody-text -p rhapsody-rest --lib
+	UPDATE=1 $(CARGO) test -q -p rhapsody-cli --bin rhapsody help::reference
+
+man: ## writes the manual pages to target/man
 	$(CARGO) build -q -p rhapsody-cli
-	target/debug/rhapsody man > target/rhapsody.8
+	target/debug/rhapsody man --install target/man
+
+docs: ## renders the manual to target/book with mdBook, and checks its links
+	@tests/book
 
 install: install-files ## DESTDIR= PREFIX=/usr; as root also accounts and units (builds only what is missing)
 	@[ -n "$(DESTDIR)" ] || [ "$$(id -u)" != 0 ] || packaging/settle $(PREFIX)

@@ -9,6 +9,7 @@ mod fencing;
 mod guides;
 mod its_word;
 mod killed_daemons;
+mod manual;
 mod moving_resources;
 mod operating;
 mod package;

@@ -1,5 +1,5 @@
 //! The Debian packages on machines with a systemd, from `apt install` to `apt purge`, by the lines of
-//! the README as they are printed; and `make install`.
+//! the manual as they are printed; and `make install`.
 
 use rhapsody_tests::{Cluster, LENT_PROGRAMS, Outage, Site, can_run_live, has, tree, until};
 use std::process::Command;
@@ -7,10 +7,10 @@ use std::time::Duration;
 
 const PASSWORD: &str = "Ein2Drei";
 
-/// The README's shell lines between `<!-- NAME: begin -->` and `<!-- NAME: end -->`.
-fn lines(name: &str) -> Vec<String> {
-    let readme = std::fs::read_to_string(tree().join("README.md")).expect("README.md");
-    let (_, after) = readme.split_once(&format!("<!-- {name}: begin -->")).expect("the lines begin");
+/// A page's shell lines between `<!-- NAME: begin -->` and `<!-- NAME: end -->`.
+fn lines(page: &str, name: &str) -> Vec<String> {
+    let text = std::fs::read_to_string(tree().join(page)).expect(page);
+    let (_, after) = text.split_once(&format!("<!-- {name}: begin -->")).expect("the lines begin");
     let (block, _) = after.split_once(&format!("<!-- {name}: end -->")).expect("the lines end");
     block.lines().filter_map(|line| line.strip_prefix("    ")).map(str::to_owned).collect()
 }
@@ -26,13 +26,17 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     let of_glue = || c.on("n1", "md5sum /usr/sbin/meatclient*").stdout;
     let glue = of_glue();
     c.on_each(|node| {
-        for line in lines("every node") {
+        for line in lines("docs/install.md", "every node") {
             let line = line.replace("apt install", "apt-get install -qq --no-install-recommends");
             c.types(node, &format!("cd /root/1 && export DEBIAN_FRONTEND=noninteractive; {line}"), &typed);
         }
     });
     c.ok("n1", "dpkg --search /usr/share/doc/rhapsody/docs/systemd.md /usr/share/man/man8/pcs.8");
-    for line in lines("one node") {
+    c.ok(
+        "n1",
+        "dpkg --search /usr/share/doc/rhapsody/docs/reference/options.md /usr/share/man/man5/pcsd.toml.5",
+    );
+    for line in lines("docs/migrating.md", "one node") {
         c.types("n1", &line, &typed);
     }
     let status = || c.on("n1", "pcs status").all();
