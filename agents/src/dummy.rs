@@ -68,12 +68,12 @@ fn monitor(env: &Env) -> Outcome {
     let path = state_file(env);
     match fs::metadata(&path) {
         Ok(m) if m.is_file() => Ok(Exit::Success),
-        Ok(_) => Err(Failure::generic(format!("{} is there but is no file", path.display()))),
+        Ok(_) => Err(Failure::generic(format!("{} exists but is not a file", path.display()))),
         Err(e) if e.kind() == ErrorKind::NotFound && env.is_probe() => Ok(Exit::NotRunning),
         Err(e) if e.kind() == ErrorKind::NotFound => {
             Err(Failure::new(Exit::NotRunning, format!("no state file {}", path.display())))
         }
-        Err(e) => Err(Failure::generic(format!("cannot look at state file {}: {e}", path.display()))),
+        Err(e) => Err(Failure::generic(format!("cannot read state file {}: {e}", path.display()))),
     }
 }
 
@@ -83,7 +83,7 @@ fn validate(env: &Env) -> Outcome {
     let dir = path.parent().filter(|d| !d.as_os_str().is_empty());
     match dir {
         Some(dir) if env.get("state").is_some() && !dir.is_dir() => {
-            Err(Failure::configured(format!("the folder of state file {} does not exist", path.display())))
+            Err(Failure::configured(format!("the directory of state file {} does not exist", path.display())))
         }
         _ => Ok(Exit::Success),
     }

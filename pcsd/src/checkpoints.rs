@@ -113,7 +113,7 @@ mod tests {
         assert!(newest.contains("was=\"3\"") && newest.contains("epoch=\"8\""), "{newest}");
         assert_eq!(read(&paths, 9).unwrap(), None);
         assert!(
-            format!("{:#}", read(&paths, 10).unwrap_err()).contains("10.xml: the first line is not ours")
+            format!("{:#}", read(&paths, 10).unwrap_err()).contains("10.xml: the header line is missing")
         );
         assert!(add(&paths, "<cib").is_err());
     }

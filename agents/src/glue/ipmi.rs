@@ -13,7 +13,7 @@ pub const PLUGIN: Plugin = Plugin {
         Parameter { name: "hostname", required: true, about: "The machine that it switches" },
         Parameter { name: "ipaddr", required: true, about: "Address of the board (fence_ipmilan: ip)" },
         Parameter { name: "userid", required: true, about: "User of the board (fence_ipmilan: username)" },
-        Parameter { name: "passwd", required: true, about: "His password (fence_ipmilan: password)" },
+        Parameter { name: "passwd", required: true, about: "The user's password (fence_ipmilan: password)" },
         Parameter { name: "interface", required: false, about: "lan or lanplus (fence_ipmilan: lanplus=1)" },
         Parameter { name: "ipport", required: false, about: "Port of the board" },
         Parameter { name: "priv", required: false, about: "Privilege level (fence_ipmilan: privlvl)" },

@@ -30,7 +30,7 @@ fn act(action: &str, options: &Options) -> Result<u8, String> {
             );
             // What he says ends the fencing in the cluster, not here.
             std::thread::sleep(FOREVER);
-            Err(format!("nobody has said that {host} is down"))
+            Err(format!("no operator has confirmed that {host} is down"))
         }
         other => Err(no_action(&PLUGIN, other)),
     }

@@ -80,12 +80,12 @@ pub fn check_private(folders: &[PathBuf]) -> Result<()> {
     for path in folders {
         if !path.is_absolute() || path.components().count() < 3 {
             anyhow::bail!(
-                "{} is no folder that a node can have for itself; give one like /var/lib/pcsd",
+                "{} is not a directory that can be private to a node; give one like /var/lib/pcsd",
                 path.display()
             );
         }
         if !is_entry(path) && !path.is_dir() {
-            anyhow::bail!("there is no folder {} on this machine", path.display());
+            anyhow::bail!("there is no directory {} on this machine", path.display());
         }
     }
     Ok(())

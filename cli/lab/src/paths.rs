@@ -53,7 +53,7 @@ impl Dir {
     /// As a sub-process was told it.
     pub fn at(path: PathBuf) -> Result<Self> {
         if !path.is_absolute() || !path.is_dir() {
-            bail!("{} is no folder of a lab", path.display());
+            bail!("{} is not a lab's directory", path.display());
         }
         Ok(Dir(path))
     }

@@ -54,7 +54,7 @@ pub fn beside(own: &Path, name: &str) -> Option<PathBuf> {
 pub fn check_tools() -> Result<()> {
     for (tool, package) in [("ip", "iproute2"), ("nsenter", "util-linux"), ("setsid", "util-linux")] {
         if !on_path(tool) {
-            bail!("the program {tool} is needed and not there; install {package}");
+            bail!("the program {tool} is missing; install {package}");
         }
     }
     Ok(())

@@ -23,7 +23,7 @@ pub struct Stored {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum StoredError {
-    #[error("the first line is not ours")]
+    #[error("the header line is missing")]
     Head,
     #[error("the checksum is wrong")]
     Checksum,

@@ -92,7 +92,7 @@ fn parse(args: impl Iterator<Item = String>) -> Result<Arguments, String> {
             {
                 parsed.command = Some(arg);
             }
-            _ => return Err(format!("unknown argument '{arg}' (rhapsody-core --help tells what there is)")),
+            _ => return Err(format!("unknown argument '{arg}' (see rhapsody-core --help)")),
         }
     }
     Ok(parsed)

@@ -120,7 +120,7 @@ fn nobody_waits_for_a_fencing_that_maintenance_forbids() {
 fn who_waits_for_all_nodes_is_told_how_it_ends() {
     let told = |quorate: &str, n2: &str| {
         let cib = cib(OFF, VIP, "", n2).replace(r#"have-quorum="1""#, quorate);
-        text(&read(&cib)).contains("'rhapsody quorum unblock' ends that")
+        text(&read(&cib)).contains("run 'rhapsody quorum unblock'")
     };
     assert!(told(r#"have-quorum="0""#, LOST));
     assert!(!told(r#"have-quorum="1""#, LOST));

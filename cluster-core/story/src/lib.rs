@@ -135,15 +135,15 @@ impl Story {
                 Some(quorate) => {
                     self.quorate = Some(quorate);
                     Some(match quorate {
-                        true => line(Notice, "There is quorum."),
-                        false => line(Warning, "There is no quorum."),
+                        true => line(Notice, "The cluster has quorum."),
+                        false => line(Warning, "The cluster has no quorum."),
                     })
                 }
             },
             "dc" if self.dc.as_deref() == Some(node) => None,
             "dc" => {
                 self.dc = Some(node.to_owned());
-                Some(line(Info, format!("Node {node} coordinates the cluster.")))
+                Some(line(Info, format!("Node {node} is the DC.")))
             }
             "fenced" => (!self.fenced.remove(node)).then(|| line(Notice, format!("Node {node} was fenced."))),
             "change" => {
@@ -189,10 +189,7 @@ impl Story {
                 lines.push(line(Priority::Notice, format!("Node {node} has left the cluster.")));
             } else if anew.contains(node) {
                 // What it runs went on.
-                lines.push(line(
-                    Priority::Warning,
-                    format!("The cluster program of node {node} was replaced."),
-                ));
+                lines.push(line(Priority::Warning, format!("The core of node {node} was restarted.")));
             } else {
                 lines.push(line(Priority::Warning, format!("Node {node} is lost.")));
                 lines.extend(self.failover.begins(event.wall_ms, &format!("node {node} is lost")));
@@ -242,8 +239,9 @@ fn attribute(event: &Event) -> Option<Line> {
     }
     if let Some(threshold) = event.fields.get("threshold").and_then(Value::as_str) {
         let value = text(event, "value");
-        let text =
-            format!("Attribute {name} of node {node} is {value}, which drives resources away. ({threshold})");
+        let text = format!(
+            "Attribute {name} of node {node} is {value}, which bans resources from it. ({threshold})"
+        );
         return Some(line(Priority::Warning, text));
     }
     let text = match event.fields.get("value").and_then(Value::as_str) {

@@ -56,8 +56,8 @@ pub fn tell(event: &Event) -> Option<Line> {
         ("done", _) if failed => {
             let what = match (words(task), event.fields.get("interval_ms").and_then(Value::as_u64)) {
                 (Some((tries, _)), _) => format!("could not {tries} on {node}"),
-                (None, _) if task == "notify" => format!("took no notification on {node}"),
-                (None, Some(0)) => format!("cannot be looked at on {node}"),
+                (None, _) if task == "notify" => format!("failed a notification on {node}"),
+                (None, Some(0)) => format!("could not be probed on {node}"),
                 (None, _) => format!("has failed on {node}"),
             };
             let reason = match text(event, "reason") {

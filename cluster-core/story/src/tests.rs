@@ -60,8 +60,8 @@ fn a_lost_node_is_one_block() {
             "notice Node n1 is online.",
             "notice Node n2 is online.",
             "notice Node n3 is online.",
-            "notice There is quorum.",
-            "info Node n1 coordinates the cluster.",
+            "notice The cluster has quorum.",
+            "info Node n1 is the DC.",
             "warning Node n2 does not answer.",
             "warning Node n2 is lost.",
             "notice Start fail-over: node n2 is lost.",
@@ -110,7 +110,7 @@ fn failures_changes_and_attributes() {
             "info Attribute default_ping_set of node n1 is gone.",
             "error Resource web could not start on n3: no answer. (start, rc=1)",
             "error The configuration cannot be stored: full.",
-            "warning There is no quorum.",
+            "warning The cluster has no quorum.",
         ]
     );
 }
@@ -181,7 +181,7 @@ fn a_lost_network_begins_a_failover_if_the_cluster_answers_it() {
     assert_eq!(
         told(&[lost(), transition("start"), transition("end")]),
         [
-            "warning Attribute ping of node n1 is 0, which drives resources away. (ping lt 100)",
+            "warning Attribute ping of node n1 is 0, which bans resources from it. (ping lt 100)",
             "notice Start fail-over: ping lt 100 on n1.",
             "notice Fail-over is complete after 2.000 s.",
         ]

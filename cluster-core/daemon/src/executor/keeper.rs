@@ -73,7 +73,7 @@ impl Executor {
         if let Some(leaving) = &self.leaving {
             let detach = leaving.detach;
             self.clean(detach);
-            log::info(if detach { "detached: resources go on" } else { "left the cluster" });
+            log::info(if detach { "detached: resources keep running" } else { "left the cluster" });
             return Some(0);
         }
         let code = status.and_then(WaitStatus::exit_status);

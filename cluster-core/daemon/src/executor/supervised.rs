@@ -68,7 +68,7 @@ impl Supervised {
         let Run { id, tag, label, command, start_before_mono_ms } = run;
         let mut operation = Supervised::new(folder, id, tag, label);
         if start_before_mono_ms.is_some_and(|limit| clock::mono_ms() > limit) {
-            operation.result = Some(OperationResult::refused("came too late: this node had been asleep"));
+            operation.result = Some(OperationResult::refused("came too late: this node had stalled"));
             return operation;
         }
         match operation.fork(&command) {
@@ -183,7 +183,7 @@ impl Supervised {
                     agent.signal_group(Signal::KILL);
                 }
             }
-            let why = "its attendant was killed, so it was killed as well";
+            let why = "its supervisor was killed, so it was killed as well";
             OperationResult { lost: true, ..OperationResult::never(why) }
         }));
     }

@@ -313,7 +313,7 @@ impl Caller {
         self.found.hear(&heard, header.sender, silent);
         if !self.found.nodes.iter().any(|node| node.id == header.sender) {
             let text = format!(
-                "the machine at {from} is not taken for a node: its name or address belongs to another; give it \
+                "the machine at {from} is not accepted as a node: its name or address belongs to another; give it \
                  one of its own, and start the cluster there again"
             );
             say(&mut self.said, text);

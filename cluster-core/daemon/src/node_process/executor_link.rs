@@ -144,7 +144,7 @@ impl ExecutorLink {
         match self.unanswered.overdue(crate::clock::mono_ms())? {
             Silence::Operation(id) => Some(id),
             Silence::Executor(label) => {
-                log::error(format!("the executor stands still: no word of {label}; it is killed"));
+                log::error(format!("the executor has stalled: no result for {label}; killing it"));
                 self.process.iter().for_each(|process| process.signal(Signal::KILL));
                 None
             }
@@ -232,7 +232,7 @@ fn greet(socket: &Path) -> anyhow::Result<(UnixStream, Greeting)> {
     stream.set_read_timeout(Some(REACH))?;
     frame::write(&mut &stream, &ToExecutor::Hello { pid: std::process::id() })?;
     let ToNode::Hello { remembered, operations } = frame::read_bounded(&mut &stream, FRAME_BYTES_MAX)? else {
-        bail!("the executor did not greet");
+        bail!("the executor did not answer the handshake");
     };
     stream.set_read_timeout(None)?;
     Ok((stream, Greeting { remembered, operations }))

@@ -146,7 +146,7 @@ impl Shell {
         match self.with_found(found) {
             Ok(corosync) => self.handle(Input::Found(Box::new(corosync?))),
             Err(error) => {
-                log::error(format!("cannot go by the nodes that were found: {error:#}"));
+                log::error(format!("cannot use the discovered nodes: {error:#}"));
                 None
             }
         }

@@ -14,7 +14,7 @@ impl Shell {
         while self.alerts.open() > 0 {
             let Some(left) = end.checked_duration_since(Instant::now()) else {
                 return log::warning(format!(
-                    "{} alerts are not delivered: this node ends",
+                    "{} alerts are not delivered: this node is shutting down",
                     self.alerts.open()
                 ));
             };

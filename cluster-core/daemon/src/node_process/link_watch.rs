@@ -113,7 +113,7 @@ impl Shell {
         let state = self.links.state();
         let strange = state.dropped.get(Dropped::WrongKey.name()).copied().unwrap_or(0);
         if self.link_watch.hears_strangers(now_ms, strange) {
-            let text = "another node does not have the authkey of this one, and they cannot hear each other: copy \
+            let text = "another node does not have the authkey of this one, and they cannot connect: copy \
                         /etc/corosync/authkey from a node that works, and start the cluster there again";
             self.tell("refused", text.to_owned(), json!({"dropped": "wrong_key"}));
         }
@@ -131,8 +131,8 @@ impl Shell {
                 self.setup.nodes.iter().find(|node| node.id == change.peer).map_or("", |node| &node.name);
             let (link, port) = (change.link, self.setup.ports.get(change.link).copied().unwrap_or_default());
             let text = match change.up {
-                true => format!("link {link} to {node} carries again"),
-                false => format!("link {link} to {node} carries nothing (udp port {port})"),
+                true => format!("link {link} to {node} is up again"),
+                false => format!("link {link} to {node} is down (udp port {port})"),
             };
             self.tell("link", text, json!({"node": node, "link": link, "up": change.up}));
         }

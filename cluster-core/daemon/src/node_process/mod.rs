@@ -182,8 +182,7 @@ impl Shell {
                 self.executor.run(run);
             }
             if let Some(id) = self.executor.overdue() {
-                let lost =
-                    OperationResult { lost: true, ..OperationResult::never("nobody knows how it ended") };
+                let lost = OperationResult { lost: true, ..OperationResult::never("the result is unknown") };
                 if let Some(code) = self.finished(id, &lost) {
                     return Ok(code);
                 }
@@ -271,7 +270,7 @@ impl Shell {
             Happened::Executor(ToNode::Finished { id, result }) => self.finished(id, &result),
             // Its services are being killed, and no unit can be stopped: the others must not wait for that.
             Happened::Signal(libc::SIGTERM) if systemd::is_gone() => {
-                log::warning("this machine goes down by force: there is no leaving in order");
+                log::warning("this machine is being forced down: the node cannot leave in order");
                 Some(1)
             }
             Happened::Executor(ToNode::Terminate) | Happened::Signal(libc::SIGTERM | libc::SIGINT) => {

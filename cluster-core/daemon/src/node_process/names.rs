@@ -96,7 +96,7 @@ impl Names {
                     last = Some(addresses.clone());
                     if let Some(own) = out_of_reach(id, &addresses) {
                         log::error(format!(
-                            "this node's address in corosync.conf stands for {own} here, where no other node \
+                            "this node's address in corosync.conf resolves to {own} here, where no other node \
                              reaches it; give the name its real address in /etc/hosts and start the cluster again"
                         ));
                     }

@@ -91,13 +91,15 @@ impl Shell {
                 Some(0)
             }
             Exit::Detached => {
-                log::info("detached: resources go on without us");
+                log::info("detached: resources keep running");
                 self.end(Some(true));
                 Some(0)
             }
             Exit::Outlive(life) => {
                 self.executor.remember(format!("{OWN}incarnation"), Some(life.to_string()));
-                self.exit(Exit::Restart { reason: "the others know a later life of this node".to_owned() })
+                self.exit(Exit::Restart {
+                    reason: "the other nodes know a later incarnation of this node".to_owned(),
+                })
             }
             Exit::Restart { reason } => {
                 log::warning(format!("the node process starts again: {reason}"));

@@ -85,7 +85,7 @@ impl Shell {
     /// The next processes could not go on as these do.
     fn why_not_detach(&self) -> Option<String> {
         if self.has_other_key_on_disk() {
-            let text = "the authkey was changed, and the others might not hear this node again; put the old one back, \
+            let text = "the authkey was changed, and the others might reject this node after its restart; put the old one back, \
                         or give all nodes the new one and run 'rhapsody cluster reload corosync'";
             return Some(text.to_owned());
         }

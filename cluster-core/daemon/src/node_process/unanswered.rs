@@ -35,7 +35,7 @@ enum Step {
 pub enum Silence {
     /// The executor stands still; what it was to do.
     Executor(String),
-    /// Its successor does not report it either: nobody knows how it ended.
+    /// Its successor does not report it either: the result is unknown.
     Operation(u64),
 }
 

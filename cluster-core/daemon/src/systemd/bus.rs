@@ -92,7 +92,7 @@ impl Bus {
         while !line.ends_with(b"\r\n") {
             let mut byte = [0];
             if line.len() > 1000 || self.receive(&mut byte)? == 0 {
-                bail!("the bus ended the greeting");
+                bail!("the bus closed the connection during authentication");
             }
             line.extend(byte);
         }

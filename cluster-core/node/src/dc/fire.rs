@@ -113,7 +113,7 @@ impl Node {
                 }
                 _ => {
                     self.runner_do(|r| r.fail(id));
-                    self.abort_transition(&format!("nobody can perform {}", action.key));
+                    self.abort_transition(&format!("no member can perform {}", action.key));
                 }
             },
             _ => {

@@ -45,9 +45,7 @@ impl Node {
             }
             Entry::Fenced { node, incarnation } => self.fencing_confirmed(*node, *incarnation),
             Entry::Left { .. } => self.abort_transition("a node left"),
-            Entry::Away { .. } => {
-                self.abort_transition("a node goes away for a while, or does not come back")
-            }
+            Entry::Away { .. } => self.abort_transition("a node has detached, or has not returned"),
             Entry::Commit { .. } => self.abort_transition("the configuration was changed"),
             Entry::Intent(_)
             | Entry::FenceEvent { .. }

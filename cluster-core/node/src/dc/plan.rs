@@ -140,7 +140,7 @@ impl Node {
             Err(text) => {
                 let dc_recheck = now + 10_000;
                 dc.recheck_at = Some(dc_recheck);
-                self.event("transition", format!("no plan: {text}"), json!({"phase": "failed"}));
+                self.event("transition", format!("no transition: {text}"), json!({"phase": "failed"}));
             }
         }
     }

@@ -87,7 +87,7 @@ impl Node {
     fn stop_waiting(&mut self, origin: Origin) {
         let waiting = self.view().is_some_and(|view| view.quorum.waiting);
         if waiting {
-            self.event("quorum", "an administrator ended the waiting for all nodes", json!({"forced": true}));
+            self.event("quorum", "an administrator cancelled wait_for_all", json!({"forced": true}));
             let missing =
                 self.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| !self.is_member(*id));
             for id in missing.collect::<Vec<_>>() {

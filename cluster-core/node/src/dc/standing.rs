@@ -59,9 +59,9 @@ impl Node {
             self.persist_newest();
         }
         let what = if !before.is_empty() && before.is_subset(nodes) {
-            "the nodes that are back count again"
+            "the returned nodes are added to the expected votes"
         } else {
-            "the lost nodes do not count any longer"
+            "the lost nodes are dropped from the expected votes"
         };
         let text = format!("{what}: {expected} votes are expected");
         self.event("quorum", text, json!({"expected": expected, "needed": needed}));

@@ -261,7 +261,7 @@ impl Node {
         let (Some(view), true) = (self.view(), act.only_planned()) else { return false };
         let member = self.id_of(&act.target).and_then(|id| view.members.get(&id).copied());
         let why = if !self.is_dc() {
-            "another node coordinates"
+            "another node is the DC"
         } else if act.lost && !self.may_plan_fencing() {
             "there is no quorum"
         } else if act.word == Word::On {

@@ -80,7 +80,7 @@ impl Node {
             .collect();
         for (id, incarnation) in &held {
             if *id == self.me() {
-                self.condemn("the others hold this node for fenced".to_owned());
+                self.condemn("the other nodes have declared this node fenced".to_owned());
             } else {
                 self.send(*id, &Message::YouWereFenced { incarnation: *incarnation });
                 self.leave_out(*id);
@@ -129,7 +129,7 @@ impl Node {
         }
         condemned.again_at = Some(now + AGAIN_MS);
         let text = format!(
-            "this node was fenced, lives, and cannot stop {}: it stays out of the cluster; switch it off",
+            "this node was fenced but is still running, and cannot stop {}: it stays out of the cluster; switch it off",
             left.join(", ")
         );
         self.event("fence", text, json!({"node": self.name(self.me()), "resources": left}));

@@ -162,7 +162,7 @@ impl Node {
         };
         let here = self.name(self.me()) == call.target;
         if call.word == Word::On && agent.on_target && !here {
-            return cannot(format!("{} lets in only the node where it runs", device.id));
+            return cannot(format!("{} unfences only the node where it runs", device.id));
         }
         let ask = |question| {
             self.wait_for(&device)
@@ -181,7 +181,7 @@ impl Node {
                 }
                 Some((at, None)) if self.now.mono_ms < at + LIST_MS => {
                     if device.must_list() || !agent.tells_status {
-                        return cannot(format!("{} does not tell its machines", device.id));
+                        return cannot(format!("{} does not list its targets", device.id));
                     }
                     return ask(Question::Status);
                 }
@@ -332,7 +332,7 @@ impl Node {
                 }
                 return;
             }
-            (Question::Status, _) => End::Cannot(format!("{device} does not know how it is")),
+            (Question::Status, _) => End::Cannot(format!("{device} cannot report the status")),
             (Question::Tell, FenceResult::Ok { .. }) => End::Done,
             (Question::Tell, FenceResult::Timeout) => End::Failed(format!("{device} did not end in time")),
             (Question::Tell, FenceResult::NotRun { reason }) => End::Cannot(reason),

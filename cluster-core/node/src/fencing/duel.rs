@@ -40,7 +40,8 @@ impl Node {
     fn open_duel(&self) -> Option<String> {
         let name = self.name(self.rival().filter(|rival| self.quorum.met.contains(rival))?);
         let rests = self.options().maintenance_mode();
-        let way = if rests { "End maintenance-mode, in which nobody is fenced" } else { "Mend the fencing" };
+        let way =
+            if rests { "End maintenance-mode, in which no node is fenced" } else { "Repair the fencing" };
         Some(format!(
             "{name} is lost and not fenced: it may be taking changes too, and those of one of the two would be \
              lost. {way} (changes of that are taken), or if it is down for certain say so with \
@@ -54,7 +55,7 @@ impl Node {
         let name = self.name(self.partner().filter(|id| acts_early && !self.is_member(*id))?);
         Some(format!(
             "this node has not seen {name} since its start: what was changed there meanwhile would be lost. Bring \
-             it back, or go on without it by 'rhapsody quorum unblock'"
+             it back, or continue without it with 'rhapsody quorum unblock'"
         ))
     }
 }

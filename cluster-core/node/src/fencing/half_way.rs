@@ -56,7 +56,7 @@ impl Node {
             // The scheduler has it let in again, and restarts what has lost its storage.
             self.submit(Entry::Attribute { node, name: UNFENCED.to_owned(), value: None });
             // At once: starts there have only waited for the device.
-            self.abort_transition(&format!("{target} may be shut out"));
+            self.abort_transition(&format!("{target} may be fabric-fenced"));
         }
         if !power.is_empty() {
             let value = Some(self.wall_s().to_string());

@@ -135,7 +135,7 @@ impl Node {
         let now = self.now.mono_ms;
         if let Some((id, value, _)) = { self.awaited_unfencings().find(|(_, _, at)| now >= *at) } {
             let node = self.name(id);
-            let text = format!("{node} is not let in yet: the others go on without it");
+            let text = format!("{node} is not unfenced yet: the other nodes continue without it");
             self.event("fence", text, json!({"node": node, "action": "on", "phase": "slow"}));
             return self.note_kept_out(id, Some(value));
         }

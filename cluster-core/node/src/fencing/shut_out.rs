@@ -37,7 +37,7 @@ impl Node {
         // Or its next life would go on alone, and fence the winner.
         self.quorum.waited = false;
         self.remember_boot();
-        self.condemn(format!("{device} has shut this node out"));
+        self.condemn(format!("{device} has fabric-fenced this node"));
     }
 }
 

@@ -9,7 +9,7 @@ use super::interval_ms;
 #[derive(Debug, Default)]
 pub(super) struct Touch {
     latest: Option<u64>,
-    /// The peer is in a new life, and knows of no gap before it.
+    /// The peer has a new incarnation, and knows of no gap before it.
     is_new: bool,
     /// What is not made up for yet.
     lag_ms: u64,

@@ -176,7 +176,7 @@ impl Node {
             && matches!((executed.status, executed.rc), (OpStatus::Done, 1..=6) | (OpStatus::Timeout, _))
         {
             (executed.status, executed.rc) = (OpStatus::Done, 7);
-            executed.exit_reason = "it cannot be looked for before this node is let in".to_owned();
+            executed.exit_reason = "it cannot be probed before this node is unfenced".to_owned();
         }
         let goes_on = self.probes_instead(&mut job, &executed);
         match job.purpose {

@@ -84,7 +84,7 @@ impl Node {
     /// while those who are heard carry a quorum (or the view never had one).
     fn may_execute(&self, job: &Job) -> Result<(), String> {
         if job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered && !self.is_asked_for(job) {
-            return Err("the role that it was to watch has ended while it waited".to_owned());
+            return Err("the role to monitor changed while it was queued".to_owned());
         }
         let begins_watch = job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered;
         if begins_watch && self.local.stopping_alone.is_some() && !self.has_bug(Bug::WatchesWithoutQuorum) {
@@ -96,7 +96,7 @@ impl Node {
             return Ok(());
         }
         if job.intent.incarnation != self.config.incarnation {
-            return Err("ordered in an earlier life".to_owned());
+            return Err("requested in an earlier incarnation".to_owned());
         }
         if self.view().is_none() {
             return Err("no view is installed".to_owned());

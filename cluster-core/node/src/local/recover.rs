@@ -269,7 +269,7 @@ impl Node {
     /// A view began: what still waits was ordered in an earlier one.
     pub(crate) fn local_view_began(&mut self, was: Option<&View>) {
         self.local.stopping_alone = None;
-        self.give_up_waiting("its target has not heard of the migration", Node::awaits_target);
+        self.give_up_waiting("its target has not been informed of the migration", Node::awaits_target);
         // It was planned for other members, and must not hold up what is planned for these.
         self.give_up_waiting("the members have changed during its start-delay", |node, job| {
             job.delayed_until().is_some_and(|at| node.now.mono_ms < at) && job.intent.task != "stop"

@@ -157,7 +157,7 @@ impl Node {
             self.event("quorum", text, json!({"quorate": q.quorate, "votes": q.total, "needed": q.quorum}));
         }
         if was.is_none_or(|w| w.dc != view.dc) {
-            self.event("dc", format!("{dc} coordinates"), json!({"node": dc}));
+            self.event("dc", format!("{dc} is the DC"), json!({"node": dc}));
         }
     }
 

@@ -39,7 +39,7 @@ impl Node {
         self.quorum.edited = edited && differs;
         if self.quorum.edited {
             self.set_local_attribute(EDITED_CONF, Some("1"));
-            let text = "corosync.conf was edited in who has quorum: it counts when there is a quorum by the one before too";
+            let text = "corosync.conf has manually edited quorum settings: they apply once the previous file also gives quorum";
             self.event(
                 "corosync_conf",
                 text,

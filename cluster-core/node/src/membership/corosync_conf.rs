@@ -65,8 +65,7 @@ impl Node {
         let held = self.config.corosync.version;
         let newer = corosync.version > held;
         let refusal = if newer && self.would_stay_without_quorum(&corosync) {
-            let text = "this part of the cluster has no quorum, and the new corosync.conf changes who has: it \
-                        counts when a quorum of the nodes has it. Bring more nodes up; where they are gone for \
+            let text = "this part of the cluster has no quorum, and the new corosync.conf changes the quorum: it applies once a quorum of the nodes has it. Bring more nodes up; where they are gone for \
                         good, 'rhapsody quorum expected-votes' says how many votes are left";
             Some(CoreError::Refused { text: text.to_owned() })
         } else if self.view().is_none() {
@@ -136,7 +135,7 @@ impl Node {
     /// Ordered in the view: all members do the same.
     pub(crate) fn apply_corosync_conf(&mut self, corosync: &CorosyncConf) {
         if let Some(stays) = self.who_stays(corosync) {
-            let text = format!("corosync.conf is not taken: {}", stays.why());
+            let text = format!("corosync.conf is not applied: {}", stays.why());
             self.event("corosync_conf", text, json!({"version": corosync.version, "taken": false}));
             return;
         }
@@ -159,11 +158,10 @@ impl Node {
         self.corosync_confs.went_back = corosync.version < held;
         let text = if corosync.version > held {
             self.quorum.before = self.replaced_by(corosync);
-            format!("corosync.conf of version {} is taken", corosync.version)
+            format!("corosync.conf version {} is applied", corosync.version)
         } else {
             format!(
-                "corosync.conf here (config_version {held}) differs from that of the other nodes ({}): theirs counts; \
-                 'rhapsody cluster sync corosync' where the right one is ends that",
+                "corosync.conf here (config_version {held}) differs from that of the other nodes ({}): theirs is used; run 'rhapsody cluster sync corosync' on the node with the right file",
                 corosync.version
             )
         };

@@ -38,7 +38,7 @@ impl Node {
                 self.keep_that_partner_is_down();
                 let member = self.is_member(id);
                 if member {
-                    let text = format!("{} is in a new life", self.name(id));
+                    let text = format!("{} has a new incarnation", self.name(id));
                     self.break_view(text);
                 }
             }

@@ -67,7 +67,7 @@ impl Node {
         if let Some((name, resource)) = runs_on {
             return Some(format!(
                 "{resource} was left running on {name}, and the other nodes would run it once more; start the cluster \
-                 there, or stop it by hand and say so with 'rhapsody stonith confirm {name}'"
+                 there, or stop it manually and confirm that with 'rhapsody stonith confirm {name}'"
             ));
         }
         let name = self.name(self.unfenced(is_dropped)?);

@@ -328,7 +328,7 @@ impl Node {
 
     pub(crate) fn take_you_were_fenced(&mut self, from: NodeId, incarnation: Incarnation) {
         if incarnation == self.config.incarnation {
-            self.condemn(format!("{} holds this node for fenced", self.name(from)));
+            self.condemn(format!("{} has declared this node fenced", self.name(from)));
         }
     }
 

@@ -24,7 +24,7 @@ impl Node {
             });
             if channel.send(bytes).is_err() {
                 channel.reset();
-                self.break_view(format!("{} takes nothing any more", self.config.name_of(to)));
+                self.break_view(format!("{} accepts no more messages", self.config.name_of(to)));
             }
         }
     }

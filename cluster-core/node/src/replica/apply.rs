@@ -107,7 +107,7 @@ impl Node {
                 self.clients_hear_of_fencing(*node, None);
                 self.ask_for_corosync_confs_again();
                 if *node == me && *incarnation == self.config.incarnation {
-                    self.condemn("the cluster holds this node for fenced".to_owned());
+                    self.condemn("the cluster has declared this node fenced".to_owned());
                 }
             }
             Entry::FenceEvent { key, event } => {
@@ -163,7 +163,7 @@ impl Node {
             Entry::CorosyncConf(corosync) => self.apply_corosync_conf(corosync),
             Entry::ExpectedVotes { votes } => {
                 self.quorum.ordered = *votes;
-                self.break_view(format!("{votes} votes are expected by order"));
+                self.break_view(format!("{votes} votes are expected, as set by an administrator"));
             }
             Entry::Standing { nodes } => self.count_standing(nodes),
             Entry::StopWaiting => {
@@ -172,7 +172,7 @@ impl Node {
                 self.replica.disk.beside.lost = false;
                 self.replica.disk.beside.added = false;
                 self.replica.disk.beside.standing_changed_in = Default::default();
-                self.break_view("nobody waits for all nodes any longer".to_owned());
+                self.break_view("wait_for_all is cancelled".to_owned());
             }
             Entry::Persisting { node, ok } => {
                 if let Some(view) = &mut self.membership.view {

@@ -269,7 +269,7 @@ impl Node {
         let Some(view) = self.view() else { return };
         let other = view.members.keys().any(|id| *id != self.me() && !view.cannot_persist.contains(id));
         if self.replica.disk.broken && view.dc == self.me() && other {
-            self.break_view("the coordinator cannot store changes".to_owned());
+            self.break_view("the DC cannot store changes".to_owned());
         }
     }
 

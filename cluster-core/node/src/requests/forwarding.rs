@@ -133,7 +133,7 @@ impl Node {
         for (id, was_sent, repeatable) in ids {
             if was_sent && !repeatable {
                 let text =
-                    "the coordinator was lost while it worked on this; look whether it is done".to_owned();
+                    "the DC was lost while it handled this request; look whether it is done".to_owned();
                 self.conclude(id, Response::Error(CoreError::Uncertain { text }));
             } else {
                 self.hand_over(id);

@@ -155,7 +155,7 @@ impl Node {
     pub(crate) fn dismissed(&mut self) {
         if !self.local.leaving && !self.local.part.attributes.contains_key("shutdown") {
             // In a new view it is expected again.
-            return self.break_view("this node was let go, and stays".to_owned());
+            return self.break_view("this node was allowed to leave, but stays".to_owned());
         }
         let peers: Vec<NodeId> =
             self.config.corosync.nodes.iter().map(|p| p.id).filter(|id| *id != self.me()).collect();

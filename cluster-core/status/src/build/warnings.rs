@@ -53,7 +53,7 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
             warn(
                 "WAITING_FOR_ALL",
                 "Perhaps it waits until it has seen every node once (wait_for_all, or a damaged configuration on a \
-                 disk). Where the others are down for certain, 'rhapsody quorum unblock' ends that"
+                 disk). Where the others are down for certain, run 'rhapsody quorum unblock'"
                     .to_owned(),
             );
         }
@@ -67,7 +67,7 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
         .collect();
     if options.fencing && options.maintenance && !unclean.is_empty() {
         let names = unclean.join(", ");
-        warn("NOT_FENCED", format!("Nobody fences {names} as long as maintenance-mode is on"));
+        warn("NOT_FENCED", format!("No node fences {names} while maintenance-mode is on"));
     } else if options.fencing && cluster.has_fence_device && !unclean.is_empty() {
         warn(
             "WAITING_FOR_FENCING",
@@ -104,8 +104,7 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         warn(
             "CONFIGURATION_DAMAGED",
             format!(
-                "The configuration {version} was damaged on {name}, and no other member had it. The cluster has gone \
-                 on from an older one: look whether the last changes are there"
+                "The configuration {version} was damaged on {name}, and no other member had it. The cluster has continued from an older one: check that the last changes are present"
             ),
         );
     }
@@ -118,7 +117,7 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
             "COROSYNC_CONF_DIFFERS",
             format!(
                 "corosync.conf on {} differs from the one in force. \
-                 'rhapsody cluster sync corosync' on the node with the right one ends that",
+                 Run 'rhapsody cluster sync corosync' on the node with the right file",
                 others.join(", ")
             ),
         );
@@ -128,8 +127,7 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         warn(
             "COROSYNC_CONF_EDITED",
             format!(
-                "corosync.conf on {} was edited in who has quorum: it counts when there is a quorum by the one \
-                 before too. Where the other nodes are down for certain, 'rhapsody quorum unblock' ends that",
+                "corosync.conf on {} has manually edited quorum settings: they apply once the previous file also gives quorum. Where the other nodes are down for certain, run 'rhapsody quorum unblock'",
                 edited.join(", ")
             ),
         );
@@ -166,8 +164,7 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         warn(
             "NODE_AWAY",
             format!(
-                "The cluster program of {names} is away, as for an upgrade: what runs there is left alone until it \
-                 is back ('rhapsody cluster start {}')",
+                "The core of {names} is detached, as for an upgrade: its resources are unmanaged until it is back ('rhapsody cluster start {}')",
                 away.join(" ")
             ),
         );

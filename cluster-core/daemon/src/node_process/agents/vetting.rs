@@ -38,7 +38,8 @@ impl Agents {
         }
         let mut result = result.clone();
         if matches!(result.finished.end, End::Exited(_)) {
-            result.finished.end = End::Missing(format!("{agent} is no fence agent: it tells no metadata"));
+            result.finished.end =
+                End::Missing(format!("{agent} is not a fence agent: it returns no metadata"));
         }
         self.finished(then.id, &result)
     }

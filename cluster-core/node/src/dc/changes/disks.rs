@@ -95,7 +95,7 @@ impl Node {
             }
             let is_disk = !p.refused.is_empty() || !view.cannot_persist.is_empty();
             let look =
-                if is_disk { "look at their disks" } else { "they do not answer: is this node cut off?" };
+                if is_disk { "check their disks" } else { "they do not answer: is this node cut off?" };
             let where_not = format!("not on disk on {}; {look}", refused.join(", "));
             // A view that took the change over put it in force; it cannot be taken back from there.
             let error = if p.committed {

@@ -163,7 +163,7 @@ impl Node {
         }
         if let Some(view) = self.view().filter(|_| self.membership.unnoted) {
             let owing: Vec<String> = self.who_owes_notes(view).into_iter().map(|id| self.name(id)).collect();
-            let text = format!("the change cannot be stored on {}; look at their disks", owing.join(", "));
+            let text = format!("the change cannot be stored on {}; check their disks", owing.join(", "));
             return Err(CoreError::NotDurable { text });
         }
         if let Some(cib) = checked {
