@@ -1,0 +1,171 @@
+//! The configuration as typed data: settings, nodes, and the tree of resources.
+//!
+//! Templates, defaults and inheritance are resolved here, and clones and bundles are expanded: every
+//! instance is an entry of its own. The leaves of the tree are the *units*, the things that are placed.
+//! Nothing here says what is running; that is [`crate::observe`].
+
+mod bundle;
+mod expand;
+mod meta;
+mod node;
+mod operation;
+mod resource;
+mod settings;
+mod ticket;
+
+pub use node::{Node, NodeKind, natural_cmp};
+pub use operation::{OnFail, Operation, Task};
+pub use resource::{
+    Agent, Bundle, CloneSet, Definition, Group, Kind, MultipleActive, Origin, Replica, Requires, Resource,
+};
+pub use rhapsody_cib::{Role, Values};
+pub use settings::{HealthStrategy, NoQuorum, PlacementStrategy, Settings};
+pub use ticket::{LossPolicy, TicketDependency};
+
+use crate::Issue;
+use indexmap::IndexMap;
+use rustc_hash::FxHashMap;
+use smol_str::SmolStr;
+use std::ops::Index;
+
+/// The score that means "must"; its negative means "must not".
+pub const INFINITY: i32 = rhapsody_cib::Score::INFINITY.0;
+
+/// A position in [`Config::nodes`]. Nodes are numbered in the natural order of their names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct NodeIdx(pub u32);
+
+/// A position in [`Config::resources`]. A parent has a lower one than its children.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ResourceIdx(pub u32);
+
+impl NodeIdx {
+    pub fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
+impl ResourceIdx {
+    pub fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct Config {
+    pub settings: Settings,
+    pub nodes: Vec<Node>,
+    /// Units and collections alike. Those that only the status knows come last.
+    pub resources: Vec<Resource>,
+    /// Resources without a parent: by descending priority, else as configured; removed ones last.
+    pub top: Vec<ResourceIdx>,
+    /// The ids that each tag lists.
+    pub tags: IndexMap<SmolStr, Vec<SmolStr>>,
+    /// The ids of the primitives that use each template.
+    pub templates: IndexMap<SmolStr, Vec<SmolStr>>,
+    /// `rsc_ticket` constraints, one for each resource.
+    pub ticket_dependencies: Vec<TicketDependency>,
+    pub has_fence_device: bool,
+    pub issues: Vec<Issue>,
+    resource_by_id: FxHashMap<SmolStr, ResourceIdx>,
+    /// What is cloned has no entry under its own id: this leads to its first instance.
+    first_instance: FxHashMap<SmolStr, ResourceIdx>,
+    node_by_name: FxHashMap<SmolStr, NodeIdx>,
+}
+
+impl Config {
+    pub fn node_indices(&self) -> impl DoubleEndedIterator<Item = NodeIdx> + Clone + use<> {
+        (0..self.nodes.len() as u32).map(NodeIdx)
+    }
+
+    pub fn resource_indices(&self) -> impl DoubleEndedIterator<Item = ResourceIdx> + Clone + use<> {
+        (0..self.resources.len() as u32).map(ResourceIdx)
+    }
+
+    /// All primitives and instances of primitives.
+    pub fn units(&self) -> impl Iterator<Item = ResourceIdx> {
+        self.resource_indices().filter(|&rsc| self[rsc].is_unit())
+    }
+
+    /// By name, in any case.
+    pub fn node(&self, name: &str) -> Option<NodeIdx> {
+        let known = |name: &str| self.node_by_name.get(name).copied();
+        known(name).or_else(|| known(&name.to_ascii_lowercase()))
+    }
+
+    /// By exact id: `db`, `db:1`, `db-clone`.
+    pub fn resource(&self, id: &str) -> Option<ResourceIdx> {
+        self.resource_by_id.get(id).copied()
+    }
+
+    /// As [`Config::resource`], but the id of something that is cloned gives its first instance.
+    pub fn resource_or_instance(&self, id: &str) -> Option<ResourceIdx> {
+        self.resource(id).or_else(|| self.first_instance.get(id).copied())
+    }
+
+    /// The ids that a tag or a template stands for in a constraint.
+    pub fn listed_under(&self, id: &str) -> Option<&[SmolStr]> {
+        self.templates.get(id).or_else(|| self.tags.get(id)).map(Vec::as_slice)
+    }
+
+    /// The resource itself, then its parent, and so on.
+    pub fn lineage(&self, rsc: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
+        std::iter::successors(Some(rsc), |&at| self[at].parent)
+    }
+
+    pub fn outermost(&self, rsc: ResourceIdx) -> ResourceIdx {
+        self.lineage(rsc).last().unwrap_or(rsc)
+    }
+
+    /// The clone that this is, or is in. For the primitive of a bundle that is the bundle's inner clone.
+    pub fn clone_of(&self, rsc: ResourceIdx) -> Option<(ResourceIdx, &CloneSet)> {
+        self.lineage(rsc).find_map(|at| Some((at, self[at].as_clone()?)))
+    }
+
+    /// The bundle that this is, or is in.
+    pub fn bundle_of(&self, rsc: ResourceIdx) -> Option<(ResourceIdx, &Bundle)> {
+        let top = self.outermost(rsc);
+        Some((top, self[top].as_bundle()?))
+    }
+
+    /// Is it a promotable clone, or in one?
+    pub fn is_promotable(&self, rsc: ResourceIdx) -> bool {
+        self.clone_of(rsc).is_some_and(|(_, clone)| clone.promotable)
+    }
+
+    /// The resource and everything below it, parents first.
+    pub fn subtree(&self, rsc: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
+        let (mut first, mut stack) = (Some(rsc), Vec::new());
+        std::iter::from_fn(move || {
+            let at = first.take().or_else(|| stack.pop())?;
+            stack.extend(self[at].children.iter().rev());
+            Some(at)
+        })
+    }
+
+    /// The units at or below a resource, in order.
+    pub fn units_of(&self, rsc: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
+        self.subtree(rsc).filter(|&at| self[at].is_unit())
+    }
+
+    /// Fencing is enabled and there is something to do it with.
+    pub fn can_fence(&self) -> bool {
+        self.settings.fencing && (self.has_fence_device || self.settings.have_watchdog)
+    }
+}
+
+impl Index<NodeIdx> for Config {
+    type Output = Node;
+
+    fn index(&self, node: NodeIdx) -> &Node {
+        &self.nodes[node.index()]
+    }
+}
+
+impl Index<ResourceIdx> for Config {
+    type Output = Resource;
+
+    fn index(&self, rsc: ResourceIdx) -> &Resource {
+        &self.resources[rsc.index()]
+    }
+}

@@ -1,0 +1,224 @@
+//! One entry of the resource tree, and what all instances of it share.
+
+use super::{NodeIdx, Operation, ResourceIdx, Role, Values};
+use rhapsody_xml::Element;
+use smol_str::SmolStr;
+use std::ops::Deref;
+use std::sync::Arc;
+
+/// A primitive, a collection, or one instance of either. It dereferences to its [`Definition`].
+#[derive(Debug, Clone)]
+pub struct Resource {
+    /// With the instance number inside a clone: `db:1`.
+    pub id: SmolStr,
+    pub definition: Arc<Definition>,
+    pub parent: Option<ResourceIdx>,
+    /// Members of a group, instances of a clone; of a bundle the parts of each replica (address,
+    /// container, connection) and then its inner clone.
+    pub children: Vec<ResourceIdx>,
+    /// The number of the clone instance that this is, or is a member of.
+    pub instance: Option<u32>,
+    pub origin: Origin,
+    /// The remote or guest node whose connection this is.
+    pub connects: Option<NodeIdx>,
+    /// The unit that this runs inside of (`container`); for a guest's connection, the guest's container.
+    pub container: Option<ResourceIdx>,
+    /// The reverse of `container`.
+    pub contents: Vec<ResourceIdx>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    Configured,
+    /// Made for a bundle or a guest node.
+    Implicit,
+    /// Only the status knows it: a deleted resource, or an instance beyond `clone-max`.
+    Removed,
+}
+
+/// What the configuration says of a resource, with templates, parents and defaults applied.
+#[derive(Debug, Clone)]
+pub struct Definition {
+    /// The id as configured, without an instance number.
+    pub name: SmolStr,
+    pub kind: Kind,
+    /// `None` for what is implicit or removed.
+    pub element: Option<Element>,
+    pub template: Option<Element>,
+    /// All meta-attributes, inherited ones and defaults included.
+    pub meta: Values,
+    /// Parameters of an implicit resource. Ask [`super::Config::parameters`] instead.
+    pub implicit_parameters: Values,
+    /// Its `<op>` entries and those of its template; disabled ones too.
+    pub operations: Vec<Operation>,
+    pub priority: i32,
+    /// With the default of 1 for what is in a clone.
+    pub stickiness: i32,
+    /// `None` also for `Started`, which limits nothing.
+    pub target_role: Option<Role>,
+    /// As configured. [`crate::observe::ResourceState::managed`] is what counts.
+    pub managed: bool,
+    pub maintenance: bool,
+    /// False in an anonymous clone.
+    pub unique: bool,
+    pub notify: bool,
+    pub critical: bool,
+    pub allow_migrate: bool,
+    pub allow_unhealthy_nodes: bool,
+    pub requires: Requires,
+    pub multiple_active: MultipleActive,
+    /// 0 is no threshold.
+    pub migration_threshold: i32,
+    /// 0: failures do not expire.
+    pub failure_timeout_s: i64,
+    /// Of a remote connection; 0 if it has none.
+    pub reconnect_interval_ms: u64,
+}
+
+#[derive(Debug, Clone)]
+pub enum Kind {
+    Primitive(Agent),
+    Group(Group),
+    Clone(CloneSet),
+    Bundle(Box<Bundle>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Agent {
+    pub class: SmolStr,
+    pub provider: Option<SmolStr>,
+    /// The `type` attribute.
+    pub name: SmolStr,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct Group {
+    pub ordered: bool,
+    pub colocated: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct CloneSet {
+    pub max: u32,
+    pub node_max: u32,
+    pub min: u32,
+    pub promotable: bool,
+    pub promoted_max: u32,
+    pub promoted_node_max: u32,
+    pub ordered: bool,
+    pub interleave: bool,
+}
+
+#[derive(Debug, Clone)]
+pub struct Bundle {
+    /// `docker` or `podman`.
+    pub runtime: SmolStr,
+    pub image: String,
+    pub replicas_per_host: u32,
+    pub promoted_max: u32,
+    pub replicas: Vec<Replica>,
+    /// The clone (`ID-clone` or `ID-master`) of the bundle's primitive, if it has one.
+    pub inner: Option<ResourceIdx>,
+}
+
+#[derive(Debug, Clone)]
+pub struct Replica {
+    pub address: Option<SmolStr>,
+    pub ip: Option<ResourceIdx>,
+    pub container: ResourceIdx,
+    pub connection: Option<ResourceIdx>,
+    /// The guest node inside the container, and the instance of the inner clone that runs there.
+    pub node: Option<NodeIdx>,
+    pub instance: Option<ResourceIdx>,
+}
+
+/// What must hold before a resource starts; each includes those before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Requires {
+    Nothing,
+    Quorum,
+    Fencing,
+    Unfencing,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MultipleActive {
+    StopStart,
+    StopOnly,
+    StopUnexpected,
+    Block,
+}
+
+impl Deref for Resource {
+    type Target = Definition;
+
+    fn deref(&self) -> &Definition {
+        &self.definition
+    }
+}
+
+impl Resource {
+    pub fn is_removed(&self) -> bool {
+        self.origin == Origin::Removed
+    }
+}
+
+impl Definition {
+    pub fn is_unit(&self) -> bool {
+        matches!(self.kind, Kind::Primitive(_))
+    }
+
+    pub fn agent(&self) -> Option<&Agent> {
+        if let Kind::Primitive(agent) = &self.kind { Some(agent) } else { None }
+    }
+
+    pub fn as_group(&self) -> Option<&Group> {
+        if let Kind::Group(group) = &self.kind { Some(group) } else { None }
+    }
+
+    pub fn as_clone(&self) -> Option<&CloneSet> {
+        if let Kind::Clone(clone) = &self.kind { Some(clone) } else { None }
+    }
+
+    pub fn as_bundle(&self) -> Option<&Bundle> {
+        if let Kind::Bundle(bundle) = &self.kind { Some(bundle) } else { None }
+    }
+
+    pub fn meta(&self, name: &str) -> Option<&str> {
+        self.meta.get(name).map(SmolStr::as_str)
+    }
+
+    pub fn is_fence_device(&self) -> bool {
+        self.agent().is_some_and(|agent| agent.class == "stonith")
+    }
+
+    /// A fence device with `provides=unfencing`.
+    pub fn provides_unfencing(&self) -> bool {
+        self.is_fence_device() && self.meta("provides") == Some("unfencing")
+    }
+
+    pub fn needs_quorum(&self) -> bool {
+        self.requires != Requires::Nothing
+    }
+
+    /// May it start elsewhere only after a lost node that had it is fenced?
+    pub fn needs_fencing(&self) -> bool {
+        matches!(self.requires, Requires::Fencing | Requires::Unfencing)
+    }
+}
+
+impl Agent {
+    pub fn is_remote_connection(&self) -> bool {
+        self.class == "ocf" && self.provider.as_deref() == Some("pacemaker") && self.name == "remote"
+    }
+}
+
+/// `ocf:heartbeat:Dummy`, `systemd:nginx`.
+impl std::fmt::Display for Agent {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.provider {
+            Some(provider) => write!(f, "{}:{provider}:{}", self.class, self.name),
+            None => write!(f, "{}:{}", self.class, self.name),
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! What every stage reads: the document, the time, and who will carry the plan out.
+
+use rhapsody_cib::{RuleContext, time};
+use rhapsody_xml::{Document, Element};
+use std::cell::Cell;
+
+/// The input of one run.
+#[derive(Debug)]
+pub struct Input<'a> {
+    pub doc: &'a Document,
+    /// Seconds since 1970, UTC.
+    pub now: i64,
+    /// Of the clock by which rules count hours and days.
+    pub utc_offset_s: i32,
+    /// See [`crate::Options::live`].
+    pub live: bool,
+    /// The document may come from a bug report in which private parameters were overwritten.
+    pub sanitized: bool,
+    /// Rules are evaluated on demand, and each evaluation tells when its verdict changes.
+    next_rule_change: Cell<Option<i64>>,
+}
+
+impl<'a> Input<'a> {
+    pub fn new(doc: &'a Document, now: i64) -> Input<'a> {
+        let utc_offset_s = time::local_offset_s(now);
+        Input { doc, now, utc_offset_s, live: false, sanitized: false, next_rule_change: Cell::new(None) }
+    }
+
+    /// The context of a rule that is about no node, resource or operation.
+    pub fn rule_context(&self) -> RuleContext<'_> {
+        RuleContext {
+            now: self.now,
+            utc_offset_s: self.utc_offset_s,
+            next_change: Some(&self.next_rule_change),
+            ..RuleContext::default()
+        }
+    }
+
+    /// The earliest time at which one of the rules evaluated so far gives another verdict.
+    pub fn next_rule_change(&self) -> Option<i64> {
+        self.next_rule_change.get()
+    }
+
+    /// A child of `<configuration>`.
+    pub fn section(&self, name: &str) -> Option<Element> {
+        self.doc.child(self.doc.child(self.doc.root(), "configuration")?, name)
+    }
+
+    /// The children of a section; none if it is missing.
+    pub fn entries(&self, section: &str) -> impl Iterator<Item = Element> + use<'a> {
+        let doc = self.doc;
+        self.section(section).into_iter().flat_map(move |section| doc.children(section))
+    }
+
+    /// The children of `<status>` with this name.
+    pub fn status(&self, name: &'static str) -> impl Iterator<Item = Element> + use<'a> {
+        let doc = self.doc;
+        doc.child(doc.root(), "status").into_iter().flat_map(move |status| doc.children_named(status, name))
+    }
+}

@@ -1,0 +1,274 @@
+//! What the status says, as the later stages read it.
+
+use crate::Issue;
+use crate::config::{NodeIdx, OnFail, ResourceIdx, Role, Task, Values};
+use indexmap::IndexMap;
+use rhapsody_xml::Element;
+use smol_str::SmolStr;
+use std::ops::{Index, Range};
+
+#[derive(Debug, Clone, Default)]
+pub struct Observed {
+    pub quorate: bool,
+    pub dc: Option<NodeIdx>,
+    pub nodes: Vec<NodeState>,
+    /// One for each resource. That of a collection sums up its units.
+    pub resources: Vec<ResourceState>,
+    pub tickets: IndexMap<SmolStr, Ticket>,
+    /// Where failures keep resources from running, the migration threshold aside.
+    pub bans: Vec<Ban>,
+    /// What the history asks for, wherever resources are placed.
+    pub chores: Vec<Chore>,
+    /// When a failure, a lock or the patience with a joining node expires.
+    pub recheck_at: Option<i64>,
+    /// Of all histories; see [`Observed::records`].
+    pub(super) records: Vec<Record>,
+    pub issues: Vec<Issue>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct NodeState {
+    /// Its `<node_state>`.
+    pub element: Option<Element>,
+    pub online: bool,
+    /// A member that has not joined yet. It is also in standby.
+    pub pending: bool,
+    pub standby: bool,
+    /// In standby because of a failure with `on-fail=standby`.
+    pub standby_on_fail: bool,
+    pub maintenance: bool,
+    pub shutdown: bool,
+    pub expected_up: bool,
+    /// Why it has to be fenced, in the words of the transition summary. It may be online all the same.
+    pub unclean: Option<String>,
+    /// Nothing is known of it since the cluster started.
+    pub unseen: bool,
+    /// Of a remote or guest node: its connection is to be stopped and started (a guest's container too).
+    pub needs_reconnect: bool,
+    /// Of a remote node: it was fenced and has not been connected since.
+    pub was_fenced: bool,
+    /// Of a remote node: the maintenance state that its connection was last told.
+    pub told_maintenance: bool,
+    /// Resources may be probed here (`resource-discovery-enabled`).
+    pub discovery: bool,
+    /// Permanent, transient and built-in (`#uname`) ones.
+    pub attributes: Values,
+    /// The sum of its health attributes and the base; `None` without a health strategy.
+    pub health: Option<i32>,
+    /// The worst of its health attributes: negative for red, 0 for yellow, positive for green.
+    pub worst_health: i32,
+    /// The units that are active here, in the order of the history.
+    pub active: Vec<ResourceIdx>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct ResourceState {
+    /// The highest role on any node; `Stopped` if it is active nowhere. In a promotable clone never `Started`.
+    pub role: Role,
+    /// Where it is, or may be, active. That includes unclean nodes.
+    pub active: Vec<NodeIdx>,
+    /// The cluster may act on it. Not so if it is blocked or in maintenance, or on a node that is.
+    pub managed: bool,
+    pub maintenance: bool,
+    /// Left as it is because of `on-fail=block`, `multiple-active=block` or a frozen ticket.
+    pub blocked: bool,
+    /// It is shown as FAILED.
+    pub failed: bool,
+    pub failure_ignored: bool,
+    /// The most severe response that a failure asks for. `Demote`: demote it (and promote it again if it
+    /// is chosen) without a stop.
+    pub on_fail: Option<OnFail>,
+    /// It must be stopped where it is active, even if it is placed there again.
+    pub must_stop: bool,
+    /// The highest role that a failure leaves it: `Stopped` or `Unpromoted`.
+    pub role_limit: Option<Role>,
+    /// An operation that is in flight.
+    pub pending: Option<Pending>,
+    /// A live migration whose `migrate_to` has succeeded and whose `migrate_from` has not run. The unit
+    /// is active on both nodes.
+    pub migration: Option<Migration>,
+    /// Sources of completed migrations that still need their stop. It is not active there.
+    pub dangling: Vec<NodeIdx>,
+    pub lock: Option<Lock>,
+    /// The name under which an anonymous instance was found in a history, where that is not its id.
+    pub history_id: Option<SmolStr>,
+    /// One for each node that has a history of it, by node.
+    pub histories: Vec<History>,
+    /// One for each node where it has failed, by node. Anonymous instances all have those of their primitive.
+    pub fail_counts: Vec<FailCount>,
+}
+
+/// What one node has recorded of one unit.
+#[derive(Debug, Clone)]
+pub struct History {
+    pub node: NodeIdx,
+    /// The `<lrm_resource>`.
+    pub element: Element,
+    /// The role on this node; `Unknown` if it has to be probed (again).
+    pub role: Role,
+    pub(super) records: Range<u32>,
+}
+
+/// One `<lrm_rsc_op>`. Digests and other details are read from the element.
+#[derive(Debug, Clone, Copy)]
+pub struct Record {
+    pub element: Element,
+    pub task: Task,
+    pub interval_ms: u32,
+    /// -1 while it is pending.
+    pub call_id: i32,
+    /// `last-rc-change`, or 0.
+    pub time: i64,
+    pub result: Verdict,
+    /// It is the entry that keeps the last failure (`ID_last_failure_0`).
+    pub is_last_failure: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    Pending,
+    Cancelled,
+    /// As expected, or a probe that found out what it was asked to.
+    Done,
+    Failed,
+    /// A probe that shows that the resource cannot run on the node, and so does not.
+    Unavailable,
+    /// A failure that no longer counts.
+    Expired,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Pending {
+    pub task: Task,
+    pub interval_ms: u32,
+    pub node: NodeIdx,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Migration {
+    pub source: NodeIdx,
+    pub target: NodeIdx,
+}
+
+/// A shutdown lock: the unit may run on this node only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Lock {
+    pub node: NodeIdx,
+    pub since: i64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FailCount {
+    pub node: NodeIdx,
+    /// What counts against the migration threshold: 0 once the failures have expired.
+    pub effective: i32,
+    /// As the attributes have it.
+    pub recorded: i32,
+    pub last_failure: Option<i64>,
+}
+
+/// A score of minus infinity that comes from a failure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Ban {
+    /// A unit, or a whole anonymous clone: then it holds for everything below.
+    pub resource: ResourceIdx,
+    /// `None`: everywhere.
+    pub node: Option<NodeIdx>,
+    pub cause: BanCause,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BanCause {
+    /// The agent cannot work on this node (not installed, bad arguments, no permission).
+    HardError,
+    /// The agent rejects the configuration.
+    FatalError,
+    FailedStop,
+    OnFail(OnFail),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Chore {
+    pub unit: ResourceIdx,
+    pub node: NodeIdx,
+    pub kind: ChoreKind,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ChoreKind {
+    /// `clear_failcount`, because the failures have expired.
+    ClearFailures,
+    /// The same for a remote connection, once its node has been fenced in this transition.
+    ClearFailuresAfterFencing,
+    /// `lrm_delete`, because a shutdown lock has expired.
+    ClearHistory,
+    /// A recurring monitor whose failure has expired is started anew.
+    RestartMonitor { interval_ms: u32 },
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct Ticket {
+    pub granted: bool,
+    pub standby: bool,
+    pub last_granted: Option<i64>,
+    pub attributes: Values,
+}
+
+impl Observed {
+    /// The operations of a history, oldest first.
+    pub fn records(&self, history: &History) -> &[Record] {
+        &self.records[history.records.start as usize..history.records.end as usize]
+    }
+}
+
+impl NodeState {
+    pub fn attr(&self, name: &str) -> Option<&str> {
+        self.attributes.get(name).map(SmolStr::as_str)
+    }
+
+    pub fn is_unclean(&self) -> bool {
+        self.unclean.is_some()
+    }
+}
+
+impl ResourceState {
+    pub fn history(&self, node: NodeIdx) -> Option<&History> {
+        let at = self.histories.binary_search_by_key(&node, |history| history.node).ok()?;
+        Some(&self.histories[at])
+    }
+
+    /// Is it known whether this very unit is active on the node? For an anonymous clone ask all instances.
+    pub fn is_known_on(&self, node: NodeIdx) -> bool {
+        self.history(node).is_some_and(|history| history.role != Role::Unknown)
+    }
+
+    pub fn fail_count(&self, node: NodeIdx) -> Option<&FailCount> {
+        self.fail_counts.iter().find(|count| count.node == node)
+    }
+
+    pub fn is_starting(&self) -> bool {
+        self.pending.is_some_and(|pending| pending.task == Task::Start)
+    }
+}
+
+impl Record {
+    pub fn is_probe(&self) -> bool {
+        self.task == Task::Monitor && self.interval_ms == 0
+    }
+}
+
+impl Index<NodeIdx> for Observed {
+    type Output = NodeState;
+
+    fn index(&self, node: NodeIdx) -> &NodeState {
+        &self.nodes[node.index()]
+    }
+}
+
+impl Index<ResourceIdx> for Observed {
+    type Output = ResourceState;
+
+    fn index(&self, rsc: ResourceIdx) -> &ResourceState {
+        &self.resources[rsc.index()]
+    }
+}
