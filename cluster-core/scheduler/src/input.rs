@@ -57,4 +57,11 @@ impl<'a> Input<'a> {
         let doc = self.doc;
         doc.child(doc.root(), "status").into_iter().flat_map(move |status| doc.children_named(status, name))
     }
+
+    /// The `<lrm_resource>` elements of a `<node_state>`.
+    pub fn histories(&self, node_state: Element) -> impl Iterator<Item = Element> + use<'a> {
+        let doc = self.doc;
+        let list = doc.child(node_state, "lrm").and_then(|lrm| doc.child(lrm, "lrm_resources"));
+        list.into_iter().flat_map(move |list| doc.children_named(list, "lrm_resource"))
+    }
 }

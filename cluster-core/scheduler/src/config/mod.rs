@@ -5,10 +5,11 @@
 //! Nothing here says what is running; that is [`crate::observe`].
 
 mod bundle;
+mod definition;
 mod expand;
-mod meta;
 mod node;
 mod operation;
+mod parameters;
 mod resource;
 mod settings;
 mod ticket;
@@ -66,6 +67,8 @@ pub struct Config {
     /// `rsc_ticket` constraints, one for each resource.
     pub ticket_dependencies: Vec<TicketDependency>,
     pub has_fence_device: bool,
+    /// Some resource provides or requires unfencing.
+    pub unfencing: bool,
     pub issues: Vec<Issue>,
     resource_by_id: FxHashMap<SmolStr, ResourceIdx>,
     /// What is cloned has no entry under its own id: this leads to its first instance.

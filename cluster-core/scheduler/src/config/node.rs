@@ -1,6 +1,7 @@
 //! Nodes: members, remote nodes and guest nodes.
 
-use super::ResourceIdx;
+use super::{ResourceIdx, Settings};
+use crate::{Input, Issue};
 use rhapsody_xml::Element;
 use smol_str::SmolStr;
 use std::cmp::Ordering;
@@ -22,6 +23,8 @@ pub struct Node {
     pub element: Option<Element>,
     /// The `score` of that entry: every resource's first preference for the node.
     pub score: i32,
+    /// `type="ping"`: it counts for quorum, but nothing runs or is probed on it.
+    pub is_quorum_only: bool,
     /// The `ocf:pacemaker:remote` unit through which a remote or guest node is reached.
     pub connection: Option<ResourceIdx>,
     /// The unit that a guest node is inside of.
@@ -35,6 +38,37 @@ impl Node {
     pub fn is_remote(&self) -> bool {
         self.kind != NodeKind::Member
     }
+}
+
+impl Node {
+    pub(super) fn new(name: &str, id: &str, kind: NodeKind) -> Node {
+        let (name, id) = (name.into(), id.into());
+        Node { name, id, kind, element: None, score: 0, is_quorum_only: false, connection: None, container: None, reserved_for: None }
+    }
+}
+
+/// The entries of `<nodes>`.
+pub(super) fn read(input: &Input, settings: &Settings, issues: &mut Vec<Issue>) -> Vec<Node> {
+    let doc = input.doc;
+    let mut nodes: Vec<Node> = Vec::new();
+    for element in input.entries("nodes").filter(|&e| doc.name(e) == "node") {
+        let Some(id) = doc.attr(element, "id") else {
+            issues.push(Issue::error("nodes", "A node without an id is ignored".to_owned()));
+            continue;
+        };
+        let name = doc.attr(element, "uname").unwrap_or(id);
+        if nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name)) {
+            issues.push(Issue::warning(id, format!("More than one node entry has the name '{name}'")));
+        }
+        let kind = match doc.attr(element, "type") {
+            Some("remote") => NodeKind::Remote,
+            _ => NodeKind::Member,
+        };
+        let score = doc.attr(element, "score").and_then(|text| settings.score(text)).unwrap_or(0);
+        let is_quorum_only = doc.attr(element, "type") == Some("ping");
+        nodes.push(Node { element: Some(element), score, is_quorum_only, ..Node::new(name, id, kind) });
+    }
+    nodes
 }
 
 /// Compares names without regard to case, and runs of digits as numbers: `n2` comes before `n10`.

@@ -1,8 +1,13 @@
 //! Operations of a resource (Pacemaker Explained, "Resource Operations").
 
-use super::Role;
-use rhapsody_xml::Element;
-use smol_str::SmolStr;
+use super::{Config, ResourceIdx, Role, Values};
+use crate::{Input, Issue};
+use rhapsody_cib::{RuleContext, boolean, duration, nvpair, rules, time};
+use rhapsody_xml::{Document, Element};
+use smol_str::{SmolStr, ToSmolStr};
+
+/// Of an operation for which nothing says otherwise.
+const DEFAULT_TIMEOUT_MS: u64 = 20_000;
 
 /// What an agent is asked to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -66,4 +71,220 @@ pub enum OnFail {
     Stop,
     Standby,
     Fence,
+}
+
+impl OnFail {
+    fn parse(text: &str) -> Option<OnFail> {
+        Some(match text.to_ascii_lowercase().as_str() {
+            "ignore" | "nothing" => OnFail::Ignore,
+            "demote" => OnFail::Demote,
+            "restart" => OnFail::Restart,
+            "restart-container" => OnFail::RestartContainer,
+            "migrate" => OnFail::Ban,
+            "block" => OnFail::Block,
+            "stop" => OnFail::Stop,
+            "standby" => OnFail::Standby,
+            "fence" => OnFail::Fence,
+            _ => return None,
+        })
+    }
+
+    /// Can it be the response to a failure of this operation?
+    fn suits(self, task: Task, interval_ms: u64, role: Option<Role>) -> bool {
+        match self {
+            OnFail::Demote => {
+                task == Task::Promote || (task == Task::Monitor && interval_ms > 0 && role == Some(Role::Promoted))
+            }
+            // Both need the very stop that has failed.
+            OnFail::Standby | OnFail::Stop => task != Task::Stop,
+            _ => true,
+        }
+    }
+}
+
+impl Operation {
+    pub(super) fn implicit(name: &str, interval_ms: u64, implicit_timeout_ms: Option<u64>) -> Operation {
+        Operation { element: None, name: name.into(), interval_ms, role: None, enabled: true, implicit_timeout_ms }
+    }
+
+    fn is_recurring_monitor(&self) -> bool {
+        self.enabled && self.name == "monitor" && self.interval_ms > 0
+    }
+}
+
+/// The operations of a primitive, then those of its template that it does not replace.
+pub(super) fn read(
+    doc: &Document,
+    primitive: Element,
+    template: Option<Element>,
+    fencing: bool,
+    issues: &mut Vec<Issue>,
+) -> Vec<Operation> {
+    let mut of = |owner: Element| -> Vec<Operation> {
+        let lists = doc.children_named(owner, "operations").filter_map(|list| rules::referenced(doc, list));
+        let entries = lists.flat_map(|list| doc.children_named(list, "op"));
+        entries.filter_map(|op| read_one(doc, op, fencing, issues)).collect()
+    };
+    let mut operations = of(primitive);
+    let mut inherited = template.map(of).unwrap_or_default();
+    let role = |op: &Operation| op.role.filter(|role| !matches!(role, Role::Started | Role::Unpromoted));
+    inherited.retain(|op| !operations.iter().any(|own| own.name == op.name && role(own) == role(op)));
+    operations.append(&mut inherited);
+    operations
+}
+
+fn read_one(doc: &Document, element: Element, fencing: bool, issues: &mut Vec<Issue>) -> Option<Operation> {
+    let id = doc.attr(element, "id").unwrap_or_default();
+    let mut complain = |what: String| issues.push(Issue::error(id, format!("Operation '{id}' {what}")));
+    let Some(name) = doc.attr(element, "name") else {
+        complain("is ignored: it has no name".to_owned());
+        return None;
+    };
+    let interval = doc.attr(element, "interval").unwrap_or("0");
+    let interval_ms = duration::parse_ms(interval).unwrap_or(0).min(u32::MAX.into());
+    let role = doc.attr(element, "role").and_then(Role::parse);
+    if let Some(text) = doc.attr(element, "on-fail") {
+        match OnFail::parse(text).filter(|on_fail| on_fail.suits(Task::parse(name), interval_ms, role)) {
+            None => complain(format!("has its default on-fail: '{text}' is not valid for it")),
+            Some(OnFail::Fence) if !fencing => {
+                complain("has on-fail=stop in place of 'fence' because fencing is disabled".to_owned());
+            }
+            Some(_) => {}
+        }
+    }
+    let enabled = doc.attr(element, "enabled").and_then(boolean::parse).unwrap_or(true);
+    Some(Operation { element: Some(element), name: name.into(), interval_ms, role, enabled, implicit_timeout_ms: None })
+}
+
+impl Config {
+    /// The enabled `<op>` for a task. One named `migrate` serves both halves of a migration.
+    pub fn operation(&self, rsc: ResourceIdx, name: &str, interval_ms: u64) -> Option<&Operation> {
+        let operations = &self[rsc].operations;
+        let find = |name: &str| {
+            operations.iter().find(|op| op.enabled && op.interval_ms == interval_ms && op.name == name)
+        };
+        find(name).or_else(|| matches!(name, "migrate_to" | "migrate_from").then(|| find("migrate"))?)
+    }
+
+    /// The meta-attributes of an operation, whether it has an `<op>` or not. `timeout` is always there;
+    /// it, `interval` and `start-delay` are in milliseconds.
+    pub fn operation_meta(
+        &self,
+        input: &Input,
+        rsc: ResourceIdx,
+        name: &str,
+        interval_ms: u64,
+        node: Option<&Values>,
+    ) -> Values {
+        let doc = input.doc;
+        let context = self.operation_context(input, rsc, name, interval_ms, node);
+        let defaults = input.section("op_defaults");
+        let mut meta = defaults.map(|e| nvpair::resolve(doc, e, "meta_attributes", &context)).unwrap_or_default();
+
+        let is_probe = name == "monitor" && interval_ms == 0;
+        if is_probe && let Some(timeout) = self.timeout_of_most_frequent_monitor(doc, rsc) {
+            meta.insert("timeout".into(), timeout);
+        }
+        if let Some(op) = self.operation(rsc, name, interval_ms) {
+            meta.insert("name".into(), op.name.clone());
+            meta.extend(op.implicit_timeout_ms.map(|ms| ("timeout".into(), format!("{ms}ms").into())));
+            if let Some(element) = op.element {
+                meta.extend(nvpair::resolve(doc, element, "meta_attributes", &context));
+                meta.extend(doc.attrs(element).map(|(name, value)| (name.into(), value.into())));
+            }
+        }
+        // Starting or probing a fence device is running its monitor action.
+        if self[rsc].is_fence_device() && (is_probe || name == "start") {
+            let timeout = self.parameters(input, rsc, node).swap_remove("pcmk_monitor_timeout");
+            meta.extend(timeout.map(|timeout| ("timeout".into(), timeout)));
+        }
+
+        meta.shift_remove("id");
+        meta.shift_remove("interval");
+        if interval_ms > 0 {
+            meta.insert("interval".into(), interval_ms.to_smolstr());
+        }
+        let timeout_ms = meta.get("timeout").and_then(|text| duration::parse_ms(text));
+        meta.insert("timeout".into(), timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS).to_smolstr());
+        if let Some(delay_ms) = start_delay_ms(input, &meta, interval_ms) {
+            meta.insert("start-delay".into(), delay_ms.to_smolstr());
+        }
+        meta
+    }
+
+    /// The `instance_attributes` of an operation.
+    pub fn operation_parameters(
+        &self,
+        input: &Input,
+        rsc: ResourceIdx,
+        name: &str,
+        interval_ms: u64,
+        node: Option<&Values>,
+    ) -> Values {
+        let element = self.operation(rsc, name, interval_ms).and_then(|op| op.element);
+        let context = self.operation_context(input, rsc, name, interval_ms, node);
+        element.map(|op| nvpair::resolve(input.doc, op, "instance_attributes", &context)).unwrap_or_default()
+    }
+
+    /// The response to a failure of an operation.
+    pub fn on_fail(&self, input: &Input, rsc: ResourceIdx, name: &str, interval_ms: u64) -> OnFail {
+        let task = Task::parse(name);
+        let configured = self.configured_on_fail(input, rsc, name, interval_ms).or_else(|| {
+            let monitors = self[rsc].operations.iter().filter(|op| task == Task::Demote && op.is_recurring_monitor());
+            let promoted = monitors.filter(|op| op.role == Some(Role::Promoted));
+            let responses = promoted.filter_map(|op| OnFail::parse(input.doc.attr(op.element?, "on-fail")?));
+            responses.filter(|&on_fail| on_fail != OnFail::Demote).max()
+        });
+        let resource = &self[rsc];
+        let fencing = self.settings.fencing;
+        // A connection that could not be made says nothing about the node; one that broke does.
+        let was_connected = resource.connects.is_some() && task != Task::Start && (task != Task::Monitor || interval_ms > 0);
+        match configured {
+            Some(OnFail::Fence) if !fencing => OnFail::Stop,
+            Some(on_fail) if on_fail != OnFail::RestartContainer => on_fail,
+            _ if resource.container.is_some() => OnFail::RestartContainer,
+            _ if was_connected && !resource.managed => OnFail::Stop,
+            _ if was_connected => OnFail::Reconnect,
+            _ if task == Task::Stop && fencing => OnFail::Fence,
+            _ if task == Task::Stop => OnFail::Block,
+            _ => OnFail::Restart,
+        }
+    }
+
+    fn configured_on_fail(&self, input: &Input, rsc: ResourceIdx, name: &str, interval_ms: u64) -> Option<OnFail> {
+        let meta = self.operation_meta(input, rsc, name, interval_ms, None);
+        let role = meta.get("role").and_then(|text| Role::parse(text));
+        OnFail::parse(meta.get("on-fail")?).filter(|on_fail| on_fail.suits(Task::parse(name), interval_ms, role))
+    }
+
+    fn timeout_of_most_frequent_monitor(&self, doc: &Document, rsc: ResourceIdx) -> Option<SmolStr> {
+        let monitors = self[rsc].operations.iter().filter(|op| op.is_recurring_monitor());
+        let monitor = monitors.min_by_key(|op| op.interval_ms)?;
+        match monitor.element {
+            Some(element) => doc.attr(element, "timeout").map(SmolStr::new),
+            None => monitor.implicit_timeout_ms.map(|ms| format!("{ms}ms").into()),
+        }
+    }
+
+    fn operation_context<'a>(
+        &'a self,
+        input: &'a Input,
+        rsc: ResourceIdx,
+        name: &'a str,
+        interval_ms: u64,
+        node: Option<&'a Values>,
+    ) -> RuleContext<'a> {
+        let agent = self[rsc].agent().map(super::Agent::for_rules);
+        RuleContext { node, agent, operation: Some((name, interval_ms)), ..input.rule_context() }
+    }
+}
+
+/// Its `start-delay`, or the time until the next multiple of the interval after `interval-origin`.
+fn start_delay_ms(input: &Input, meta: &Values, interval_ms: u64) -> Option<u64> {
+    if let Some(text) = meta.get("start-delay") {
+        return Some(duration::parse_ms(text).unwrap_or(0));
+    }
+    let interval_s = i64::try_from(interval_ms / 1000).ok().filter(|&seconds| seconds > 0)?;
+    let (origin, _) = time::parse_with_offset(meta.get("interval-origin")?, input.now, input.utc_offset_s)?;
+    Some(origin.saturating_sub(input.now).rem_euclid(interval_s) as u64 * 1000)
 }

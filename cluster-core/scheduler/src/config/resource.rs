@@ -1,7 +1,7 @@
 //! One entry of the resource tree, and what all instances of it share.
 
 use super::{NodeIdx, Operation, ResourceIdx, Role, Values};
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use smol_str::SmolStr;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -208,6 +208,21 @@ impl Definition {
 }
 
 impl Agent {
+    pub(super) fn ocf(provider: &str, name: &str) -> Agent {
+        Agent { class: "ocf".into(), provider: Some(provider.into()), name: name.into() }
+    }
+
+    /// The agent that an element names with `class`, `provider` and `type`.
+    pub fn of(doc: &Document, element: Element) -> Option<Agent> {
+        let attr = |name| doc.attr(element, name).map(SmolStr::new);
+        Some(Agent { class: attr("class")?, provider: attr("provider"), name: attr("type")? })
+    }
+
+    /// As an `rsc_expression` sees it.
+    pub(super) fn for_rules(&self) -> (&str, &str, &str) {
+        (&self.class, self.provider.as_deref().unwrap_or_default(), &self.name)
+    }
+
     pub fn is_remote_connection(&self) -> bool {
         self.class == "ocf" && self.provider.as_deref() == Some("pacemaker") && self.name == "remote"
     }

@@ -1,6 +1,8 @@
 //! Cluster options (Pacemaker Explained, "Cluster Options").
 
 use super::{INFINITY, Values};
+use crate::{Input, Issue};
+use rhapsody_cib::{Score, boolean, duration, number, nvpair};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum NoQuorum {
@@ -78,7 +80,141 @@ impl Settings {
     pub fn score(&self, text: &str) -> Option<i32> {
         let colours = [("red", self.red), ("yellow", self.yellow), ("green", self.green)];
         let colour = colours.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(text));
-        let score = colour.map(|(_, score)| score).or_else(|| Some(rhapsody_cib::Score::read(text)?.0));
+        let score = colour.map(|(_, score)| score).or_else(|| Some(Score::read(text)?.0));
         score.map(|score| score.clamp(-INFINITY, INFINITY))
+    }
+}
+
+impl Settings {
+    pub(super) fn read(input: &Input, issues: &mut Vec<Issue>) -> Settings {
+        let doc = input.doc;
+        let sets: Vec<_> = input.entries("crm_config").filter(|&e| doc.name(e) == "cluster_property_set").collect();
+        let mut properties = Values::default();
+        nvpair::resolve_blocks(doc, &sets, &input.rule_context(), Some("cib-bootstrap-options"), &mut properties);
+        let mut read = Properties { values: &properties, issues };
+
+        let fencing = read.flag(&["fencing-enabled", "stonith-enabled"], true);
+        let health = read.choice(&["node-health-strategy"], HEALTH_STRATEGIES);
+        let (red, yellow, green) = match health {
+            HealthStrategy::None => (0, 0, 0),
+            HealthStrategy::MigrateOnRed => (-INFINITY, 0, 0),
+            HealthStrategy::OnlyGreen => (-INFINITY, -INFINITY, 0),
+            HealthStrategy::Progressive | HealthStrategy::Custom => (
+                read.score("node-health-red", -INFINITY),
+                read.score("node-health-yellow", 0),
+                read.score("node-health-green", 0),
+            ),
+        };
+        let seconds = |ms: u64| (ms / 1000) as i64;
+        let settings = Settings {
+            properties: Values::default(),
+            symmetric: read.flag(&["symmetric-cluster"], true),
+            maintenance: read.flag(&["maintenance-mode"], false),
+            stop_all: read.flag(&["stop-all-resources"], false),
+            no_quorum: no_quorum(input, &mut read, fencing),
+            placement: read.choice(&["placement-strategy"], PLACEMENT_STRATEGIES),
+            health,
+            red,
+            yellow,
+            green,
+            health_base: if health == HealthStrategy::Progressive { read.score("node-health-base", 0) } else { 0 },
+            fencing,
+            fencing_action: read.choice(&["fencing-action", "stonith-action"], FENCING_ACTIONS),
+            fencing_timeout_ms: read.duration_ms(&["fencing-timeout", "stonith-timeout"], 60_000),
+            concurrent_fencing: read.flag(&["concurrent-fencing"], true),
+            startup_fencing: read.flag(&["startup-fencing"], true),
+            have_watchdog: read.flag(&["have-watchdog"], false),
+            priority_fencing_delay_ms: read.duration_ms(&["priority-fencing-delay"], 0),
+            fence_remote_without_quorum: read.flag(&["fence-remote-without-quorum"], false),
+            node_pending_timeout_s: seconds(read.duration_ms(&["node-pending-timeout"], 0)),
+            startup_probes: read.flag(&["enable-startup-probes"], true),
+            start_failure_is_fatal: read.flag(&["start-failure-is-fatal"], true),
+            stop_removed_resources: read.flag(&["stop-removed-resources", "stop-orphan-resources"], true),
+            cancel_removed_actions: read.flag(&["cancel-removed-actions", "stop-orphan-actions"], true),
+            shutdown_lock: read.flag(&["shutdown-lock"], false),
+            shutdown_lock_limit_s: seconds(read.duration_ms(&["shutdown-lock-limit"], 0)),
+            cluster_delay_ms: read.duration_ms(&["cluster-delay"], 60_000),
+            batch_limit: read.limit("batch-limit").unwrap_or(0),
+            migration_limit: read.limit("migration-limit"),
+        };
+        Settings { properties, ..settings }
+    }
+}
+
+// In each of these tables the first entry is the default.
+const HEALTH_STRATEGIES: &[(&str, HealthStrategy)] = &[
+    ("none", HealthStrategy::None),
+    ("migrate-on-red", HealthStrategy::MigrateOnRed),
+    ("only-green", HealthStrategy::OnlyGreen),
+    ("progressive", HealthStrategy::Progressive),
+    ("custom", HealthStrategy::Custom),
+];
+const PLACEMENT_STRATEGIES: &[(&str, PlacementStrategy)] = &[
+    ("default", PlacementStrategy::Default),
+    ("utilization", PlacementStrategy::Utilization),
+    ("balanced", PlacementStrategy::Balanced),
+    ("minimal", PlacementStrategy::Minimal),
+];
+const FENCING_ACTIONS: &[(&str, &str)] = &[("reboot", "reboot"), ("off", "off"), ("poweroff", "off")];
+const NO_QUORUM_POLICIES: &[(&str, NoQuorum)] = &[
+    ("stop", NoQuorum::Stop),
+    ("freeze", NoQuorum::Freeze),
+    ("ignore", NoQuorum::Ignore),
+    ("demote", NoQuorum::Demote),
+    ("fence", NoQuorum::Fence),
+    ("suicide", NoQuorum::Fence),
+];
+
+/// A partition fences itself only if it can, and only if it has had quorum: else no cluster would ever form.
+fn no_quorum(input: &Input, read: &mut Properties, fencing: bool) -> NoQuorum {
+    let says = |name| input.doc.attr(input.doc.root(), name).is_some_and(boolean::is_true);
+    match read.choice(&["no-quorum-policy"], NO_QUORUM_POLICIES) {
+        NoQuorum::Fence if !fencing => {
+            let text = "no-quorum-policy counts as 'stop': nodes cannot be fenced while fencing is disabled";
+            read.issues.push(Issue::error("no-quorum-policy", text.to_owned()));
+            NoQuorum::Stop
+        }
+        NoQuorum::Fence if !says("have-quorum") && !says("no-quorum-panic") => NoQuorum::Stop,
+        policy => policy,
+    }
+}
+
+/// Reads typed values. An option may have several names, the newest first.
+struct Properties<'a> {
+    values: &'a Values,
+    issues: &'a mut Vec<Issue>,
+}
+
+impl Properties<'_> {
+    fn parsed<T>(&mut self, names: &[&str], parse: impl Fn(&str) -> Option<T>) -> Option<T> {
+        let (name, text) = names.iter().find_map(|name| self.values.get_key_value(*name))?;
+        let value = parse(text);
+        if value.is_none() {
+            let text = format!("Cluster option '{name}' has its default value because '{text}' is not valid for it");
+            self.issues.push(Issue::error(name, text));
+        }
+        value
+    }
+
+    fn flag(&mut self, names: &[&str], default: bool) -> bool {
+        self.parsed(names, boolean::parse).unwrap_or(default)
+    }
+
+    fn duration_ms(&mut self, names: &[&str], default: u64) -> u64 {
+        self.parsed(names, duration::parse_ms).unwrap_or(default)
+    }
+
+    fn score(&mut self, name: &str, default: i32) -> i32 {
+        self.parsed(&[name], Score::read).map_or(default, |score| score.0)
+    }
+
+    /// A negative number is no limit.
+    fn limit(&mut self, name: &str) -> Option<u32> {
+        self.parsed(&[name], number::integer).and_then(|limit| limit.try_into().ok())
+    }
+
+    fn choice<T: Copy>(&mut self, names: &[&str], choices: &[(&str, T)]) -> T {
+        let chosen = self.parsed(names, |text| choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)));
+        chosen.unwrap_or(&choices[0]).1
     }
 }

@@ -1,6 +1,9 @@
 //! Which resources depend on which tickets (Pacemaker Explained, "Configuring Ticket Dependencies").
 
-use super::{ResourceIdx, Role};
+use super::{Config, ResourceIdx, Role};
+use crate::{Input, Issue};
+use rhapsody_cib::rules;
+use rhapsody_xml::Element;
 use smol_str::SmolStr;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,4 +23,64 @@ pub struct TicketDependency {
     /// The role that needs the ticket; `None` for any.
     pub role: Option<Role>,
     pub loss_policy: LossPolicy,
+}
+
+pub(super) fn read(input: &Input, config: &Config, issues: &mut Vec<Issue>) -> Vec<TicketDependency> {
+    let mut all = Vec::new();
+    for element in input.entries("constraints").filter(|&e| input.doc.name(e) == "rsc_ticket") {
+        let id = input.doc.attr(element, "id").unwrap_or_default();
+        match dependencies(input, config, element, id, issues) {
+            Ok(found) => all.extend(found),
+            Err(why) => issues.push(Issue::error(id, format!("Constraint '{id}' is ignored: {why}"))),
+        }
+    }
+    all
+}
+
+fn dependencies(
+    input: &Input,
+    config: &Config,
+    element: Element,
+    id: &str,
+    issues: &mut Vec<Issue>,
+) -> Result<Vec<TicketDependency>, String> {
+    let doc = input.doc;
+    let ticket = doc.attr(element, "ticket").ok_or("it names no ticket")?;
+    let mut named: Vec<(&str, Option<&str>)> = Vec::new();
+    for set in doc.children_named(element, "resource_set").filter_map(|set| rules::referenced(doc, set)) {
+        let members = doc.children_named(set, "resource_ref").filter_map(|member| doc.attr(member, "id"));
+        named.extend(members.map(|member| (member, doc.attr(set, "role"))));
+    }
+    if named.is_empty() {
+        named.push((doc.attr(element, "rsc").ok_or("it names no resource")?, doc.attr(element, "rsc-role")));
+    }
+    let policy = match doc.attr(element, "loss-policy") {
+        Some("fence") if !config.settings.fencing => {
+            let text = format!("The loss-policy of '{id}' counts as 'stop' because fencing is disabled");
+            issues.push(Issue::error(id, text));
+            Some(LossPolicy::Stop)
+        }
+        Some("fence") => Some(LossPolicy::Fence),
+        Some("freeze") => Some(LossPolicy::Freeze),
+        Some("demote") => Some(LossPolicy::Demote),
+        Some("stop") => Some(LossPolicy::Stop),
+        _ => None,
+    };
+    let mut found = Vec::new();
+    for (name, role) in named {
+        let role = role.map(|text| Role::parse(text).ok_or(format!("'{text}' is not a role"))).transpose()?;
+        let role = role.filter(|role| !matches!(role, Role::Started | Role::Unknown));
+        let default = if role == Some(Role::Promoted) { LossPolicy::Demote } else { LossPolicy::Stop };
+        let own = [SmolStr::new(name)];
+        let listed = config.listed_under(name).filter(|_| config.resource_or_instance(name).is_none());
+        for name in listed.unwrap_or(&own) {
+            let resource = config.resource_or_instance(name).ok_or(format!("there is no resource '{name}'"))?;
+            // What is cloned depends on the ticket with all its instances.
+            let is_cloned = config.resource(name).is_none();
+            let resource = config.clone_of(resource).filter(|_| is_cloned).map_or(resource, |(clone, _)| clone);
+            let loss_policy = policy.unwrap_or(default);
+            found.push(TicketDependency { id: id.into(), ticket: ticket.into(), resource, role, loss_policy });
+        }
+    }
+    Ok(found)
 }

@@ -41,7 +41,10 @@ pub struct NodeState {
     pub expected_up: bool,
     /// Why it has to be fenced, in the words of the transition summary. It may be online all the same.
     pub unclean: Option<String>,
-    /// Nothing is known of it since the cluster started.
+    /// It is fenced because it dropped out, so `priority-fencing-delay` applies.
+    pub is_lost: bool,
+    /// Nothing is known of it yet. A remote node that is also unclean need not be fenced if its connection
+    /// can be recovered.
     pub unseen: bool,
     /// Of a remote or guest node: its connection is to be stopped and started (a guest's container too).
     pub needs_reconnect: bool,
@@ -84,6 +87,8 @@ pub struct ResourceState {
     pub role_limit: Option<Role>,
     /// An operation that is in flight.
     pub pending: Option<Pending>,
+    /// A migration of it went wrong: it must not be migrated again before it is recovered.
+    pub migration_failed: bool,
     /// A live migration whose `migrate_to` has succeeded and whose `migrate_from` has not run. The unit
     /// is active on both nodes.
     pub migration: Option<Migration>,
@@ -120,6 +125,8 @@ pub struct Record {
     /// `last-rc-change`, or 0.
     pub time: i64,
     pub result: Verdict,
+    /// The agent's exit code.
+    pub rc: i32,
     /// It is the entry that keeps the last failure (`ID_last_failure_0`).
     pub is_last_failure: bool,
 }

@@ -1,0 +1,61 @@
+//! Parameters and utilization. They are evaluated on demand: most plans need those of few resources.
+
+use super::{Config, NodeIdx, ResourceIdx, Values};
+use crate::Input;
+use rhapsody_cib::{RuleContext, number, nvpair};
+use rhapsody_xml::Element;
+use smol_str::SmolStr;
+
+impl Config {
+    /// The parameters of a resource on a node with these attributes: its own, then those of its template
+    /// and of its parents.
+    pub fn parameters(&self, input: &Input, rsc: ResourceIdx, node: Option<&Values>) -> Values {
+        let mut values = self[rsc].implicit_parameters.clone();
+        self.inherit(input, rsc, "instance_attributes", node, &mut values);
+        if let Some((_, bundle)) = self.bundle_of(rsc)
+            && let Some(replica) = self[rsc].instance.and_then(|number| bundle.replicas.get(number as usize))
+            && let Some(address) = &replica.address
+        {
+            values.insert("pcmk_external_ip".into(), address.clone());
+        }
+        values
+    }
+
+    /// May the parameters differ from node to node?
+    pub fn parameters_vary(&self, input: &Input, rsc: ResourceIdx) -> bool {
+        let doc = input.doc;
+        let mut sets = self.sources(rsc).flat_map(|owner| doc.children_named(owner, "instance_attributes"));
+        sets.any(|set| nvpair::have_rules(doc, &[set]))
+    }
+
+    /// What a unit takes of its node. In a bundle it is the container that takes the bundle's.
+    pub fn utilization(&self, input: &Input, rsc: ResourceIdx) -> Vec<(SmolStr, i64)> {
+        let mut values = Values::default();
+        self.inherit(input, rsc, "utilization", None, &mut values);
+        amounts(values)
+    }
+
+    /// What a node offers.
+    pub fn capacity(&self, input: &Input, node: NodeIdx, attributes: Option<&Values>) -> Vec<(SmolStr, i64)> {
+        let context = RuleContext { node: attributes, ..input.rule_context() };
+        let values = self[node].element.map(|e| nvpair::resolve(input.doc, e, "utilization", &context));
+        amounts(values.unwrap_or_default())
+    }
+
+    fn inherit(&self, input: &Input, rsc: ResourceIdx, kind: &str, node: Option<&Values>, values: &mut Values) {
+        let context = RuleContext { node, ..input.rule_context() };
+        for owner in self.sources(rsc) {
+            let sets: Vec<Element> = input.doc.children_named(owner, kind).collect();
+            nvpair::resolve_blocks(input.doc, &sets, &context, None, values);
+        }
+    }
+
+    /// The elements whose sets count for a resource, the nearest first.
+    fn sources(&self, rsc: ResourceIdx) -> impl Iterator<Item = Element> {
+        self.lineage(rsc).flat_map(|at| [self[at].element, self[at].template]).flatten()
+    }
+}
+
+fn amounts(values: Values) -> Vec<(SmolStr, i64)> {
+    values.into_iter().map(|(name, text)| (name, number::integer(&text).unwrap_or(0))).collect()
+}

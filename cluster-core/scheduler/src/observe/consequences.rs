@@ -1,0 +1,66 @@
+//! What follows from the state before anything is placed, but is no part of the status: lost tickets,
+//! new shutdown locks, and fencing that is required but impossible.
+
+use super::{Chore, ChoreKind, Lock, Observed};
+use crate::config::{Config, LossPolicy, Role};
+use rhapsody_cib::number;
+
+pub(crate) fn for_planning(config: &Config, mut observed: Observed, now: i64) -> Observed {
+    lose_tickets(config, &mut observed);
+    if config.settings.shutdown_lock {
+        lock_to_leaving_nodes(config, &mut observed, now);
+    }
+    // Nothing could be recovered safely, so nothing is started or stopped.
+    if config.settings.fencing && !config.can_fence() {
+        observed.resources.iter_mut().for_each(|state| state.managed = false);
+    }
+    observed
+}
+
+fn lose_tickets(config: &Config, observed: &mut Observed) {
+    for dependency in &config.ticket_dependencies {
+        if observed.tickets.get(&dependency.ticket).is_some_and(|ticket| ticket.granted) {
+            continue;
+        }
+        for unit in config.units_of(dependency.resource) {
+            let state = &mut observed.resources[unit.index()];
+            let is_concerned = state.role > Role::Stopped && dependency.role.is_none_or(|role| role == state.role);
+            match dependency.loss_policy {
+                LossPolicy::Fence if is_concerned => {
+                    for node in &state.active {
+                        observed.nodes[node.index()].condemn("deadman ticket was lost");
+                    }
+                }
+                LossPolicy::Freeze if is_concerned => (state.blocked, state.managed) = (true, false),
+                _ => {}
+            }
+        }
+    }
+}
+
+fn lock_to_leaving_nodes(config: &Config, observed: &mut Observed, now: i64) {
+    let can_be_locked = |&unit: &_| {
+        let is_alone = config.clone_of(unit).is_none() && config.bundle_of(unit).is_none();
+        is_alone && !config[unit].is_fence_device() && config[unit].connects.is_none()
+    };
+    for unit in config.resource_indices().filter(|&rsc| config[rsc].is_unit()) {
+        let state = &observed[unit];
+        let lock = match (state.lock, state.active.as_slice()) {
+            _ if !can_be_locked(&unit) => None,
+            (Some(lock), []) => Some(lock),
+            // It was started since, so the lock is spent.
+            (Some(lock), _) => {
+                observed.chores.push(Chore { unit, node: lock.node, kind: ChoreKind::ClearHistory });
+                None
+            }
+            (None, &[node]) if observed[node].shutdown && !observed[node].is_unclean() => {
+                let since = observed[node].attr("shutdown").and_then(number::integer).filter(|&time| time > 0);
+                Some(Lock { node, since: since.unwrap_or(now) })
+            }
+            (None, _) => None,
+        };
+        observed.resources[unit.index()].lock = lock;
+        let limit_s = config.settings.shutdown_lock_limit_s;
+        observed.recheck_not_after(lock.filter(|_| limit_s > 0).map(|lock| lock.since.saturating_add(limit_s + 1)));
+    }
+}

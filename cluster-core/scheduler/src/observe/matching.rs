@@ -1,0 +1,83 @@
+//! Which unit a history belongs to. Instances of an anonymous clone are recorded without a number, so
+//! they are numbered here in the order in which they are found active.
+
+use super::failures::without_instance;
+use super::tally::Tally;
+use crate::config::{NodeIdx, ResourceIdx};
+use rhapsody_xml::Element;
+
+#[derive(Clone, Copy)]
+pub(super) enum Owner {
+    Unit(ResourceIdx),
+    /// Some instance of `clone`; `first` is the unit in its first instance.
+    Anonymous { clone: ResourceIdx, first: ResourceIdx },
+}
+
+impl Owner {
+    /// A unit that is configured as the one meant.
+    pub fn representative(self) -> ResourceIdx {
+        match self {
+            Owner::Unit(unit) | Owner::Anonymous { first: unit, .. } => unit,
+        }
+    }
+}
+
+impl Tally<'_> {
+    /// Adds a removed resource if the configuration has none for the history.
+    pub fn owner(&mut self, node: NodeIdx, history: Element, id: &str) -> Option<Owner> {
+        let config = &self.config;
+        let name = without_instance(id);
+        let first = config.resource_or_instance(name).filter(|&rsc| config[rsc].is_unit());
+        if let Some(first) = first.filter(|&first| !config[first].unique)
+            && let Some((clone, _)) = config.clone_of(first)
+        {
+            let replica = config[node].reserved_for.filter(|&unit| config[unit].name == name);
+            return Some(replica.map_or(Owner::Anonymous { clone, first }, Owner::Unit));
+        }
+        let exact = if name == id { first.filter(|&rsc| config[rsc].id == id) } else { config.resource(id) };
+        match exact.or_else(|| config.resource(id)) {
+            Some(rsc) if config[rsc].is_unit() => Some(Owner::Unit(rsc)),
+            // The id now names a group or a clone.
+            Some(_) => {
+                let known = config.top.iter().rev().take_while(|&&rsc| config[rsc].is_removed());
+                let known = known.copied().find(|&rsc| config[rsc].id == id);
+                known.or_else(|| self.add_removed(history)).map(Owner::Unit)
+            }
+            None => self.add_removed(history).map(Owner::Unit),
+        }
+    }
+
+    fn add_removed(&mut self, history: Element) -> Option<ResourceIdx> {
+        let unit = self.config.add_removed(self.input, history);
+        self.cover_new_resources();
+        unit
+    }
+
+    /// The instance that is already active on the node, else the first idle one, else an additional one.
+    pub fn instance(&mut self, clone: ResourceIdx, first: ResourceIdx, node: NodeIdx) -> ResourceIdx {
+        let (config, observed) = (&self.config, &self.observed);
+        let first_instance = config[clone].children[0];
+        // All instances have the same layout.
+        let offset = first.0 - first_instance.0;
+        let unit_in = |instance: ResourceIdx| ResourceIdx(instance.0 + offset);
+        let location = |instance: ResourceIdx| {
+            let members = config[instance].children.iter().copied().chain([instance]);
+            members.into_iter().find_map(|unit| observed[unit].active.first().copied())
+        };
+        let instances = || config[clone].children.iter().copied();
+        let here = instances().find(|&instance| location(instance) == Some(node));
+        let idle = || instances().find(|&instance| location(instance).is_none() && !observed[unit_in(instance)].blocked);
+        // What needs no fencing starts elsewhere at once, and its number must be free for that.
+        let state = &observed[node];
+        let is_written_off = !config[first].needs_fencing() && (!state.online || state.is_unclean()) && config[node].container.is_none();
+        let chosen = match here {
+            // The same primitive is active twice on the node, under different numbers.
+            Some(instance) if !observed[unit_in(instance)].active.is_empty() => None,
+            Some(instance) => Some(instance),
+            None => idle().filter(|&instance| !is_written_off || config[instance].is_removed()),
+        };
+        let chosen = chosen.or_else(|| self.config.add_surplus_instance(clone)).unwrap_or(first_instance);
+        self.cover_new_resources();
+        unit_in(chosen)
+    }
+}

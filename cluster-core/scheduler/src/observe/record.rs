@@ -1,0 +1,131 @@
+//! Reading the entries of a history: what each means, and their order (Pacemaker Explained,
+//! "Operation History"; Pacemaker Administration, "OCF Return Codes").
+
+use super::{Record, Verdict};
+use crate::config::Task;
+use rhapsody_xml::{Document, Element};
+use std::cmp::Ordering;
+
+/// Exit codes of agents.
+pub mod rc {
+    pub const OK: i32 = 0;
+    pub const INVALID_PARAMETER: i32 = 2;
+    pub const UNIMPLEMENTED: i32 = 3;
+    pub const NO_PERMISSION: i32 = 4;
+    pub const NOT_INSTALLED: i32 = 5;
+    pub const NOT_CONFIGURED: i32 = 6;
+    pub const NOT_RUNNING: i32 = 7;
+    pub const PROMOTED: i32 = 8;
+    pub const FAILED_PROMOTED: i32 = 9;
+    pub const DEGRADED: i32 = 190;
+    pub const DEGRADED_PROMOTED: i32 = 191;
+}
+
+/// Values of `op-status`: how far the execution came.
+pub(super) mod execution {
+    pub const PENDING: i32 = -1;
+    pub const DONE: i32 = 0;
+    pub const CANCELLED: i32 = 1;
+    pub const ERROR: i32 = 4;
+    pub const HARD_ERROR: i32 = 5;
+    pub const FATAL_ERROR: i32 = 6;
+    pub const NOT_INSTALLED: i32 = 7;
+    pub const NOT_CONNECTED: i32 = 8;
+    pub const NO_FENCE_DEVICE: i32 = 10;
+    pub const NO_SECRETS: i32 = 11;
+}
+
+/// The entries of an `<lrm_resource>`, oldest first.
+pub fn records_of(doc: &Document, history: Element) -> Vec<Record> {
+    let mut records = Vec::new();
+    append(doc, history, &mut records);
+    records
+}
+
+pub(super) fn append(doc: &Document, history: Element, records: &mut Vec<Record>) {
+    let first = records.len();
+    for record in doc.children_named(history, "lrm_rsc_op").filter_map(|element| read(doc, element)) {
+        // Pending entries make the order partial, which the library's sort does not accept.
+        let newer = records[first..].iter().rev().take_while(|other| order(doc, other, &record).is_gt()).count();
+        records.insert(records.len() - newer, record);
+    }
+}
+
+fn read(doc: &Document, element: Element) -> Option<Record> {
+    let (mut task, mut status, mut rc, mut expected) = (None, None, None, None);
+    let (mut interval_ms, mut call_id, mut time, mut is_last_failure) = (0, -1, 0, false);
+    for (name, value) in doc.attrs(element) {
+        match name {
+            "id" => is_last_failure = value.ends_with("_last_failure_0"),
+            "operation" => task = Some(Task::parse(value)),
+            "op-status" => status = value.parse().ok(),
+            "rc-code" => rc = value.parse().ok(),
+            "transition-key" => expected = value.split(':').nth(2).and_then(|rc| rc.parse().ok()),
+            "interval" => interval_ms = value.parse().unwrap_or(0),
+            "call-id" => call_id = value.parse().unwrap_or(-1),
+            "last-rc-change" => time = value.parse().unwrap_or(0),
+            _ => {}
+        }
+    }
+    let task = task?;
+    let rc = match rc? {
+        rc::DEGRADED if task == Task::Monitor => rc::OK,
+        rc::DEGRADED_PROMOTED if task == Task::Monitor => rc::PROMOTED,
+        rc => rc,
+    };
+    let result = verdict(task == Task::Monitor && interval_ms == 0, status?, rc, expected);
+    Some(Record { element, task, interval_ms, call_id, time, result, rc, is_last_failure })
+}
+
+fn verdict(is_probe: bool, status: i32, rc: i32, expected: Option<i32>) -> Verdict {
+    match (status, rc) {
+        (execution::PENDING, _) => Verdict::Pending,
+        (execution::CANCELLED, _) => Verdict::Cancelled,
+        (execution::NOT_INSTALLED, _) | (_, rc::NOT_INSTALLED | rc::INVALID_PARAMETER) if is_probe => {
+            Verdict::Unavailable
+        }
+        (execution::DONE | execution::ERROR, _) => match rc {
+            _ if Some(rc) == expected => Verdict::Done,
+            rc::OK | rc::NOT_RUNNING | rc::PROMOTED if is_probe => Verdict::Done,
+            rc::OK if expected.is_none() => Verdict::Done,
+            _ => Verdict::Failed,
+        },
+        _ => Verdict::Failed,
+    }
+}
+
+/// Of two entries of one node.
+fn order(doc: &Document, a: &Record, b: &Record) -> Ordering {
+    match (a.call_id, b.call_id) {
+        (0.., 0..) => (a.call_id, a.time).cmp(&(b.call_id, b.time)),
+        (..0, ..0) => Ordering::Equal,
+        // One has no call id yet. It is the newer one unless the same DC has planned the other later.
+        _ => match (transition(doc, a), transition(doc, b)) {
+            (Some((x, dc)), Some((y, other_dc))) if dc == other_dc && x != y && x >= 0 && y >= 0 => x.cmp(&y),
+            _ => b.call_id.cmp(&a.call_id),
+        },
+    }
+}
+
+/// The number of the transition and the DC's id, from `ACTION:TRANSITION:RC:DC`.
+fn transition<'a>(doc: &'a Document, record: &Record) -> Option<(i64, &'a str)> {
+    let mut parts = doc.attr(record.element, "transition-key")?.split(':');
+    Some((parts.nth(1)?.parse().ok()?, parts.nth(1)?))
+}
+
+impl Record {
+    /// The name of the operation.
+    pub fn name<'a>(&self, doc: &'a Document) -> &'a str {
+        doc.attr(self.element, "operation").unwrap_or_default()
+    }
+
+    /// Its `op-status`.
+    pub fn execution(&self, doc: &Document) -> i32 {
+        doc.attr(self.element, "op-status").and_then(|text| text.parse().ok()).unwrap_or(execution::DONE)
+    }
+
+    /// Did the agent run to its end, so that the exit code is its own?
+    pub(super) fn has_exited(&self, doc: &Document) -> bool {
+        matches!(self.execution(doc), execution::DONE | execution::ERROR)
+    }
+}

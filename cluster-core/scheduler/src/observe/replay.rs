@@ -1,0 +1,219 @@
+//! One history folded into what it says of its unit on its node.
+
+use super::migration::{self, Elsewhere};
+use super::record::execution;
+use super::{BanCause, ChoreKind, FailCount, NodeState, Pending, Record, Verdict, rc};
+use crate::Input;
+use crate::config::{Config, NodeIdx, OnFail, ResourceIdx, Role, Task};
+
+/// Whose history it is. For an anonymous clone `unit` is any instance: they are configured alike.
+#[derive(Clone, Copy)]
+pub(super) struct Subject<'a> {
+    pub input: &'a Input<'a>,
+    pub config: &'a Config,
+    pub nodes: &'a [NodeState],
+    pub unit: ResourceIdx,
+    pub node: NodeIdx,
+    /// The id of the `<lrm_resource>`.
+    pub id: &'a str,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Course {
+    pub role: Role,
+    /// The most severe response asked for by a failure that is not over, and that failure.
+    pub failure: Option<(OnFail, Record)>,
+    pub failure_ignored: bool,
+    pub role_limit: Option<Role>,
+    pub pending: Option<Pending>,
+    /// A stop failed for good and the node cannot be fenced.
+    pub stuck: bool,
+    /// A failure shows that the connection to the node is gone.
+    pub disconnected: bool,
+    /// With `None` for all nodes.
+    pub bans: Vec<(Option<NodeIdx>, BanCause)>,
+    pub elsewhere: Elsewhere,
+}
+
+/// Marks the failures that have expired, and returns what has to be done about them.
+pub(super) fn expire(subject: Subject, records: &mut [Record], timeout_s: i64, count: Option<FailCount>) -> Vec<ChoreKind> {
+    let Subject { input, config, unit, .. } = subject;
+    let mut chores = Vec::new();
+    if timeout_s == 0 || count.is_some_and(|count| count.effective > 0) {
+        return chores;
+    }
+    let (resource, here) = (&config[unit], &subject.nodes[subject.node.index()]);
+    let reconnects = resource.reconnect_interval_ms > 0;
+    // A broken connection must not be forgotten before its node has been fenced.
+    let awaits_fencing =
+        reconnects && config.settings.fencing && resource.connects.is_some_and(|node| !subject.nodes[node.index()].was_fenced);
+    for record in records {
+        let is_monitor = record.task == Task::Monitor && record.interval_ms > 0;
+        if record.time == 0 || input.now < record.time.saturating_add(timeout_s) || (awaits_fencing && is_monitor) {
+            continue;
+        }
+        let is_counted = count.is_some_and(|count| count.recorded > 0);
+        if (is_counted || (reconnects && record.is_last_failure)) && !chores.contains(&ChoreKind::ClearFailures) {
+            chores.push(ChoreKind::ClearFailures);
+        }
+        if matches!(record.result, Verdict::Failed | Verdict::Unavailable) {
+            record.result = Verdict::Expired;
+            let restart = ChoreKind::RestartMonitor { interval_ms: record.interval_ms };
+            if record.interval_ms > 0 && here.online && !here.is_unclean() && !chores.contains(&restart) {
+                chores.push(restart);
+            }
+        }
+    }
+    chores
+}
+
+pub(super) fn replay(subject: Subject, records: &[Record]) -> Course {
+    let mut course = Course::default();
+    for record in records.iter().filter(|record| record.task != Task::Notify) {
+        match record.result {
+            Verdict::Cancelled | Verdict::Expired => {}
+            Verdict::Pending => course.begin(subject, record),
+            Verdict::Done => course.succeed(subject, record, records),
+            Verdict::Failed => course.fail(subject, record, records),
+            Verdict::Unavailable => {
+                course.role = Role::Stopped;
+                course.failure = None;
+                course.bans.push((Some(subject.node), BanCause::HardError));
+            }
+        }
+    }
+    if course.role == Role::Started && subject.config.is_promotable(subject.unit) {
+        course.role = Role::Unpromoted;
+    }
+    course
+}
+
+impl Course {
+    pub fn is_active(&self) -> bool {
+        self.role > Role::Stopped
+    }
+
+    pub fn on_fail(&self) -> Option<OnFail> {
+        self.failure.map(|(on_fail, _)| on_fail)
+    }
+
+    /// What is in flight may take effect at any moment, so it counts as having done so.
+    fn begin(&mut self, subject: Subject, record: &Record) {
+        match record.task {
+            Task::Start => self.role = Role::Started,
+            Task::Promote => self.role = Role::Promoted,
+            Task::MigrateTo => migration::sending(subject, record, &mut self.elsewhere),
+            _ => {}
+        }
+        if !record.is_probe() {
+            self.pending.get_or_insert(Pending { task: record.task, interval_ms: record.interval_ms, node: subject.node });
+        }
+    }
+
+    fn succeed(&mut self, subject: Subject, record: &Record, records: &[Record]) {
+        let failed = self.failure.map(|(_, failed)| (failed.task, failed.interval_ms));
+        // The role afterwards, and whether an earlier failure is over.
+        let (role, recovers) = match (record.task, record.rc) {
+            (_, rc::NOT_RUNNING) | (Task::Stop, _) => (Role::Stopped, true),
+            (Task::Monitor, rc::PROMOTED) => (Role::Promoted, failed == Some((record.task, record.interval_ms))),
+            (Task::Monitor, _) => (self.role.max(Role::Started), failed == Some((record.task, record.interval_ms))),
+            (Task::Start | Task::MigrateFrom, _) => (Role::Started, true),
+            (Task::Promote, _) => (Role::Promoted, true),
+            (Task::Demote, _) => (Role::Unpromoted, self.on_fail() == Some(OnFail::Demote)),
+            (Task::MigrateTo, _) => (migration::sent(subject, record, records, &mut self.elsewhere), false),
+            (Task::Reload | Task::Notify | Task::Other, _) => (self.role.max(Role::Started), false),
+        };
+        self.role = role;
+        let is_lasting = match self.on_fail() {
+            Some(OnFail::Ban | OnFail::Stop | OnFail::Standby | OnFail::Fence) => true,
+            Some(OnFail::Reconnect) => subject.config[subject.unit].reconnect_interval_ms > 0,
+            _ => false,
+        };
+        if recovers && !is_lasting {
+            self.failure = None;
+            self.role_limit = None;
+        }
+    }
+
+    fn fail(&mut self, subject: Subject, record: &Record, records: &[Record]) {
+        let Subject { input, config, unit, node, .. } = subject;
+        let resource = &config[unit];
+        let exit = record.has_exited(input.doc).then_some(record.rc);
+        // Someone else may stop what the cluster does not manage.
+        if exit == Some(rc::NOT_RUNNING) && !resource.managed {
+            return self.succeed(subject, record, records);
+        }
+        if matches!(exit, Some(rc::PROMOTED | rc::FAILED_PROMOTED)) {
+            self.role = Role::Promoted;
+        }
+        let status = record.execution(input.doc);
+        self.disconnected |= status == execution::NOT_CONNECTED;
+        let ban = severity(record, status);
+        if ban.is_some() && record.task == Task::Stop && exit.is_some() && !config.can_fence() {
+            self.stuck = true;
+        }
+        let on_fail = match config.on_fail(input, unit, record.name(input.doc), record.interval_ms.into()) {
+            // There is no agent that could go on.
+            on_fail if status == execution::NOT_INSTALLED && on_fail < OnFail::Ban => OnFail::Ban,
+            on_fail => on_fail,
+        };
+        // Stopping the container stops what is in it.
+        if on_fail == OnFail::Ignore || (on_fail == OnFail::RestartContainer && record.task == Task::Stop) {
+            self.succeed(subject, &Record { rc: expected_rc(input, record), ..*record }, records);
+            self.failure_ignored = true;
+            if on_fail != OnFail::Ignore {
+                self.respond(on_fail, record);
+            }
+            return;
+        }
+        self.respond(on_fail, record);
+        self.bans.extend(ban.map(|cause| ((cause == BanCause::HardError).then_some(node), cause)));
+        self.role = match record.task {
+            Task::Promote => Role::Promoted,
+            Task::Demote if on_fail == OnFail::Block => Role::Promoted,
+            // It is stopped next; to demote it again would fail again.
+            Task::Demote => Role::Unpromoted,
+            Task::MigrateTo | Task::MigrateFrom => {
+                migration::failed(subject, record, records, &mut self.elsewhere);
+                Role::Started
+            }
+            _ => self.role.max(Role::Started),
+        };
+        let stays_down = on_fail == OnFail::Stop || (on_fail == OnFail::Reconnect && resource.reconnect_interval_ms > 0);
+        if record.task == Task::Stop {
+            self.bans.push((Some(node), BanCause::FailedStop));
+        }
+        if stays_down {
+            self.role_limit = Some(Role::Stopped);
+            self.bans.push((None, BanCause::OnFail(on_fail)));
+        } else if record.task == Task::Promote {
+            self.role_limit.get_or_insert(Role::Unpromoted);
+        }
+    }
+
+    fn respond(&mut self, on_fail: OnFail, record: &Record) {
+        let worst = self.on_fail().map_or(on_fail, |earlier| earlier.max(on_fail));
+        self.failure = Some((worst, *record));
+    }
+}
+
+/// Is it a failure that trying again would not cure?
+fn severity(record: &Record, status: i32) -> Option<BanCause> {
+    match (status, record.rc) {
+        (execution::DONE | execution::ERROR, rc::NOT_CONFIGURED) | (execution::FATAL_ERROR, _) => {
+            Some(BanCause::FatalError)
+        }
+        (execution::DONE | execution::ERROR, rc::UNIMPLEMENTED) if record.interval_ms > 0 => None,
+        (
+            execution::DONE | execution::ERROR,
+            rc::INVALID_PARAMETER | rc::UNIMPLEMENTED | rc::NO_PERMISSION | rc::NOT_INSTALLED,
+        )
+        | (execution::HARD_ERROR | execution::NO_FENCE_DEVICE | execution::NO_SECRETS, _) => Some(BanCause::HardError),
+        _ => None,
+    }
+}
+
+fn expected_rc(input: &Input, record: &Record) -> i32 {
+    let key = input.doc.attr(record.element, "transition-key");
+    key.and_then(|key| key.split(':').nth(2)?.parse().ok()).unwrap_or(rc::OK)
+}

@@ -1,0 +1,367 @@
+//! Sums up the histories of all nodes: where each unit is active, and what its failures mean for it, for
+//! its container and for its node.
+
+use super::failures::{self, Counts};
+use super::matching::Owner;
+use super::replay::{self, Course, Subject};
+use super::{Ban, BanCause, Chore, ChoreKind, History, Lock, Observed, ResourceState, record};
+use crate::Input;
+use crate::config::{Config, INFINITY, MultipleActive, NodeIdx, NodeKind, OnFail, ResourceIdx, Role};
+use rhapsody_cib::number;
+use rhapsody_xml::Element;
+
+pub(super) struct Tally<'a> {
+    pub input: &'a Input<'a>,
+    pub config: Config,
+    pub observed: Observed,
+    /// By node.
+    counts: Vec<Counts>,
+    /// Where `failure-timeout` does not apply, by the first instance of the unit.
+    unexpiring: Vec<(ResourceIdx, NodeIdx)>,
+}
+
+impl<'a> Tally<'a> {
+    pub fn new(input: &'a Input<'a>, config: Config, observed: Observed) -> Tally<'a> {
+        let counts = observed.nodes.iter().map(|node| Counts::read(&node.attributes)).collect();
+        let mut tally = Tally { input, config, observed, counts, unexpiring: Vec::new() };
+        tally.cover_new_resources();
+        tally
+    }
+
+    /// Gives each resource that has none yet the state of one without a history.
+    pub fn cover_new_resources(&mut self) {
+        let new = &self.config.resources[self.observed.resources.len()..];
+        self.observed.resources.extend(new.iter().map(|resource| ResourceState {
+            role: Role::Stopped,
+            managed: resource.managed,
+            maintenance: resource.maintenance,
+            ..ResourceState::default()
+        }));
+    }
+
+    pub fn role_so_far(&self, unit: ResourceIdx) -> Role {
+        self.observed[unit].role
+    }
+
+    fn state(&mut self, rsc: ResourceIdx) -> &mut ResourceState {
+        &mut self.observed.resources[rsc.index()]
+    }
+
+    pub fn read_node(&mut self, node: NodeIdx) {
+        if self.config[node].is_remote() {
+            self.follow_connection(node);
+        }
+        let Some(state) = self.observed[node].element else { return };
+        for history in self.input.histories(state) {
+            self.read_history(node, history);
+        }
+    }
+
+    fn read_history(&mut self, node: NodeIdx, element: Element) {
+        let (input, doc) = (self.input, self.input.doc);
+        let Some(id) = doc.attr(element, "id") else { return };
+        let locked_since = match self.config.settings.shutdown_lock {
+            true => doc.attr(element, "shutdown-lock").and_then(number::integer).filter(|&time| time > 0),
+            false => None,
+        };
+        let first = self.observed.records.len();
+        record::append(doc, element, &mut self.observed.records);
+        if self.observed.records.len() == first && locked_since.is_none() {
+            return;
+        }
+        let Some(owner) = self.owner(node, element, id) else { return };
+
+        let (config, unit) = (&self.config, owner.representative());
+        let subject = Subject { input, config, nodes: &self.observed.nodes, unit, node, id };
+        let records = &mut self.observed.records[first..];
+        let timeout_s = failures::timeout_s(input, config, unit, records);
+        if timeout_s != config[unit].failure_timeout_s {
+            self.unexpiring.push((unit, node));
+        }
+        let count = (timeout_s > 0).then(|| self.counts[node.index()].of(config, unit, node, timeout_s, input.now));
+        let chores = replay::expire(subject, records, timeout_s, count.flatten());
+        let course = replay::replay(subject, records);
+
+        let unit = match owner {
+            Owner::Unit(unit) => unit,
+            Owner::Anonymous { clone, first } => self.instance(clone, first, node),
+        };
+        let records = first as u32..self.observed.records.len() as u32;
+        if self.config[unit].id != id {
+            self.state(unit).history_id = Some(id.into());
+        }
+        self.state(unit).histories.push(History { node, element, role: course.role, records });
+        self.observed.chores.extend(chores.into_iter().map(|kind| Chore { unit, node, kind }));
+        if let Some(since) = locked_since {
+            self.lock(unit, Lock { node, since });
+        }
+        self.credit(unit, node, course);
+    }
+
+    fn lock(&mut self, unit: ResourceIdx, lock: Lock) {
+        let limit_s = self.config.settings.shutdown_lock_limit_s;
+        if limit_s > 0 && self.input.now > lock.since.saturating_add(limit_s) {
+            self.observed.chores.push(Chore { unit, node: lock.node, kind: ChoreKind::ClearHistory });
+        } else {
+            self.state(unit).lock = Some(lock);
+        }
+    }
+
+    fn credit(&mut self, unit: ResourceIdx, node: NodeIdx, course: Course) {
+        for &(node, cause) in &course.bans {
+            self.ban(unit, node, cause);
+        }
+        let state = self.state(unit);
+        state.failure_ignored |= course.failure_ignored;
+        state.role_limit = state.role_limit.into_iter().chain(course.role_limit).min();
+        state.pending = state.pending.or(course.pending);
+        state.migration = course.elsewhere.half_done.or(state.migration);
+        if course.elsewhere.dangling {
+            state.dangling.push(node);
+        }
+        if course.elsewhere.failed {
+            (state.failed, state.must_stop, state.migration_failed) = (true, true, true);
+        }
+        if course.stuck {
+            self.block(unit);
+        }
+        if course.disconnected
+            && let Some(connection) = self.config[node].connection.filter(|&rsc| self.config[rsc].managed)
+        {
+            self.recover(connection);
+        }
+        if let Some(other) = course.elsewhere.active_on {
+            self.activate(unit, other, Role::Started);
+        }
+        if course.is_active() {
+            self.suspect_node(unit, node);
+        }
+        // Fencing the node settles whatever has failed on it.
+        if let Some(on_fail) = course.on_fail().filter(|_| !self.observed[node].is_unclean()) {
+            self.respond(unit, node, on_fail, course.is_active());
+        }
+        if course.is_active() {
+            self.activate(unit, node, course.role);
+        }
+    }
+
+    /// A failure of one anonymous instance would be that of any other.
+    fn ban(&mut self, unit: ResourceIdx, node: Option<NodeIdx>, cause: BanCause) {
+        let is_about_agent = !matches!(cause, BanCause::FailedStop | BanCause::OnFail(OnFail::Ban));
+        let clone = self.config.clone_of(unit).map(|(clone, _)| clone);
+        let resource = clone.filter(|_| is_about_agent && !self.config[unit].unique).unwrap_or(unit);
+        self.observed.bans.push(Ban { resource, node, cause });
+    }
+
+    fn block(&mut self, rsc: ResourceIdx) {
+        let state = self.state(rsc);
+        (state.blocked, state.managed) = (true, false);
+    }
+
+    fn recover(&mut self, unit: ResourceIdx) {
+        let state = self.state(unit);
+        (state.failed, state.must_stop) = (true, true);
+    }
+
+    fn activate(&mut self, unit: ResourceIdx, node: NodeIdx, role: Role) {
+        let in_maintenance = self.observed[node].maintenance;
+        let state = self.state(unit);
+        state.role = state.role.max(role);
+        if state.active.contains(&node) {
+            return;
+        }
+        state.active.push(node);
+        if in_maintenance {
+            (state.managed, state.maintenance) = (false, true);
+        }
+        let is_multiple = state.active.len() > 1 && state.managed;
+        self.observed.nodes[node.index()].active.push(unit);
+        if is_multiple && self.config[unit].multiple_active == MultipleActive::Block {
+            self.block(unit);
+            let parent = self.config[unit].parent.map(|parent| &self.config[parent]);
+            let whole = parent.filter(|parent| parent.as_clone().is_none() && parent.multiple_active == MultipleActive::Block);
+            for sibling in whole.map(|parent| parent.children.clone()).unwrap_or_default() {
+                self.block(sibling);
+            }
+        }
+    }
+
+    /// A node that is gone while something is active on it has not left cleanly, whatever else it says.
+    fn suspect_node(&mut self, unit: ResourceIdx, node: NodeIdx) {
+        let (entry, state) = (&self.config[node], &self.observed[node]);
+        if state.online || state.maintenance || !self.observed[unit].managed {
+            return;
+        }
+        let id = self.config[unit].id.clone();
+        if entry.kind == NodeKind::Guest {
+            self.recover(unit);
+            self.fence(node, "");
+        } else if self.config.settings.fencing && !state.is_unclean() {
+            if entry.connection.is_some_and(|connection| !self.observed[connection].failed) {
+                self.observed.nodes[node.index()].unseen = true;
+                let until = "fencing will be revoked if remote connection can be re-established elsewhere";
+                self.fence(node, &format!("{id} is active there ({until})"));
+            } else {
+                self.fence(node, &format!("{id} is thought to be active there"));
+            }
+        }
+    }
+
+    /// A guest is fenced by recovering its container.
+    fn fence(&mut self, node: NodeIdx, why: &str) {
+        let entry = &self.config[node];
+        let is_managed = |unit: ResourceIdx| self.observed[unit].managed;
+        match (entry.container, entry.connection) {
+            (Some(container), _) => {
+                if is_managed(container) && !self.observed[container].failed {
+                    self.recover(container);
+                    self.observed.nodes[node.index()].needs_reconnect = true;
+                }
+            }
+            // A deleted guest whose container is gone as well.
+            (None, Some(connection)) if self.was_guest(connection) => self.recover(connection),
+            (None, Some(connection)) => {
+                let needs_reconnect = is_managed(connection);
+                let state = &mut self.observed.nodes[node.index()];
+                state.needs_reconnect |= needs_reconnect;
+                state.condemn(why);
+            }
+            (None, None) => self.observed.nodes[node.index()].condemn(why),
+        }
+    }
+
+    fn was_guest(&self, connection: ResourceIdx) -> bool {
+        let names_container = |history: &History| self.input.doc.has_attr(history.element, "container");
+        self.config[connection].is_removed() && self.observed[connection].histories.iter().any(names_container)
+    }
+
+    fn respond(&mut self, unit: ResourceIdx, node: NodeIdx, on_fail: OnFail, is_active: bool) {
+        let state = self.state(unit);
+        state.on_fail = state.on_fail.max(Some(on_fail));
+        if is_active {
+            state.failed = true;
+            state.must_stop |= !matches!(on_fail, OnFail::Demote | OnFail::Block);
+        }
+        match on_fail {
+            OnFail::Ignore | OnFail::Demote | OnFail::Restart | OnFail::Stop => {}
+            OnFail::Ban => self.ban(unit, Some(node), BanCause::OnFail(on_fail)),
+            OnFail::Block => self.block(unit),
+            OnFail::Standby => {
+                let state = &mut self.observed.nodes[node.index()];
+                (state.standby, state.standby_on_fail) = (true, true);
+            }
+            OnFail::Fence => self.fence(node, &format!("{} failed there", self.config[unit].id)),
+            OnFail::RestartContainer => {
+                self.recover(unit);
+                if let Some(container) = self.config[unit].container {
+                    self.state(container).must_stop = true;
+                }
+            }
+            OnFail::Reconnect => {
+                self.recover(unit);
+                if let Some(remote) = self.config[unit].connects
+                    && self.config.settings.fencing
+                    && !self.observed[remote].was_fenced
+                {
+                    self.fence(remote, "remote connection is unrecoverable");
+                }
+            }
+        }
+    }
+
+    /// A remote node is online as long as its connection, and its container if it has one, are sound.
+    fn follow_connection(&mut self, node: NodeIdx) {
+        let entry = &self.config[node];
+        let Some(connection) = entry.connection.map(|unit| &self.observed[unit]) else { return };
+        let container = entry.container.map(|unit| &self.observed[unit]);
+        let host = container.filter(|container| container.active.len() == 1).map(|container| container.active[0]);
+        let host_is_lost = host.is_some_and(|host| !self.observed[host].online && self.observed[host].is_unclean());
+        let container_failed = container.is_some_and(|container| container.failed);
+        let is_stopped = connection.role != Role::Started || container.is_some_and(|container| container.role == Role::Stopped);
+        let is_disabled = entry.connection.is_some_and(|unit| self.config[unit].target_role == Some(Role::Stopped));
+        let is_leaving = is_disabled || connection.role_limit == Some(Role::Stopped);
+        let connection_failed = connection.failed;
+
+        let state = &mut self.observed.nodes[node.index()];
+        state.online = !(container_failed || connection_failed || is_stopped || host_is_lost);
+        state.shutdown |= is_leaving;
+        if container_failed {
+            state.needs_reconnect = true;
+        } else if !connection_failed && (is_stopped || host_is_lost) {
+            state.needs_reconnect = !is_stopped;
+        }
+    }
+
+    pub fn finish(mut self) -> (Config, Observed) {
+        for node in self.config.node_indices() {
+            if self.config[node].is_remote() {
+                self.follow_connection(node);
+            }
+        }
+        for state in &mut self.observed.resources {
+            state.histories.sort_by_key(|history| history.node);
+            state.histories.shrink_to_fit();
+        }
+        self.count_failures();
+        self.delay_clearing_until_fenced();
+        self.sum_up_collections();
+        (self.config, self.observed)
+    }
+
+    fn count_failures(&mut self) {
+        let (config, now) = (&self.config, self.input.now);
+        for node in config.node_indices().filter(|node| !self.counts[node.index()].is_empty()) {
+            let count_of = |unit: ResourceIdx| {
+                let is_same = |&(other, at): &(ResourceIdx, NodeIdx)| {
+                    at == node && (other == unit || (!config[unit].unique && config[other].name == config[unit].name))
+                };
+                let timeout_s = config[unit].failure_timeout_s;
+                let timeout_s = if timeout_s > 0 && self.unexpiring.iter().any(is_same) { 0 } else { timeout_s };
+                Some((self.counts[node.index()].of(config, unit, node, timeout_s, now)?, timeout_s))
+            };
+            for unit in config.units() {
+                let own = count_of(unit);
+                if let Some((count, timeout_s @ 1..)) = own.filter(|(count, _)| count.effective > 0) {
+                    self.observed.recheck_not_after(count.last_failure.map(|last| last.saturating_add(timeout_s + 1)));
+                }
+                // What fails inside a container is a failure of the container, except in a bundle.
+                let contents = config[unit].contents.iter().filter(|_| config.bundle_of(unit).is_none());
+                let inner = contents.filter_map(|&inner| count_of(inner));
+                let counts = own.into_iter().chain(inner.map(|(count, timeout_s)| (super::FailCount { recorded: 0, ..count }, timeout_s)));
+                let sum = counts.map(|(count, _)| count).reduce(|sum, count| super::FailCount {
+                    effective: (sum.effective + count.effective).min(INFINITY),
+                    ..sum
+                });
+                self.observed.resources[unit.index()].fail_counts.extend(sum);
+            }
+        }
+    }
+
+    /// Clearing the failure of a connection lets it start again, which must not happen before the fencing.
+    fn delay_clearing_until_fenced(&mut self) {
+        let Observed { chores, nodes, .. } = &mut self.observed;
+        for chore in chores.iter_mut().filter(|chore| chore.kind == ChoreKind::ClearFailures) {
+            let resource = &self.config[chore.unit];
+            let is_unclean = resource.connects.is_some_and(|node| nodes[node.index()].is_unclean());
+            if is_unclean && resource.reconnect_interval_ms > 0 && self.config.settings.fencing {
+                chore.kind = ChoreKind::ClearFailuresAfterFencing;
+            }
+        }
+    }
+
+    fn sum_up_collections(&mut self) {
+        for rsc in self.config.resource_indices().rev().filter(|&rsc| !self.config[rsc].is_unit()) {
+            let (mut role, mut active) = (Role::Stopped, Vec::new());
+            for child in self.config[rsc].children.iter().map(|&child| &self.observed[child]) {
+                role = role.max(child.role);
+                for node in &child.active {
+                    if !active.contains(node) {
+                        active.push(*node);
+                    }
+                }
+            }
+            let state = &mut self.observed.resources[rsc.index()];
+            (state.role, state.active) = (role, active);
+        }
+    }
+}
