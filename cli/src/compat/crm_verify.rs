@@ -85,8 +85,8 @@ fn findings(cib: &Cib) -> Findings {
     found.errors.extend(cib.errors().iter().map(ToString::to_string));
     let outcome =
         rhapsody_scheduler::schedule(&cib.upgraded(), &Options { now: super::now(), ..Options::default() });
-    let options = &outcome.model.options;
-    if options.fencing && !outcome.model.has_fence_device && !options.have_watchdog {
+    let (config, observed) = (&outcome.model.config, &outcome.model.observed);
+    if config.settings.fencing && !config.can_fence() {
         found.errors.push(
             "Resource start-up disabled since no fencing resources have been defined. Either configure some or \
              disable fencing with the fencing-enabled option."
@@ -97,10 +97,9 @@ fn findings(cib: &Cib) -> Findings {
         let list = if issue.is_error { &mut found.errors } else { &mut found.warnings };
         list.push(issue.text.clone());
     }
-    let can_fence =
-        options.fencing && outcome.model.quorate && (outcome.model.has_fence_device || options.have_watchdog);
-    let lost = outcome.model.nodes.iter().filter(|node| node.unclean && !can_fence);
-    found.warnings.extend(lost.map(|node| format!("Node {} is unclean but cannot be fenced", node.name)));
+    let can_fence = config.can_fence() && observed.quorate;
+    let lost = config.node_indices().filter(|&node| observed[node].is_unclean() && !can_fence);
+    found.warnings.extend(lost.map(|node| format!("Node {} is unclean but cannot be fenced", config[node].name)));
     for e in cib.resources().into_iter().flat_map(|all| cib.descendants(all)) {
         match cib.name(e) {
             "primitive" => found.errors.extend(same_operations(cib, e)),

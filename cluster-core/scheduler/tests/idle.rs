@@ -2,7 +2,7 @@
 //! A fixed number of generated clusters in `cargo test`; RHAPSODY_FUZZ_SECONDS=N goes on for N seconds.
 
 use rhapsody_cib::{Cib, Document};
-use rhapsody_scheduler::model::Cluster;
+use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::simulate::{Request, read_cib, simulate};
 use rhapsody_scheduler::{Options, schedule, unpack};
 use rhapsody_transition::ActionKind;
@@ -31,8 +31,8 @@ fn actions(cib: &Cib) -> Vec<String> {
 
 /// Primitives that are active on more than one node.
 fn active_twice(c: &Cluster) -> Vec<String> {
-    let twice = c.all_resources().filter(|r| c[*r].is_primitive() && c[*r].active.len() > 1);
-    twice.map(|r| c[r].id.to_string()).collect()
+    let twice = c.config.units().filter(|r| c.observed[*r].active.len() > 1);
+    twice.map(|r| c.config[r].id.to_string()).collect()
 }
 
 /// A start changes where resources without stickiness are best placed, for us as for crm_simulate: one

@@ -48,7 +48,7 @@ pub fn problems(cib: &Cib) -> Vec<(&'static str, String)> {
     let outcome = rhapsody_scheduler::schedule(&cib.upgraded(), &options);
     let mut found: Vec<(&str, String)> =
         cib.errors().into_iter().map(|problem| ("error", problem.to_string())).collect();
-    let options = &outcome.model.options;
+    let options = &outcome.model.config.settings;
     for issue in outcome.issues.iter().filter(|issue| !waits_for_node(cib, issue.id.as_deref())) {
         found.push((if issue.is_error { "error" } else { "warning" }, issue.text.clone()));
     }

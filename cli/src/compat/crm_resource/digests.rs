@@ -60,7 +60,7 @@ fn parameters(cib: &Cib, id: &str, node: &str) -> Result<Values, Problem> {
         Problem::new(Exit::Unimplemented, format!("'{id}' is no primitive, and has no digests"))
     })?;
     let cluster = rhapsody_scheduler::unpack(cib, now());
-    let there = cluster.node_order.iter().map(|&at| &cluster[at]).find(|known| known.name == node);
+    let there = cluster.config.node(node).map(|at| &cluster.observed[at]);
     let there = there.ok_or_else(|| Problem::new(Exit::NoSuch, format!("Node '{node}' not found")))?;
     let context = RuleContext { node: Some(&there.attributes), ..RuleContext::at(now()) };
     let template = cib.attr(primitive, "template").and_then(|id| find(cib, id));

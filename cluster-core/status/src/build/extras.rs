@@ -2,7 +2,9 @@
 
 use crate::types::{Attribute, Ban, NodeAttributes, Ticket};
 use rhapsody_cib::{Cib, Element, RuleContext, Score, rules};
-use rhapsody_scheduler::model::{Cluster, Node};
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::NodeIdx;
+use rhapsody_scheduler::observe::NodeState;
 use std::collections::BTreeMap;
 
 /// Location constraints, simple and by rule, that keep a resource off a node.
@@ -23,7 +25,7 @@ pub fn bans(cib: &Cib, cluster: &Cluster) -> Vec<Ban> {
             bans.push(Ban {
                 id: cib.attr(at, "id").unwrap_or_default().to_owned(),
                 resource: resource.to_owned(),
-                node: node.name.to_string(),
+                node: cluster.config[node].name.to_string(),
                 weight: score,
                 promoted_only,
             });
@@ -35,15 +37,15 @@ pub fn bans(cib: &Cib, cluster: &Cluster) -> Vec<Ban> {
 }
 
 /// The nodes that a constraint is about.
-fn banned<'a>(cib: &Cib, cluster: &'a Cluster, location: Element, rule: Element) -> Vec<&'a Node> {
+fn banned(cib: &Cib, cluster: &Cluster, location: Element, rule: Element) -> Vec<NodeIdx> {
     if rule == location {
-        let named = cib.attr(location, "node").and_then(|name| cluster.node(name));
-        return named.map(|at| &cluster[at]).into_iter().collect();
+        let named = cib.attr(location, "node").and_then(|name| cluster.config.node(name));
+        return named.into_iter().collect();
     }
-    let nodes = cluster.node_order.iter().map(|&at| &cluster[at]);
+    let nodes = cluster.config.node_indices();
     nodes
-        .filter(|node| {
-            let context = RuleContext { node: Some(&node.attributes), ..RuleContext::at(cluster.now) };
+        .filter(|&node| {
+            let context = RuleContext { node: Some(&cluster.observed[node].attributes), ..RuleContext::at(cluster.now) };
             rules::evaluate(cib, rule, &context)
         })
         .collect()
@@ -53,8 +55,8 @@ fn banned<'a>(cib: &Cib, cluster: &'a Cluster, location: Element, rule: Element)
 pub fn node_attributes(cib: &Cib, cluster: &Cluster) -> Vec<NodeAttributes> {
     let pings = pings(cib);
     let mut all = Vec::new();
-    for &at in &cluster.node_order {
-        let node = &cluster[at];
+    for at in cluster.config.node_indices() {
+        let node = &cluster.observed[at];
         if !node.online {
             continue;
         }
@@ -75,18 +77,18 @@ pub fn node_attributes(cib: &Cib, cluster: &Cluster) -> Vec<NodeAttributes> {
             .chain(links(cluster, node))
             .collect();
         if !attributes.is_empty() {
-            all.push(NodeAttributes { node: node.name.to_string(), attributes });
+            all.push(NodeAttributes { node: cluster.config[at].name.to_string(), attributes });
         }
     }
     all
 }
 
 /// What the core notes of its links (`n2/eth1/up`), as Linux-HA's ifcheckd named it: `n2-eth1 : up`.
-fn links<'a>(cluster: &'a Cluster, node: &'a Node) -> impl Iterator<Item = Attribute> + 'a {
+fn links<'a>(cluster: &'a Cluster, node: &'a NodeState) -> impl Iterator<Item = Attribute> + 'a {
     node.attr("#links").unwrap_or_default().split_whitespace().filter_map(|word| {
         let mut parts = word.rsplitn(3, '/');
         let (state, interface, peer) = (parts.next()?, parts.next()?, parts.next()?);
-        let is_online = cluster.node_order.iter().any(|&at| cluster[at].online && cluster[at].name == peer);
+        let is_online = cluster.config.node(peer).is_some_and(|at| cluster.observed[at].online);
         is_online.then(|| Attribute {
             name: format!("{peer}-{interface}"),
             value: state.to_owned(),
@@ -130,9 +132,9 @@ fn pings(cib: &Cib) -> Vec<Ping<'_>> {
 }
 
 /// Only where the resource runs does its attribute say anything about the hosts.
-fn expected(cluster: &Cluster, node: &Node, pings: &[Ping], attribute: &str) -> Option<i64> {
+fn expected(cluster: &Cluster, node: &NodeState, pings: &[Ping], attribute: &str) -> Option<i64> {
     let ping = pings.iter().find(|ping| ping.attribute == attribute)?;
-    node.running.iter().any(|&rsc| cluster[rsc].definition.id == ping.id).then_some(ping.expected)
+    node.active.iter().any(|&rsc| cluster.config[rsc].name == ping.id).then_some(ping.expected)
 }
 
 fn parameter<'a>(cib: &'a Cib, primitive: Element, name: &str) -> Option<&'a str> {
@@ -143,6 +145,7 @@ fn parameter<'a>(cib: &'a Cib, primitive: Element, name: &str) -> Option<&'a str
 /// Those granted or revoked once, and those that constraints wait for.
 pub fn tickets(cib: &Cib, cluster: &Cluster) -> Vec<Ticket> {
     let mut tickets: Vec<Ticket> = cluster
+        .observed
         .tickets
         .iter()
         .map(|(id, ticket)| Ticket {

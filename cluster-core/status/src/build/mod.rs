@@ -14,7 +14,7 @@ pub(crate) use resources::resources;
 
 use crate::types::Status;
 use rhapsody_cib::Cib;
-use rhapsody_scheduler::model::Cluster;
+use rhapsody_scheduler::Cluster;
 
 impl Status {
     /// The status that a CIB describes at a time (seconds since 1970).
@@ -32,6 +32,7 @@ impl Status {
     /// The same from a model that has been unpacked already, from this very document.
     pub fn of(cib: &Cib, cluster: &Cluster, now: i64) -> Status {
         let tags = cluster
+            .config
             .tags
             .iter()
             .map(|(tag, ids)| (tag.to_string(), ids.iter().map(ToString::to_string).collect()));

@@ -1,25 +1,20 @@
 //! The head of a status: who leads, what changed last, how much there is.
 
 use crate::types::{Dc, LastChange, Summary};
-use rhapsody_cib::{Cib, duration};
-use rhapsody_scheduler::model::{Cluster, NoQuorum, NodeKind, Variant};
+use rhapsody_cib::Cib;
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{NoQuorum, NodeKind};
 use std::collections::BTreeSet;
 
 pub fn summary(cib: &Cib, cluster: &Cluster, now: i64) -> Summary {
     let root = cib.root();
     let attr = |name: &str| cib.attr(root, name).unwrap_or_default().to_owned();
-    let options = &cluster.options;
-    let primitives = cluster
-        .all_resources()
-        .filter(|&rsc| {
-            cluster[rsc].variant == Variant::Primitive
-                && (!cluster[rsc].is_removed() || !cluster[rsc].active.is_empty())
-        })
-        .count();
+    let options = &cluster.config.settings;
+    let counts = cluster.instance_counts();
     Summary {
         stack: cib.property("cluster-infrastructure").map(str::to_owned),
         dc: dc(cib, cluster),
-        quorate: cluster.quorate,
+        quorate: cluster.observed.quorate,
         last_update: now,
         last_change: LastChange {
             time: attr("cib-last-written"),
@@ -27,10 +22,10 @@ pub fn summary(cib: &Cib, cluster: &Cluster, now: i64) -> Summary {
             client: cib.client().unwrap_or_default().to_owned(),
             origin: attr("update-origin"),
         },
-        nodes_configured: cluster.nodes.len(),
-        resources_configured: primitives,
-        resources_disabled: cluster.disabled_resources as usize,
-        resources_blocked: cluster.blocked_resources as usize,
+        nodes_configured: cluster.config.nodes.len(),
+        resources_configured: counts.all,
+        resources_disabled: counts.disabled,
+        resources_blocked: counts.blocked,
         stonith_enabled: options.fencing,
         symmetric_cluster: options.symmetric,
         no_quorum_policy: match options.no_quorum {
@@ -42,7 +37,7 @@ pub fn summary(cib: &Cib, cluster: &Cluster, now: i64) -> Summary {
         },
         maintenance_mode: options.maintenance,
         stop_all_resources: options.stop_all,
-        stonith_timeout_ms: duration::parse_ms(&options.fencing_timeout).unwrap_or(60_000),
+        stonith_timeout_ms: options.fencing_timeout_ms,
         priority_fencing_delay_ms: options.priority_fencing_delay_ms,
     }
 }
@@ -50,11 +45,13 @@ pub fn summary(cib: &Cib, cluster: &Cluster, now: i64) -> Summary {
 fn dc(cib: &Cib, cluster: &Cluster) -> Option<Dc> {
     // The last known one, also when it is not online.
     let id = cib.attr(cib.root(), "dc-uuid").filter(|id| !id.is_empty())?;
-    let node = cluster.nodes.iter().find(|node| node.id == id)?;
+    let node = cluster.config.nodes.iter().find(|node| node.id == id)?;
     let sets: BTreeSet<&str> = cluster
-        .nodes
-        .iter()
-        .filter(|n| n.kind == NodeKind::Cluster && n.online && !n.pending && !n.shutdown)
+        .config
+        .node_indices()
+        .filter(|&at| cluster.config[at].kind == NodeKind::Member)
+        .map(|at| &cluster.observed[at])
+        .filter(|n| n.online && !n.pending && !n.shutdown)
         .map(|n| n.attr("#feature-set").unwrap_or_default())
         .collect();
     Some(Dc {

@@ -1,7 +1,9 @@
 //! What an operator should know first.
 
 use crate::types::{Status, Warning};
-use rhapsody_scheduler::model::{Cluster, NoQuorum, NodeKind};
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{NoQuorum, Node, NodeKind};
+use rhapsody_scheduler::observe::NodeState;
 use std::collections::BTreeMap;
 
 /// The core notes with this attribute that a configuration of a node lost, and which file has it.
@@ -24,8 +26,8 @@ const PROGRAM: &str = "#program";
 pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
     let mut warnings = Vec::new();
     let mut warn = |code, text: String| warnings.push(Warning { code, text });
-    let options = &cluster.options;
-    if options.fencing && !cluster.has_fence_device && !options.have_watchdog {
+    let options = &cluster.config.settings;
+    if options.fencing && !cluster.config.has_fence_device && !options.have_watchdog {
         // The first line is pcs's own: people and scripts search for it.
         warn("NO_STONITH", "No stonith devices and stonith-enabled is not false".to_owned());
         warn(
@@ -42,7 +44,7 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
                 .to_owned(),
         );
     }
-    if cluster.dc.is_some() && !cluster.quorate && options.no_quorum != NoQuorum::Ignore {
+    if cluster.observed.dc.is_some() && !cluster.observed.quorate && options.no_quorum != NoQuorum::Ignore {
         let what = match options.no_quorum {
             NoQuorum::Freeze => "resources stay where they are, none is recovered",
             NoQuorum::Demote => "promoted resources are demoted, others are stopped",
@@ -58,17 +60,14 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
             );
         }
     }
-    let unclean: Vec<&str> = cluster
-        .node_order
-        .iter()
-        .map(|&at| &cluster[at])
-        .filter(|n| n.unclean && !n.online && n.kind == NodeKind::Cluster)
-        .map(|n| n.name.as_str())
+    let unclean: Vec<&str> = nodes(cluster)
+        .filter(|(node, state)| state.is_unclean() && !state.online && node.kind == NodeKind::Member)
+        .map(|(node, _)| node.name.as_str())
         .collect();
     if options.fencing && options.maintenance && !unclean.is_empty() {
         let names = unclean.join(", ");
         warn("NOT_FENCED", format!("Nobody fences {names} as long as maintenance-mode is on"));
-    } else if options.fencing && cluster.has_fence_device && !unclean.is_empty() {
+    } else if options.fencing && cluster.config.has_fence_device && !unclean.is_empty() {
         warn(
             "WAITING_FOR_FENCING",
             format!(
@@ -81,13 +80,16 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
     warnings
 }
 
+fn nodes(cluster: &Cluster) -> impl Iterator<Item = (&Node, &NodeState)> {
+    cluster.config.nodes.iter().zip(&cluster.observed.nodes)
+}
+
 /// What the core notes with attributes of nodes.
 fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
     let mut warnings = Vec::new();
     let mut warn = |code, text: String| warnings.push(Warning { code, text });
-    let nodes = || cluster.node_order.iter().map(|&at| &cluster[at]);
-    for node in nodes() {
-        let Some(file) = node.attr(LOST_CONFIGURATION) else { continue };
+    for (node, state) in nodes(cluster) {
+        let Some(file) = state.attr(LOST_CONFIGURATION) else { continue };
         let name = &node.name;
         warn(
             "CONFIGURATION_LOST",
@@ -99,7 +101,7 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         );
     }
     if let Some((name, version)) =
-        nodes().find_map(|node| Some((&node.name, node.attr(MISSED_CONFIGURATION)?)))
+        nodes(cluster).find_map(|(node, state)| Some((&node.name, state.attr(MISSED_CONFIGURATION)?)))
     {
         warn(
             "CONFIGURATION_DAMAGED",
@@ -110,7 +112,7 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         );
     }
     let marked = |mark: &str| -> Vec<&str> {
-        nodes().filter(|node| node.attr(mark).is_some()).map(|node| node.name.as_str()).collect()
+        nodes(cluster).filter(|(_, state)| state.attr(mark).is_some()).map(|(node, _)| node.name.as_str()).collect()
     };
     let others = marked(OTHER_CONF);
     if !others.is_empty() {
@@ -124,7 +126,7 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         );
     }
     let edited = marked(EDITED_CONF);
-    if !edited.is_empty() && !cluster.quorate {
+    if !edited.is_empty() && !cluster.observed.quorate {
         warn(
             "COROSYNC_CONF_EDITED",
             format!(
@@ -135,8 +137,8 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         );
     }
     let mut broken: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for node in nodes().filter(|node| node.online) {
-        for link in node.attr(LINKS_DOWN).unwrap_or_default().split_whitespace() {
+    for (node, state) in nodes(cluster).filter(|(_, state)| state.online) {
+        for link in state.attr(LINKS_DOWN).unwrap_or_default().split_whitespace() {
             broken.entry(link).or_default().push(&node.name);
         }
     }
@@ -173,8 +175,8 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         );
     }
     let mut programs: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for node in nodes().filter(|node| node.online) {
-        let program = node.attr(PROGRAM).map(|version| version.trim_end_matches("-rhapsody"));
+    for (node, state) in nodes(cluster).filter(|(_, state)| state.online) {
+        let program = state.attr(PROGRAM).map(|version| version.trim_end_matches("-rhapsody"));
         if let Some(program) = program {
             programs.entry(program).or_default().push(&node.name);
         }
@@ -189,11 +191,10 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
 
 /// Enough nodes are here, or one of a pair, for which that is enough, and still there is no quorum.
 fn waits_for_all(cluster: &Cluster) -> bool {
-    let nodes = cluster.node_order.iter().map(|&at| &cluster[at]).filter(|n| n.kind == NodeKind::Cluster);
     let (mut all, mut online) = (0, 0);
-    for node in nodes {
+    for (_, state) in nodes(cluster).filter(|(node, _)| node.kind == NodeKind::Member) {
         all += 1;
-        online += usize::from(node.online);
+        online += usize::from(state.online);
     }
     2 * online > all || (all, online) == (2, 1)
 }

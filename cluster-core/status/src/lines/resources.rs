@@ -227,7 +227,7 @@ fn stopped(clone: &Clone_) -> Vec<Line> {
 }
 
 fn nodes(label: &str, mut nodes: Vec<&str>) -> Option<Line> {
-    nodes.sort_by(|a, b| rhapsody_scheduler::model::natural_cmp(a, b));
+    nodes.sort_by(|a, b| rhapsody_scheduler::config::natural_cmp(a, b));
     (!nodes.is_empty()).then(|| Line::new(format!("{label}: [ {} ]", nodes.join(" "))))
 }
 

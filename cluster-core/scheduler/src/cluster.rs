@@ -1,0 +1,52 @@
+//! The result of the first two stages, which is all that a status needs.
+
+use crate::config::Config;
+use crate::observe::{self, Observed};
+use crate::{Input, Issue};
+use rhapsody_cib::Role;
+
+/// A cluster as it is configured and as it is now.
+#[derive(Debug, Clone)]
+pub struct Cluster {
+    pub now: i64,
+    pub config: Config,
+    pub observed: Observed,
+}
+
+/// Numbers of units. Removed ones count while they are active.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct InstanceCounts {
+    pub all: usize,
+    /// Held back by their `target-role`.
+    pub disabled: usize,
+    pub blocked: usize,
+}
+
+impl Cluster {
+    pub fn read(input: &Input) -> Cluster {
+        let (config, observed) = observe::observe(input, Config::read(input));
+        Cluster { now: input.now, config, observed }
+    }
+
+    /// Applies the loss policies `fence` and `freeze` and begins shutdown locks. Planning starts from the result.
+    pub fn with_ticket_losses(self) -> Cluster {
+        Cluster { observed: observe::for_planning(&self.config, self.observed, self.now), ..self }
+    }
+
+    pub fn issues(&self) -> impl Iterator<Item = &Issue> {
+        self.config.issues.iter().chain(&self.observed.issues)
+    }
+
+    pub fn instance_counts(&self) -> InstanceCounts {
+        let mut counts = InstanceCounts::default();
+        for unit in self.config.units() {
+            let (resource, state) = (&self.config[unit], &self.observed[unit]);
+            if !resource.is_removed() || state.role > Role::Stopped {
+                counts.all += 1;
+                counts.disabled += usize::from(resource.target_role.is_some());
+                counts.blocked += usize::from(state.blocked);
+            }
+        }
+        counts
+    }
+}
