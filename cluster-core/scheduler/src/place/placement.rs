@@ -1,36 +1,64 @@
 //! The result of placement: where each unit belongs, and in which role.
 
-use crate::model::{NodeId, UnitId};
-use rhapsody_cib::{Role, Score};
+use super::ScoreLine;
+use super::rows::Rows;
+use crate::config::{NodeIdx, ResourceIdx, Role};
+use crate::lower::Source;
 use std::ops::Index;
 
 /// The node and role of every unit.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct Placement {
-    /// Indexed by [`UnitId`].
-    pub(super) units: Vec<Placed>,
-    /// The units in the order in which they were placed.
-    pub order: Vec<UnitId>,
+    /// One for each resource; collections are nowhere.
+    pub(super) placed: Vec<Placed>,
+    pub(super) rows: Rows,
+    pub(super) usable: Vec<bool>,
+    /// The units that got a node, in that order.
+    pub order: Vec<ResourceIdx>,
+    /// Empty unless the options ask for them.
+    pub scores: Vec<ScoreLine>,
+    /// What placing others added to the scores of the watched units, beyond their preferences.
+    pub adjustments: Vec<Adjustment>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placed {
     /// `None`: it shall not run. A unit that is left alone has the node where it is active.
-    pub node: Option<NodeId>,
+    pub node: Option<NodeIdx>,
     /// `Stopped` exactly when there is no node. `Unpromoted` and `Promoted` only in a promotable clone.
     pub role: Role,
     /// Only in a promotable clone.
-    pub promotion_score: Option<Score>,
+    pub promotion_score: Option<i32>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Adjustment {
+    pub unit: ResourceIdx,
+    pub node: NodeIdx,
+    pub score: i32,
+    pub source: Source,
 }
 
 impl Placed {
     pub const NOWHERE: Placed = Placed { node: None, role: Role::Stopped, promotion_score: None };
 }
 
-impl Index<UnitId> for Placement {
+impl Placement {
+    /// The final score; `None` if the node never was a candidate for the resource.
+    pub fn score(&self, resource: ResourceIdx, node: NodeIdx) -> Option<i32> {
+        self.rows.get(resource, node)
+    }
+
+    /// Can the node run resources after the transition? A remote node can if its connection is placed.
+    pub fn is_usable(&self, node: NodeIdx) -> bool {
+        self.usable[node.index()]
+    }
+}
+
+impl Index<ResourceIdx> for Placement {
     type Output = Placed;
 
-    fn index(&self, unit: UnitId) -> &Placed {
-        &self.units[unit.index()]
+    fn index(&self, unit: ResourceIdx) -> &Placed {
+        &self.placed[unit.index()]
     }
 }

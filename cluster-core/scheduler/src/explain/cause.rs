@@ -1,0 +1,109 @@
+//! Where a score came from, as users are told.
+
+use crate::config::{Config, INFINITY};
+use crate::lower::Source;
+use smol_str::{SmolStr, format_smolstr};
+use std::fmt;
+
+/// `Display` is its text.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Cause {
+    /// What the history of the resource on the node says.
+    History,
+    Location(SmolStr),
+    /// A rule of the cluster, such as that a guest does not run on itself.
+    Internal(SmolStr),
+    Health,
+    Stickiness,
+    Failures { count: i32, threshold: i32 },
+    ExclusiveDiscovery,
+    ShutdownLock,
+    Ticket(SmolStr),
+    /// With what it depends on, or what depends on it.
+    Colocation(SmolStr),
+    Stopped,
+    InstanceLimit,
+    Utilization,
+    PromotionScore,
+}
+
+impl Cause {
+    pub(super) fn of(config: &Config, source: &Source) -> Cause {
+        let internal = |text: &'static str| Cause::Internal(SmolStr::new_static(text));
+        match source {
+            Source::Symmetry => internal("score of the node"),
+            Source::Location { id, .. } => Cause::Location(id.clone()),
+            Source::Colocation(id) => Cause::Colocation(id.clone()),
+            Source::Group(group) => Cause::Internal(format_smolstr!("members of group '{}' run together", config[*group].id)),
+            Source::Bundle(bundle) => Cause::Internal(format_smolstr!("parts of bundle '{}' run together", config[*bundle].id)),
+            Source::Container(container) => Cause::Internal(format_smolstr!("container '{}' and its contents run together", config[*container].id)),
+            Source::RemoteNode => internal("it cannot run on a remote or guest node"),
+            Source::BundleNode => internal("the node belongs to a bundle"),
+            Source::Unmanaged => internal("it is unmanaged and active there"),
+            Source::MultipleActive => internal("it is active on several nodes (multiple-active=stop_only)"),
+            Source::ExclusiveDiscovery => Cause::ExclusiveDiscovery,
+            Source::Stickiness => Cause::Stickiness,
+            Source::Health => Cause::Health,
+            &Source::Threshold { count, threshold } => Cause::Failures { count, threshold },
+            Source::Failure(_) => Cause::History,
+            Source::ShutdownLock => Cause::ShutdownLock,
+            Source::Ticket(ticket) => Cause::Ticket(ticket.clone()),
+            Source::OnFail | Source::TargetRole | Source::Removed | Source::StopAll | Source::NoQuorum => Cause::Stopped,
+            Source::PromotionScore => Cause::PromotionScore,
+            Source::InstanceLimit => Cause::InstanceLimit,
+            Source::Utilization => Cause::Utilization,
+        }
+    }
+
+    /// One word for programs.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Cause::History => "history",
+            Cause::Location(_) => "location",
+            Cause::Internal(_) => "internal",
+            Cause::Health => "node-health",
+            Cause::Stickiness => "stickiness",
+            Cause::Failures { .. } => "failures",
+            Cause::ExclusiveDiscovery => "exclusive-discovery",
+            Cause::ShutdownLock => "shutdown-lock",
+            Cause::Ticket(_) => "ticket",
+            Cause::Colocation(_) => "colocation",
+            Cause::Stopped => "stopped",
+            Cause::InstanceLimit => "instance-limit",
+            Cause::Utilization => "utilization",
+            Cause::PromotionScore => "promotion-score",
+        }
+    }
+
+    /// The id of the constraint (or ticket).
+    pub fn id(&self) -> Option<&str> {
+        match self {
+            Cause::Location(id) | Cause::Ticket(id) | Cause::Colocation(id) => Some(id),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Cause::History => f.write_str("state of the node, history of the resource there"),
+            Cause::Location(id) => write!(f, "location constraint '{id}'"),
+            Cause::Internal(what) => write!(f, "{what}"),
+            Cause::Health => f.write_str("health of the node"),
+            Cause::Stickiness => f.write_str("resource-stickiness, as it is active there"),
+            Cause::Failures { count, threshold } => {
+                let text = |n: i32| if n >= INFINITY { "INFINITY".to_owned() } else { n.to_string() };
+                write!(f, "failed {} times, migration-threshold is {}", text(*count), text(*threshold))
+            }
+            Cause::ExclusiveDiscovery => f.write_str("resource-discovery is exclusive to other nodes"),
+            Cause::ShutdownLock => f.write_str("locked to the node that is shut down (shutdown-lock)"),
+            Cause::Ticket(ticket) => write!(f, "ticket '{ticket}' is not granted"),
+            Cause::Colocation(id) => write!(f, "colocation constraint '{id}'"),
+            Cause::Stopped => f.write_str("it shall not run"),
+            Cause::InstanceLimit => f.write_str("no more instances there, or the clone may not run there"),
+            Cause::Utilization => f.write_str("not enough room (utilization)"),
+            Cause::PromotionScore => f.write_str("promotion score"),
+        }
+    }
+}

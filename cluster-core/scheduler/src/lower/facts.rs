@@ -1,0 +1,237 @@
+//! What placement is decided from. Groups, clones, bundles, sets, tags and tickets are gone here.
+
+use crate::Issue;
+use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
+use crate::observe::BanCause;
+use rustc_hash::{FxHashMap, FxHashSet};
+use smol_str::SmolStr;
+use std::sync::Arc;
+
+#[derive(Debug, Clone, Default)]
+pub struct Facts {
+    /// In the order in which they add up.
+    pub preferences: Vec<Preference>,
+    pub affinities: Vec<Affinity>,
+    /// One for each resource.
+    pub items: Vec<Item>,
+    pub discovery: Discovery,
+    pub issues: Vec<Issue>,
+}
+
+/// A score for each of some nodes. Resources with the same preference share it.
+pub type NodeScores = Arc<[(NodeIdx, i32)]>;
+
+/// How much a unit, or a collection as a whole, wants to be on some nodes.
+#[derive(Debug, Clone)]
+pub struct Preference {
+    pub resource: ResourceIdx,
+    /// The resource that the source names: `resource`, or a collection that it is in.
+    pub stated_for: ResourceIdx,
+    pub scores: NodeScores,
+    pub effect: Effect,
+    pub source: Source,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effect {
+    /// The nodes become candidates, and the scores are added.
+    Admit,
+    /// The scores are added on nodes that are candidates already.
+    Adjust,
+    /// The scores count for promotion only.
+    Promote,
+}
+
+/// The element of the CIB, or the rule of the cluster, that a fact comes from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Source {
+    /// Every node is a candidate in a symmetric cluster.
+    Symmetry,
+    Location { id: SmolStr, rule: Option<SmolStr> },
+    Colocation(SmolStr),
+    /// A member is with the one before it.
+    Group(ResourceIdx),
+    /// The parts of a replica belong together.
+    Bundle(ResourceIdx),
+    /// The resource runs inside this one.
+    Container(ResourceIdx),
+    /// Connections, guests and fence devices need a cluster node.
+    RemoteNode,
+    /// The node of a replica runs the bundle's primitive and nothing else.
+    BundleNode,
+    ExclusiveDiscovery,
+    Stickiness,
+    Unmanaged,
+    Health,
+    Threshold { count: i32, threshold: i32 },
+    Failure(BanCause),
+    /// A failure limits the role (`on-fail=stop` or `demote`).
+    OnFail,
+    MultipleActive,
+    ShutdownLock,
+    Ticket(SmolStr),
+    TargetRole,
+    Removed,
+    StopAll,
+    NoQuorum,
+    PromotionScore,
+    /// The limits of a clone or bundle, and the nodes that are closed to it.
+    InstanceLimit,
+    Utilization,
+}
+
+/// A position in [`Facts::affinities`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct AffinityIdx(pub u32);
+
+/// How much one resource wants to be with another.
+#[derive(Debug, Clone)]
+pub struct Affinity {
+    pub dependent: ResourceIdx,
+    pub primary: ResourceIdx,
+    /// `Promoted` or `Unpromoted`; `None` for any role.
+    pub dependent_role: Option<Role>,
+    pub primary_role: Option<Role>,
+    pub score: i32,
+    /// `None`: together means on the same node.
+    pub sites: Option<Arc<Sites>>,
+    /// The dependent's preferences count for the primary even while that is active.
+    pub influence: bool,
+    pub source: Source,
+}
+
+/// Nodes with the same value of an attribute count as one place.
+#[derive(Debug)]
+pub struct Sites {
+    pub attribute: SmolStr,
+    /// For each node, the first node that has its value.
+    pub of_node: Vec<NodeIdx>,
+}
+
+/// What placement has to know of one resource.
+#[derive(Debug, Clone, Default)]
+pub struct Item {
+    pub shape: Shape,
+    /// The affinities by which it is placed: its own and those of its collections, strongest claim first.
+    pub primaries: Vec<AffinityIdx>,
+    /// The affinities whose dependents have a say in where it is placed.
+    pub dependents: Vec<AffinityIdx>,
+    /// Of two instances the one with the higher priority chooses first.
+    pub priority: i32,
+    /// The highest role that it may have, and why.
+    pub ceiling: Option<(Role, Source)>,
+}
+
+/// How the units of a resource are placed.
+#[derive(Debug, Clone, Default)]
+pub enum Shape {
+    #[default]
+    Unit,
+    /// One after the other.
+    Members(Box<Members>),
+    /// Copies with a limit for each node.
+    Copies(Box<Copies>),
+}
+
+#[derive(Debug, Clone)]
+pub struct Members {
+    pub members: Vec<ResourceIdx>,
+    /// Each has a mandatory affinity to the one before it.
+    pub chained: bool,
+}
+
+#[derive(Debug, Clone)]
+pub struct Copies {
+    pub instances: Vec<Instance>,
+    pub max: u32,
+    pub node_max: u32,
+    /// As a dependent, each instance follows one instance of the primary.
+    pub interleave: bool,
+    /// Placed after the instances: the other parts of a bundle's replicas.
+    pub attendants: Vec<ResourceIdx>,
+    pub promotion: Option<Promotion>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct Instance {
+    /// What counts against the limits. Others are with the instance if they are on its node.
+    pub seat: ResourceIdx,
+    /// What has the role: the same, or the primitive inside a bundle's container.
+    pub actor: ResourceIdx,
+}
+
+#[derive(Debug, Clone)]
+pub struct Promotion {
+    /// The clone whose instances are promoted; in a bundle, the inner one.
+    pub clone: ResourceIdx,
+    pub max: u32,
+    pub node_max: u32,
+    /// For each actor, the node attributes that hold its promotion score.
+    pub attributes: FxHashMap<ResourceIdx, Vec<ScoreAttribute>>,
+    /// Tickets that the promoted role needs and does not have.
+    pub vetoes: Vec<Source>,
+}
+
+/// Where the promotion score of one unit is found.
+#[derive(Debug, Clone)]
+pub struct ScoreAttribute {
+    pub unit: ResourceIdx,
+    /// The first of these that the node has.
+    pub names: Vec<SmolStr>,
+    /// The attribute is one of the container's host (`container-attribute-target=host`).
+    pub on_host: bool,
+}
+
+/// What `resource-discovery` says, for each resource at or below one that a constraint names.
+#[derive(Debug, Clone, Default)]
+pub struct Discovery {
+    pub(super) never: FxHashSet<(ResourceIdx, NodeIdx)>,
+    pub(super) exclusive: FxHashMap<ResourceIdx, Vec<NodeIdx>>,
+}
+
+impl Facts {
+    /// Do the location constraints let the unit be probed on the node?
+    pub fn may_probe(&self, unit: ResourceIdx, node: NodeIdx) -> bool {
+        match self.discovery.exclusive.get(&unit) {
+            Some(nodes) => nodes.contains(&node),
+            None => !self.discovery.never.contains(&(unit, node)),
+        }
+    }
+
+    /// Is the unit probed only on nodes that are named for it?
+    pub fn has_exclusive_discovery(&self, unit: ResourceIdx) -> bool {
+        self.discovery.exclusive.contains_key(&unit)
+    }
+
+    pub fn item(&self, resource: ResourceIdx) -> &Item {
+        &self.items[resource.index()]
+    }
+
+    pub fn affinity(&self, index: AffinityIdx) -> &Affinity {
+        &self.affinities[index.0 as usize]
+    }
+
+    pub fn copies(&self, resource: ResourceIdx) -> Option<&Copies> {
+        if let Shape::Copies(copies) = &self.item(resource).shape { Some(copies) } else { None }
+    }
+
+    pub fn members(&self, resource: ResourceIdx) -> Option<&Members> {
+        if let Shape::Members(members) = &self.item(resource).shape { Some(members) } else { None }
+    }
+}
+
+impl Affinity {
+    pub fn is_mandatory(&self) -> bool {
+        self.score.abs() >= INFINITY
+    }
+
+    /// The dependent runs only together with the primary.
+    pub fn binds(&self) -> bool {
+        self.score >= INFINITY
+    }
+
+    /// The same for all nodes that count as one place.
+    pub fn site(&self, node: NodeIdx) -> NodeIdx {
+        self.sites.as_ref().map_or(node, |sites| sites.of_node[node.index()])
+    }
+}

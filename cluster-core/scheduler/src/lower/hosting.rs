@@ -1,0 +1,79 @@
+//! Which kinds of nodes can host which resources: remote nodes, guests and the nodes of bundles.
+
+use super::shapes::implied;
+use super::{Affinity, Effect, NodeScores, Preference, Source, banned};
+use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx};
+
+/// How much the connection to a replica prefers the host of its container. It works from any cluster node.
+const CONNECTION_AT_CONTAINER: i32 = 10_000;
+
+/// The nodes that resources may use without any constraint.
+pub fn candidates(config: &Config) -> Vec<Preference> {
+    let general = config.node_indices().filter(|&node| config[node].reserved_for.is_none());
+    let general: NodeScores = general.map(|node| (node, config[node].score)).collect();
+    let mut all = Vec::new();
+    for rsc in config.resource_indices() {
+        let in_bundle = config.bundle_of(rsc).is_some();
+        let is_inner = in_bundle && config.clone_of(rsc).is_some();
+        if !is_inner && (config.settings.symmetric || (in_bundle && config[rsc].connects.is_some())) {
+            all.push(Preference::new(rsc, general.clone(), Effect::Admit, Source::Symmetry));
+        }
+    }
+    for node in config.node_indices() {
+        let Some(instance) = config[node].reserved_for else { continue };
+        let source = Source::Bundle(config.outermost(instance));
+        let there = |rsc, score| Preference::new(rsc, [(node, score)].into(), Effect::Admit, source.clone());
+        all.push(there(instance, INFINITY));
+        all.extend(config[instance].parent.map(|clone| there(clone, 0)));
+    }
+    all
+}
+
+pub fn bans(config: &Config) -> Vec<Preference> {
+    let remote = banned(config.node_indices().filter(|&node| config[node].is_remote()));
+    if remote.is_empty() {
+        return Vec::new();
+    }
+    let reserved = banned(config.node_indices().filter(|&node| config[node].reserved_for.is_some()));
+    let mut all = Vec::new();
+    for rsc in config.resource_indices() {
+        let resource = &config[rsc];
+        let in_bundle = config.bundle_of(rsc).is_some();
+        let mut ban = |scores: &NodeScores, source| {
+            all.push(Preference::new(rsc, scores.clone(), Effect::Adjust, source));
+        };
+        let holds_guest = !in_bundle && guest_in(config, rsc).is_some();
+        if resource.connects.is_some() || resource.is_fence_device() || holds_guest {
+            ban(&remote, Source::RemoteNode);
+        } else if !(reserved.is_empty() || in_bundle && config.clone_of(rsc).is_some()) {
+            ban(&reserved, Source::BundleNode);
+        }
+        if let Some((container, guest)) = launched_in_guest(config, rsc) {
+            ban(&banned(config.node_indices().filter(|&node| node != guest)), Source::Container(container));
+        }
+    }
+    all
+}
+
+/// What runs inside a container is where that is, unless the container is a node itself.
+pub fn affinities(config: &Config) -> impl Iterator<Item = Affinity> {
+    config.units().filter(|&unit| launched_in_guest(config, unit).is_none()).filter_map(|unit| {
+        let container = config[unit].container?;
+        Some(match config.bundle_of(unit) {
+            None => implied(unit, container, Source::Container(container)),
+            Some((bundle, _)) => {
+                config[unit].connects?;
+                Affinity { score: CONNECTION_AT_CONTAINER, ..implied(unit, container, Source::Bundle(bundle)) }
+            }
+        })
+    })
+}
+
+fn guest_in(config: &Config, container: ResourceIdx) -> Option<NodeIdx> {
+    config[container].contents.iter().find_map(|&inside| config[inside].connects)
+}
+
+fn launched_in_guest(config: &Config, rsc: ResourceIdx) -> Option<(ResourceIdx, NodeIdx)> {
+    let container = config[rsc].container.filter(|_| config[rsc].connects.is_none())?;
+    Some((container, guest_in(config, container)?))
+}

@@ -1,0 +1,203 @@
+//! Location constraints (Pacemaker Explained, "Deciding Which Nodes a Resource Can Run On", "Using Rules to
+//! Determine Resource Location").
+
+use super::references::{self, ignored, unknown};
+use super::{Effect, NodeScores, Preference, Source};
+use crate::config::{Config, INFINITY, Kind, NodeIdx, ResourceIdx, Role};
+use crate::{Cluster, Input, Issue};
+use regex::Regex;
+use rhapsody_cib::{RuleContext, rules};
+use rhapsody_xml::Element;
+use smol_str::SmolStr;
+
+/// What one constraint, or one rule of it, says of one resource.
+pub struct Location {
+    pub resource: ResourceIdx,
+    pub scores: NodeScores,
+    pub for_promotion: bool,
+    pub discovery: DiscoveryMode,
+    pub source: Source,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum DiscoveryMode {
+    Always,
+    Never,
+    Exclusive,
+}
+
+/// A resource that a constraint is about.
+struct Subject<'a> {
+    resource: ResourceIdx,
+    /// Of its set.
+    role: Option<&'a str>,
+    /// What the pattern matched.
+    captures: Vec<String>,
+}
+
+pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Location> {
+    let mut locations = Vec::new();
+    for element in input.entries("constraints").filter(|&e| input.doc.name(e) == "rsc_location") {
+        match constraint(input, cluster, element) {
+            Ok(found) => locations.extend(found),
+            Err(reason) => issues.push(ignored(input.doc.attr(element, "id").unwrap_or_default(), &reason)),
+        }
+    }
+    locations
+}
+
+fn constraint(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Location>, String> {
+    let (doc, config) = (input.doc, &cluster.config);
+    let id = SmolStr::new(doc.attr(element, "id").unwrap_or_default());
+    let discovery = match doc.attr(element, "resource-discovery") {
+        Some(mode) if mode.eq_ignore_ascii_case("never") => DiscoveryMode::Never,
+        Some(mode) if mode.eq_ignore_ascii_case("exclusive") => DiscoveryMode::Exclusive,
+        _ => DiscoveryMode::Always,
+    };
+    let subjects = subjects(input, cluster, element)?;
+    let location = |subject: &Subject, scores, role: Option<&str>, rule: Option<&str>| Location {
+        resource: subject.resource,
+        scores,
+        for_promotion: references::role(role.or(subject.role).or(doc.attr(element, "role")))
+            == Some(Role::Promoted),
+        discovery,
+        source: Source::Location { id: id.clone(), rule: rule.map(SmolStr::new) },
+    };
+
+    if let (Some(name), Some(score)) = (doc.attr(element, "node"), doc.attr(element, "score")) {
+        let node = config.node(name).ok_or_else(|| format!("no node '{name}'"))?;
+        let scores = NodeScores::from([(node, parse_score(config, score)?)]);
+        return Ok(subjects.iter().map(|subject| location(subject, scores.clone(), None, None)).collect());
+    }
+    let mut locations = Vec::new();
+    for rule in doc.children_named(element, "rule") {
+        let rule = rules::referenced(doc, rule)
+            .ok_or_else(|| format!("no rule '{}'", doc.attr(rule, "id-ref").unwrap_or_default()))?;
+        let reads_resource = doc.descendants(rule).any(|e| {
+            doc.attr(e, "value-source").is_some_and(|source| source != "literal") || doc.has_attr(e, "id-ref")
+        });
+        let mut shared: Option<NodeScores> = None;
+        for subject in &subjects {
+            let scores = match shared.take().filter(|_| !reads_resource && subject.captures.is_empty()) {
+                Some(scores) => scores,
+                None => rule_scores(input, cluster, rule, subject, reads_resource)?,
+            };
+            locations.push(location(subject, scores.clone(), doc.attr(rule, "role"), doc.attr(rule, "id")));
+            shared = Some(scores);
+        }
+    }
+    Ok(locations)
+}
+
+fn parse_score(config: &Config, text: &str) -> Result<i32, String> {
+    config.settings.score(text).ok_or_else(|| format!("'{text}' is not a score"))
+}
+
+fn subjects<'a>(input: &Input<'a>, cluster: &Cluster, element: Element) -> Result<Vec<Subject<'a>>, String> {
+    let doc = input.doc;
+    let plain = |resource, role| Subject { resource, role, captures: Vec::new() };
+    let mut subjects = Vec::new();
+    if let Some(id) = doc.attr(element, "rsc") {
+        let named = references::resources(cluster, id).map_err(unknown)?;
+        subjects.extend(named.into_iter().map(|resource| plain(resource, None)));
+    }
+    if let Some(pattern) = doc.attr(element, "rsc-pattern") {
+        subjects.extend(matching(&cluster.config, pattern)?);
+    }
+    for set in references::sets(input, cluster, element)? {
+        subjects.extend(set.members.iter().map(|&resource| plain(resource, doc.attr(set.element, "role"))));
+    }
+    Ok(subjects)
+}
+
+/// A pattern looks at the top level only.
+fn matching(config: &Config, pattern: &str) -> Result<Vec<Subject<'static>>, String> {
+    let (inverted, expression) = pattern.strip_prefix('!').map_or((false, pattern), |rest| (true, rest));
+    let regex = Regex::new(expression).map_err(|_| format!("invalid pattern '{pattern}'"))?;
+    let subject = |&resource: &ResourceIdx| {
+        let captures = match regex.captures(&config[resource].id) {
+            Some(found) if !inverted => {
+                found.iter().map(|part| part.map_or("", |part| part.as_str()).to_owned()).collect()
+            }
+            None if inverted => Vec::new(),
+            _ => return None,
+        };
+        Some(Subject { resource, role: None, captures })
+    };
+    Ok(config.top.iter().filter_map(subject).collect())
+}
+
+fn rule_scores(
+    input: &Input,
+    cluster: &Cluster,
+    rule: Element,
+    subject: &Subject,
+    reads_resource: bool,
+) -> Result<NodeScores, String> {
+    let (doc, config) = (input.doc, &cluster.config);
+    let fixed = doc.attr(rule, "score").map(|text| parse_score(config, text)).transpose()?;
+    let attribute = doc.attr(rule, "score-attribute").map(|name| with_captures(name, &subject.captures));
+    let on_node = |node: NodeIdx| {
+        let state = &cluster.observed[node];
+        let params = reads_resource.then(|| config.parameters(input, subject.resource, Some(&state.attributes)));
+        let context = RuleContext {
+            node: Some(&state.attributes),
+            params: params.as_ref(),
+            meta: Some(&config[subject.resource].meta),
+            matched: &subject.captures,
+            ..input.rule_context()
+        };
+        if !rules::evaluate(doc, rule, &context) {
+            return None;
+        }
+        // A node without the attribute that holds the score is ruled out.
+        let by_attribute = || match state.attr(attribute.as_deref()?) {
+            Some(value) => config.settings.score(value).or(Some(0)),
+            None => Some(-INFINITY),
+        };
+        Some((node, fixed.or_else(by_attribute)?))
+    };
+    Ok(config.node_indices().filter_map(on_node).collect())
+}
+
+fn with_captures(name: &str, captures: &[String]) -> String {
+    let numbered = captures.iter().enumerate().take(10);
+    numbered.fold(name.to_owned(), |name, (number, text)| name.replace(&format!("%{number}"), text))
+}
+
+pub fn lower(config: &Config, location: &Location) -> Vec<Preference> {
+    let Location { resource, scores, source, .. } = location;
+    if !location.for_promotion {
+        return distribute(config, Preference::new(*resource, scores.clone(), Effect::Admit, source.clone()));
+    }
+    let promoted = config[*resource].as_bundle().and_then(|bundle| bundle.inner).unwrap_or(*resource);
+    let preference = Preference::new(*resource, scores.clone(), Effect::Promote, source.clone());
+    vec![Preference { resource: promoted, ..preference }]
+}
+
+/// Hands the preference of a collection down to what is in it.
+pub fn distribute(config: &Config, preference: Preference) -> Vec<Preference> {
+    let mut pending = vec![preference];
+    let mut all = Vec::new();
+    while let Some(next) = pending.pop() {
+        let resource = &config[next.resource];
+        let same = |resource| Preference { resource, ..next.clone() };
+        match &resource.kind {
+            Kind::Primitive(_) => {}
+            // The score counts once, for the first member; the others are admitted to follow it.
+            Kind::Group(_) => {
+                let admitted: NodeScores = next.scores.iter().map(|&(node, _)| (node, 0)).collect();
+                pending.extend(resource.children.first().map(|&first| same(first)));
+                let later = resource.children.iter().skip(1);
+                pending.extend(later.map(|&member| Preference { scores: admitted.clone(), ..same(member) }));
+            }
+            Kind::Clone(_) => pending.extend(resource.children.iter().map(|&instance| same(instance))),
+            Kind::Bundle(bundle) => {
+                let on_hosts = bundle.replicas.iter().flat_map(|replica| [Some(replica.container), replica.ip]);
+                pending.extend(on_hosts.flatten().map(same));
+            }
+        }
+        all.push(next);
+    }
+    all
+}

@@ -1,0 +1,89 @@
+//! Promotion scores (Pacemaker Explained, "Determining Which Instance is Promoted").
+
+use super::{Effect, Item, Preference, Promotion, ScoreAttribute, Shape, Source, ticket};
+use crate::Cluster;
+use crate::config::{INFINITY, NodeIdx, ResourceIdx};
+use rustc_hash::FxHashSet;
+use smol_str::format_smolstr;
+
+pub fn of(cluster: &Cluster, clone: ResourceIdx) -> Option<Promotion> {
+    let config = &cluster.config;
+    let limits = config[clone].as_clone().filter(|limits| limits.promotable)?;
+    let attribute = |unit: ResourceIdx| {
+        let resource = &config[unit];
+        let own = cluster.observed[unit].history_id.as_ref().unwrap_or(&resource.id);
+        let ids = [Some(own), (!resource.unique).then_some(&resource.name)];
+        ScoreAttribute {
+            unit,
+            names: ids.into_iter().flatten().map(|id| format_smolstr!("master-{id}")).collect(),
+            on_host: resource.meta("container-attribute-target") == Some("host"),
+        }
+    };
+    let of_instance = |&instance: &ResourceIdx| (instance, config.units_of(instance).map(attribute).collect());
+    Some(Promotion {
+        clone,
+        max: limits.promoted_max,
+        node_max: limits.promoted_node_max,
+        attributes: config[clone].children.iter().map(of_instance).collect(),
+        vetoes: ticket::vetoes(cluster, clone),
+    })
+}
+
+impl ScoreAttribute {
+    /// The score that the node with these attributes has for the unit.
+    pub fn read(&self, cluster: &Cluster, node: NodeIdx) -> Option<i32> {
+        let text = self.names.iter().find_map(|name| cluster.observed[node].attr(name))?;
+        Some(cluster.config.settings.score(text).unwrap_or(0))
+    }
+
+    /// An active instance is not drawn to a node by the score that another instance has earned there.
+    pub fn applies(&self, cluster: &Cluster, node: NodeIdx) -> bool {
+        let Cluster { config, observed, .. } = cluster;
+        let state = &observed[self.unit];
+        if state.active.is_empty() || state.active.contains(&node) || state.is_known_on(node) {
+            return true;
+        }
+        let Some((clone, _)) = config.clone_of(self.unit).filter(|_| !config[self.unit].unique) else {
+            return false;
+        };
+        let name = &config[self.unit].name;
+        let is_sibling = |&other: &ResourceIdx| config[other].name == *name;
+        !observed[node].active.iter().any(is_sibling)
+            && config.units_of(clone).filter(is_sibling).any(|other| observed[other].is_known_on(node))
+    }
+}
+
+/// Instances prefer the nodes on which they could be promoted.
+pub fn preferences(cluster: &Cluster, items: &[Item], earlier: &[Preference]) -> Vec<Preference> {
+    let config = &cluster.config;
+    let mut bans = FxHashSet::default();
+    for preference in earlier.iter().filter(|p| p.effect != Effect::Promote && config.is_promotable(p.resource)) {
+        let nodes = preference.scores.iter().filter(|&&(_, score)| score <= -INFINITY);
+        bans.extend(nodes.map(|&(node, _)| (preference.resource, node)));
+    }
+    let mut all = Vec::new();
+    for item in items {
+        let Shape::Copies(copies) = &item.shape else { continue };
+        let Some(promotion) = &copies.promotion else { continue };
+        for instance in copies.instances.iter().filter(|instance| instance.seat == instance.actor) {
+            let Some(attributes) = promotion.attributes.get(&instance.actor) else { continue };
+            let on_node = |node: NodeIdx| {
+                let counted = attributes.iter().filter(|a| !bans.contains(&(a.unit, node)));
+                let found = counted.filter_map(|a| a.read(cluster, node).filter(|_| a.applies(cluster, node)));
+                let sum = found.fold(0, i32::saturating_add).min(INFINITY);
+                (sum > 0 && cluster.can_host(node)).then_some((node, sum))
+            };
+            let scores = config.node_indices().filter_map(on_node).collect();
+            all.push(Preference::new(instance.seat, scores, Effect::Adjust, Source::PromotionScore));
+        }
+    }
+    all
+}
+
+/// The instance with the best promotion score chooses its node first.
+pub fn raise_priorities(items: &mut [Item], preferences: &[Preference]) {
+    for preference in preferences.iter().filter(|p| p.source == Source::PromotionScore) {
+        let priority = &mut items[preference.resource.index()].priority;
+        *priority = preference.scores.iter().map(|&(_, score)| score).fold(*priority, i32::max);
+    }
+}

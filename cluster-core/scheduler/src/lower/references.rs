@@ -1,0 +1,61 @@
+//! What an id in a constraint stands for (Pacemaker Explained, "Using Templates in Constraints", "Using
+//! Tags in Constraints and Resource Sets").
+
+use crate::config::{ResourceIdx, Role};
+use crate::{Cluster, Input, Issue};
+use rhapsody_cib::rules;
+use rhapsody_xml::Element;
+
+/// A resource by its id. The id of what a clone runs means the clone, once a history knows that id.
+pub fn resource(cluster: &Cluster, id: &str) -> Option<ResourceIdx> {
+    let config = &cluster.config;
+    config.resource(id).or_else(|| {
+        let top = config.outermost(config.resource_or_instance(id)?);
+        let is_known = |unit| config[unit].name == id && !cluster.observed[unit].histories.is_empty();
+        config.units_of(top).any(|unit| !config[unit].unique && is_known(unit)).then_some(top)
+    })
+}
+
+/// One resource, or all of a tag or template. The error is the id that means nothing.
+pub fn resources<'a>(cluster: &'a Cluster, id: &'a str) -> Result<Vec<ResourceIdx>, &'a str> {
+    if let Some(found) = resource(cluster, id) {
+        return Ok(vec![found]);
+    }
+    let listed = cluster.config.listed_under(id).ok_or(id)?;
+    listed.iter().map(|id| resource(cluster, id).ok_or(id.as_str())).collect()
+}
+
+/// A `<resource_set>` with its tags and templates expanded.
+#[derive(Debug)]
+pub struct Set {
+    pub element: Element,
+    pub members: Vec<ResourceIdx>,
+}
+
+/// The sets of a constraint.
+pub fn sets(input: &Input, cluster: &Cluster, constraint: Element) -> Result<Vec<Set>, String> {
+    let doc = input.doc;
+    let set = |element| {
+        let element = rules::referenced(doc, element)
+            .ok_or_else(|| format!("no resource set '{}'", doc.attr(element, "id-ref").unwrap_or_default()))?;
+        let mut members = Vec::new();
+        for reference in doc.children_named(element, "resource_ref") {
+            members.extend(resources(cluster, doc.attr(reference, "id").unwrap_or_default()).map_err(unknown)?);
+        }
+        Ok(Set { element, members })
+    };
+    doc.children_named(constraint, "resource_set").map(set).collect()
+}
+
+pub fn unknown(id: &str) -> String {
+    format!("no resource '{id}'")
+}
+
+pub fn ignored(constraint: &str, reason: &str) -> Issue {
+    Issue::error(constraint, format!("Ignoring constraint '{constraint}': {reason}"))
+}
+
+/// The role that a constraint is limited to; `Started` limits nothing.
+pub fn role(text: Option<&str>) -> Option<Role> {
+    text.and_then(Role::parse).filter(|role| matches!(role, Role::Promoted | Role::Unpromoted))
+}

@@ -1,0 +1,70 @@
+//! Groups, clones and bundles as shapes and affinities (Pacemaker Explained, "Advanced Resource Types").
+
+use super::{Affinity, Copies, Instance, Item, Members, Shape, Source, promotion, state};
+use crate::Cluster;
+use crate::config::{Config, INFINITY, Kind, Replica, ResourceIdx};
+
+pub fn item(cluster: &Cluster, rsc: ResourceIdx) -> Item {
+    let resource = &cluster.config[rsc];
+    let shape = match &resource.kind {
+        Kind::Primitive(_) => Shape::Unit,
+        Kind::Group(group) => {
+            Shape::Members(Box::new(Members { members: resource.children.clone(), chained: group.colocated }))
+        }
+        // The instances of a bundle's clone go where their containers are.
+        Kind::Clone(_) if resource.parent.is_some() => {
+            Shape::Members(Box::new(Members { members: resource.children.clone(), chained: false }))
+        }
+        Kind::Clone(clone) => Shape::Copies(Box::new(Copies {
+            instances: resource.children.iter().map(|&seat| Instance { seat, actor: seat }).collect(),
+            max: clone.max,
+            node_max: clone.node_max,
+            interleave: clone.interleave,
+            attendants: Vec::new(),
+            promotion: promotion::of(cluster, rsc),
+        })),
+        Kind::Bundle(bundle) => {
+            let instance = |r: &Replica| Instance { seat: r.container, actor: r.instance.unwrap_or(r.container) };
+            let parts = bundle.replicas.iter().flat_map(|r| [r.ip, r.connection, r.instance]);
+            Shape::Copies(Box::new(Copies {
+                instances: bundle.replicas.iter().map(instance).collect(),
+                max: bundle.replicas.len() as u32,
+                node_max: bundle.replicas_per_host,
+                interleave: false,
+                attendants: parts.chain([bundle.inner]).flatten().collect(),
+                promotion: bundle.inner.and_then(|inner| promotion::of(cluster, inner)),
+            }))
+        }
+    };
+    Item { shape, priority: resource.priority, ceiling: state::ceiling(cluster, rsc), ..Item::default() }
+}
+
+pub fn affinities(config: &Config) -> Vec<Affinity> {
+    let mut all = Vec::new();
+    for rsc in config.resource_indices() {
+        match &config[rsc].kind {
+            Kind::Group(group) if group.colocated => all.extend(config[rsc].children.windows(2).map(|two| {
+                Affinity { influence: config[two[1]].critical, ..implied(two[1], two[0], Source::Group(rsc)) }
+            })),
+            Kind::Bundle(bundle) => all.extend(
+                bundle.replicas.iter().filter_map(|r| Some(implied(r.ip?, r.container, Source::Bundle(rsc)))),
+            ),
+            _ => {}
+        }
+    }
+    all
+}
+
+/// A mandatory affinity that no constraint states.
+pub fn implied(dependent: ResourceIdx, primary: ResourceIdx, source: Source) -> Affinity {
+    Affinity {
+        dependent,
+        primary,
+        dependent_role: None,
+        primary_role: None,
+        score: INFINITY,
+        sites: None,
+        influence: true,
+        source,
+    }
+}

@@ -1,0 +1,97 @@
+//! What follows from the state of the cluster: health, stickiness, failures, locks, and limits of the role.
+
+use super::{Effect, NodeScores, Preference, Source, banned, location};
+use crate::Cluster;
+use crate::config::{INFINITY, MultipleActive, NoQuorum, ResourceIdx, Role};
+
+/// The health of a node is a location for every resource (Pacemaker Explained, "Node Health Strategy").
+pub fn health(cluster: &Cluster) -> Vec<Preference> {
+    let config = &cluster.config;
+    let scores = config.node_indices().filter_map(|node| Some((node, cluster.observed[node].health?)));
+    let all: NodeScores = scores.filter(|&(_, score)| score != 0).collect();
+    if all.is_empty() {
+        return Vec::new();
+    }
+    let healthy: NodeScores = all.iter().copied().filter(|&(_, score)| score > 0).collect();
+    let of = |&rsc: &ResourceIdx| {
+        let scores = if config[rsc].allow_unhealthy_nodes { &healthy } else { &all };
+        location::distribute(config, Preference::new(rsc, scores.clone(), Effect::Admit, Source::Health))
+    };
+    config.top.iter().flat_map(of).collect()
+}
+
+/// A unit sticks to its node only if it has exactly one.
+pub fn stickiness(cluster: &Cluster) -> impl Iterator<Item = Preference> {
+    cluster.config.units().filter_map(|unit| {
+        let (resource, state) = (&cluster.config[unit], &cluster.observed[unit]);
+        let &[node] = state.active.as_slice() else { return None };
+        let (score, source) = match (resource.managed && !resource.maintenance, state.managed) {
+            (false, _) => (INFINITY, Source::Unmanaged),
+            (true, true) => (resource.stickiness, Source::Stickiness),
+            (true, false) => return None,
+        };
+        (score != 0).then(|| Preference::new(unit, [(node, score)].into(), Effect::Adjust, source))
+    })
+}
+
+/// Pacemaker Explained, "Failure Response".
+pub fn failures(cluster: &Cluster) -> Vec<Preference> {
+    let Cluster { config, observed, .. } = cluster;
+    let everywhere = banned(config.node_indices());
+    let mut all = Vec::new();
+    let mut ban = |rsc, scores, source| {
+        all.extend(Preference::new(rsc, scores, Effect::Admit, source).throughout(config));
+    };
+    for found in &observed.bans {
+        let scores = found.node.map_or_else(|| everywhere.clone(), |node| banned([node]));
+        ban(found.resource, scores, Source::Failure(found.cause));
+    }
+    let mut reached = rustc_hash::FxHashSet::default();
+    for unit in config.units() {
+        let (resource, state) = (&config[unit], &observed[unit]);
+        let threshold = resource.migration_threshold;
+        // The instances of an anonymous clone are interchangeable, so a node is closed to all of them.
+        let whole = config.clone_of(unit).filter(|_| !resource.unique).map_or(unit, |(clone, _)| clone);
+        for count in state.fail_counts.iter().filter(|_| threshold > 0 && !state.failure_ignored) {
+            if count.effective >= threshold && reached.insert((whole, count.node)) {
+                ban(whole, banned([count.node]), Source::Threshold { count: count.effective, threshold });
+            }
+        }
+        if state.active.len() > 1 && state.migration.is_none() && resource.multiple_active == MultipleActive::StopOnly
+        {
+            ban(unit, everywhere.clone(), Source::MultipleActive);
+        }
+    }
+    all
+}
+
+/// Pacemaker Explained, "Cluster Options": `shutdown-lock`.
+pub fn locks(cluster: &Cluster) -> impl Iterator<Item = Preference> {
+    let config = &cluster.config;
+    config.units().filter_map(|unit| {
+        let lock = cluster.observed[unit].lock?;
+        let others = banned(config.node_indices().filter(|&node| node != lock.node));
+        Some(Preference::new(unit, others, Effect::Admit, Source::ShutdownLock))
+    })
+}
+
+/// The lowest of the limits that the configuration, failures and quorum set to the role.
+pub fn ceiling(cluster: &Cluster, rsc: ResourceIdx) -> Option<(Role, Source)> {
+    let Cluster { config, observed, .. } = cluster;
+    let (resource, state) = (&config[rsc], &observed[rsc]);
+    let without_quorum = match config.settings.no_quorum {
+        _ if observed.quorate => false,
+        NoQuorum::Demote => true,
+        NoQuorum::Freeze => state.role != Role::Promoted,
+        NoQuorum::Stop | NoQuorum::Ignore | NoQuorum::Fence => false,
+    };
+    let limits = [
+        resource.is_removed().then_some((Role::Stopped, Source::Removed)),
+        resource.target_role.map(|role| (role, Source::TargetRole)),
+        state.role_limit.map(|role| (role, Source::OnFail)),
+        config.settings.stop_all.then_some((Role::Stopped, Source::StopAll)),
+        without_quorum.then_some((Role::Unpromoted, Source::NoQuorum)),
+    ];
+    let limits = limits.into_iter().flatten().filter(|(role, _)| matches!(role, Role::Stopped | Role::Unpromoted));
+    limits.min_by_key(|(role, _)| *role)
+}

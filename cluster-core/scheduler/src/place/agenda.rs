@@ -1,0 +1,89 @@
+//! The order of the work: a resource is placed after its primaries (Pacemaker Explained, "Placing Resources
+//! Relative to other Resources"). In a cycle, the resource that is reached last does without its primary.
+
+use crate::config::{Config, ResourceIdx};
+use crate::lower::{AffinityIdx, Facts, Shape};
+
+#[derive(Debug, Clone, Copy)]
+pub enum Task {
+    /// Report the scores that a collection starts with.
+    Show(ResourceIdx),
+    Follow(ResourceIdx, AffinityIdx),
+    Weigh { unit: ResourceIdx, mandatory: bool },
+    Choose(ResourceIdx),
+    /// Place all instances.
+    Spread(ResourceIdx),
+    Promote(ResourceIdx),
+}
+
+enum Entry {
+    Task(Task),
+    /// The resource has to be placed before the agenda goes on.
+    Need(ResourceIdx),
+}
+
+/// All tasks, for resources that want to choose in the order of `queue`.
+pub fn of_cluster(config: &Config, facts: &Facts, queue: &[ResourceIdx]) -> Vec<Task> {
+    let mut tasks = Vec::new();
+    let mut begun = vec![false; config.resources.len()];
+    // An explicit stack: chains of colocations are as long as the configuration likes.
+    let mut stack: Vec<Entry> = queue.iter().rev().map(|&rsc| Entry::Need(rsc)).collect();
+    while let Some(entry) = stack.pop() {
+        match entry {
+            Entry::Task(task) => tasks.push(task),
+            Entry::Need(rsc) => {
+                let top = config.outermost(rsc);
+                // A part is placed as part of its collection.
+                let rsc = if begun[top.index()] { rsc } else { top };
+                if std::mem::replace(&mut begun[rsc.index()], true) {
+                    continue;
+                }
+                for instance in facts.copies(rsc).into_iter().flat_map(|copies| &copies.instances) {
+                    config.subtree(instance.seat).for_each(|part| begun[part.index()] = true);
+                }
+                stack.extend(entries(config, facts, rsc).into_iter().rev());
+            }
+        }
+    }
+    tasks
+}
+
+/// The tasks of one instance, all of whose outside primaries are placed.
+pub fn of_instance(config: &Config, facts: &Facts, seat: ResourceIdx) -> Vec<Task> {
+    let entries = config.subtree(seat).flat_map(|part| entries(config, facts, part));
+    entries.filter_map(|entry| if let Entry::Task(task) = entry { Some(task) } else { None }).collect()
+}
+
+fn entries(config: &Config, facts: &Facts, rsc: ResourceIdx) -> Vec<Entry> {
+    let item = facts.item(rsc);
+    let mut entries = Vec::new();
+    match &item.shape {
+        // What is mandatory comes first, so that mere wishes cannot rule it out.
+        Shape::Unit => {
+            for mandatory in [true, false] {
+                for &index in item.primaries.iter().filter(|&&i| facts.affinity(i).is_mandatory() == mandatory) {
+                    entries.push(Entry::Need(facts.affinity(index).primary));
+                    entries.push(Entry::Task(Task::Follow(rsc, index)));
+                }
+                if !item.dependents.is_empty() {
+                    entries.push(Entry::Task(Task::Weigh { unit: rsc, mandatory }));
+                }
+            }
+            entries.push(Entry::Task(Task::Choose(rsc)));
+        }
+        Shape::Members(group) => {
+            entries.push(Entry::Task(Task::Show(rsc)));
+            entries.extend(group.members.iter().map(|&member| Entry::Need(member)));
+        }
+        Shape::Copies(copies) => {
+            let parts = copies.instances.iter().flat_map(|instance| config.subtree(instance.seat));
+            let affinities = item.primaries.iter().chain(parts.flat_map(|part| &facts.item(part).primaries));
+            let primaries = affinities.map(|&index| facts.affinity(index).primary);
+            entries.extend(primaries.filter(|&primary| config.outermost(primary) != rsc).map(Entry::Need));
+            entries.push(Entry::Task(Task::Spread(rsc)));
+            entries.extend(copies.attendants.iter().map(|&attendant| Entry::Need(attendant)));
+            entries.extend(copies.promotion.as_ref().map(|_| Entry::Task(Task::Promote(rsc))));
+        }
+    }
+    entries
+}

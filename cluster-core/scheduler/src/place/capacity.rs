@@ -1,0 +1,154 @@
+//! What nodes offer and units need (Pacemaker Explained, "Utilization and Placement Strategy").
+
+use super::{Amounts, Board};
+use crate::config::{NodeIdx, PlacementStrategy, ResourceIdx};
+use crate::lower::Source;
+use crate::{Cluster, Input, Options};
+use indexmap::IndexSet;
+use rustc_hash::FxHashSet;
+use smol_str::SmolStr;
+use std::cmp::Ordering;
+
+/// Amounts by the position of their name.
+type Quantities = Vec<(usize, i64)>;
+
+/// Empty unless the strategy or the report needs it.
+#[derive(Default)]
+pub struct Capacities {
+    names: IndexSet<SmolStr>,
+    /// For each node, what is left of each thing that it names.
+    free: Vec<Quantities>,
+    needs: Vec<Quantities>,
+}
+
+impl Capacities {
+    pub fn read(input: &Input, cluster: &Cluster, options: &Options) -> Capacities {
+        let config = &cluster.config;
+        if config.settings.placement == PlacementStrategy::Default && !options.show_utilization {
+            return Capacities::default();
+        }
+        let mut names = IndexSet::new();
+        let mut numbered = |amounts: Vec<(SmolStr, i64)>| -> Quantities {
+            amounts.into_iter().map(|(name, amount)| (names.insert_full(name).0, amount)).collect()
+        };
+        let offered = |node| config.capacity(input, node, Some(&cluster.observed[node].attributes));
+        let free = config.node_indices().map(offered).map(&mut numbered).collect();
+        let needed = |rsc: ResourceIdx| if config[rsc].is_unit() { config.utilization(input, rsc) } else { Vec::new() };
+        let needs = config.resource_indices().map(needed).map(&mut numbered).collect();
+        Capacities { names, free, needs }
+    }
+
+    pub fn take(&mut self, unit: ResourceIdx, node: NodeIdx) {
+        self.change(unit, node, i64::saturating_sub);
+    }
+
+    pub fn give_back(&mut self, unit: ResourceIdx, node: NodeIdx) {
+        self.change(unit, node, i64::saturating_add);
+    }
+
+    fn change(&mut self, unit: ResourceIdx, node: NodeIdx, by: fn(i64, i64) -> i64) {
+        let (Some(needs), Some(free)) = (self.needs.get(unit.index()), self.free.get_mut(node.index())) else {
+            return;
+        };
+        for (name, left) in free {
+            *left = by(*left, amount(needs, *name));
+        }
+    }
+
+    /// The node that has more of more things is greater.
+    pub fn compare(&self, a: NodeIdx, b: NodeIdx) -> Ordering {
+        let (a, b) = (&self.free[a.index()], &self.free[b.index()]);
+        let lead: i32 = (0..self.names.len()).map(|name| amount(a, name).cmp(&amount(b, name)) as i32).sum();
+        lead.cmp(&0)
+    }
+
+    fn fits(&self, needs: &Quantities, node: NodeIdx) -> bool {
+        needs.iter().all(|&(name, needed)| needed <= amount(&self.free[node.index()], name))
+    }
+
+    fn total(&self, units: &[ResourceIdx]) -> Quantities {
+        let mut total = Quantities::new();
+        for &(name, needed) in units.iter().flat_map(|unit| &self.needs[unit.index()]) {
+            match total.iter_mut().find(|(known, _)| *known == name) {
+                Some((_, sum)) => *sum = sum.saturating_add(needed),
+                None => total.push((name, needed)),
+            }
+        }
+        total
+    }
+
+    pub fn free_on(&self, node: NodeIdx) -> Amounts {
+        self.named(&self.free[node.index()])
+    }
+
+    pub fn needed_by(&self, unit: ResourceIdx) -> Amounts {
+        self.named(&self.needs[unit.index()])
+    }
+
+    fn named(&self, quantities: &Quantities) -> Amounts {
+        quantities.iter().map(|&(name, amount)| (self.names[name].clone(), amount)).collect()
+    }
+}
+
+fn amount(quantities: &Quantities, name: usize) -> i64 {
+    quantities.iter().find(|&&(known, _)| known == name).map_or(0, |&(_, amount)| amount)
+}
+
+impl Board<'_> {
+    /// Bans the nodes that are too small, and returns the node to prefer.
+    ///
+    /// If some node has room for all that must run together with the unit, only such nodes remain.
+    /// Otherwise the unit needs room for itself, and prefers the node where most of the others will fit.
+    pub(super) fn keep_to_capacity(&mut self, unit: ResourceIdx, favourite: Option<NodeIdx>) -> Option<NodeIdx> {
+        if self.config.settings.placement == PlacementStrategy::Default {
+            return favourite;
+        }
+        let row = &self.rows[unit];
+        let is_candidate = |node: &NodeIdx| self.usable[node.index()] && row[node.index()] >= 0;
+        let candidates: Vec<NodeIdx> = self.config.node_indices().filter(is_candidate).collect();
+        // With one node left, the company cannot change the outcome.
+        let company = if candidates.len() > 1 { self.company(unit) } else { vec![unit] };
+        let mut needs = self.capacities.total(&company);
+        let mut roomiest = None;
+        if !candidates.iter().any(|&node| self.capacities.fits(&needs, node)) {
+            needs = self.capacities.total(&[unit]);
+            roomiest = candidates.iter().copied().min_by(|&a, &b| self.capacities.compare(b, a));
+        }
+        let too_small: Vec<NodeIdx> = candidates.into_iter().filter(|&n| !self.capacities.fits(&needs, n)).collect();
+        self.ban_where(unit, &Source::Utilization, |node| too_small.binary_search(&node).is_ok());
+        favourite.or(roomiest)
+    }
+
+    /// The undecided units that mandatory colocations tie to this one, itself included. Of a clone one
+    /// instance counts, and what else is with that clone may be with another instance.
+    fn company(&self, unit: ResourceIdx) -> Vec<ResourceIdx> {
+        let mut company = Vec::new();
+        let mut seen = FxHashSet::from_iter([unit]);
+        let mut pending = vec![unit];
+        let top = self.config.outermost(unit);
+        while let Some(at) = pending.pop() {
+            if self.placed[at.index()].is_some() {
+                continue;
+            }
+            company.push(at);
+            let item = self.facts.item(at);
+            let binding = |&index| Some(self.facts.affinity(index)).filter(|affinity| affinity.binds());
+            let primaries = item.primaries.iter().filter_map(binding).map(|affinity| affinity.primary);
+            let dependents = item.dependents.iter().filter_map(binding).map(|affinity| affinity.dependent);
+            for other in primaries.chain(dependents) {
+                if !seen.insert(other) {
+                    continue;
+                }
+                let Some(copies) = self.facts.copies(other) else {
+                    let units = self.config.units_of(other);
+                    pending.extend(units.filter(|&part| part == other || seen.insert(part)));
+                    continue;
+                };
+                let seat = copies.instances.first().filter(|_| other != top).map(|instance| instance.seat);
+                let units = seat.into_iter().flat_map(|seat| self.config.units_of(seat));
+                company.extend(units.filter(|part| self.placed[part.index()].is_none()));
+            }
+        }
+        company
+    }
+}

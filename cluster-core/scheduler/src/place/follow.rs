@@ -1,0 +1,158 @@
+//! What the place of a primary means for its dependent (Pacemaker Explained, "Mandatory Placement",
+//! "Advisory Placement", "Clone Constraints", "Promotable Clone Constraints").
+
+use super::Board;
+use super::rows::{ABSENT, add, ban};
+use crate::config::{NodeIdx, ResourceIdx, Role};
+use crate::lower::{Affinity, Copies, Instance, Shape};
+
+/// One place of a primary.
+#[derive(Clone, Copy)]
+pub struct Anchor {
+    /// `None`: that part of the primary runs nowhere.
+    pub node: Option<NodeIdx>,
+    /// How much it likes the node.
+    score: i32,
+}
+
+impl Board<'_> {
+    pub(super) fn follow(&mut self, unit: ResourceIdx, affinity: &Affinity) {
+        let copies = self.facts.copies(affinity.primary);
+        let primary_role = self.primary_role(affinity);
+        let anchors = match copies {
+            Some(copies) if primary_role.is_none() && self.is_interleaved(affinity) => {
+                self.partner(unit, affinity, copies)
+            }
+            _ => self.anchors(affinity),
+        };
+        let Some(anchors) = anchors else { return };
+
+        if affinity.dependent_role.is_some() {
+            // The affinity decides on promotion. An instance only leans to where that will be possible.
+            let leans = match (copies, primary_role) {
+                (None, _) => false,
+                (Some(_), Some(_)) => !affinity.binds(),
+                (Some(_), None) => affinity.binds() && !self.is_interleaved(affinity),
+            };
+            if leans && self.config.is_promotable(unit) {
+                self.apply(unit, affinity, &anchors, false);
+            }
+            if self.config.is_promotable(unit) || copies.is_none() || self.is_promoted_inside(affinity) {
+                return;
+            }
+        }
+        self.apply(unit, affinity, &anchors, affinity.is_mandatory());
+    }
+
+    fn is_promoted_inside(&self, affinity: &Affinity) -> bool {
+        self.facts.copies(affinity.dependent).is_some_and(|copies| copies.promotion.is_some())
+    }
+
+    /// Unless `enforced`, a change that would leave the unit no node is not made.
+    fn apply(&mut self, unit: ResourceIdx, affinity: &Affinity, anchors: &[Anchor], enforced: bool) {
+        let is_at = |anchor: &Anchor, node| anchor.node.map(|at| affinity.site(at)) == Some(affinity.site(node));
+        let mut row = self.rows[unit].to_vec();
+        if affinity.binds() {
+            // Among instances in a role, the dependent takes the one that is best placed.
+            let inherits = self.primary_role(affinity).is_some() && self.config[affinity.primary].as_clone().is_some();
+            for (node, cell) in self.config.node_indices().zip(&mut row) {
+                *cell = match anchors.iter().find(|anchor| is_at(anchor, node)) {
+                    Some(anchor) if inherits && anchor.node == Some(node) => add(*cell, anchor.score),
+                    Some(_) => *cell,
+                    None => ban(*cell),
+                };
+            }
+            if enforced || self.has_candidate(&row) {
+                self.set_row(unit, &row, &affinity.source);
+            }
+            return;
+        }
+        for anchor in anchors {
+            for (node, (cell, &old)) in self.config.node_indices().zip(row.iter_mut().zip(&self.rows[unit])) {
+                *cell = match anchor.node {
+                    // The wish to be with something that does not run is unmet everywhere.
+                    None if affinity.score > 0 => add(old, -affinity.score),
+                    _ if is_at(anchor, node) => add(old, affinity.score),
+                    _ => old,
+                };
+            }
+            if enforced || self.has_candidate(&row) {
+                self.set_row(unit, &row, &affinity.source);
+            }
+        }
+    }
+
+    /// A role means nothing for a clone that is not promotable.
+    pub(super) fn primary_role(&self, affinity: &Affinity) -> Option<Role> {
+        let has_roles = self.facts.copies(affinity.primary).is_none_or(|copies| copies.promotion.is_some());
+        affinity.primary_role.filter(|_| has_roles)
+    }
+
+    pub(super) fn is_interleaved(&self, affinity: &Affinity) -> bool {
+        self.facts.copies(affinity.dependent).is_some_and(|copies| copies.interleave)
+    }
+
+    /// Where the primary is. `None` if that is not decided, or the affinity cannot apply.
+    pub(super) fn anchors(&self, affinity: &Affinity) -> Option<Vec<Anchor>> {
+        let role = self.primary_role(affinity);
+        let Some(copies) = self.facts.copies(affinity.primary) else {
+            return if role.is_some() { None } else { self.anchors_of(affinity.primary, affinity) };
+        };
+        let mut anchors = Vec::new();
+        for instance in &copies.instances {
+            let placed = self.placed[self.head(instance.actor).index()];
+            if role.is_some() && Some(placed?.role) != role {
+                continue;
+            }
+            if affinity.binds() && self.is_blocked(instance) {
+                continue;
+            }
+            let head = self.head(instance.seat);
+            self.placed[head.index()]?;
+            anchors.extend(self.anchors_of(instance.seat, affinity).into_iter().flatten());
+        }
+        Some(anchors)
+    }
+
+    /// What must be with a group needs all of it; for anything less the first member is enough.
+    fn anchors_of(&self, rsc: ResourceIdx, affinity: &Affinity) -> Option<Vec<Anchor>> {
+        let units = match &self.facts.item(rsc).shape {
+            Shape::Members(group) if !group.chained && affinity.binds() => return None,
+            Shape::Members(group) if !group.chained => &group.members[..],
+            Shape::Members(group) if affinity.binds() => std::slice::from_ref(group.members.last()?),
+            Shape::Members(group) => group.members.get(..1)?,
+            Shape::Unit | Shape::Copies(_) => std::slice::from_ref(&rsc),
+        };
+        let anchor = |&unit: &ResourceIdx| {
+            let node = self.placed[unit.index()]?.node;
+            let score = node.and_then(|node| self.rows.get(self.head(rsc), node));
+            Some(Anchor { node, score: score.unwrap_or(0) })
+        };
+        units.iter().map(anchor).collect()
+    }
+
+    fn is_blocked(&self, instance: &Instance) -> bool {
+        self.config.units_of(instance.seat).any(|unit| self.cluster.observed[unit].blocked)
+    }
+
+    /// The one instance of the primary that an interleaved instance follows: that on its current node,
+    /// else that on the best node for it.
+    fn partner(&self, unit: ResourceIdx, affinity: &Affinity, copies: &Copies) -> Option<Vec<Anchor>> {
+        let row = &self.rows[unit];
+        let mut on_node = vec![None; row.len()];
+        for instance in copies.instances.iter().rev() {
+            let node = self.placed[self.head(instance.seat).index()]?.node;
+            if let Some(node) = node.filter(|_| !self.is_blocked(instance)) {
+                on_node[node.index()] = Some(instance.seat);
+            }
+        }
+        let partner = match self.current_node(unit).filter(|node| on_node[node.index()].is_some()) {
+            Some(current) if row[current.index()] >= 0 => Some(current),
+            _ => self.best_node(row, None, |node| on_node[node.index()].is_some() && row[node.index()] != ABSENT),
+        };
+        match partner.and_then(|node| on_node[node.index()]) {
+            Some(seat) => self.anchors_of(seat, affinity),
+            None => Some(Vec::new()),
+        }
+    }
+}

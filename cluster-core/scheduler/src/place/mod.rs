@@ -1,0 +1,143 @@
+//! Placement: from facts and the observed state to the node and role of each unit.
+//!
+//! [`agenda`] puts the work into an order in which primaries come before their dependents. Each unit then
+//! follows its primaries ([`follow`]), weighs what its dependents want ([`influence`]) and takes the best
+//! node that is left ([`choose`]). A decision is final, except while [`spread`] tries whether an instance
+//! can stay where it is.
+
+mod agenda;
+mod capacity;
+mod choose;
+mod follow;
+mod influence;
+mod placement;
+mod promote;
+mod queue;
+mod report;
+mod rows;
+mod spread;
+
+pub use placement::{Adjustment, Placed, Placement};
+pub use report::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
+
+use crate::config::{Config, NodeIdx, ResourceIdx};
+use crate::lower::{Facts, Source};
+use crate::{Cluster, Input, Options};
+use agenda::Task;
+use capacity::Capacities;
+use report::Report;
+use rows::Rows;
+
+pub fn place(input: &Input, cluster: &Cluster, facts: &Facts, options: &Options) -> Placement {
+    place_watching(input, cluster, facts, options, &[])
+}
+
+/// The same, with [`Placement::adjustments`] for some units.
+pub fn place_watching(
+    input: &Input,
+    cluster: &Cluster,
+    facts: &Facts,
+    options: &Options,
+    watched: &[ResourceIdx],
+) -> Placement {
+    let config = &cluster.config;
+    let mut board = Board {
+        cluster,
+        config,
+        facts,
+        rows: Rows::new(config.resources.len(), config.nodes.len(), &facts.preferences),
+        placed: vec![None; config.resources.len()],
+        order: Vec::new(),
+        usable: config.node_indices().map(|node| cluster.can_host(node)).collect(),
+        load: vec![0; config.nodes.len()],
+        capacities: Capacities::read(input, cluster, options),
+        report: Report::new(options, watched),
+    };
+    board.report_capacities("Original");
+    for task in agenda::of_cluster(config, facts, &board.queue()) {
+        board.perform(task, None);
+    }
+    board.report_capacities("Remaining");
+    Placement {
+        placed: board.placed.into_iter().map(|placed| placed.unwrap_or(Placed::NOWHERE)).collect(),
+        rows: board.rows,
+        usable: board.usable,
+        order: board.order,
+        scores: board.report.lines,
+        adjustments: board.report.adjustments,
+    }
+}
+
+/// The decisions so far. It does not leave this stage.
+struct Board<'a> {
+    cluster: &'a Cluster,
+    config: &'a Config,
+    facts: &'a Facts,
+    rows: Rows,
+    /// `None` until the unit is decided.
+    placed: Vec<Option<Placed>>,
+    order: Vec<ResourceIdx>,
+    /// For each node: can it take resources?
+    usable: Vec<bool>,
+    /// For each node: how many units it has got.
+    load: Vec<u32>,
+    capacities: Capacities,
+    report: Report<'a>,
+}
+
+impl Board<'_> {
+    /// `favourite` wins against nodes with the same score.
+    fn perform(&mut self, task: Task, favourite: Option<NodeIdx>) {
+        match task {
+            Task::Show(collection) => self.report_collection(collection),
+            Task::Follow(unit, affinity) => self.follow(unit, self.facts.affinity(affinity)),
+            Task::Weigh { unit, mandatory } => self.weigh_dependents(unit, mandatory),
+            Task::Choose(unit) => self.choose(unit, favourite),
+            Task::Spread(owner) => self.spread(owner),
+            Task::Promote(owner) => self.promote(owner),
+        }
+    }
+
+    fn node_of(&self, unit: ResourceIdx) -> Option<NodeIdx> {
+        self.placed[unit.index()]?.node
+    }
+
+    /// The unit that stands for a group: the others follow it.
+    fn head(&self, rsc: ResourceIdx) -> ResourceIdx {
+        self.facts.members(rsc).and_then(|group| group.members.first().copied()).unwrap_or(rsc)
+    }
+
+    fn current_node(&self, rsc: ResourceIdx) -> Option<NodeIdx> {
+        self.cluster.observed[rsc].active.first().copied()
+    }
+
+    fn has_candidate(&self, row: &[i32]) -> bool {
+        row.iter().zip(&self.usable).any(|(&score, &usable)| usable && score >= 0)
+    }
+
+    /// The only way in which a row changes, so that every change can be explained.
+    fn set_row(&mut self, rsc: ResourceIdx, row: &[i32], source: &Source) {
+        self.report.changed(rsc, &self.rows[rsc], row, source);
+        self.rows[rsc].copy_from_slice(row);
+    }
+
+    fn ban_where(&mut self, rsc: ResourceIdx, source: &Source, is_banned: impl Fn(NodeIdx) -> bool) {
+        let cells = self.config.node_indices().zip(&self.rows[rsc]);
+        let row: Vec<i32> = cells.map(|(node, &cell)| if is_banned(node) { rows::ban(cell) } else { cell }).collect();
+        self.set_row(rsc, &row, source);
+    }
+}
+
+impl Cluster {
+    /// Can the node take resources as it is now?
+    pub fn can_host(&self, node: NodeIdx) -> bool {
+        self.observed[node].online && self.can_host_once_online(node)
+    }
+
+    fn can_host_once_online(&self, node: NodeIdx) -> bool {
+        let state = &self.observed[node];
+        // A remote node that was never seen is not fenced if it can be connected to.
+        let unclean = state.is_unclean() && !(state.unseen && self.config[node].is_remote());
+        !(unclean || state.standby || state.standby_on_fail || state.shutdown || state.maintenance)
+    }
+}

@@ -1,0 +1,163 @@
+//! Which instances are promoted (Pacemaker Explained, "Determining Which Instance is Promoted", "Promotable
+//! Clone Constraints").
+
+use super::Board;
+use super::influence::{Budget, Floor};
+use super::rows::{ABSENT, add};
+use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
+use crate::lower::{Affinity, Effect, Instance, Preference, Promotion, Source};
+use std::cmp::Reverse;
+
+/// An instance without a promotion score is not promoted, unless a constraint makes up for it.
+const NO_SCORE: i32 = -1;
+
+struct Candidate {
+    instance: Instance,
+    node: Option<NodeIdx>,
+    /// The node, or in a bundle the host of the container.
+    host: Option<NodeIdx>,
+    score: i32,
+}
+
+impl Board<'_> {
+    pub(super) fn promote(&mut self, owner: ResourceIdx) {
+        let Some(copies) = self.facts.copies(owner) else { return };
+        let Some(promotion) = &copies.promotion else { return };
+        let locations: Vec<&Preference> = self.facts.preferences.iter().filter(|p| p.effect == Effect::Promote).collect();
+        let mut candidates: Vec<Candidate> =
+            copies.instances.iter().map(|&instance| self.candidate(owner, promotion, &locations, instance)).collect();
+
+        // What speaks for a node speaks for each instance on it that may be promoted at all.
+        let mut row = self.rows[promotion.clone].to_vec();
+        for candidate in candidates.iter().filter(|candidate| candidate.score >= 0) {
+            if let Some(node) = candidate.node {
+                row[node.index()] = add(row[node.index()], candidate.score);
+            }
+        }
+        self.weigh_for_promotion(owner, &candidates, &mut row);
+        for candidate in candidates.iter_mut().filter(|candidate| candidate.score >= 0) {
+            let on_node = candidate.node.filter(|_| promotion.vetoes.is_empty()).map(|node| row[node.index()]);
+            candidate.score = on_node.map_or(-INFINITY, |score| score.max(-INFINITY));
+        }
+
+        let observed = &self.cluster.observed;
+        candidates.sort_by_cached_key(|candidate| {
+            let actor = candidate.instance.actor;
+            let placed_at = self.order.iter().rev().position(|&unit| unit == self.head(actor));
+            (Reverse(candidate.score), Reverse(observed[actor].role), Reverse(placed_at))
+        });
+        let mut promoted: Vec<NodeIdx> = Vec::new();
+        for candidate in &candidates {
+            let actor = candidate.instance.actor;
+            let has_room = |node: &NodeIdx| {
+                promoted.len() < promotion.max as usize
+                    && promoted.iter().filter(|&other| other == node).count() < promotion.node_max as usize
+            };
+            let chosen = match observed[actor].managed {
+                true => candidate.node.filter(has_room).filter(|_| self.is_eligible(candidate)),
+                false => candidate.node.filter(|_| observed[actor].role == Role::Promoted),
+            };
+            promoted.extend(chosen);
+            self.report_promotion(actor, candidate.node, candidate.score);
+            for unit in self.config.units_of(actor) {
+                let Some(placed) = &mut self.placed[unit.index()] else { continue };
+                placed.promotion_score = Some(candidate.score);
+                let may_rise = observed[unit].managed && self.facts.item(unit).ceiling.is_none();
+                if chosen.is_some() && placed.node.is_some() && may_rise {
+                    placed.role = Role::Promoted;
+                }
+            }
+        }
+    }
+
+    fn is_eligible(&self, candidate: &Candidate) -> bool {
+        let is_usable = |node: Option<NodeIdx>| node.is_some_and(|node| self.usable[node.index()]);
+        candidate.score >= 0 && is_usable(candidate.node) && candidate.host.is_some()
+    }
+
+    fn candidate(&self, owner: ResourceIdx, promotion: &Promotion, locations: &[&Preference], instance: Instance) -> Candidate {
+        let head = self.head(instance.actor);
+        let (node, host) = (self.node_of(head), self.node_of(self.head(instance.seat)));
+        let Some(at) = node else { return Candidate { instance, node, host, score: -INFINITY } };
+
+        let state = &self.cluster.observed[head];
+        let is_held_down = |unit| matches!(self.facts.item(unit).ceiling, Some((_, Source::TargetRole | Source::OnFail)));
+        let mut score = if !state.managed && state.role == Role::Promoted {
+            INFINITY
+        } else if self.config.units_of(instance.actor).any(|unit| self.node_of(unit).is_some() && is_held_down(unit)) {
+            -INFINITY
+        } else {
+            self.promotion_score(promotion, instance, at, host).unwrap_or(NO_SCORE)
+        };
+        for preference in locations.iter().filter(|p| [promotion.clone, instance.actor].contains(&p.resource)) {
+            let there = preference.scores.iter().filter(|&&(node, _)| node == at);
+            score = there.fold(score, |sum, &(_, score)| add(sum, score));
+        }
+        for affinity in self.facts.item(owner).primaries.iter().map(|&index| self.facts.affinity(index)) {
+            score = add(score, self.role_affinity(affinity, host).unwrap_or(0));
+        }
+        Candidate { instance, node, host, score }
+    }
+
+    /// The sum of what the agents of the instance have set for the node.
+    fn promotion_score(
+        &self,
+        promotion: &Promotion,
+        instance: Instance,
+        node: NodeIdx,
+        host: Option<NodeIdx>,
+    ) -> Option<i32> {
+        let host = host?;
+        let scores = promotion.attributes.get(&instance.actor)?.iter().filter_map(|attribute| {
+            let counts = self.usable[node.index()]
+                && self.rows[attribute.unit][node.index()] >= 0
+                && attribute.applies(self.cluster, node);
+            let guest_host = || self.config[node].container.and_then(|container| self.node_of(container));
+            let holder = if attribute.on_host { guest_host().unwrap_or(host) } else { node };
+            attribute.read(self.cluster, holder).filter(|_| counts)
+        });
+        scores.reduce(add)
+    }
+
+    /// What an affinity of the promoted or the unpromoted role adds for an instance on this host.
+    fn role_affinity(&self, affinity: &Affinity, host: Option<NodeIdx>) -> Option<i32> {
+        let role = affinity.dependent_role?;
+        let site = affinity.site(host?);
+        let anchors = self.anchors(affinity)?;
+        let together = anchors.iter().any(|anchor| anchor.node.is_some_and(|node| affinity.site(node) == site));
+        // Being with any instance of a clone is a condition, and no reason to prefer one node.
+        let with_any = self.facts.copies(affinity.primary).is_some()
+            && self.primary_role(affinity).is_none()
+            && !self.is_interleaved(affinity);
+        match (role, together) {
+            (Role::Promoted, true) if with_any && affinity.binds() => None,
+            (Role::Promoted, true) => Some(affinity.score),
+            (Role::Promoted, false) => affinity.binds().then_some(-INFINITY),
+            (_, true) => Some(-affinity.score),
+            (_, false) => None,
+        }
+    }
+
+    /// Adds the wishes of what is colocated with the promoted role. They are about hosts.
+    fn weigh_for_promotion(&self, owner: ResourceIdx, candidates: &[Candidate], row: &mut [i32]) {
+        let places = || candidates.iter().filter_map(|c| Some((c.node?.index(), c.host?.index())));
+        let in_containers = places().any(|(node, host)| node != host);
+        let mut by_host = if in_containers { vec![ABSENT; row.len()] } else { row.to_vec() };
+        places().for_each(|(node, host)| by_host[host] = by_host[host].max(row[node]));
+        let before = by_host.clone();
+
+        let mut budget = Budget::full();
+        for affinity in self.facts.item(owner).dependents.iter().map(|&index| self.facts.affinity(index)) {
+            if affinity.primary_role == Some(Role::Promoted) && self.has_say(affinity, owner) {
+                self.weigh(&mut by_host, affinity, Floor::Zero, &mut budget);
+            }
+        }
+        if !in_containers {
+            row.copy_from_slice(&by_host);
+            return;
+        }
+        for (node, host) in places().filter(|&(_, host)| before[host] != ABSENT) {
+            row[node] = add(row[node], by_host[host] - before[host]).max(row[node].min(1));
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! Scores as one dense table: a row for each resource, a column for each node.
+
+use crate::config::{INFINITY, NodeIdx, ResourceIdx};
+use crate::lower::{Effect, Preference};
+use rhapsody_cib::Score;
+use std::ops::{Index, IndexMut};
+
+/// The cell of a node that is no candidate. It is below every score.
+pub const ABSENT: i32 = i32::MIN;
+
+#[derive(Debug, Clone)]
+pub struct Rows {
+    width: usize,
+    cells: Vec<i32>,
+}
+
+/// Pacemaker Explained, "Infinity Math". An absent cell stays absent.
+pub fn add(cell: i32, score: i32) -> i32 {
+    if cell == ABSENT { ABSENT } else { (Score(cell) + Score(score)).0 }
+}
+
+pub fn ban(cell: i32) -> i32 {
+    cell.min(-INFINITY)
+}
+
+impl Rows {
+    pub fn new(resources: usize, nodes: usize, preferences: &[Preference]) -> Rows {
+        let mut rows = Rows { width: nodes, cells: vec![ABSENT; resources * nodes] };
+        for preference in preferences.iter().filter(|preference| preference.effect != Effect::Promote) {
+            let row = &mut rows[preference.resource];
+            for &(node, score) in preference.scores.iter() {
+                let cell = &mut row[node.index()];
+                *cell = if *cell == ABSENT && preference.effect == Effect::Admit { score } else { add(*cell, score) };
+            }
+        }
+        rows
+    }
+
+    pub fn get(&self, resource: ResourceIdx, node: NodeIdx) -> Option<i32> {
+        Some(self[resource][node.index()]).filter(|&cell| cell != ABSENT)
+    }
+}
+
+impl Index<ResourceIdx> for Rows {
+    type Output = [i32];
+
+    fn index(&self, resource: ResourceIdx) -> &[i32] {
+        &self.cells[resource.index() * self.width..][..self.width]
+    }
+}
+
+impl IndexMut<ResourceIdx> for Rows {
+    fn index_mut(&mut self, resource: ResourceIdx) -> &mut [i32] {
+        &mut self.cells[resource.index() * self.width..][..self.width]
+    }
+}

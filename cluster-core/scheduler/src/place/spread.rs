@@ -1,0 +1,166 @@
+//! The instances of a clone, and the containers of a bundle (Pacemaker Explained, "Clone Options", "Clone
+//! Stickiness").
+//!
+//! First every active instance that can stay where it is does so; then the others take what is left.
+
+use super::influence::{Budget, Floor};
+use super::rows::ABSENT;
+use super::{Board, Placed, agenda};
+use crate::config::{INFINITY, NodeIdx, ResourceIdx};
+use crate::lower::{Copies, Source};
+use std::cmp::Reverse;
+
+/// How many instances each node has got.
+struct Tally<'a> {
+    owner: ResourceIdx,
+    copies: &'a Copies,
+    on_node: Vec<u32>,
+    total: u32,
+}
+
+impl Tally<'_> {
+    fn count(&mut self, node: NodeIdx) {
+        self.on_node[node.index()] += 1;
+        self.total += 1;
+    }
+}
+
+impl Board<'_> {
+    pub(super) fn spread(&mut self, owner: ResourceIdx) {
+        let Some(copies) = self.facts.copies(owner) else { return };
+        let mut row = self.rows[owner].to_vec();
+        self.weigh_all(&mut row, owner, Floor::Zero);
+        self.rows[owner].copy_from_slice(&row);
+        self.report_collection(owner);
+
+        let seats = self.seats_in_order(owner, copies);
+        let mut tally = Tally { owner, copies, on_node: vec![0; row.len()], total: 0 };
+        let open_nodes = self.config.node_indices().filter(|&n| self.usable[n.index()] && row[n.index()] != ABSENT);
+        let fair_share = (copies.max / (open_nodes.count() as u32).max(1)).max(1);
+        for &seat in &seats {
+            let stays = self.current_node(seat).filter(|&node| {
+                tally.total < copies.max
+                    && tally.on_node[node.index()] < fair_share
+                    && self.usable[node.index()]
+                    && !self.has_failed(seat)
+            });
+            if let Some(node) = stays.filter(|&node| self.try_to_stay(seat, node, &tally)) {
+                tally.count(node);
+            }
+        }
+        for &seat in &seats {
+            if self.placed[self.head(seat).index()].is_some() {
+                continue;
+            }
+            if tally.total >= copies.max {
+                self.leave_out(seat);
+            } else if let Some(node) = self.place_instance(seat, None, &tally, &[]) {
+                tally.count(node);
+            }
+        }
+    }
+
+    fn weigh_all(&self, row: &mut [i32], owner: ResourceIdx, floor: Floor) {
+        let mut budget = Budget::full();
+        for affinity in self.facts.item(owner).dependents.iter().map(|&index| self.facts.affinity(index)) {
+            if self.has_say(affinity, owner) {
+                self.weigh(row, affinity, floor, &mut budget);
+            }
+        }
+    }
+
+    /// An instance that would rather be on another node stays all the same if another instance can go there.
+    /// So each better node is set aside for one of those, as long as there are enough of them.
+    fn try_to_stay(&mut self, seat: ResourceIdx, current: NodeIdx, tally: &Tally) -> bool {
+        let parts: Vec<ResourceIdx> = self.config.subtree(seat).collect();
+        let rows: Vec<Vec<i32>> = parts.iter().map(|&part| self.rows[part].to_vec()).collect();
+        let adjustments = self.report.adjustments.len();
+        let mut set_aside = Vec::new();
+        loop {
+            let chosen = self.place_instance(seat, Some(current), tally, &set_aside);
+            if chosen == Some(current) {
+                return true;
+            }
+            for (&part, row) in parts.iter().zip(&rows) {
+                self.unassign(part);
+                self.rows[part].copy_from_slice(row);
+            }
+            self.report.adjustments.truncate(adjustments);
+            let Some(better) = chosen else { return false };
+            set_aside.push(better);
+            if tally.total + set_aside.len() as u32 >= tally.copies.max {
+                return false;
+            }
+        }
+    }
+
+    fn place_instance(
+        &mut self,
+        seat: ResourceIdx,
+        favourite: Option<NodeIdx>,
+        tally: &Tally,
+        set_aside: &[NodeIdx],
+    ) -> Option<NodeIdx> {
+        let mut taken = tally.on_node.clone();
+        set_aside.iter().for_each(|node| taken[node.index()] += 1);
+        let is_closed = |node: usize| {
+            !self.usable[node] || self.rows[tally.owner][node] < 0 || taken[node] >= tally.copies.node_max
+        };
+        let closed: Vec<bool> = (0..taken.len()).map(is_closed).collect();
+        for part in self.config.subtree(seat) {
+            self.ban_where(part, &Source::InstanceLimit, |node| closed[node.index()]);
+        }
+        for task in agenda::of_instance(self.config, self.facts, seat) {
+            self.perform(task, favourite);
+        }
+        self.config.units_of(seat).find_map(|unit| self.node_of(unit))
+    }
+
+    fn leave_out(&mut self, seat: ResourceIdx) {
+        for unit in self.config.units_of(seat) {
+            self.ban_where(unit, &Source::InstanceLimit, |_| true);
+            if self.cluster.observed[unit].managed {
+                self.placed[unit.index()] = Some(Placed::NOWHERE);
+            } else {
+                self.choose(unit, None);
+            }
+        }
+    }
+
+    fn has_failed(&self, seat: ResourceIdx) -> bool {
+        self.config.units_of(seat).any(|unit| self.cluster.observed[unit].failed)
+    }
+
+    /// Those with the best reason to keep their node come first.
+    pub(super) fn seats_in_order(&self, owner: ResourceIdx, copies: &Copies) -> Vec<ResourceIdx> {
+        let mut seats: Vec<ResourceIdx> = copies.instances.iter().map(|instance| instance.seat).collect();
+        seats.sort_by_cached_key(|&seat| {
+            let current = self.current_node(seat);
+            let must_leave = current.is_some_and(|node| self.rows[seat][node.index()] < 0);
+            let usable = current.filter(|node| self.usable[node.index()]);
+            (
+                must_leave,
+                self.cluster.observed[seat].active.len() > 1,
+                Reverse(self.facts.item(seat).priority),
+                current.is_none(),
+                usable.is_none(),
+                usable.is_some() && self.has_failed(seat),
+                Reverse(usable.map(|node| self.attachment(owner, seat, node))),
+            )
+        });
+        seats
+    }
+
+    /// How much the instance, and the resources that are colocated with its clone, like its node.
+    fn attachment(&self, owner: ResourceIdx, seat: ResourceIdx, node: NodeIdx) -> i32 {
+        let mut row = vec![ABSENT; self.config.nodes.len()];
+        row[node.index()] = self.rows[seat][node.index()].max(-INFINITY);
+        let mut budget = Budget::full();
+        for affinity in self.facts.item(owner).primaries.iter().map(|&index| self.facts.affinity(index)) {
+            let reversed = crate::lower::Affinity { dependent: affinity.primary, ..affinity.clone() };
+            self.weigh(&mut row, &reversed, Floor::None, &mut budget);
+        }
+        self.weigh_all(&mut row, owner, Floor::None);
+        row[node.index()]
+    }
+}
