@@ -220,7 +220,7 @@ impl Config {
             else {
                 continue;
             };
-            let encloses = |container| std::iter::successors(Some(container), |&at| self[at].container).any(|at| at == rsc);
+            let encloses = |container: ResourceIdx| std::iter::successors(Some(container), |&at| self[at].container).any(|at| at == rsc);
             match self.resource(name).filter(|&container| !encloses(container)) {
                 Some(container) => self.put_inside(rsc, container),
                 None => {
