@@ -1,0 +1,93 @@
+//! Steps that wait for each other.
+
+use super::Graph;
+use crate::Issue;
+use crate::plan::Scene;
+use crate::precedence::{Precedence, Precedences};
+use crate::resolve::Adjacency;
+use crate::steps::{StepIdx, Steps};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+/// Those of the candidates, taken in order, that close no cycle.
+pub(super) fn without_cycles(size: usize, waits: &[Precedence], candidates: Vec<Precedence>) -> Vec<Precedence> {
+    if candidates.is_empty() {
+        return candidates;
+    }
+    let followers = Adjacency::new(size, waits.iter().map(|wait| (wait.before.index(), wait.after)));
+    let mut accepted: FxHashMap<StepIdx, Vec<StepIdx>> = FxHashMap::default();
+    let mut seen_in = vec![usize::MAX; size];
+    let mut kept = Vec::new();
+    for (round, candidate) in candidates.into_iter().enumerate() {
+        let mut open = vec![candidate.after];
+        while let Some(at) = open.pop() {
+            let next = followers.of(at.index()).iter().chain(accepted.get(&at).into_iter().flatten());
+            open.extend(next.filter(|step| std::mem::replace(&mut seen_in[step.index()], round) != round));
+        }
+        if seen_in[candidate.before.index()] != round {
+            accepted.entry(candidate.before).or_default().push(candidate.after);
+            kept.push(candidate);
+        }
+    }
+    kept
+}
+
+/// Names each constraint that is part of a cycle, or else the resources in it.
+pub fn cycles(scene: Scene, steps: &Steps, precedences: &Precedences, graph: &Graph) -> Vec<Issue> {
+    let doc = scene.input.doc;
+    let describe = |cycle: Vec<StepIdx>| {
+        let edges: FxHashSet<(StepIdx, StepIdx)> =
+            cycle.iter().copied().cycle().skip(1).zip(cycle.iter().copied()).collect();
+        let is_in_cycle = |wait: &Precedence| edges.contains(&(wait.before, wait.after));
+        let sources = precedences.sources.iter().filter(|(_, waits)| precedences.waits[waits.clone()].iter().any(is_in_cycle));
+        let mut ids: Vec<&str> = sources.filter_map(|&(constraint, _)| doc.attr(constraint, "id")).collect();
+        let what = if ids.is_empty() { "resources" } else { "order constraints" };
+        if ids.is_empty() {
+            let resources = cycle.iter().filter_map(|&at| graph.step(steps, at).resource);
+            ids.extend(resources.map(|rsc| scene.config[rsc].id.as_str()));
+        }
+        ids.sort_unstable();
+        ids.dedup();
+        let text = format!("Actions wait for each other and cannot be done; see the {what} '{}'", ids.join("', '"));
+        Issue::warning(ids.first().copied().unwrap_or_default(), text)
+    };
+    let mut issues: Vec<Issue> = find(graph).into_iter().map(describe).collect();
+    issues.dedup();
+    issues
+}
+
+/// More would not help anybody to find the mistake.
+const CYCLES_TOLD: usize = 8;
+
+/// Cycles, each as a list of steps of which every one waits for the next.
+fn find(graph: &Graph) -> Vec<Vec<StepIdx>> {
+    #[derive(Clone, Copy, PartialEq)]
+    enum Visit {
+        Never,
+        OnPath,
+        Finished,
+    }
+    let mut visits = vec![Visit::Never; graph.capacity()];
+    let (mut path, mut found): (Vec<(StepIdx, usize)>, _) = (Vec::new(), Vec::new());
+    for root in graph.actions() {
+        if visits[root.index()] == Visit::Never {
+            path.push((root, 0));
+        }
+        while let Some((at, next)) = path.last_mut() {
+            visits[at.index()] = Visit::OnPath;
+            let Some(&input) = graph.inputs(*at).get(*next) else {
+                visits[at.index()] = Visit::Finished;
+                path.pop();
+                continue;
+            };
+            *next += 1;
+            match visits[input.index()] {
+                Visit::Never => path.push((input, 0)),
+                Visit::OnPath if found.len() < CYCLES_TOLD => {
+                    found.push(path.iter().map(|&(step, _)| step).skip_while(|&step| step != input).collect());
+                }
+                Visit::OnPath | Visit::Finished => {}
+            }
+        }
+    }
+    found
+}

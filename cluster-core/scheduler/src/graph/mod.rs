@@ -1,0 +1,71 @@
+//! The steps that are carried out, each with those that it waits for.
+//!
+//! Some steps and waits can be told only once it is known what else is done: notifications, and the
+//! waits for probes. They are added here.
+
+mod cycles;
+mod notices;
+mod probes;
+
+pub use cycles::cycles;
+pub use notices::changing;
+
+use crate::plan::Scene;
+use crate::precedence::{Precedence, Precedences};
+use crate::resolve::{Adjacency, Resolution};
+use crate::steps::{Step, StepIdx, Steps, Task};
+
+pub struct Graph {
+    /// Notifications. Their indices go on where those of [`Steps`] end.
+    notices: Vec<Step>,
+    /// For each step and notification, whether it is carried out.
+    runs: Vec<bool>,
+    inputs: Adjacency<StepIdx>,
+}
+
+pub fn select(scene: Scene, steps: &Steps, precedences: &Precedences, resolution: &Resolution) -> Graph {
+    let mut runs: Vec<bool> = steps.iter().map(|(at, _)| resolution.runs(steps, at)).collect();
+    let (notices, mut waits) = notices::derive(scene, steps, resolution);
+    runs.resize(steps.count() + notices.len(), true);
+    waits.extend(&precedences.waits);
+    waits.extend(probes::waits(scene, steps, precedences, &runs));
+    let is_relevant = |wait: &Precedence| runs[wait.before.index()] && runs[wait.after.index()];
+    waits.retain(|wait| is_relevant(wait) && wait.before != wait.after);
+
+    // A start that only ends a migration is not what the next migration has to wait for.
+    let ends_migration = |step: &Step| {
+        let arrival = step.resource.and_then(|unit| steps.find(unit, Task::MigrateFrom));
+        arrival.is_some_and(|arrival| runs[arrival.index()])
+    };
+    let weak = precedences.weak_waits.iter().filter(|wait| is_relevant(wait) && !ends_migration(&steps[wait.before]));
+    let harmless = cycles::without_cycles(runs.len(), &waits, weak.copied().collect());
+    waits.extend(harmless);
+
+    waits.sort_unstable_by_key(|wait| (wait.after, wait.before));
+    waits.dedup_by_key(|wait| (wait.after, wait.before));
+    let inputs = Adjacency::new(runs.len(), waits.iter().map(|wait| (wait.after.index(), wait.before)));
+    Graph { notices, runs, inputs }
+}
+
+impl Graph {
+    /// One more than the highest index.
+    pub fn capacity(&self) -> usize {
+        self.runs.len()
+    }
+
+    pub fn actions(&self) -> impl Iterator<Item = StepIdx> + Clone {
+        (0..self.runs.len() as u32).map(StepIdx).filter(|&at| self.runs(at))
+    }
+
+    pub fn runs(&self, at: StepIdx) -> bool {
+        self.runs[at.index()]
+    }
+
+    pub fn inputs(&self, at: StepIdx) -> &[StepIdx] {
+        self.inputs.of(at.index())
+    }
+
+    pub fn step<'a>(&'a self, steps: &'a Steps, at: StepIdx) -> &'a Step {
+        at.index().checked_sub(steps.count()).map_or_else(|| &steps[at], |notice| &self.notices[notice])
+    }
+}

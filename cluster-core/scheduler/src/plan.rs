@@ -1,0 +1,89 @@
+//! From a placement to the actions that reach it: steps, their precedences, and what is left of them.
+
+use crate::config::{Config, NodeIdx, ResourceIdx, Values};
+use crate::facts::Facts;
+use crate::graph::Graph;
+use crate::observe::Observed;
+use crate::place::Placement;
+use crate::resolve::Resolution;
+use crate::steps::Steps;
+use crate::{Cluster, Input, Issue, graph, precedence, resolve, steps};
+
+/// The results of the stages up to placement, which all later ones read.
+#[derive(Clone, Copy)]
+pub struct Scene<'a> {
+    pub input: &'a Input<'a>,
+    pub config: &'a Config,
+    pub observed: &'a Observed,
+    pub facts: &'a Facts,
+    pub placement: &'a Placement,
+}
+
+pub struct Plan {
+    /// Everything that might have to be done.
+    pub steps: Steps,
+    pub resolution: Resolution,
+    /// What is done, and in which order.
+    pub graph: Graph,
+    pub issues: Vec<Issue>,
+}
+
+pub fn plan(scene: Scene) -> Plan {
+    let (orders, mut issues) = precedence::read_orders(scene.input, scene.config);
+    let steps = steps::derive(scene, &orders);
+    let precedences = precedence::lower(scene, &steps, &orders);
+    let resolution = resolve::resolve(&steps, &precedences);
+    let graph = graph::select(scene, &steps, &precedences, &resolution);
+    issues.extend(graph::cycles(scene, &steps, &precedences, &graph));
+    Plan { steps, resolution, graph, issues }
+}
+
+impl<'a> Scene<'a> {
+    pub fn new(input: &'a Input, cluster: &'a Cluster, facts: &'a Facts, placement: &'a Placement) -> Self {
+        Scene { input, config: &cluster.config, observed: &cluster.observed, facts, placement }
+    }
+
+    /// Where a unit is active; of a group, its first member that is.
+    pub fn current(self, rsc: ResourceIdx) -> Option<NodeIdx> {
+        let state = &self.observed[rsc];
+        let up = || state.active.iter().copied().find(|&node| self.is_up(node));
+        let source = state.migration.map(|migration| migration.source);
+        // A lost node does not hold back what needs no fencing.
+        let clean = || if self.config[rsc].needs_fencing() { None } else { up() };
+        source.or_else(clean).or(state.active.first().copied())
+    }
+
+    /// Where a unit is placed; of a group, its first member that is.
+    pub fn target(self, rsc: ResourceIdx) -> Option<NodeIdx> {
+        if self.config[rsc].is_unit() {
+            return self.placement[rsc].node;
+        }
+        self.config.units_of(rsc).find_map(|unit| self.placement[unit].node)
+    }
+
+    pub fn is_active(self, rsc: ResourceIdx) -> bool {
+        !self.observed[rsc].active.is_empty()
+    }
+
+    /// Online, and not about to be fenced.
+    pub fn is_up(self, node: NodeIdx) -> bool {
+        self.observed[node].online && !self.observed[node].is_unclean()
+    }
+
+    pub fn attributes(self, node: Option<NodeIdx>) -> Option<&'a Values> {
+        node.map(|node| &self.observed[node].attributes)
+    }
+
+    /// Is it known whether the unit is active on the node? Anonymous instances answer for each other.
+    pub fn is_known_on(self, unit: ResourceIdx, node: NodeIdx) -> bool {
+        if self.observed[unit].is_known_on(node) {
+            return true;
+        }
+        let resource = &self.config[unit];
+        let clone = self.config.clone_of(unit).filter(|_| !resource.unique);
+        clone.is_some_and(|(clone, _)| {
+            let mut units = self.config.units_of(clone);
+            units.any(|other| self.config[other].name == resource.name && self.observed[other].is_known_on(node))
+        })
+    }
+}

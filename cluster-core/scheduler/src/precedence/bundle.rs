@@ -1,0 +1,57 @@
+//! The order among the parts of a bundle (Pacemaker Explained, "Bundles - Containerized Resources").
+
+use super::Fact::{Blocked, Required};
+use super::collection::{bounds, in_phases};
+use super::{Kind, Precedences};
+use crate::config::{Bundle, ResourceIdx};
+use crate::plan::Scene;
+use crate::steps::{Obstacle, StepIdx, Steps, Task, Verb};
+
+pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bundle, out: &mut Precedences) {
+    in_phases(steps, rsc, out);
+    let containers = || bundle.replicas.iter().map(|replica| replica.container);
+    for verb in Verb::ALL {
+        let Some((begin, end)) = bounds(steps, rsc, verb) else { continue };
+        let parts = || containers().chain(bundle.inner);
+        let begins = || parts().flat_map(|part| steps.begin(part, verb));
+        let ends = || parts().flat_map(|part| steps.end(part, verb));
+        let is_wanted = |&step: &StepIdx| steps[step].obstacle != Some(Obstacle::Unwanted);
+        out.link_all([begin], Kind::Sequence, begins());
+        out.link_all(ends(), Kind::Sequence, [end]);
+        out.imply_any(begins().filter(is_wanted).map(Required), Required(begin));
+        out.imply_any(ends().filter(is_wanted).map(Required), Required(end));
+        match verb {
+            Verb::Demote => out.link(begin, Kind::Sequence, end),
+            Verb::Stop => {
+                let instances = bundle.replicas.iter().filter_map(|replica| replica.instance);
+                out.link_all([begin], Kind::Sequence, instances.flat_map(|instance| steps.stops(instance)));
+                containers().for_each(|container| out.after_probes_of(container, [end]));
+            }
+            Verb::Start | Verb::Promote => {}
+        }
+        if verb != Verb::Stop {
+            out.imply(begins().map(Blocked), Blocked(begin));
+            out.imply(ends().map(Blocked), Blocked(end));
+        }
+    }
+    for replica in &bundle.replicas {
+        let start = steps.start(replica.container);
+        if let Some(ip) = replica.ip {
+            out.link_all(steps.start(ip), Kind::Enables, start);
+            out.link_all(steps.stops(replica.container), Kind::Demands, steps.stops(ip));
+        }
+        if let Some(connection) = replica.connection {
+            out.link_all(start, Kind::Enables, steps.doing(connection, Task::Probe));
+        }
+        let probes = steps.doing(replica.container, Task::Probe);
+        out.link_all(probes.clone(), Kind::Sequence, bundle.inner.into_iter().flat_map(|inner| steps.begin(inner, Verb::Start)));
+        if bundle.replicas_per_host == 1 {
+            // Another replica may be found on the node.
+            let others = containers().filter(|&other| other != replica.container && scene.target(other).is_some());
+            for start in others.filter_map(|other| steps.start(other)) {
+                let there = probes.clone().filter(|&probe| steps[probe].node == steps[start].node);
+                out.link_all(there, Kind::Sequence, [start]);
+            }
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! The order inside groups and clones (Pacemaker Explained, "Groups - A Syntactic Shortcut", "Clone Options",
+//! "Promotable Clone Notifications").
+
+use super::Fact::{Blocked, Required};
+use super::constraint::{Change, Strength};
+use super::{Kind, Precedences, order};
+use crate::config::{CloneSet, Group, ResourceIdx};
+use crate::plan::Scene;
+use crate::steps::{Mark, Need, Obstacle, StepIdx, Steps, Task, Verb, When};
+
+/// The changes of the members lie between the milestones, which are passed if any member changes.
+pub(super) fn enclose(steps: &Steps, collection: ResourceIdx, members: &[ResourceIdx], out: &mut Precedences) {
+    for verb in Verb::ALL {
+        let Some((begin, end)) = bounds(steps, collection, verb) else { continue };
+        for &member in members {
+            out.link_all([begin], Kind::Sequence, steps.begin(member, verb));
+            out.link_all(steps.end(member, verb), Kind::Sequence, [end]);
+            if verb == Verb::Stop && steps.start(member).is_some() {
+                out.after_probes_of(member, [end]);
+            }
+        }
+        let is_wanted = |&step: &StepIdx| steps[step].obstacle != Some(Obstacle::Unwanted);
+        let migrations = members.iter().filter(|_| matches!(verb, Verb::Start | Verb::Stop));
+        let migrations = migrations.filter_map(|&member| steps.find(member, Task::MigrateFrom));
+        let begins = members.iter().flat_map(|&member| steps.begin(member, verb)).filter(is_wanted);
+        let ends = members.iter().flat_map(|&member| steps.end(member, verb)).filter(is_wanted);
+        out.imply_any(begins.chain(migrations.clone()).map(Required), Required(begin));
+        out.imply_any(ends.chain(migrations).map(Required), Required(end));
+    }
+}
+
+pub(super) fn bounds(steps: &Steps, collection: ResourceIdx, verb: Verb) -> Option<(StepIdx, StepIdx)> {
+    steps.milestone(collection, verb, Mark::Begin).zip(steps.milestone(collection, verb, Mark::End))
+}
+
+/// Each change of a collection is over before a later one begins.
+pub(super) fn in_phases(steps: &Steps, collection: ResourceIdx, out: &mut Precedences) {
+    let at = |verb, mark| steps.milestone(collection, verb, mark);
+    for (position, earlier) in Verb::ALL.into_iter().enumerate() {
+        for &later in &Verb::ALL[position + 1..] {
+            out.link_all(at(earlier, Mark::End), Kind::Sequence, at(later, Mark::Begin));
+            out.link_all(at(earlier, Mark::Notified(When::Post)), Kind::Sequence, at(later, Mark::Notify(When::Pre)));
+        }
+    }
+}
+
+pub(super) fn lower_group(scene: Scene, steps: &Steps, rsc: ResourceIdx, group: &Group, out: &mut Precedences) {
+    let members = &scene.config[rsc].children[..];
+    enclose(steps, rsc, members, out);
+    let (Some((stop, stopped)), Some((start, running))) =
+        (bounds(steps, rsc, Verb::Stop), bounds(steps, rsc, Verb::Start))
+    else {
+        return;
+    };
+    out.link(stop, Kind::Sequence, stopped);
+    out.link(start, Kind::Enables, running);
+    out.link(stopped, Kind::Sequence, start);
+    if scene.config[rsc].parent.is_none() {
+        out.imply([Required(stopped)], Required(start));
+    }
+    if scene.target(rsc).is_none() {
+        out.imply([], Blocked(start));
+    }
+    let all = |verb| members.iter().flat_map(move |&member| steps.end(member, verb));
+    out.imply_any(all(Verb::Start).map(Blocked), Blocked(running));
+    for member in all(Verb::Stop) {
+        out.imply([Required(member), Blocked(member)], Blocked(stopped));
+    }
+    if let Some((promote, promoted)) = bounds(steps, rsc, Verb::Promote) {
+        out.link_all(steps.begin(rsc, Verb::Demote), Kind::Sequence, [promote]);
+        out.imply(all(Verb::Promote).map(Blocked), Blocked(promote));
+        out.imply_any(all(Verb::Promote).map(Blocked), Blocked(promoted));
+    }
+    if group.ordered {
+        in_sequence(scene, steps, members, out);
+    }
+}
+
+fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut Precedences) {
+    let change = |resource, verb| Change { resource, verb };
+    let mut last_active = None;
+    for (&earlier, &later) in members.iter().zip(members.iter().skip(1)) {
+        order::pair(scene, steps, change(earlier, Verb::Start), Strength::Mandatory, change(later, Verb::Start), out);
+        order::restart_passes_on(steps, earlier, out);
+        out.link_all(steps.end(earlier, Verb::Promote), Kind::Mandatory, steps.begin(later, Verb::Promote));
+        out.link_all(steps.end(later, Verb::Demote), Kind::Sequence, steps.begin(earlier, Verb::Demote));
+        if scene.is_active(earlier) {
+            last_active = Some(earlier);
+        } else {
+            // It must not be running while what it builds on starts.
+            out.link_all(steps.stops(later), Kind::Sequence, steps.start(earlier));
+            if scene.is_active(later) {
+                out.after_probes_of(later, steps.start(earlier));
+            }
+        }
+        let Some(below) = last_active.filter(|&below| below == earlier || scene.is_active(later)) else { continue };
+        order::pair(scene, steps, change(later, Verb::Stop), Strength::Inverse, change(below, Verb::Stop), out);
+        for (own, next) in steps.stops(later).flat_map(|own| steps.stops(below).map(move |next| (own, next))) {
+            if steps[own].need == Need::Never {
+                out.imply([Required(own)], Blocked(own));
+            }
+            out.couple(own, Kind::Enables, next);
+        }
+    }
+}
+
+pub(super) fn lower_clone(scene: Scene, steps: &Steps, rsc: ResourceIdx, clone: &CloneSet, out: &mut Precedences) {
+    let instances = &scene.config[rsc].children[..];
+    enclose(steps, rsc, instances, out);
+    in_phases(steps, rsc, out);
+    for verb in Verb::ALL {
+        let Some((begin, end)) = bounds(steps, rsc, verb) else { continue };
+        if verb != Verb::Promote {
+            out.link(begin, Kind::Sequence, end);
+        }
+        out.imply([Required(begin)], Required(end));
+        // One instance is enough for those that depend on the clone.
+        if verb != Verb::Stop {
+            out.imply(instances.iter().flat_map(|&one| steps.begin(one, verb)).map(Blocked), Blocked(begin));
+            out.imply(instances.iter().flat_map(|&one| steps.end(one, verb)).map(Blocked), Blocked(end));
+        }
+        notifications(steps, rsc, verb, (begin, end), out);
+        if clone.ordered {
+            one_by_one(steps, instances, verb, out);
+        }
+    }
+}
+
+fn notifications(steps: &Steps, clone: ResourceIdx, verb: Verb, (begin, end): (StepIdx, StepIdx), out: &mut Precedences) {
+    let marks = Mark::ALL.map(|mark| steps.milestone(clone, verb, mark));
+    let [Some(pre), Some(pre_done), _, _, Some(post), Some(post_done)] = marks else { return };
+    for (before, after) in [(pre, pre_done), (pre_done, begin), (pre_done, post), (end, post), (post, post_done)] {
+        out.link(before, Kind::Sequence, after);
+    }
+    for (announced, mark) in [(begin, pre), (begin, pre_done), (end, post), (end, post_done)] {
+        out.imply([Required(announced)], Required(mark));
+        out.imply([Blocked(announced)], Blocked(mark));
+    }
+}
+
+/// `ordered=true`: up by ascending instance number, down by descending.
+fn one_by_one(steps: &Steps, instances: &[ResourceIdx], verb: Verb, out: &mut Precedences) {
+    for (position, &lower) in instances.iter().enumerate() {
+        let reach = if matches!(verb, Verb::Start | Verb::Stop) { usize::MAX } else { 1 };
+        for &higher in instances[position + 1..].iter().take(reach) {
+            let (first, then) = if verb.raises() { (lower, higher) } else { (higher, lower) };
+            out.link_all(steps.end(first, verb), Kind::Sequence, steps.begin(then, verb));
+        }
+    }
+}

@@ -1,0 +1,248 @@
+//! What an order between two resources means for their steps.
+
+use super::Fact::{Blocked, Required};
+use super::constraint::{Barrier, Change, Order, Orders, Strength};
+use super::{Cause, Kind, Precedence, Precedences, Ripple};
+use crate::config::{NodeIdx, ResourceIdx};
+use crate::plan::Scene;
+use crate::steps::{Mark, Need, StepIdx, Steps, Task, Verb};
+
+pub(super) fn lower(scene: Scene, steps: &Steps, orders: &Orders, out: &mut Precedences) {
+    for order in &orders.pairs {
+        let from = out.waits.len();
+        if order.interleaved {
+            interleave(scene, steps, order, out);
+        } else {
+            pair(scene, steps, order.first, order.strength, order.then, out);
+        }
+        if order.strength == Strength::Mandatory && order.first.verb == Verb::Start {
+            restart_passes_on(steps, order.first.resource, out);
+        }
+        out.sources.push((order.source, from..out.waits.len()));
+    }
+    for (number, barrier) in orders.barriers.iter().enumerate() {
+        await_enough(scene, steps, barrier, steps.barrier(number), out);
+    }
+}
+
+/// To those that start after it, a unit that stops for good is one that would have to start again and cannot.
+pub(super) fn restart_passes_on(steps: &Steps, unit: ResourceIdx, out: &mut Precedences) {
+    if let Some(start) = steps.start(unit).filter(|&start| steps[start].node.is_none()) {
+        out.imply_any(steps.stops(unit).map(Required), Required(start));
+    }
+}
+
+/// One order between two resources as wholes.
+pub(super) fn pair(scene: Scene, steps: &Steps, first: Change, strength: Strength, then: Change, out: &mut Precedences) {
+    let (ends, begins) = (steps.end(first.resource, first.verb), steps.begin(then.resource, then.verb));
+    out.link_all(ends.clone(), Kind::Sequence, begins.clone());
+    if first.verb == Verb::Stop && scene.config[first.resource].is_unit() {
+        out.after_probes_of(first.resource, begins);
+    }
+    around_migrations(steps, first, strength, then, out);
+    if scene.input.live {
+        await_what_is_under_way(scene, steps, first, then, out);
+    }
+    match strength {
+        Strength::Optional => {}
+        Strength::Inverse => demand(scene, steps, first, then, out),
+        Strength::Mandatory | Strength::OneWay => {
+            if first.verb.raises() && ends.clone().next().is_none() {
+                // Something that has no such role never gets into it.
+                inside(scene, steps, then).for_each(|step| out.imply([], Blocked(step)));
+            }
+            for end in ends {
+                if first.verb.raises() || strength == Strength::OneWay {
+                    gate(scene, steps, end, strength, then, out);
+                }
+                if strength == Strength::Mandatory {
+                    trigger(scene, steps, first, end, then, out);
+                }
+            }
+        }
+    }
+}
+
+/// The steps with which a change begins in a resource and in everything inside of it.
+fn inside(scene: Scene, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
+    scene.config.subtree(change.resource).flat_map(move |rsc| steps.begin(rsc, change.verb))
+}
+
+/// Nothing of `then` happens if `end` cannot.
+fn gate(scene: Scene, steps: &Steps, end: StepIdx, strength: Strength, then: Change, out: &mut Precedences) {
+    for step in inside(scene, steps, then) {
+        let is_due = (strength == Strength::OneWay && steps[step].need != Need::Seamless).then_some(Required(step));
+        out.because(Cause::Step(end), [Blocked(end)].into_iter().chain(is_due), Blocked(step));
+    }
+}
+
+/// If `first` happens, `then` happens again.
+fn trigger(scene: Scene, steps: &Steps, first: Change, end: StepIdx, then: Change, out: &mut Precedences) {
+    let config = scene.config;
+    if first.verb.raises() && then.verb == Verb::Start {
+        out.ripple(first.resource, then.resource);
+    }
+    // A single resource depends only on the instance beside it (ordering/instance-elsewhere-stops).
+    let node = scene.target(then.resource).filter(|_| !has_instances(scene, then.resource));
+    let premises: Vec<_> = match node.filter(|_| has_instances(scene, first.resource)) {
+        None => vec![Required(end)],
+        Some(node) => {
+            let local = instances(scene, first).filter(|&instance| host(scene, instance, first.verb) == Some(node));
+            local.flat_map(|instance| steps.end(instance, first.verb)).map(Required).collect()
+        }
+    };
+    for rsc in config.subtree(then.resource) {
+        // The later members of a group follow the first anyway, and name that as their reason.
+        let follows = |parent: ResourceIdx| {
+            config[parent].as_group().is_some_and(|group| group.ordered) && config[parent].children[0] != rsc
+        };
+        if rsc != then.resource && then.verb == Verb::Start && config[rsc].parent.is_some_and(follows) {
+            continue;
+        }
+        for step in steps.begin(rsc, then.verb) {
+            out.add(premises.iter().copied(), Some(1), Required(step), Some(Cause::Step(end)));
+        }
+    }
+}
+
+/// The dependent (`first`) goes down before what it depends on (`then`) does.
+fn demand(scene: Scene, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
+    if first.verb.raises() {
+        return;
+    }
+    let frozen = scene.config.units_of(first.resource).filter(|&unit| scene.observed[unit].blocked);
+    for stop in frozen.flat_map(|unit| steps.end(unit, first.verb)) {
+        inside(scene, steps, then).for_each(|step| out.couple(stop, Kind::Enables, step));
+    }
+    // That one instance of a clone goes down asks nothing: the others still serve.
+    if !has_instances(scene, then.resource) && !has_instances(scene, first.resource) {
+        for begin in steps.begin(then.resource, then.verb) {
+            inside(scene, steps, first).for_each(|step| out.couple(step, Kind::Demands, begin));
+        }
+    }
+}
+
+/// A live migration is a start and a stop at once (Pacemaker Explained, "Migrating Resources").
+pub(super) fn around_migrations(steps: &Steps, first: Change, strength: Strength, then: Change, out: &mut Precedences) {
+    let arrival = |change: Change| steps.find(change.resource, Task::MigrateFrom);
+    let departure = steps.find(then.resource, Task::MigrateTo);
+    match (first.verb, then.verb) {
+        (Verb::Start | Verb::Promote, Verb::Start) => {
+            let arrives = arrival(first).filter(|_| first.verb == Verb::Start);
+            out.link_all(arrives, Kind::Sequence, departure);
+            if arrives.is_none() {
+                out.link_all(steps.end(first.resource, first.verb), Kind::Sequence, departure);
+            } else if let Some((before, after)) = steps.start(first.resource).zip(departure) {
+                out.weak_waits.push(Precedence { before, after });
+            }
+            // What it depends on is away for a while, so it cannot keep running meanwhile.
+            if let Some(own) = arrival(then).filter(|_| strength == Strength::Mandatory) {
+                let is_back = steps.begin(first.resource, first.verb).next().map(Required);
+                for down in steps.begin(first.resource, first.verb.inverse()) {
+                    let premises = [Required(down)].into_iter().chain(is_back).chain(arrives.map(Blocked));
+                    out.because(Cause::Step(down), premises, Blocked(own));
+                }
+            }
+        }
+        (Verb::Stop, Verb::Stop) => {
+            let Some(departure) = departure else { return };
+            let ends = steps.end(first.resource, Verb::Stop);
+            if arrival(first).is_some() {
+                out.weak_waits.extend(ends.map(|before| Precedence { before, after: departure }));
+            } else {
+                out.link_all(ends, Kind::Sequence, [departure]);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// A start of an earlier plan is part of no milestone, so whoever follows waits for it directly.
+fn await_what_is_under_way(scene: Scene, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
+    let starting = scene.config.units_of(first.resource).filter(|&unit| scene.observed[unit].is_starting());
+    for start in starting.filter(|_| first.verb == Verb::Start).filter_map(|unit| steps.start(unit)) {
+        inside(scene, steps, then).for_each(|step| out.link(start, Kind::Sequence, step));
+    }
+}
+
+fn has_instances(scene: Scene, rsc: ResourceIdx) -> bool {
+    scene.config[rsc].as_clone().is_some() || scene.config[rsc].as_bundle().is_some()
+}
+
+/// The instances of a clone; of a bundle the containers, or what is promoted in them.
+fn instances(scene: Scene, change: Change) -> impl Iterator<Item = ResourceIdx> {
+    let resource = &scene.config[change.resource];
+    let replicas = resource.as_bundle().into_iter().flat_map(|bundle| &bundle.replicas);
+    let parts = replicas.filter_map(move |replica| match change.verb {
+        Verb::Start | Verb::Stop => Some(replica.container),
+        Verb::Promote | Verb::Demote => replica.instance,
+    });
+    resource.children.iter().copied().filter(|_| resource.as_clone().is_some()).chain(parts)
+}
+
+/// The node on which an instance makes a change; for the inside of a bundle, that of its container.
+fn host(scene: Scene, instance: ResourceIdx, verb: Verb) -> Option<NodeIdx> {
+    let locate = |rsc| if verb.raises() { scene.target(rsc) } else { scene.current(rsc) };
+    let node = locate(instance)?;
+    match scene.config[node].container {
+        Some(container) if scene.config[node].reserved_for.is_some() => locate(container),
+        _ => Some(node),
+    }
+}
+
+/// Each instance depends on the other clone's instance on its own node, and on no other.
+fn interleave(scene: Scene, steps: &Steps, order: &Order, out: &mut Precedences) {
+    let Order { first, then, strength, .. } = *order;
+    let is_forward = matches!(strength, Strength::Mandatory | Strength::OneWay) && first.verb.raises();
+    let kind = match strength {
+        Strength::Mandatory if is_forward => Kind::Mandatory,
+        _ => Kind::Sequence,
+    };
+    out.link_all(steps.end(first.resource, first.verb), kind, steps.begin(then.resource, then.verb));
+    if kind == Kind::Mandatory {
+        out.ripples.push(Ripple { cause: first.resource, effect: then.resource, reaches_members: false });
+    }
+    let mut partners = vec![None; scene.config.nodes.len()];
+    for instance in instances(scene, first) {
+        if let Some(node) = host(scene, instance, then.verb) {
+            partners[node.index()].get_or_insert(instance);
+        }
+    }
+    for instance in instances(scene, then) {
+        let Some(node) = host(scene, instance, then.verb) else { continue };
+        let then = Change { resource: instance, ..then };
+        match partners[node.index()] {
+            Some(resource) => pair(scene, steps, Change { resource, ..first }, strength, then, out),
+            None if is_forward && then.verb.raises() => {
+                for step in scene.config.units_of(instance).flat_map(|unit| steps.begin(unit, then.verb)) {
+                    out.imply((strength == Strength::OneWay).then_some(Required(step)), Blocked(step));
+                }
+            }
+            None => {}
+        }
+    }
+}
+
+fn await_enough(scene: Scene, steps: &Steps, barrier: &Barrier, step: StepIdx, out: &mut Precedences) {
+    let ends = || barrier.alternatives.iter().flat_map(|change| steps.end(change.resource, change.verb));
+    out.link_all(ends(), Kind::Sequence, [step]);
+    out.imply_any(ends().map(Required), Required(step));
+    let too_many = (ends().count() as u32 + 1).saturating_sub(barrier.needed);
+    out.add(ends().map(Blocked), Some(too_many), Blocked(step), None);
+    for &then in &barrier.then {
+        out.link_all([step], Kind::Sequence, steps.begin(then.resource, then.verb));
+        if barrier.strength != Strength::Optional {
+            gate(scene, steps, step, barrier.strength, then, out);
+        }
+        for &first in barrier.alternatives.iter().filter(|_| scene.input.live) {
+            await_what_is_under_way(scene, steps, first, then, out);
+        }
+    }
+    // With instances that are counted, the clone passes its start whenever one of them goes.
+    for change in barrier.alternatives.iter().filter(|change| barrier.counts_instances && change.verb == Verb::Start) {
+        let clone = scene.config[change.resource].parent;
+        if let Some(begin) = clone.and_then(|clone| steps.milestone(clone, Verb::Start, Mark::Begin)) {
+            out.imply_any(steps.stops(change.resource).map(Required), Required(begin));
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! What is done on a remote or guest node needs its connection (Pacemaker Remote).
+
+use super::{Kind, Precedences};
+use crate::config::{NodeIdx, ResourceIdx};
+use crate::plan::Scene;
+use crate::steps::{Reach, StepIdx, Steps, Task, Verb};
+
+pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
+    if !scene.config.nodes.iter().any(|node| node.is_remote()) {
+        return;
+    }
+    for (at, step) in steps.iter() {
+        let Some((unit, node)) = step.resource.zip(step.node) else { continue };
+        let Some(connection) = scene.config[node].connection else { continue };
+        match (step.task, scene.config[node].container) {
+            (Task::ClearFailures | Task::ClearHistory, _) => {}
+            (_, Some(container)) => in_guest(scene, steps, at, (connection, container), out),
+            (_, None) => on_remote(scene, steps, at, connection, out),
+        }
+        if step.task == Task::Change(Verb::Start) {
+            moves_there(scene, steps, unit, node, connection, out);
+        }
+    }
+}
+
+fn in_guest(
+    scene: Scene,
+    steps: &Steps,
+    at: StepIdx,
+    (connection, container): (ResourceIdx, ResourceIdx),
+    out: &mut Precedences,
+) {
+    let step = &steps[at];
+    match step.task {
+        Task::Change(Verb::Start | Verb::Promote) => {
+            out.link_all(steps.start(container), Kind::Mandatory, [at]);
+            out.link_all(steps.start(connection), Kind::Enables, [at]);
+        }
+        Task::Change(Verb::Stop | Verb::Demote) if step.implied || scene.observed[container].failed => {}
+        Task::Change(verb) => before_disconnect(steps, at, verb, connection, out),
+        Task::Monitor(_) => out.link_all(steps.start(connection), Kind::Mandatory, [at]),
+        _ => out.link_all(steps.start(connection), Kind::Enables, [at]),
+    }
+}
+
+fn on_remote(scene: Scene, steps: &Steps, at: StepIdx, connection: ResourceIdx, out: &mut Precedences) {
+    let connect = steps.start(connection);
+    match (steps[at].task, Reach::of(scene, connection)) {
+        (Task::Change(Verb::Start | Verb::Promote), _) => out.link_all(connect, Kind::Enables, [at]),
+        (Task::Change(_), Reach::Never) => {}
+        (Task::Change(_), Reach::Later) if !steps[at].implied => out.link_all(connect, Kind::Enables, [at]),
+        (Task::Change(Verb::Stop), _) => before_disconnect(steps, at, Verb::Stop, connection, out),
+        (Task::Change(Verb::Demote), _) => {}
+        (Task::Monitor(_), _) => out.link_all(connect, Kind::Mandatory, [at]),
+        _ if scene.target(connection).is_none() && scene.is_active(connection) => {
+            out.link_all([at], Kind::Sequence, steps.stops(connection));
+        }
+        _ => out.link_all(connect, Kind::Enables, [at]),
+    }
+}
+
+fn before_disconnect(steps: &Steps, at: StepIdx, verb: Verb, connection: ResourceIdx, out: &mut Precedences) {
+    out.link_all([at], Kind::Sequence, steps.stops(connection));
+    if let Some(unit) = steps[at].resource.filter(|_| verb == Verb::Stop) {
+        out.after_probes_of(unit, steps.stops(connection));
+    }
+}
+
+/// A unit stays where it is until the node that it moves to is known to be reachable.
+fn moves_there(
+    scene: Scene,
+    steps: &Steps,
+    unit: ResourceIdx,
+    node: NodeIdx,
+    connection: ResourceIdx,
+    out: &mut Precedences,
+) {
+    if !scene.is_active(connection) && !scene.observed[unit].active.contains(&node) {
+        out.link_all(steps.start(connection), Kind::Sequence, steps.stops(unit));
+    }
+}

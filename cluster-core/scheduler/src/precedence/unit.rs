@@ -1,0 +1,134 @@
+//! The order among the steps of one unit, and between a unit and its container.
+
+use super::Fact::{Blocked, Required};
+use super::{Kind, Precedences};
+use crate::config::{ResourceIdx, Role};
+use crate::plan::Scene;
+use crate::steps::{Mark, Obstacle, Recurring, StepIdx, Steps, Task, Verb};
+
+pub(super) fn lower(scene: Scene, steps: &Steps, unit: ResourceIdx, out: &mut Precedences) {
+    let Some(start) = steps.start(unit) else { return };
+    restart(steps, unit, start, out);
+    migration(steps, unit, start, out);
+    probes(scene, steps, unit, start, out);
+    upkeep(scene, steps, unit, start, out);
+    if let Some(container) = scene.config[unit].container {
+        out.link_all(steps.start(container), Kind::Mandatory, [start]);
+        out.link_all(steps.stops(unit), Kind::Demands, steps.stops(container));
+        if scene.config[unit].connects.is_some() {
+            out.link_all(steps.doing(container, Task::Probe), Kind::Sequence, steps.stops(unit));
+        } else {
+            out.ripple(container, unit);
+        }
+    }
+}
+
+/// Demote, stop, start, promote. An active unit cannot do one of stop and start without the other.
+fn restart(steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
+    let demotes = steps.doing(unit, Task::Change(Verb::Demote));
+    let promote = steps.find(unit, Task::Change(Verb::Promote));
+    let restarts = steps[start].node.is_some() && steps.find(unit, Task::MigrateFrom).is_none();
+    for stop in steps.stops(unit) {
+        out.link(stop, Kind::Sequence, start);
+        out.imply([Required(stop), Blocked(stop)], Blocked(start));
+        if restarts {
+            out.imply([Required(stop)], Required(start));
+            out.imply_any([Required(start), Blocked(start)], Required(stop));
+        }
+        for demote in demotes.clone().filter(|&demote| steps[demote].node == steps[stop].node) {
+            out.link(demote, Kind::Sequence, stop);
+            out.imply([Required(stop)], Required(demote));
+            out.imply([Blocked(demote)], Blocked(stop));
+        }
+    }
+    if let Some(promote) = promote {
+        out.link_all(demotes.chain([start]), Kind::Sequence, [promote]);
+        out.imply([Blocked(start)], Blocked(promote));
+    }
+}
+
+/// If the migration is blocked, the unit is stopped and started instead.
+fn migration(steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
+    let Some(arrival) = steps.find(unit, Task::MigrateFrom) else { return };
+    if let Some(departure) = steps.find(unit, Task::MigrateTo) {
+        out.link(departure, Kind::Enables, arrival);
+        out.imply([Blocked(arrival)], Blocked(departure));
+        out.link_all(steps.doing(unit, Task::Probe), Kind::Sequence, [departure]);
+    }
+    out.imply([Blocked(start)], Blocked(arrival));
+    for step in steps.stops(unit).chain([start]) {
+        out.link(arrival, Kind::Sequence, step);
+        out.imply([Blocked(arrival)], Required(step));
+    }
+}
+
+/// Nothing starts before it is known to be active nowhere else.
+fn probes(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
+    let clone = scene.config.clone_of(unit).map(|(clone, _)| clone);
+    let begin = clone.and_then(|clone| steps.milestone(clone, Verb::Start, Mark::Begin)).unwrap_or(start);
+    let reload = steps.find(unit, Task::Reload);
+    for probe in steps.doing(unit, Task::Probe) {
+        out.link_all([probe], Kind::Sequence, [begin].into_iter().chain(reload));
+        let may_be_blocked =
+            steps[probe].obstacle.is_some() || steps[probe].node.is_some_and(|node| scene.config[node].is_remote());
+        if !may_be_blocked || scene.config.bundle_of(unit).is_some() {
+            continue;
+        }
+        for waiting in scene.config.units_of(clone.unwrap_or(unit)).filter(|&other| !scene.is_active(other)) {
+            let Some(start) = steps.start(waiting) else { continue };
+            if clone.is_some() {
+                out.couple(probe, Kind::Enables, start);
+            } else {
+                out.imply([Blocked(probe)], Blocked(start));
+            }
+        }
+    }
+}
+
+/// Monitors, cancels, reloads and cleanups.
+fn upkeep(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
+    let resource = &scene.config[unit];
+    let promote = steps.find(unit, Task::Change(Verb::Promote));
+    let promote = promote.filter(|&promote| steps[promote].obstacle != Some(Obstacle::Unwanted));
+    let is_for_stopped = |operation: u32| resource.operations[operation as usize].role == Some(Role::Stopped);
+    for (at, step) in steps.of(unit).take_while(|(_, step)| step.task != Task::Probe) {
+        let here = |task| steps.doing(unit, task).filter(|&other| steps[other].node == step.node);
+        match step.task {
+            Task::Monitor(operation) if is_for_stopped(operation) => {
+                out.link_all(here(Task::Probe), Kind::Enables, [at]);
+                out.link_all(here(Task::Change(Verb::Stop)), Kind::Mandatory, [at]);
+            }
+            Task::Monitor(_) => {
+                out.link(start, Kind::Mandatory, at);
+                out.link_all(promote, Kind::Enables, [at]);
+                if promote.is_none() {
+                    out.link_all(here(Task::Change(Verb::Demote)), Kind::Enables, [at]);
+                }
+                out.link_all(here(Task::Reload), Kind::Triggers, [at]);
+            }
+            Task::Cancel(Recurring::Configured(operation)) if is_for_stopped(operation) => {
+                out.link(at, Kind::Sequence, start);
+            }
+            Task::Cancel(Recurring::Configured(_)) => match promote {
+                Some(promote) => out.link(at, Kind::Sequence, promote),
+                None => out.link_all([at], Kind::Sequence, here(Task::Change(Verb::Demote))),
+            },
+            Task::Cancel(Recurring::Recorded { .. }) => {
+                out.link_all(here(Task::Change(Verb::Stop)), Kind::Sequence, [at]);
+            }
+            Task::Reload => {
+                // A restart brings the new parameters too.
+                out.imply_any(steps.stops(unit).map(Required), Blocked(at));
+                out.link_all([at], Kind::Sequence, steps.stops(unit).chain(here(Task::Change(Verb::Demote))));
+            }
+            Task::Delete => {
+                out.link_all(steps.stops(unit), Kind::Sequence, [at]);
+                out.link(at, Kind::Sequence, start);
+            }
+            Task::ClearFailures if resource.is_removed() => {
+                out.link_all([at], Kind::Sequence, here(Task::Change(Verb::Stop)));
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Where the history no longer fits the configuration: changed parameters, agents and operations,
+//! removed resources, expired failures (Pacemaker Explained, "Reloading an Agent After a Definition Change").
+
+use super::monitors::present_records;
+use super::{Need, Recurring, Step, Task};
+use crate::config::{self, NodeIdx, ResourceIdx, Role};
+use crate::digest::{self, Change};
+use crate::observe::{ChoreKind, History, Record, Verdict};
+use crate::plan::Scene;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Finding {
+    pub node: NodeIdx,
+    pub remedy: Remedy,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Remedy {
+    Restart,
+    /// It is active under another agent than is configured now.
+    Replace,
+    /// Begin a recurring operation anew.
+    Rerun { interval_ms: u32 },
+    Do(Task),
+}
+
+impl Finding {
+    pub fn step(&self, unit: ResourceIdx) -> Option<Step> {
+        let Remedy::Do(task) = self.remedy else { return None };
+        Some(Step::of(unit, task, Some(self.node), Need::Required))
+    }
+}
+
+/// The findings of each resource.
+pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
+    let mut all = vec![Vec::new(); scene.config.resources.len()];
+    let mut note = |unit: ResourceIdx, node, remedy| {
+        let (findings, finding): (&mut Vec<Finding>, _) = (&mut all[unit.index()], Finding { node, remedy });
+        if !findings.contains(&finding) {
+            findings.push(finding);
+        }
+    };
+    for chore in &scene.observed.chores {
+        let remedy = match chore.kind {
+            ChoreKind::ClearFailures | ChoreKind::ClearFailuresAfterFencing => Remedy::Do(Task::ClearFailures),
+            ChoreKind::ClearHistory => Remedy::Do(Task::ClearHistory),
+            ChoreKind::RestartMonitor { interval_ms } => Remedy::Rerun { interval_ms },
+        };
+        note(chore.unit, chore.node, remedy);
+    }
+    for unit in scene.config.units() {
+        let state = &scene.observed[unit];
+        for history in state.histories.iter().filter(|history| scene.is_up(history.node)) {
+            remedies(scene, unit, history).into_iter().for_each(|remedy| note(unit, history.node, remedy));
+        }
+        if is_deleted(scene, unit) {
+            let counts = state.fail_counts.iter().filter(|count| count.effective > 0 && scene.is_up(count.node));
+            counts.for_each(|count| note(unit, count.node, Remedy::Do(Task::ClearFailures)));
+        }
+    }
+    all
+}
+
+/// A surplus instance of an anonymous clone shares its history with those that stay.
+fn is_deleted(scene: Scene, unit: ResourceIdx) -> bool {
+    scene.config[unit].is_removed() && scene.config[unit].unique
+}
+
+fn remedies(scene: Scene, unit: ResourceIdx, history: &History) -> Vec<Remedy> {
+    let state = &scene.observed[unit];
+    let delete = (!state.failed).then_some(Remedy::Do(Task::Delete));
+    let is_active = state.active.contains(&history.node);
+    if scene.config[unit].is_removed() {
+        return delete.into_iter().filter(|_| is_deleted(scene, unit) && (state.managed || !is_active)).collect();
+    }
+    let mut remedies = Vec::new();
+    if has_other_agent(scene, unit, history) {
+        remedies.extend(is_active.then_some(Remedy::Replace).into_iter().chain(delete));
+    }
+    let records = scene.observed.records(history);
+    if records.iter().any(|record| failure_is_obsolete(scene, unit, history.node, record)) {
+        remedies.push(Remedy::Do(Task::ClearFailures));
+    }
+    if is_active {
+        let present = present_records(scene, history).iter();
+        remedies.extend(present.filter_map(|record| remedy(scene, unit, history.node, record)));
+    }
+    remedies
+}
+
+fn has_other_agent(scene: Scene, unit: ResourceIdx, history: &History) -> bool {
+    let recorded = |name| scene.input.doc.attr(history.element, name);
+    scene.config[unit].agent().is_some_and(|agent| {
+        recorded("type") != Some(&agent.name)
+            || recorded("class") != Some(&agent.class)
+            || recorded("provider") != agent.provider.as_deref()
+    })
+}
+
+/// A start or monitor that failed with other parameters than it has now gets another chance.
+fn failure_is_obsolete(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> bool {
+    record.is_last_failure
+        && matches!(record.task, config::Task::Start | config::Task::Monitor)
+        && scene.input.doc.has_attr(record.element, "op-digest")
+        && digest::compare(scene, unit, node, record) != Change::None
+}
+
+fn remedy(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> Option<Remedy> {
+    use config::Task::{Demote, MigrateFrom, Monitor, Promote, Start};
+    let state = &scene.observed[unit];
+    let interval_ms = record.interval_ms;
+    if interval_ms > 0 {
+        let name = scene.input.doc.attr(record.element, "operation")?;
+        let is_configured = scene.config.operation(unit, name, interval_ms.into()).is_some();
+        let is_paused = state.maintenance || scene.observed[node].maintenance;
+        if is_paused || (!is_configured && scene.config.settings.cancel_removed_actions) {
+            let is_repeated = record.is_last_failure && has_own_entry(scene, unit, node, record);
+            let cancel = Task::Cancel(Recurring::Recorded { entry: record.element, interval_ms });
+            return (!is_repeated && record.result != Verdict::Cancelled).then_some(Remedy::Do(cancel));
+        }
+        let has_changed = is_configured && digest::compare(scene, unit, node, record) != Change::None;
+        return has_changed.then_some(Remedy::Rerun { interval_ms });
+    }
+    let tells_parameters =
+        matches!(record.task, Start | Monitor | Promote | MigrateFrom) || (record.task == Demote && scene.input.live);
+    if !tells_parameters || !state.managed {
+        return None;
+    }
+    match digest::compare(scene, unit, node, record) {
+        Change::None => None,
+        Change::Reloadable if state.failed => None,
+        Change::Reloadable if !state.is_starting() && state.role != Role::Stopped => Some(Remedy::Do(Task::Reload)),
+        Change::Reloadable | Change::Other => Some(Remedy::Restart),
+    }
+}
+
+/// Is the operation whose failure this is in the history a second time?
+fn has_own_entry(scene: Scene, unit: ResourceIdx, node: NodeIdx, failure: &Record) -> bool {
+    scene.observed[unit].history(node).is_some_and(|history| {
+        let is_it = |record: &Record| record.task == failure.task && record.interval_ms == failure.interval_ms;
+        present_records(scene, history).iter().any(|record| !record.is_last_failure && is_it(record))
+    })
+}

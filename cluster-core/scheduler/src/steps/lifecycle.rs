@@ -1,0 +1,151 @@
+//! The demotes, stops, start and promote of one unit, or its migration.
+
+use super::drift::{Finding, Remedy};
+use super::{Fencing, Need, Obstacle, Step, Task, Verb};
+use crate::config::{MultipleActive, NoQuorum, NodeIdx, OnFail, ResourceIdx, Role};
+use crate::plan::Scene;
+
+/// How a unit gets from where it is to where it is placed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Route {
+    /// It is not managed.
+    Untouched,
+    /// It is where it belongs; at most its role changes.
+    Stay,
+    /// Stop wherever it is active, then start if it is placed.
+    Restart,
+    /// The same, only because its parameters have changed.
+    Redefine,
+    /// `multiple-active=stop_unexpected`: stop everywhere but where it belongs.
+    Prune,
+    Migrate { source: NodeIdx },
+    /// The source has done its half.
+    FinishMigration,
+}
+
+fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
+    let (resource, state) = (&scene.config[unit], &scene.observed[unit]);
+    if !state.managed {
+        return Route::Untouched;
+    }
+    let Some(target) = scene.target(unit) else { return Route::Restart };
+    let has = |remedy| findings.iter().any(|finding| finding.remedy == remedy);
+    let redefined = has(Remedy::Restart);
+    let can_migrate = resource.allow_migrate
+        && !state.failed
+        && !state.must_stop
+        && !state.is_starting()
+        && state.role != Role::Promoted
+        && state.active.iter().all(|&node| scene.is_up(node))
+        && !(redefined && scene.input.live);
+    if let Some(migration) = state.migration {
+        let goes_on = can_migrate && migration.target == target && state.active.len() == 2;
+        return if goes_on { Route::FinishMigration } else { Route::Restart };
+    }
+    // A copy on a lost node does not count for what may start without fencing.
+    let copies = state.active.iter().filter(|&&node| resource.needs_fencing() || scene.is_up(node)).count();
+    let is_there = state.active.contains(&target);
+    match state.active[..] {
+        [source] if !is_there && can_migrate => Route::Migrate { source },
+        _ if copies > 1 && is_there && resource.multiple_active == MultipleActive::StopUnexpected => Route::Prune,
+        _ if redefined => Route::Redefine,
+        _ if copies > 1 || !is_there || state.must_stop || has(Remedy::Replace) => Route::Restart,
+        _ => Route::Stay,
+    }
+}
+
+pub(super) fn steps(
+    scene: Scene,
+    unit: ResourceIdx,
+    findings: &[Finding],
+    fencings: &[Option<Fencing>],
+) -> Vec<Step> {
+    let (state, placed) = (&scene.observed[unit], &scene.placement[unit]);
+    let route = route(scene, unit, findings);
+    let (stop, start) = match route {
+        Route::Untouched => (Need::Never, Need::Never),
+        Route::Stay if state.is_starting() => (Need::Optional, Need::Seamless),
+        Route::Stay => (Need::Optional, Need::Optional),
+        Route::Restart if placed.node.is_none() => (Need::Required, Need::Optional),
+        Route::Restart | Route::Prune => (Need::Required, Need::Required),
+        Route::Redefine => (Need::Redefined, Need::Redefined),
+        Route::Migrate { .. } | Route::FinishMigration => (Need::Seamless, Need::Seamless),
+    };
+    let (was_promoted, promoted) = (state.role == Role::Promoted, placed.role == Role::Promoted);
+    let role_changes = was_promoted != promoted || (was_promoted && state.on_fail == Some(OnFail::Demote));
+    let role_change = match route {
+        Route::Untouched => Need::Never,
+        Route::Prune => Need::required_if(role_changes),
+        _ => Need::required_if(role_changes || stop.is_required()),
+    };
+
+    let lower = |verb, node: NodeIdx, need| {
+        let implied = fencings[node.index()].is_some();
+        let obstacle = match () {
+            () if state.blocked => Some(Obstacle::Frozen),
+            () if !implied && !can_act_on(scene, node) && need != Need::Never => Some(Obstacle::Unreachable),
+            () => None,
+        };
+        Step { implied, obstacle, ..Step::of(unit, Task::Change(verb), Some(node), need) }
+    };
+    let raise = |verb, is_wanted: bool, need| {
+        let obstacle = if is_wanted { obstacle(scene, unit) } else { Some(Obstacle::Unwanted) };
+        let implied = route == Route::Prune && verb == Verb::Start;
+        Step { implied, obstacle, ..Step::of(unit, Task::Change(verb), placed.node, need) }
+    };
+    let is_left = |&node: &NodeIdx| match route {
+        Route::Prune | Route::FinishMigration => Some(node) != placed.node,
+        _ => true,
+    };
+
+    let mut steps = Vec::new();
+    for node in state.active.iter().copied().filter(|_| was_promoted) {
+        if route != Route::Prune || !is_left(&node) {
+            steps.push(lower(Verb::Demote, node, role_change));
+        } else {
+            steps.push(lower(Verb::Demote, node, Need::Required));
+        }
+    }
+    steps.extend(state.active.iter().copied().filter(is_left).map(|node| lower(Verb::Stop, node, stop)));
+    let leftover = if state.managed { Need::Seamless } else { Need::Never };
+    steps.extend(state.dangling.iter().map(|&node| lower(Verb::Stop, node, leftover)));
+    if let Route::Migrate { source } = route {
+        steps.push(Step::of(unit, Task::MigrateTo, Some(source), Need::Required));
+    }
+    if matches!(route, Route::Migrate { .. } | Route::FinishMigration) {
+        steps.push(Step::of(unit, Task::MigrateFrom, placed.node, Need::Required));
+    }
+    steps.push(raise(Verb::Start, placed.node.is_some(), start));
+    if promoted {
+        steps.push(raise(Verb::Promote, true, role_change));
+    } else if scene.config.is_promotable(unit) {
+        steps.push(raise(Verb::Promote, false, Need::Optional));
+    }
+    steps
+}
+
+/// A remote node that is offline may be reached later in the transition; its connection's start decides.
+fn can_act_on(scene: Scene, node: NodeIdx) -> bool {
+    let state = &scene.observed[node];
+    let host_is_lost = |container| scene.observed[container].active.iter().any(|&host| !scene.is_up(host));
+    !state.is_unclean()
+        && (state.online || scene.config[node].is_remote())
+        && !scene.config[node].container.is_some_and(host_is_lost)
+}
+
+/// What keeps a placed unit from starting (Pacemaker Explained, `no-quorum-policy` and `requires`).
+fn obstacle(scene: Scene, unit: ResourceIdx) -> Option<Obstacle> {
+    let (state, placed) = (&scene.observed[unit], &scene.placement[unit]);
+    if scene.observed.quorate || !state.managed || !scene.config[unit].needs_quorum() {
+        return None;
+    }
+    match scene.config.settings.no_quorum {
+        NoQuorum::Ignore => None,
+        NoQuorum::Demote if state.role >= Role::Unpromoted => None,
+        NoQuorum::Freeze => {
+            let is_running = state.active.iter().any(|&node| scene.is_up(node));
+            (!is_running || placed.role > state.role).then_some(Obstacle::QuorumFreeze)
+        }
+        NoQuorum::Stop | NoQuorum::Demote | NoQuorum::Fence => Some(Obstacle::NoQuorum),
+    }
+}

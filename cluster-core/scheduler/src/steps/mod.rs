@@ -1,0 +1,178 @@
+//! What each unit, collection and node may have to do to get from the observed state to the placement.
+//!
+//! A step is a candidate. A unit that stays where it is has a stop and a start too, both optional:
+//! [`crate::resolve`] finds out whether something it depends on makes them necessary.
+
+mod drift;
+mod fencing;
+mod lifecycle;
+mod monitors;
+mod probes;
+mod step;
+mod unfencing;
+
+pub use fencing::{Fencing, Reach, guests_on};
+pub use step::{Mark, Need, Obstacle, Recurring, Step, StepIdx, Task, Verb, When};
+pub use unfencing::{Unfencing, needs_unfencing};
+
+use crate::config::{Kind, NodeIdx, PlacementStrategy, ResourceIdx};
+use crate::plan::Scene;
+use crate::precedence::Orders;
+use smol_str::SmolStr;
+use std::ops::{Index, Range};
+
+pub struct Steps {
+    all: Vec<Step>,
+    by_resource: Vec<Range<u32>>,
+    by_node: Vec<Range<u32>>,
+    first_barrier: u32,
+    /// For each node, why and how it is fenced.
+    pub fencings: Vec<Option<Fencing>>,
+    /// For each node, why it is unfenced.
+    pub unfencings: Vec<Option<Unfencing>>,
+    /// The constraint or set of each [`Task::Barrier`], and whether it counts instances of a clone.
+    pub barriers: Vec<(SmolStr, bool)>,
+}
+
+pub fn derive(scene: Scene, orders: &Orders) -> Steps {
+    let config = scene.config;
+    let probes = probes::needed(scene);
+    let fencings = fencing::decide(scene, &probes);
+    let findings = drift::review(scene);
+    let unfencings = unfencing::decide(scene, &probes, &findings);
+
+    let mut all = Vec::with_capacity(probes.iter().map(Vec::len).sum::<usize>() + 4 * config.resources.len());
+    let mut by_resource = Vec::with_capacity(config.resources.len());
+    for rsc in config.resource_indices() {
+        let from = all.len() as u32;
+        if config[rsc].is_unit() {
+            let findings = &findings[rsc.index()];
+            all.extend(lifecycle::steps(scene, rsc, findings, &fencings));
+            all.extend(monitors::steps(scene, rsc, findings));
+            all.extend(findings.iter().filter_map(|finding| finding.step(rsc)));
+            all.extend(probes::steps(scene, rsc, &probes[rsc.index()], &fencings));
+        } else {
+            all.extend(milestones(scene, rsc));
+        }
+        by_resource.push(from..all.len() as u32);
+    }
+
+    let mut by_node = Vec::with_capacity(config.nodes.len());
+    for node in config.node_indices() {
+        let from = all.len() as u32;
+        let state = &scene.observed[node];
+        let fencing = &fencings[node.index()];
+        let leaves = state.online && state.shutdown && fencing.is_none() && !config[node].is_remote();
+        let tasks = [
+            (Task::Fence, fencing.is_some()),
+            (Task::Unfence, unfencings[node.index()].is_some()),
+            (Task::Shutdown, leaves),
+            (Task::Vacated, counts_capacity(scene, node)),
+        ];
+        all.extend(tasks.into_iter().filter(|(_, is_due)| *is_due).map(|(task, _)| Step {
+            node: Some(node),
+            implied: task == Task::Fence && config[node].container.is_some(),
+            ..Step::new(task, Need::Required)
+        }));
+        by_node.push(from..all.len() as u32);
+    }
+
+    let first_barrier = all.len() as u32;
+    let barriers: Vec<_> = orders.barriers.iter().map(|b| (b.id.clone(), b.counts_instances)).collect();
+    all.extend((0..barriers.len() as u32).map(|at| Step::new(Task::Barrier(at), Need::Optional)));
+    Steps { all, by_resource, by_node, first_barrier, fencings, unfencings, barriers }
+}
+
+/// The points at which a collection begins and ends each of its changes.
+fn milestones(scene: Scene, rsc: ResourceIdx) -> impl Iterator<Item = Step> {
+    let resource = &scene.config[rsc];
+    let promotable = match &resource.kind {
+        Kind::Bundle(bundle) => bundle.inner.is_some_and(|inner| scene.config.is_promotable(inner)),
+        _ => scene.config.is_promotable(rsc),
+    };
+    let verbs = if promotable { &Verb::ALL[..] } else { &[Verb::Stop, Verb::Start] };
+    let notifies = resource.notify && resource.as_clone().is_some();
+    let marks = if notifies { &Mark::ALL[..] } else { &[Mark::Begin, Mark::End] };
+    verbs.iter().flat_map(move |&verb| {
+        marks.iter().map(move |&mark| Step::of(rsc, Task::Milestone(verb, mark), None, Need::Optional))
+    })
+}
+
+/// Do starts on this node have to wait until the stops there have freed its capacity?
+fn counts_capacity(scene: Scene, node: NodeIdx) -> bool {
+    scene.config.settings.placement != PlacementStrategy::Default
+        && scene.config.units().any(|unit| {
+            let state = &scene.observed[unit];
+            state.managed
+                && !scene.config[unit].is_removed()
+                && (scene.facts.allows(unit, node) || state.active.contains(&node))
+        })
+}
+
+impl Steps {
+    pub fn count(&self) -> usize {
+        self.all.len()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (StepIdx, &Step)> + Clone {
+        self.within(&(0..self.all.len() as u32))
+    }
+
+    fn within(&self, range: &Range<u32>) -> impl Iterator<Item = (StepIdx, &Step)> + Clone + use<'_> {
+        range.clone().map(|at| (StepIdx(at), &self.all[at as usize]))
+    }
+
+    /// The steps of a unit, or the milestones of a collection.
+    pub fn of(&self, rsc: ResourceIdx) -> impl Iterator<Item = (StepIdx, &Step)> + Clone {
+        self.within(&self.by_resource[rsc.index()])
+    }
+
+    pub fn doing(&self, rsc: ResourceIdx, task: Task) -> impl Iterator<Item = StepIdx> + Clone {
+        // Probes come last, and in a large cluster they are nearly all there is.
+        let candidates = self.of(rsc).take_while(move |(_, step)| task == Task::Probe || step.task != Task::Probe);
+        candidates.filter(move |(_, step)| step.task == task).map(|(at, _)| at)
+    }
+
+    pub fn find(&self, rsc: ResourceIdx, task: Task) -> Option<StepIdx> {
+        self.doing(rsc, task).next()
+    }
+
+    pub fn start(&self, unit: ResourceIdx) -> Option<StepIdx> {
+        self.find(unit, Task::Change(Verb::Start))
+    }
+
+    pub fn stops(&self, unit: ResourceIdx) -> impl Iterator<Item = StepIdx> + Clone {
+        self.doing(unit, Task::Change(Verb::Stop))
+    }
+
+    pub fn milestone(&self, collection: ResourceIdx, verb: Verb, mark: Mark) -> Option<StepIdx> {
+        self.find(collection, Task::Milestone(verb, mark))
+    }
+
+    /// The steps with which a change of any resource begins.
+    pub fn begin(&self, rsc: ResourceIdx, verb: Verb) -> impl Iterator<Item = StepIdx> + Clone {
+        self.doing(rsc, Task::Change(verb)).chain(self.milestone(rsc, verb, Mark::Begin))
+    }
+
+    /// The steps after which a change is complete for those outside: with its notifications.
+    pub fn end(&self, rsc: ResourceIdx, verb: Verb) -> impl Iterator<Item = StepIdx> + Clone {
+        let notified = self.milestone(rsc, verb, Mark::Notified(When::Post));
+        self.doing(rsc, Task::Change(verb)).chain(notified.or_else(|| self.milestone(rsc, verb, Mark::End)))
+    }
+
+    pub fn of_node(&self, node: NodeIdx, task: Task) -> Option<StepIdx> {
+        self.within(&self.by_node[node.index()]).find(|(_, step)| step.task == task).map(|(at, _)| at)
+    }
+
+    pub fn barrier(&self, number: usize) -> StepIdx {
+        StepIdx(self.first_barrier + number as u32)
+    }
+}
+
+impl Index<StepIdx> for Steps {
+    type Output = Step;
+
+    fn index(&self, at: StepIdx) -> &Step {
+        &self.all[at.index()]
+    }
+}

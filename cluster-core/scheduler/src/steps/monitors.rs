@@ -1,0 +1,90 @@
+//! Recurring operations: those to begin, and those of a role that the unit gives up
+//! (Pacemaker Explained, "Monitoring Resources for Failure" and "Monitoring Promotable Clone Resources").
+
+use super::drift::{Finding, Remedy};
+use super::{Need, Obstacle, Recurring, Step, Task};
+use crate::config::{self, NodeIdx, Operation, ResourceIdx, Role};
+use crate::observe::{History, Record, Verdict};
+use crate::plan::Scene;
+
+pub(super) fn steps(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Vec<Step> {
+    let (resource, state, placed) = (&scene.config[unit], &scene.observed[unit], &scene.placement[unit]);
+    let mut steps = Vec::new();
+    if state.blocked || state.maintenance {
+        return steps;
+    }
+    for (at, operation) in resource.operations.iter().enumerate() {
+        let is_twin = |other: &Operation| other.name == operation.name && other.interval_ms == operation.interval_ms;
+        if !can_recur(operation) || resource.operations[..at].iter().any(is_twin) {
+            continue;
+        }
+        let runs_on = |node| is_running(scene, unit, node, operation);
+        let begin = |node| {
+            let rerun = Finding { node, remedy: Remedy::Rerun { interval_ms: operation.interval_ms as u32 } };
+            let need = Need::required_if(!runs_on(node) || findings.contains(&rerun));
+            Step::of(unit, Task::Monitor(at as u32), Some(node), need)
+        };
+        if let Some(node) = placed.node.filter(|&node| !scene.observed[node].maintenance) {
+            if operation.role.map_or(placed.role != Role::Promoted, |role| role == placed.role) {
+                let is_lost = !state.managed && !scene.is_up(node);
+                steps.push(Step { obstacle: is_lost.then_some(Obstacle::Unreachable), ..begin(node) });
+            } else if runs_on(node) {
+                let cancel = Task::Cancel(Recurring::Configured(at as u32));
+                steps.push(Step::of(unit, cancel, Some(node), Need::Required));
+            }
+        }
+        if operation.role == Some(Role::Stopped) && resource.unique {
+            let is_watched = |&node: &NodeIdx| {
+                Some(node) != placed.node && scene.is_up(node) && !scene.observed[node].maintenance
+            };
+            steps.extend(scene.config.node_indices().filter(is_watched).map(begin));
+        }
+    }
+    steps
+}
+
+fn can_recur(operation: &Operation) -> bool {
+    let task = config::Task::parse(&operation.name);
+    operation.enabled && operation.interval_ms > 0 && matches!(task, config::Task::Monitor | config::Task::Other)
+}
+
+fn is_running(scene: Scene, unit: ResourceIdx, node: NodeIdx, operation: &Operation) -> bool {
+    let Some(history) = scene.observed[unit].history(node) else { return false };
+    let records = match operation.role {
+        Some(Role::Stopped) => since_last_change(scene.observed.records(history)),
+        _ => present_records(scene, history),
+    };
+    records.iter().any(|record| {
+        u64::from(record.interval_ms) == operation.interval_ms
+            && !matches!(record.result, Verdict::Pending | Verdict::Cancelled)
+            && scene.input.doc.attr(record.element, "operation") == Some(&operation.name)
+    })
+}
+
+fn since_last_change(records: &[Record]) -> &[Record] {
+    let is_change = |record: &Record| matches!(record.task, config::Task::Start | config::Task::Stop);
+    &records[records.iter().rposition(is_change).unwrap_or(0)..]
+}
+
+/// The operations since the unit last became active on a node, that one included; none if it has
+/// stopped since. A history keeps only the latest one-time operation, so a probe that found the unit, a
+/// promote or a demote has to stand in for a start that is gone.
+pub(super) fn present_records<'a>(scene: Scene<'a>, history: &History) -> &'a [Record] {
+    use config::Task::{Demote, MigrateFrom, Promote, Start, Stop};
+    let records = scene.observed.records(history);
+    let stopped = records.iter().rposition(|record| record.task == Stop && record.result == Verdict::Done);
+    let since = &records[stopped.map_or(0, |at| at + 1)..];
+    let found_active = |record: &Record| {
+        record.is_probe() && matches!(scene.input.doc.attr(record.element, "rc-code"), Some("0" | "8"))
+    };
+    let started = since
+        .iter()
+        .rposition(|record| matches!(record.task, Start | MigrateFrom))
+        .or_else(|| since.iter().rposition(|record| matches!(record.task, Promote | Demote)))
+        .or_else(|| since.iter().position(found_active));
+    match started {
+        Some(at) => &since[at..],
+        None if stopped.is_some() => &[],
+        None => records,
+    }
+}

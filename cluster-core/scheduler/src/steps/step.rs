@@ -1,0 +1,176 @@
+//! One thing that may have to be done.
+
+use crate::config::{NodeIdx, ResourceIdx};
+use rhapsody_xml::Element;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct StepIdx(pub u32);
+
+#[derive(Debug, Clone, Copy)]
+pub struct Step {
+    pub task: Task,
+    pub resource: Option<ResourceIdx>,
+    /// Where it is done, or the node that it is about.
+    pub node: Option<NodeIdx>,
+    pub need: Need,
+    pub obstacle: Option<Obstacle>,
+    /// It happens as a part of something else, such as a stop through fencing: no agent is called.
+    pub implied: bool,
+}
+
+/// A change of role, which is what order constraints speak of.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Verb {
+    Demote,
+    Stop,
+    Start,
+    Promote,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Task {
+    Change(Verb),
+    Probe,
+    /// A recurring operation, by its position among those of the unit.
+    Monitor(u32),
+    Cancel(Recurring),
+    MigrateTo,
+    MigrateFrom,
+    Reload,
+    /// Have the node forget the unit.
+    Delete,
+    ClearFailures,
+    /// Erase the history in the CIB only, as the node may be down.
+    ClearHistory,
+    Notify(Verb, When),
+    /// The other instances are told (`Mark::Notify`), or have been, that fencing has stopped this one.
+    FencingNotice(Mark),
+    Milestone(Verb, Mark),
+    Fence,
+    Unfence,
+    Shutdown,
+    /// Everything that leaves the node has stopped, so its capacity is free.
+    Vacated,
+    /// Enough of several alternatives are done; a position in [`super::Steps::barriers`].
+    Barrier(u32),
+}
+
+/// The recurring operation that is cancelled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Recurring {
+    /// One for a role that the unit gives up, by its position among the operations.
+    Configured(u32),
+    /// One that the configuration no longer wants, by its history entry.
+    Recorded { entry: Element, interval_ms: u32 },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum When {
+    Pre,
+    Post,
+}
+
+/// A point in a change of a collection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mark {
+    Begin,
+    End,
+    Notify(When),
+    Notified(When),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Need {
+    Required,
+    /// Required, because the parameters have changed.
+    Redefined,
+    /// Done only if another step makes it necessary.
+    Optional,
+    /// In the graph in any case, but no reason to restart what depends on it: a start that is under
+    /// way already, or the stop and the start of a live migration.
+    Seamless,
+    /// Of an unmanaged unit. It passes consequences on and is never done.
+    Never,
+}
+
+/// Why a step cannot be done, whatever the others do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Obstacle {
+    /// The unit is not placed, or not in that role.
+    Unwanted,
+    NoQuorum,
+    QuorumFreeze,
+    /// The node is down or has not joined, and is not fenced.
+    Unreachable,
+    /// The unit is left as it is after a failure.
+    Frozen,
+}
+
+impl StepIdx {
+    pub fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
+impl Step {
+    pub fn new(task: Task, need: Need) -> Step {
+        Step { task, resource: None, node: None, need, obstacle: None, implied: false }
+    }
+
+    pub fn of(resource: ResourceIdx, task: Task, node: Option<NodeIdx>, need: Need) -> Step {
+        Step { resource: Some(resource), node, ..Step::new(task, need) }
+    }
+}
+
+impl Need {
+    pub fn required_if(condition: bool) -> Need {
+        if condition { Need::Required } else { Need::Optional }
+    }
+
+    pub fn is_required(self) -> bool {
+        matches!(self, Need::Required | Need::Redefined)
+    }
+}
+
+impl Verb {
+    /// In the order in which a restart goes through them.
+    pub const ALL: [Verb; 4] = [Verb::Demote, Verb::Stop, Verb::Start, Verb::Promote];
+
+    pub fn parse(name: &str) -> Option<Verb> {
+        Verb::ALL.into_iter().find(|verb| verb.name().eq_ignore_ascii_case(name))
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Verb::Demote => "demote",
+            Verb::Stop => "stop",
+            Verb::Start => "start",
+            Verb::Promote => "promote",
+        }
+    }
+
+    pub fn inverse(self) -> Verb {
+        match self {
+            Verb::Demote => Verb::Promote,
+            Verb::Stop => Verb::Start,
+            Verb::Start => Verb::Stop,
+            Verb::Promote => Verb::Demote,
+        }
+    }
+
+    /// Does it lead to a higher role?
+    pub fn raises(self) -> bool {
+        matches!(self, Verb::Start | Verb::Promote)
+    }
+}
+
+impl Mark {
+    pub const ALL: [Mark; 6] = [
+        Mark::Notify(When::Pre),
+        Mark::Notified(When::Pre),
+        Mark::Begin,
+        Mark::End,
+        Mark::Notify(When::Post),
+        Mark::Notified(When::Post),
+    ];
+}

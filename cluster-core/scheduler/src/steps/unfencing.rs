@@ -1,0 +1,75 @@
+//! Which nodes are unfenced (Pacemaker Explained, "Unfencing").
+
+use super::Task;
+use super::drift::{Finding, Remedy};
+use crate::config::{NodeIdx, Requires, ResourceIdx};
+use crate::digest;
+use crate::plan::Scene;
+
+#[derive(Debug, Clone)]
+pub struct Unfencing {
+    /// `None`: the node was unfenced with other devices or parameters than there are now.
+    pub reason: Option<String>,
+    /// What the node keeps as `#digests-all` and `#digests-secure`.
+    pub digests: [String; 2],
+}
+
+/// May the unit be probed and started only on a node that is unfenced?
+pub fn needs_unfencing(scene: Scene, unit: ResourceIdx) -> bool {
+    scene.config[unit].requires == Requires::Unfencing || scene.config[unit].is_fence_device()
+}
+
+pub(super) fn decide(scene: Scene, probes: &[Vec<NodeIdx>], findings: &[Vec<Finding>]) -> Vec<Option<Unfencing>> {
+    let config = scene.config;
+    let devices: Vec<ResourceIdx> = config.units().filter(|&unit| config[unit].provides_unfencing()).collect();
+    if !config.settings.fencing || devices.is_empty() {
+        return vec![None; config.nodes.len()];
+    }
+    let decide = |node: NodeIdx| {
+        let state = &scene.observed[node];
+        if config[node].container.is_some() || state.is_unclean() || !(state.online || config[node].is_remote()) {
+            return None;
+        }
+        let entries: Vec<[String; 2]> = devices.iter().map(|&device| entries(scene, device, node)).collect();
+        let is_recorded = |attribute, entry: &str| {
+            state.attr(attribute).is_some_and(|list| list.split(',').any(|recorded| recorded == entry))
+        };
+        let is_current = |[all, public]: &[String; 2]| {
+            is_recorded("#digests-all", all) || (scene.input.sanitized && is_recorded("#digests-secure", public))
+        };
+        let reason = match state.attr("#node-unfenced") {
+            None | Some("0") => Some(first_user(scene, node, probes)?),
+            Some(_) => changed_device(&devices, node, findings),
+        };
+        let is_outdated = state.attr("#digests-all").is_some() && !entries.iter().all(is_current);
+        let list = |kind: usize| entries.iter().flat_map(|entry| [&entry[kind], ","]).collect();
+        (reason.is_some() || is_outdated).then(|| Unfencing { reason, digests: [list(0), list(1)] })
+    };
+    config.node_indices().map(decide).collect()
+}
+
+fn entries(scene: Scene, device: ResourceIdx, node: NodeIdx) -> [String; 2] {
+    let resource = &scene.config[device];
+    let agent = resource.agent().map_or("", |agent| &agent.name);
+    digest::of_device(scene, device, node).map(|digest| format!("{}:{agent}:{digest}", resource.id))
+}
+
+fn first_user(scene: Scene, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<String> {
+    let tops = scene.config.top.iter();
+    let users = || tops.clone().flat_map(|&top| scene.config.units_of(top)).filter(|&unit| needs_unfencing(scene, unit));
+    let probed = users().find(|unit| probes[unit.index()].contains(&node)).map(|unit| (unit, "monitor"));
+    let is_started = |&unit: &ResourceIdx| scene.target(unit) == Some(node) && scene.observed[unit].managed;
+    let (unit, operation) = probed.or_else(|| Some((users().find(is_started)?, "start")))?;
+    Some(format!("required by {} {operation}", scene.config[unit].id))
+}
+
+fn changed_device(devices: &[ResourceIdx], node: NodeIdx, findings: &[Vec<Finding>]) -> Option<String> {
+    let here = devices.iter().flat_map(|device| &findings[device.index()]).filter(|finding| finding.node == node);
+    let mut reasons = here.filter_map(|finding| match finding.remedy {
+        Remedy::Replace => Some("Device definition changed"),
+        Remedy::Restart => Some("Device parameters changed"),
+        Remedy::Do(Task::Reload) => Some("Device parameters changed (reload)"),
+        _ => None,
+    });
+    reasons.next().map(str::to_owned)
+}
