@@ -5,6 +5,7 @@ use crate::facts::Facts;
 use crate::graph::Graph;
 use crate::observe::Observed;
 use crate::place::Placement;
+use crate::precedence::Precedence;
 use crate::resolve::Resolution;
 use crate::steps::Steps;
 use crate::{Cluster, Input, Issue, graph, precedence, resolve, steps};
@@ -22,6 +23,8 @@ pub struct Scene<'a> {
 pub struct Plan {
     /// Everything that might have to be done.
     pub steps: Steps,
+    /// Among all of them.
+    pub waits: Vec<Precedence>,
     pub resolution: Resolution,
     /// What is done, and in which order.
     pub graph: Graph,
@@ -35,7 +38,7 @@ pub fn plan(scene: Scene) -> Plan {
     let resolution = resolve::resolve(&steps, &precedences);
     let graph = graph::select(scene, &steps, &precedences, &resolution);
     issues.extend(graph::cycles(scene, &steps, &precedences, &graph));
-    Plan { steps, resolution, graph, issues }
+    Plan { steps, waits: precedences.waits, resolution, graph, issues }
 }
 
 impl<'a> Scene<'a> {

@@ -3,49 +3,46 @@
 //! Green is done, red should be done and cannot, blue need not be done. Milestones are written in
 //! orange.
 
-use crate::actions::{ActionIdx, IN_GRAPH, OPTIONAL, PSEUDO};
-use crate::plan::Plan;
-use rhapsody_transition::ActionId;
+use crate::export::{Exporter, key};
+use crate::plan::{Plan, Scene};
+use crate::steps::{Need, StepIdx};
+use rhapsody_transition::ActionKind;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 /// With `all`, what need not be done is drawn too.
-pub fn write(plan: &Plan, all: bool) -> String {
-    let mut out = String::from(" digraph \"g\" {\n");
-    let drawn: Vec<bool> = plan.actions.iter().map(|a| all || a.is(IN_GRAPH) || !a.is(OPTIONAL)).collect();
-    let newest_first = || (0..plan.actions.len()).rev().filter(|i| drawn[*i]);
-    for i in newest_first() {
-        let action = &plan.actions[i];
-        let (style, color) = match () {
-            () if action.is(IN_GRAPH) => ("bold", "green"),
-            () if action.is(OPTIONAL) => ("dashed", "blue"),
-            () => ("dashed", "red"),
+pub fn write(scene: Scene, plan: &Plan, all: bool) -> String {
+    let (graph, exporter) = (&plan.graph, Exporter::new(scene, plan));
+    let is_missed = |at: StepIdx| plan.steps[at].need != Need::Never && plan.resolution.is_required(at);
+    let is_drawn = |at: StepIdx| all || graph.runs(at) || is_missed(at);
+    let is_pseudo = |at| exporter.heading(at).kind == ActionKind::Pseudo;
+    let label = |at| {
+        let step = graph.step(&plan.steps, at);
+        let text = match (key(scene, &plan.steps, step), exporter.heading(at).node) {
+            (key, Some(node)) => format!("{key} {node}"),
+            (key, None) if is_pseudo(at) => key,
+            (key, None) => format!("{key} <none>"),
         };
-        let font = if action.is(PSEUDO) { "orange" } else { "black" };
-        let label = label(plan, i);
-        let _ = writeln!(out, "{label} [ style={style} color=\"{color}\" fontcolor=\"{font}\"]");
+        format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
+    };
+
+    let mut out = String::from(" digraph \"g\" {\n");
+    for at in (0..graph.capacity() as u32).map(StepIdx).filter(|&at| is_drawn(at)) {
+        let (style, color) = match () {
+            () if graph.runs(at) => ("bold", "green"),
+            () if is_missed(at) => ("dashed", "red"),
+            () => ("dashed", "blue"),
+        };
+        let font = if is_pseudo(at) { "orange" } else { "black" };
+        let _ = writeln!(out, "{} [ style={style} color=\"{color}\" fontcolor=\"{font}\"]", label(at));
     }
-    for i in newest_first() {
-        for before in plan.inputs(ActionIdx(i as u32), all) {
-            let first = before.0 as usize;
-            if !drawn[first] {
-                continue;
-            }
-            let both = plan.actions[i].is(IN_GRAPH) && plan.actions[first].is(IN_GRAPH);
-            let style = if both { "bold" } else { "dashed" };
-            let _ = writeln!(out, "{} -> {} [ style = {style}]", label(plan, first), label(plan, i));
-        }
+    let kept = graph.actions().flat_map(|after| graph.inputs(after).iter().map(move |&before| (after, before)));
+    let lapsed = plan.waits.iter().map(|wait| (wait.after, wait.before));
+    let edges: BTreeSet<_> = kept.chain(lapsed).filter(|&(after, before)| is_drawn(after) && is_drawn(before)).collect();
+    for (after, before) in edges {
+        let style = if graph.runs(before) && graph.runs(after) { "bold" } else { "dashed" };
+        let _ = writeln!(out, "{} -> {} [ style = {style}]", label(before), label(after));
     }
     out.push_str("}\n");
     out
-}
-
-fn label(plan: &Plan, i: usize) -> String {
-    let action = &plan.actions[i];
-    let key = plan.bare_action(ActionId(i as u32 + 1)).key;
-    let text = match action.node {
-        Some(node) => format!("{key} {}", plan.c[node].name),
-        None if action.is(PSEUDO) => key,
-        None => format!("{key} <none>"),
-    };
-    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }

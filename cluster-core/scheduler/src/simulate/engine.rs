@@ -4,8 +4,10 @@
 use super::history::{Agent, Deleted, History, Outcome};
 use super::inject::{self, OpSpec};
 use super::output::Step;
-use crate::actions::{ActionIdx, PSEUDO};
-use crate::plan::Plan;
+use crate::export::Exporter;
+use crate::plan::{Plan, Scene};
+use crate::steps::StepIdx;
+use rhapsody_cib::digest::{in_op_digest, op_digest};
 use rhapsody_transition::{Action, ActionKind};
 use rhapsody_xml::Document;
 use rustc_hash::FxHashSet;
@@ -14,30 +16,25 @@ use smol_str::SmolStr;
 /// Fire what is ready, pass by pass, until nothing is: what happened, and what it made obsolete. An
 /// action is written down in full when its turn comes and not before: all of them at once would be
 /// most of the memory of a simulation.
-pub fn execute(
-    plan: &mut Plan,
-    chosen: &[ActionIdx],
-    doc: &mut Document,
-    now: i64,
-    to_fail: &[OpSpec],
-) -> (Vec<Step>, Deleted) {
-    let mut known: FxHashSet<SmolStr> = plan.c.by_id.keys().cloned().collect();
-    known.extend(plan.c.resources.iter().filter_map(|r| r.history_id.clone()));
+pub fn execute(scene: Scene, plan: &Plan, doc: &mut Document, to_fail: &[OpSpec]) -> (Vec<Step>, Deleted) {
+    let now = scene.input.now;
+    let mut known: FxHashSet<SmolStr> = scene.config.resources.iter().map(|r| r.id.clone()).collect();
+    known.extend(scene.observed.resources.iter().filter_map(|r| r.history_id.clone()));
     let mut engine =
         Engine { known, history: History::new(doc, now), now, to_fail, steps: Vec::new(), failed: false };
-    let mut done = vec![false; plan.actions.len()];
-    let inputs = |plan: &Plan, a| plan.inputs(a, false).into_boxed_slice();
-    let mut waiting: Vec<_> = chosen.iter().map(|a| (*a, inputs(plan, *a))).collect();
+    let mut exporter = Exporter::new(scene, plan);
+    let mut done = vec![false; plan.graph.capacity()];
+    let mut waiting: Vec<StepIdx> = plan.graph.actions().collect();
     loop {
         let before = waiting.len();
-        waiting.retain(|(a, inputs)| {
+        waiting.retain(|&at| {
             // After a failure only milestones pass: the rest waits for a new plan.
-            let held = engine.failed && !plan.action(*a).is(PSEUDO);
-            if held || !inputs.iter().all(|i| done[i.0 as usize]) {
+            let is_ready = plan.graph.inputs(at).iter().all(|input| done[input.index()]);
+            if !is_ready || (engine.failed && exporter.heading(at).kind != ActionKind::Pseudo) {
                 return true;
             }
-            done[a.0 as usize] = true;
-            engine.perform(&plan.wire_action(*a));
+            done[at.index()] = true;
+            engine.perform(&exporter.action(at));
             false
         });
         if waiting.len() == before {
@@ -132,7 +129,7 @@ impl Engine<'_> {
             action: Some(a.id.0),
             entry,
             exit_reason: if failure.is_some() { "User-injected result" } else { "" },
-            digest: Some(crate::actions::digest::of_action(a)),
+            digest: Some(digest(a)),
             more: ["migrate_source", "migrate_target"]
                 .into_iter()
                 .filter_map(|k| Some((k, a.meta(k)?.to_owned())))
@@ -148,4 +145,10 @@ impl Engine<'_> {
         let counted = inject::count_failure(&mut self.history, failure, node_id, self.now);
         self.steps.extend(counted.into_iter().map(Step::Attribute));
     }
+}
+
+fn digest(action: &Action) -> String {
+    let is_recurring = action.interval_ms() > 0;
+    let params = action.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    op_digest(params.filter(|(name, _)| in_op_digest(name, is_recurring)))
 }

@@ -1,21 +1,21 @@
 //! The transition graph as XML.
 
-use crate::plan::Plan;
+use crate::config::Settings;
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
 use rhapsody_xml::{Document, Element, is_name};
 use rustc_hash::FxHashMap;
 
-pub fn write(plan: &Plan, transition: &Transition) -> String {
+pub fn write(settings: &Settings, transition: &Transition) -> String {
     let mut doc = Document::new("transition_graph");
     let root = doc.root();
-    let o = &plan.c.options;
-    doc.set_attr(root, "cluster-delay", &o.cluster_delay);
-    doc.set_attr(root, "fencing-timeout", &o.fencing_timeout);
+    let as_written = |names: &[&str]| names.iter().find_map(|name| settings.property(name)).unwrap_or("60s");
+    doc.set_attr(root, "cluster-delay", as_written(&["cluster-delay"]));
+    doc.set_attr(root, "fencing-timeout", as_written(&["fencing-timeout", "stonith-timeout"]));
     doc.set_attr(root, "failed-stop-offset", "INFINITY");
-    doc.set_attr(root, "failed-start-offset", if o.start_failure_is_fatal { "INFINITY" } else { "1" });
-    doc.set_attr(root, "batch-limit", &o.batch_limit.to_string());
+    doc.set_attr(root, "failed-start-offset", if settings.start_failure_is_fatal { "INFINITY" } else { "1" });
+    doc.set_attr(root, "batch-limit", &settings.batch_limit.to_string());
     doc.set_attr(root, "transition_id", "1");
-    if let Some(limit) = o.migration_limit {
+    if let Some(limit) = settings.migration_limit {
         doc.set_attr(root, "migration-limit", &limit.to_string());
     }
     if let Some(at) = transition.recheck_at {
@@ -31,16 +31,9 @@ pub fn write(plan: &Plan, transition: &Transition) -> String {
         let set = doc.append(synapse, "action_set");
         action(&mut doc, set, a, true);
         let inputs = doc.append(synapse, "inputs");
-        for id in &a.inputs {
+        for input in a.inputs.iter().filter_map(|id| by_id.get(id)) {
             let trigger = doc.append(inputs, "trigger");
-            match by_id.get(id) {
-                Some(input) => action(&mut doc, trigger, input, false),
-                None => {
-                    // Not in the graph: this action can never fire.
-                    let input = plan.bare_action(*id);
-                    action(&mut doc, trigger, &input, false);
-                }
-            }
+            action(&mut doc, trigger, input, false);
         }
     }
     doc.write(root)

@@ -3,7 +3,7 @@
 
 use super::history::{Agent, History, Outcome};
 use super::output::{InjectedAttribute, Modification};
-use crate::model::Cluster;
+use crate::Cluster;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Document;
 
@@ -143,8 +143,8 @@ impl Injections {
 
     /// The id of a node that is configured, or comes up for the first time.
     fn node_id(&self, c: &Cluster, name: &str) -> Result<String, String> {
-        match c.node(name) {
-            Some(n) => Ok(c[n].id.to_string()),
+        match c.config.node(name) {
+            Some(n) => Ok(c.config[n].id.to_string()),
             None if self.nodes_up.iter().any(|up| up == name) => Ok(name.to_owned()),
             None => Err(format!("there is no node '{name}'")),
         }
@@ -160,16 +160,15 @@ fn operation(
 ) -> Result<Vec<InjectedAttribute>, String> {
     // An anonymous instance is known by its own name or by the name it has in the history.
     let base = spec.resource.split_once(':').map_or(spec.resource.as_str(), |(base, _)| base);
-    let by_history = || c.all_resources().find(|r| c[*r].definition.id == base);
-    let Some(rsc) = c.resource(&spec.resource).or_else(by_history).filter(|r| c[*r].is_primitive()) else {
+    let found = c.config.resource(&spec.resource).or_else(|| c.config.resource_or_instance(base));
+    let Some((rsc, agent)) = found.and_then(|rsc| Some((rsc, c.config[rsc].agent()?))) else {
         return Err(format!("cannot inject {}: there is no primitive '{}'", spec.text, spec.resource));
     };
-    let d = &c[rsc].definition;
     let agent = Agent {
-        name: if c[rsc].is_unique() { &spec.resource } else { base },
-        class: &d.class,
-        provider: d.provider.as_deref(),
-        agent: &d.agent,
+        name: if c.config[rsc].unique { &spec.resource } else { base },
+        class: &agent.class,
+        provider: agent.provider.as_deref(),
+        agent: &agent.name,
     };
     let done = Outcome {
         task: &spec.task,
@@ -184,7 +183,7 @@ fn operation(
     };
     history.record(&spec.node, node_id, &agent, &done);
     // Only a recurring monitor fails by finding nothing running.
-    let found_stopped = spec.rc == crate::unpack::operation::NOT_RUNNING && spec.interval_ms == 0;
+    let found_stopped = spec.rc == crate::observe::rc::NOT_RUNNING && spec.interval_ms == 0;
     if !done.is_failure() || found_stopped {
         return Ok(Vec::new());
     }
@@ -221,7 +220,7 @@ fn boolean(option: &str, value: &str) -> Result<bool, String> {
 
 /// A node that comes up for the first time is configured by that.
 fn add_node(doc: &mut Document, c: &Cluster, name: &str) {
-    if c.node(name).is_some() {
+    if c.config.node(name).is_some() {
         return;
     }
     let root = doc.root();

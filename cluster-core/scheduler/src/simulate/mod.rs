@@ -13,9 +13,8 @@ mod output;
 pub use inject::{Injections, OpSpec};
 pub use output::{InjectedAttribute, Modification, Output, Step, When};
 
-use crate::model::Issue;
-use crate::report::summary;
-use crate::unpack::{self, Env};
+use crate::plan::{self, Scene};
+use crate::{Cluster, Input, Issue, export, lower, place, summary};
 use history::History;
 use rhapsody_cib::{Cib, number, time};
 use rhapsody_xml::Document;
@@ -82,14 +81,14 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
         (None, None) => (request.now, None),
     };
     let read = |doc| {
-        let mut env = Env::new(doc, now);
+        let mut env = Input::new(doc, now);
         env.sanitized = true;
         // A time that is given is one of a clock in its own zone.
         env.utc_offset_s = given_offset.unwrap_or(env.utc_offset_s);
         env
     };
     let mut env = read(doc);
-    let mut cluster = unpack::unpack(&env);
+    let mut cluster = Cluster::read(&env);
     let changed = match request.injections.is_empty() {
         true => None,
         false => {
@@ -113,12 +112,12 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
     let mut answer = Answer::default();
     if let Cow::Owned(changed) = &input {
         env = read(changed);
-        cluster = unpack::unpack(&env);
+        cluster = Cluster::read(&env);
         answer.input = Some(changed.clone());
     }
     let shows = request.show_scores || request.show_utilization;
     if !(request.simulate || request.plan || shows || request.graph || request.dot) {
-        answer.issues = cluster.issues;
+        answer.issues = cluster.issues().cloned().collect();
         return Ok(answer);
     }
     let options = crate::Options {
@@ -127,38 +126,33 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
         show_utilization: request.show_utilization,
         ..crate::Options::default()
     };
-    let mut plan = crate::run(&env, cluster, &options, None);
-    let chosen = plan.choose();
+    let cluster = cluster.with_ticket_losses();
+    let facts = lower::placement_facts(&env, &cluster);
+    let placement = place::place(&env, &cluster, &facts, &options);
+    let scene = Scene::new(&env, &cluster, &facts, &placement);
+    let plan = plan::plan(scene);
     if shows {
-        out.scores(&plan.scores);
+        out.scores(&placement.scores);
     }
-    out.summary(&summary::changes(&mut plan));
-    answer.dot = request.dot.then(|| dot::write(&plan, request.all_actions));
-    answer.issues.clone_from(&plan.c.issues);
-    if !(request.simulate || request.graph) {
-        // The actions with all their parameters are most of the work, and nobody wants them.
-        return Ok(answer);
-    }
-    if request.graph {
-        let transition = plan.transition(&chosen);
-        answer.graph = Some(graph_xml::write(&plan, &transition));
-    }
+    out.summary(&summary::changes(scene, &plan));
+    answer.dot = request.dot.then(|| dot::write(scene, &plan, request.all_actions));
+    answer.issues = cluster.issues().chain(&facts.issues).chain(&plan.issues).cloned().collect();
+    // The actions with all their parameters are most of the work: they are made only on request.
+    answer.graph = request.graph.then(|| graph_xml::write(&cluster.config.settings, &export::transition(scene, &plan)));
     if !request.simulate {
         return Ok(answer);
     }
     let mut after = input.clone().into_owned();
-    let (steps, deleted) = engine::execute(&mut plan, &chosen, &mut after, now, &request.to_fail);
+    let (steps, deleted) = engine::execute(scene, &plan, &mut after, &request.to_fail);
     answer.is_stuck = steps.contains(&Step::Incomplete);
     out.steps(&steps);
-    drop(plan);
+    drop((plan, placement, facts, cluster));
     if let Some(remark) = &remark {
         out.remark(remark);
     }
-    let mut revised = unpack::unpack(&Env::new(&after, now));
-    for rsc in revised.all_resources() {
-        // Only the first status speaks of what is in flight.
-        revised[rsc].pending_task = None;
-    }
+    let mut revised = Cluster::read(&Input::new(&after, now));
+    // Only the first status speaks of what is in flight.
+    revised.observed.resources.iter_mut().for_each(|state| state.pending = None);
     out.status(When::After, &after, &revised);
     History::new(&mut after, now).drop_deleted(&deleted);
     answer.document = Some(after);

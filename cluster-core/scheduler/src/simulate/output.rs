@@ -1,7 +1,8 @@
 //! What a simulation tells, step by step. Who writes it down has the words for it.
 
-use crate::model::Cluster;
-use crate::report::{Change, ScoreLine};
+use crate::Cluster;
+use crate::place::ScoreLine;
+use crate::summary::Change;
 use rhapsody_xml::Document;
 
 /// Which of the two statuses.

@@ -1,0 +1,196 @@
+//! The `attributes` of an action: the parameters of the agent, and the rest as `CRM_meta_*`.
+
+use super::{names, notify, routing};
+use crate::config::{NodeIdx, ResourceIdx, Role};
+use crate::digest;
+use crate::observe::rc;
+use crate::plan::{Plan, Scene};
+use crate::steps::{Mark, Recurring, Step, Task, Verb, When};
+use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
+
+type Params = BTreeMap<String, String>;
+
+pub(super) struct Attributes<'a> {
+    scene: Scene<'a>,
+    plan: &'a Plan,
+    /// The latest result of [`Attributes::configured`] that holds on every node. The probes of a unit follow
+    /// each other, and they are most of a large graph.
+    latest: Option<(ResourceIdx, Task, Params)>,
+    environments: FxHashMap<ResourceIdx, Vec<(String, String)>>,
+}
+
+fn set(params: &mut Params, name: &str, value: impl ToString) {
+    params.insert(["CRM_meta_", name].concat(), value.to_string());
+}
+
+impl<'a> Attributes<'a> {
+    pub fn new(scene: Scene<'a>, plan: &'a Plan) -> Attributes<'a> {
+        Attributes { scene, plan, latest: None, environments: FxHashMap::default() }
+    }
+
+    pub fn of(&mut self, step: &Step, is_pseudo: bool) -> Params {
+        let mut params = match step.resource {
+            Some(rsc) => self.of_resource(step, rsc),
+            None => self.of_node(step),
+        };
+        if let Some(node) = step.node.filter(|_| !is_pseudo || step.task == Task::Fence) {
+            set(&mut params, "on_node", &self.scene.config[node].name);
+            set(&mut params, "on_node_uuid", &self.scene.config[node].id);
+        }
+        params
+    }
+
+    fn of_node(&self, step: &Step) -> Params {
+        let (steps, mut params) = (&self.plan.steps, Params::new());
+        let Some(node) = step.node else { return params };
+        match step.task {
+            Task::Shutdown => set(&mut params, "op_no_wait", true),
+            Task::Fence | Task::Unfence => set(&mut params, "stonith_action", names::fence_action(steps, step)),
+            _ => {}
+        }
+        if let (Task::Fence, Some(fencing)) = (step.task, &steps.fencings[node.index()]) {
+            fencing.delay_s.into_iter().for_each(|delay| set(&mut params, "priority_fencing_delay", delay));
+        }
+        if let (Task::Unfence, Some(unfencing)) = (step.task, &steps.unfencings[node.index()]) {
+            set(&mut params, "digests_all", &unfencing.digests[0]);
+            set(&mut params, "digests_secure", &unfencing.digests[1]);
+        }
+        params
+    }
+
+    fn of_resource(&mut self, step: &Step, rsc: ResourceIdx) -> Params {
+        let (scene, config) = (self.scene, self.scene.config);
+        let mut params = match &self.latest {
+            Some((latest, task, params)) if (*latest, *task) == (rsc, step.task) => params.clone(),
+            _ => {
+                let params = self.configured(step, rsc);
+                if step.task == Task::Probe && !config.parameters_vary(scene.input, rsc) && !self.operations_vary(rsc) {
+                    self.latest = Some((rsc, step.task, params.clone()));
+                }
+                params
+            }
+        };
+        if let Some(expected) = self.expected_rc(step, rsc) {
+            set(&mut params, "op_target_rc", expected);
+        }
+        match step.task {
+            Task::MigrateTo | Task::MigrateFrom => {
+                for (name, node) in [("migrate_source", scene.current(rsc)), ("migrate_target", scene.target(rsc))] {
+                    node.into_iter().for_each(|node| set(&mut params, name, &config[node].name));
+                }
+                // Should the DC go away meanwhile, the next one must know that the migration has begun.
+                if step.task == Task::MigrateTo && config[rsc].connects.is_none() {
+                    set(&mut params, "record_pending", true);
+                }
+            }
+            Task::Cancel(which) => {
+                set(&mut params, "operation", names::recurring(scene, step).map_or("", |(name, _)| name));
+                if let Recurring::Recorded { entry, .. } = which {
+                    scene.input.doc.attr(entry, "call-id").into_iter().for_each(|id| set(&mut params, "call_id", id));
+                }
+            }
+            Task::ClearFailures => set(&mut params, "op_no_wait", true),
+            Task::ClearHistory => set(&mut params, "on_fail", "ignore"),
+            Task::Change(Verb::Stop) => {
+                let lock = scene.observed[rsc].lock.filter(|lock| Some(lock.node) == step.node);
+                let is_leaving = |node: NodeIdx| scene.observed[node].shutdown;
+                lock.filter(|lock| is_leaving(lock.node)).into_iter().for_each(|lock| set(&mut params, "shutdown_lock", lock.since));
+            }
+            _ => {}
+        }
+        self.tell_of_host(step, rsc, &mut params);
+        self.tell_of_clone(step, rsc, &mut params);
+        params
+    }
+
+    fn operations_vary(&self, rsc: ResourceIdx) -> bool {
+        let doc = self.scene.input.doc;
+        let operations = self.scene.config[rsc].operations.iter().filter_map(|operation| operation.element);
+        let mut all = operations.chain(self.scene.input.section("op_defaults"));
+        all.any(|owner| doc.descendants(owner).any(|e| doc.name(e) == "rule" || doc.has_attr(e, "id-ref")))
+    }
+
+    /// What the configuration says of the resource and the operation.
+    fn configured(&self, step: &Step, rsc: ResourceIdx) -> Params {
+        let (scene, config) = (self.scene, self.scene.config);
+        let resource = &config[rsc];
+        let task = names::task_name(scene, &self.plan.steps, step);
+        let (name, interval_ms) = names::recurring(scene, step).unwrap_or_else(|| match step.task {
+            Task::FencingNotice(_) => ("notify", 0),
+            _ => (&task, 0),
+        });
+        let parameters = digest::parameters(scene, rsc, step.node, name, interval_ms);
+        let mut params: Params = parameters.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
+        let meta = config.operation_meta(scene.input, rsc, name, interval_ms, scene.attributes(step.node));
+        let role = meta.get("role").and_then(|role| Role::parse(role));
+        for (key, value) in meta.iter().filter(|(key, value)| *key != "on-fail" || can_respond(name, role, value)) {
+            set(&mut params, &key.replace('-', "_"), value);
+        }
+        if let Some((clone, limits)) = config.clone_of(rsc) {
+            set(&mut params, "globally_unique", config[clone].unique);
+            set(&mut params, "notify", config[clone].notify);
+            set(&mut params, "clone_max", limits.max);
+            set(&mut params, "clone_node_max", limits.node_max);
+            for role in ["promoted", "master"].into_iter().filter(|_| limits.promotable) {
+                set(&mut params, &format!("{role}_max"), limits.promoted_max);
+                set(&mut params, &format!("{role}_node_max"), limits.promoted_node_max);
+            }
+        }
+        if resource.is_unit() {
+            resource.instance.into_iter().for_each(|number| set(&mut params, "clone", number));
+            resource.meta("remote-node").into_iter().for_each(|guest| set(&mut params, "remote_node", guest));
+            let containers = config.lineage(rsc).filter_map(|at| config[at].container);
+            containers.take(1).for_each(|container| set(&mut params, "container", &config[container].id));
+        }
+        params
+    }
+
+    /// Where success is not 0.
+    fn expected_rc(&self, step: &Step, unit: ResourceIdx) -> Option<i32> {
+        let (state, placed) = (&self.scene.observed[unit], &self.scene.placement[unit]);
+        match step.task {
+            Task::Probe if !step.node.is_some_and(|node| state.active.contains(&node)) => Some(rc::NOT_RUNNING),
+            Task::Probe if state.role == Role::Promoted => Some(rc::PROMOTED),
+            Task::Monitor(_) if step.node != placed.node => Some(rc::NOT_RUNNING),
+            Task::Monitor(_) if placed.role == Role::Promoted => Some(rc::PROMOTED),
+            _ => None,
+        }
+    }
+
+    /// An agent in a guest learns where the guest runs (Pacemaker Explained, "Bundle Node Attributes").
+    fn tell_of_host(&self, step: &Step, unit: ResourceIdx, params: &mut Params) {
+        let calls_agent = matches!(step.task, Task::Change(_) | Task::Probe | Task::Monitor(_) | Task::Notify(..));
+        if let Some(host) = routing::host(self.scene, step).filter(|_| calls_agent) {
+            set(params, "physical_host", &self.scene.config[host].name);
+            if let Some(target) = self.scene.config[unit].meta("container-attribute-target") {
+                set(params, "container_attribute_target", target);
+            }
+        }
+    }
+
+    fn tell_of_clone(&mut self, step: &Step, rsc: ResourceIdx, params: &mut Params) {
+        if let Some(notice) = names::notification(step.task) {
+            set(params, "notify_type", notice.when);
+            set(params, "notify_operation", notice.verb.name());
+            set(params, "notify_key_type", notice.key_type);
+            set(params, "notify_key_operation", notice.key_operation);
+        }
+        let (Task::Change(verb) | Task::Notify(verb, _)) = step.task else { return };
+        let Some((clone, _)) = self.scene.config.clone_of(rsc) else { return };
+        if self.plan.steps.milestone(clone, verb, Mark::Notify(When::Pre)).is_some_and(|pre| self.plan.graph.runs(pre)) {
+            let environment =
+                self.environments.entry(clone).or_insert_with(|| notify::environment(self.scene, self.plan, clone));
+            params.extend(environment.iter().cloned());
+        }
+    }
+}
+
+/// Is this `on-fail` one that the operation can have?
+fn can_respond(operation: &str, role: Option<Role>, response: &str) -> bool {
+    match operation {
+        "stop" => ["ignore", "block", "fence", "restart"].iter().any(|valid| valid.eq_ignore_ascii_case(response)),
+        "promote" => true,
+        _ => !response.eq_ignore_ascii_case("demote") || (operation == "monitor" && role == Some(Role::Promoted)),
+    }
+}

@@ -1,0 +1,155 @@
+//! The plan as a [`Transition`]: the one place that knows the names, keys and pseudo-actions of
+//! Pacemaker's graph format.
+
+mod attributes;
+mod names;
+mod notify;
+mod routing;
+
+pub use names::{key, task_name};
+
+use crate::config::{INFINITY, NodeIdx, ResourceIdx};
+use crate::plan::{Plan, Scene};
+use crate::steps::{Mark, Step, StepIdx, Task, Verb, When, guests_on};
+use attributes::Attributes;
+use rhapsody_transition::{Action, ActionId, ActionKind, ActionResource, Transition};
+use std::collections::BTreeMap;
+
+pub fn transition(scene: Scene, plan: &Plan) -> Transition {
+    let settings = &scene.config.settings;
+    let mut exporter = Exporter::new(scene, plan);
+    let mut actions = Vec::with_capacity(plan.graph.actions().count());
+    actions.extend(plan.graph.actions().map(|at| exporter.action(at)));
+    Transition {
+        actions,
+        cluster_delay_ms: settings.cluster_delay_ms,
+        fencing_timeout_ms: settings.fencing_timeout_ms,
+        batch_limit: settings.batch_limit,
+        migration_limit: settings.migration_limit,
+        start_failure_is_fatal: settings.start_failure_is_fatal,
+        // Last, since the parameters of actions may have rules too.
+        recheck_at: [scene.observed.recheck_at, scene.input.next_rule_change()].into_iter().flatten().min(),
+    }
+}
+
+/// Writes out one action at a time: with their parameters, all of them take much memory.
+pub struct Exporter<'a> {
+    scene: Scene<'a>,
+    plan: &'a Plan,
+    /// By step; 0 for one that is not in the graph.
+    ids: Vec<u32>,
+    attributes: Attributes<'a>,
+}
+
+impl<'a> Exporter<'a> {
+    pub fn new(scene: Scene<'a>, plan: &'a Plan) -> Exporter<'a> {
+        let mut ids = vec![0; plan.graph.capacity()];
+        plan.graph.actions().zip(1..).for_each(|(at, id)| ids[at.index()] = id);
+        Exporter { scene, plan, ids, attributes: Attributes::new(scene, plan) }
+    }
+
+    pub fn action(&mut self, at: StepIdx) -> Action {
+        let step = self.plan.graph.step(&self.plan.steps, at);
+        let mut action = self.heading(at);
+        let is_pseudo = action.kind == ActionKind::Pseudo;
+        action.resource = step.resource.filter(|_| !is_pseudo).and_then(|unit| self.resource(unit));
+        action.params = self.attributes.of(step, is_pseudo);
+        action.downed = self.downed(step).into_iter().map(|node| self.scene.config[node].id.to_string()).collect();
+        action.priority = self.priority(step);
+        action.inputs = self.plan.graph.inputs(at).iter().map(|input| ActionId(self.ids[input.index()])).collect();
+        action.reason = step.node.and_then(|node| match step.task {
+            Task::Fence => Some(self.plan.steps.fencings[node.index()].as_ref()?.reason.clone()),
+            Task::Unfence => self.plan.steps.unfencings[node.index()].as_ref()?.reason.clone(),
+            _ => None,
+        });
+        action
+    }
+
+    /// What names an action: no resource, parameters or inputs.
+    pub fn heading(&self, at: StepIdx) -> Action {
+        let (config, steps) = (self.scene.config, &self.plan.steps);
+        let step = self.plan.graph.step(steps, at);
+        let kind = self.kind(step);
+        let node = step.node.filter(|_| kind != ActionKind::Pseudo || step.task == Task::Fence);
+        let own_key = key(self.scene, steps, step);
+        let (key, internal_key) = match names::history_key(self.scene, steps, step) {
+            Some(key) if key != own_key => (key, Some(own_key)),
+            _ => (own_key, None),
+        };
+        let router = node.filter(|_| step.resource.is_some()).and_then(|_| routing::router(self.scene, step));
+        Action {
+            id: ActionId(self.ids[at.index()]),
+            kind,
+            task: task_name(self.scene, steps, step).into_owned(),
+            key,
+            internal_key,
+            node: node.map(|node| config[node].name.to_string()),
+            node_id: node.map(|node| config[node].id.to_string()),
+            router_node: router.map(|router| config[router].name.to_string()),
+            resource: None,
+            params: BTreeMap::new(),
+            reason: None,
+            downed: Vec::new(),
+            priority: 0,
+            inputs: Vec::new(),
+        }
+    }
+
+    fn kind(&self, step: &Step) -> ActionKind {
+        match step.task {
+            _ if step.implied => ActionKind::Pseudo,
+            Task::Change(Verb::Start) if step.resource.is_some_and(|unit| self.migrates(unit)) => ActionKind::Pseudo,
+            Task::Milestone(..) | Task::FencingNotice(_) | Task::Vacated | Task::Barrier(_) => ActionKind::Pseudo,
+            Task::Fence | Task::Unfence | Task::Shutdown | Task::ClearFailures | Task::ClearHistory => {
+                ActionKind::Cluster
+            }
+            _ => ActionKind::Resource,
+        }
+    }
+
+    fn migrates(&self, unit: ResourceIdx) -> bool {
+        self.plan.steps.find(unit, Task::MigrateFrom).is_some_and(|arrival| self.plan.graph.runs(arrival))
+    }
+
+    /// An anonymous instance is known to its node without a number.
+    fn resource(&self, unit: ResourceIdx) -> Option<ActionResource> {
+        let resource = &self.scene.config[unit];
+        let agent = resource.agent()?;
+        let recorded = self.scene.observed[unit].history_id.as_ref();
+        let (id, long_id) = match recorded {
+            _ if resource.unique || resource.instance.is_none() => (&resource.id, None),
+            Some(recorded) if *recorded != resource.name => (&resource.name, Some(recorded)),
+            _ => (&resource.name, Some(&resource.id)),
+        };
+        Some(ActionResource {
+            id: id.to_string(),
+            long_id: long_id.map(ToString::to_string),
+            class: agent.class.to_string(),
+            provider: agent.provider.as_ref().map(ToString::to_string),
+            agent: agent.name.to_string(),
+        })
+    }
+
+    fn downed(&self, step: &Step) -> Vec<NodeIdx> {
+        match (step.task, step.resource, step.node) {
+            (Task::Shutdown, _, Some(node)) => vec![node],
+            (Task::Fence, _, Some(node)) => [node].into_iter().chain(guests_on(self.scene, node)).collect(),
+            (Task::Change(Verb::Stop), Some(unit), _) if !step.implied && !self.migrates(unit) => {
+                self.scene.config[unit].connects.into_iter().collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Whatever reports that a clone has changed goes first, so that others need not wait.
+    fn priority(&self, step: &Step) -> i32 {
+        let Some(resource) = step.resource.map(|rsc| &self.scene.config[rsc]) else { return 0 };
+        match step.task {
+            Task::Milestone(_, Mark::End) if resource.as_group().is_none() => INFINITY,
+            Task::Milestone(_, Mark::Notify(When::Post) | Mark::Notified(When::Post))
+            | Task::Notify(_, When::Post)
+            | Task::FencingNotice(_) => INFINITY,
+            _ => resource.priority.max(0),
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! What instances are told about their clone (Pacemaker Explained, "Clone Notifications" and
+//! "Promotable Clone Notifications").
+
+use crate::config::{NodeIdx, ResourceIdx, Role};
+use crate::graph::changing;
+use crate::plan::{Plan, Scene};
+use crate::steps::Verb;
+
+/// The `CRM_meta_notify_*` variables of a clone.
+pub(super) fn environment(scene: Scene, plan: &Plan, clone: ResourceIdx) -> Vec<(String, String)> {
+    let config = scene.config;
+    let mut variables = Vec::new();
+    let mut set = |name: &str, words: Vec<&str>| {
+        let value = if words.is_empty() { " ".to_owned() } else { words.join(" ") };
+        variables.push((format!("CRM_meta_notify_{name}"), value));
+    };
+    let name = |node: NodeIdx| config[node].name.as_str();
+    let mut list = |kind: &str, mut entries: Vec<(ResourceIdx, Option<NodeIdx>)>| {
+        entries.sort_by_key(|&(unit, node)| (&config[unit].id, node.map(|node| &config[node].id)));
+        entries.dedup_by_key(|(unit, _)| *unit);
+        set(&format!("{kind}_resource"), entries.iter().map(|&(unit, _)| config[unit].id.as_str()).collect());
+        if kind != "inactive" {
+            set(&format!("{kind}_uname"), entries.iter().filter_map(|&(_, node)| node.map(name)).collect());
+        }
+    };
+    let in_role = |has: fn(Role) -> bool| {
+        let units = config.units_of(clone).filter(|&unit| has(scene.observed[unit].role));
+        units.map(|unit| (unit, scene.current(unit))).collect::<Vec<_>>()
+    };
+    list("active", in_role(|role| role > Role::Stopped));
+    list("inactive", in_role(|role| role <= Role::Stopped));
+    for kind in ["promoted", "master"] {
+        list(kind, in_role(|role| role == Role::Promoted));
+    }
+    for kind in ["unpromoted", "slave"] {
+        list(kind, in_role(|role| role == Role::Unpromoted));
+    }
+    for verb in Verb::ALL {
+        let steps = changing(scene, &plan.steps, &plan.resolution, clone, verb).map(|at| &plan.steps[at]);
+        list(verb.name(), steps.filter_map(|step| Some((step.resource?, step.node))).collect());
+    }
+
+    let nodes = || config.node_indices();
+    set("available_uname", nodes().filter(|&node| scene.facts.allows(clone, node)).map(name).collect());
+    set("all_uname", nodes().map(name).collect());
+    if config[clone].meta("container-attribute-target") == Some("host") {
+        let host = |node: NodeIdx| config[node].container.and_then(|container| scene.current(container)).unwrap_or(node);
+        set("all_hosts", nodes().map(host).map(name).collect());
+    }
+    variables
+}

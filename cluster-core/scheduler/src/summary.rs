@@ -1,0 +1,189 @@
+//! The transition summary: one entry for each node that is fenced and each unit that changes, or
+//! should and cannot.
+
+use crate::config::{NodeIdx, ResourceIdx, Role};
+use crate::export;
+use crate::plan::{Plan, Scene};
+use crate::precedence::{Cause, Fact};
+use crate::steps::{Need, Obstacle, StepIdx, Task, Verb};
+use smol_str::SmolStr;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Change {
+    Fence {
+        /// `Fence (reboot)`.
+        task: String,
+        node: SmolStr,
+        /// Of a guest node.
+        container: Option<SmolStr>,
+        reason: Option<String>,
+    },
+    Resource(ResourceChange),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ResourceChange {
+    /// `Start`, `Move`, `Recover`, ...
+    pub change: &'static str,
+    pub id: SmolStr,
+    pub role: Role,
+    pub next_role: Role,
+    pub from: Option<SmolStr>,
+    pub to: Option<SmolStr>,
+    pub reason: Option<String>,
+    pub is_blocked: bool,
+}
+
+impl ResourceChange {
+    /// Do the roles say more than the kind of change does?
+    pub fn needs_role(&self) -> bool {
+        self.role > Role::Started || self.next_role > Role::Unpromoted
+    }
+}
+
+pub(crate) fn changes(scene: Scene, plan: &Plan) -> Vec<Change> {
+    let config = scene.config;
+    let fencings = config.node_indices().rev().filter_map(|node| of_node(scene, plan, node));
+    let units = config.top.iter().flat_map(|&top| in_listed_order(scene, top));
+    let resources = units.flat_map(|unit| Unit { scene, plan, unit }.changes()).map(Change::Resource);
+    fencings.chain(resources).collect()
+}
+
+/// A bundle is told replica by replica.
+fn in_listed_order(scene: Scene, top: ResourceIdx) -> Vec<ResourceIdx> {
+    let Some(bundle) = scene.config[top].as_bundle() else { return scene.config.units_of(top).collect() };
+    bundle.replicas.iter().flat_map(|part| [part.ip, Some(part.container), part.connection, part.instance]).flatten().collect()
+}
+
+fn of_node(scene: Scene, plan: &Plan, at: NodeIdx) -> Option<Change> {
+    let (action, reason) = match &plan.steps.fencings[at.index()] {
+        Some(fencing) => (fencing.action, &fencing.reason),
+        None => ("on", plan.steps.unfencings[at.index()].as_ref()?.reason.as_ref()?),
+    };
+    let node = &scene.config[at];
+    Some(Change::Fence {
+        task: format!("Fence ({action})"),
+        node: node.name.clone(),
+        container: node.container.map(|container| scene.config[container].id.clone()),
+        reason: Some(reason.clone()),
+    })
+}
+
+#[derive(Clone, Copy)]
+struct Unit<'a> {
+    scene: Scene<'a>,
+    plan: &'a Plan,
+    unit: ResourceIdx,
+}
+
+impl Unit<'_> {
+    fn changes(self) -> Vec<ResourceChange> {
+        let Unit { scene, plan, unit } = self;
+        let (state, placed) = (&scene.observed[unit], &scene.placement[unit]);
+        let Some(start) = plan.steps.start(unit).filter(|_| state.managed) else { return Vec::new() };
+        let required = |task| plan.steps.doing(unit, task).find(|&step| plan.resolution.is_required(step));
+        let running = |task| plan.steps.find(unit, task).filter(|&step| plan.graph.runs(step));
+        let (from, to) = (scene.current(unit), placed.node);
+        let promote = required(Task::Change(Verb::Promote)).filter(|_| placed.role == Role::Promoted);
+        let demote = required(Task::Change(Verb::Demote));
+        let one = |change, step, from, to| vec![self.entry(change, step, self.reason(step), from, to)];
+
+        if let Some(arrival) = running(Task::MigrateFrom) {
+            return one("Migrate", arrival, from, to);
+        }
+        if from.is_none() {
+            return match (to, promote) {
+                (None, _) => Vec::new(),
+                (_, Some(promote)) => {
+                    let reason = self.reason(promote).or_else(|| self.reason(start).filter(|_| self.is_blocked(promote)));
+                    vec![self.entry("Promote", promote, reason, None, to)]
+                }
+                _ => one("Start", start, None, to),
+            };
+        }
+        if required(Task::Change(Verb::Stop)).is_none() {
+            return match (demote, promote, running(Task::Reload)) {
+                (_, _, Some(reload)) => one("Reload", reload, from, to),
+                (Some(_), Some(promote), _) => one("Re-promote", promote, from, to),
+                (Some(demote), None, _) => one("Demote", demote, from, to),
+                (None, Some(promote), _) if state.role != Role::Promoted => one("Promote", promote, from, to),
+                _ => Vec::new(),
+            };
+        }
+        if self.is_blocked(start) {
+            let stops = plan.steps.stops(unit).filter(|&stop| plan.steps[stop].need != Need::Seamless || !state.dangling.iter().any(|&node| Some(node) == plan.steps[stop].node));
+            let entry = |stop| self.entry("Stop", stop, self.reason_to_stop(stop, start), plan.steps[stop].node, None);
+            return stops.map(entry).collect();
+        }
+        let from = if state.active.len() > 1 && state.migration.is_none() && to.is_some_and(|to| state.active.contains(&to)) && plan.steps[start].implied { to } else { from };
+        let change = match () {
+            () if state.failed => "Recover",
+            () if from != to => "Move",
+            () => "Restart",
+        };
+        let reason = match plan.steps[start].implied {
+            true => Some("being multiply active".to_owned()),
+            false => self.reason_not_to_migrate().or_else(|| self.reason(start)),
+        };
+        vec![self.entry(change, start, reason, from, to)]
+    }
+
+    fn entry(self, change: &'static str, step: StepIdx, reason: Option<String>, from: Option<NodeIdx>, to: Option<NodeIdx>) -> ResourceChange {
+        let Unit { scene, unit, .. } = self;
+        let name = |node: NodeIdx| scene.config[node].name.clone();
+        ResourceChange {
+            change,
+            id: scene.config[unit].id.clone(),
+            role: scene.observed[unit].role,
+            next_role: scene.placement[unit].role,
+            from: from.map(name),
+            to: to.map(name),
+            reason,
+            is_blocked: self.is_blocked(step),
+        }
+    }
+
+    fn is_blocked(self, step: StepIdx) -> bool {
+        self.plan.resolution.is_blocked(step)
+    }
+
+    fn reason_to_stop(self, stop: StepIdx, start: StepIdx) -> Option<String> {
+        if self.plan.steps[start].node.is_none() {
+            return Some("node availability".to_owned());
+        }
+        self.reason_not_to_migrate().or_else(|| self.reason(start)).or_else(|| self.reason(stop))
+    }
+
+    fn reason_not_to_migrate(self) -> Option<String> {
+        let arrival = self.plan.steps.find(self.unit, Task::MigrateFrom)?;
+        Some(self.describe("unmigrateable", self.plan.resolution.cause(Fact::Blocked(arrival))?))
+    }
+
+    fn reason(self, step: StepIdx) -> Option<String> {
+        let cause = |fact| self.plan.resolution.cause(fact);
+        match (self.plan.steps[step].obstacle, self.plan.steps[step].need) {
+            (Some(Obstacle::NoQuorum), _) => Some("no quorum".to_owned()),
+            (Some(Obstacle::QuorumFreeze), _) => Some("quorum freeze".to_owned()),
+            (_, Need::Redefined) => Some("resource definition change".to_owned()),
+            _ => {
+                let required = cause(Fact::Required(step)).map(|cause| self.describe("required", cause));
+                required.or_else(|| cause(Fact::Blocked(step)).map(|cause| self.describe("unrunnable", cause)))
+            }
+        }
+    }
+
+    fn describe(self, adjective: &str, cause: Cause) -> String {
+        let config = self.scene.config;
+        match cause {
+            Cause::Colocation(with) => format!("colocation with {}", config[with].id),
+            Cause::Step(step) => {
+                let step = &self.plan.steps[step];
+                let task = export::task_name(self.scene, &self.plan.steps, step);
+                match step.resource {
+                    Some(rsc) => format!("{adjective} {} {task}", config[rsc].id),
+                    None => format!("{adjective} {task}"),
+                }
+            }
+        }
+    }
+}
