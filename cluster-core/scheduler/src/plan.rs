@@ -1,8 +1,8 @@
 //! From a placement to the actions that reach it: steps, their precedences, and what is left of them.
 
 use crate::config::{Config, NodeIdx, ResourceIdx, Values};
-use crate::facts::Facts;
 use crate::graph::Graph;
+use crate::lower::Facts;
 use crate::observe::Observed;
 use crate::place::Placement;
 use crate::precedence::Precedence;
@@ -14,6 +14,7 @@ use crate::{Cluster, Input, Issue, graph, precedence, resolve, steps};
 #[derive(Clone, Copy)]
 pub struct Scene<'a> {
     pub input: &'a Input<'a>,
+    pub cluster: &'a Cluster,
     pub config: &'a Config,
     pub observed: &'a Observed,
     pub facts: &'a Facts,
@@ -32,7 +33,7 @@ pub struct Plan {
 }
 
 pub fn plan(scene: Scene) -> Plan {
-    let (orders, mut issues) = precedence::read_orders(scene.input, scene.config);
+    let (orders, mut issues) = precedence::read_orders(scene.input, scene.cluster);
     let steps = steps::derive(scene, &orders);
     let precedences = precedence::lower(scene, &steps, &orders);
     let resolution = resolve::resolve(&steps, &precedences);
@@ -43,7 +44,7 @@ pub fn plan(scene: Scene) -> Plan {
 
 impl<'a> Scene<'a> {
     pub fn new(input: &'a Input, cluster: &'a Cluster, facts: &'a Facts, placement: &'a Placement) -> Self {
-        Scene { input, config: &cluster.config, observed: &cluster.observed, facts, placement }
+        Scene { input, cluster, config: &cluster.config, observed: &cluster.observed, facts, placement }
     }
 
     /// Where a unit is active; of a group, its first member that is.
@@ -71,6 +72,11 @@ impl<'a> Scene<'a> {
     /// Online, and not about to be fenced.
     pub fn is_up(self, node: NodeIdx) -> bool {
         self.observed[node].online && !self.observed[node].is_unclean()
+    }
+
+    /// Was the node ever considered for the resource, be it with a score that forbids it?
+    pub fn is_candidate(self, rsc: ResourceIdx, node: NodeIdx) -> bool {
+        self.placement.score(rsc, node).is_some()
     }
 
     pub fn attributes(self, node: Option<NodeIdx>) -> Option<&'a Values> {

@@ -3,8 +3,9 @@
 
 use crate::config::{Config, ResourceIdx};
 use crate::steps::Verb;
-use crate::{Input, Issue};
-use rhapsody_cib::{boolean, rules};
+use crate::lower::references;
+use crate::{Cluster, Input, Issue};
+use rhapsody_cib::boolean;
 use rhapsody_xml::{Document, Element};
 use smol_str::SmolStr;
 
@@ -69,7 +70,7 @@ struct Set {
 }
 
 /// A constraint that cannot be used is left out as a whole.
-pub fn read_orders(input: &Input, config: &Config) -> (Orders, Vec<Issue>) {
+pub fn read_orders(input: &Input, cluster: &Cluster) -> (Orders, Vec<Issue>) {
     let doc = input.doc;
     let (mut orders, mut issues) = (Orders::default(), Vec::new());
     for constraint in input.entries("constraints").filter(|&e| doc.name(e) == "rsc_order") {
@@ -79,8 +80,8 @@ pub fn read_orders(input: &Input, config: &Config) -> (Orders, Vec<Issue>) {
             issues.push(Issue::error(id, text));
         }
         let read = if doc.child(constraint, "resource_set").is_some() { of_sets } else { of_pair };
-        if let Err(problem) = read(doc, config, constraint, &mut orders) {
-            issues.push(Issue::error(id, format!("Ignoring constraint '{id}' because {problem}")));
+        if let Err(problem) = read(input, cluster, constraint, &mut orders) {
+            issues.push(references::ignored(id, &problem));
         }
     }
     (orders, issues)
@@ -114,23 +115,12 @@ fn verb(doc: &Document, e: Element, name: &str, default: Verb) -> Result<Verb, S
     doc.attr(e, name).map_or(Ok(default), parse)
 }
 
-/// What an id stands for. What is cloned is ordered through its clone or bundle.
-fn changes(config: &Config, id: &str, verb: Verb) -> Result<Vec<Change>, String> {
-    let change = |id: &str| {
-        let outermost = || config.resource_or_instance(id).map(|rsc| config.outermost(rsc));
-        let resource = config.resource(id).or_else(outermost).filter(|&rsc| !config[rsc].is_removed());
-        resource.map(|resource| Change { resource, verb }).ok_or_else(|| format!("resource '{id}' does not exist"))
-    };
-    match config.listed_under(id) {
-        Some(ids) => ids.iter().map(|id| change(id)).collect(),
-        None => Ok(vec![change(id)?]),
-    }
-}
-
-fn of_pair(doc: &Document, config: &Config, constraint: Element, orders: &mut Orders) -> Result<(), String> {
+fn of_pair(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut Orders) -> Result<(), String> {
+    let (doc, config) = (input.doc, &cluster.config);
     let side = |name: &str, verb| {
         let id = doc.attr(constraint, name).ok_or_else(|| format!("it has no '{name}'"))?;
-        let mut all = changes(config, id, verb)?;
+        let resources = references::resources(cluster, id).map_err(references::unknown)?;
+        let mut all: Vec<Change> = resources.into_iter().map(|resource| Change { resource, verb }).collect();
         if let Some(number) = doc.attr(constraint, &format!("{name}-instance")) {
             for change in &mut all {
                 let mut instances = config[change.resource].children.iter().copied();
@@ -167,13 +157,10 @@ fn of_pair(doc: &Document, config: &Config, constraint: Element, orders: &mut Or
     Ok(())
 }
 
-fn read_set(doc: &Document, config: &Config, constraint: Element, set: Element) -> Result<Set, String> {
-    let set = rules::referenced(doc, set).ok_or("one of its sets does not exist")?;
+fn read_set(doc: &Document, config: &Config, constraint: Element, listed: references::Set) -> Result<Set, String> {
+    let set = listed.element;
     let verb = verb(doc, set, "action", Verb::Start)?;
-    let mut members = Vec::new();
-    for reference in doc.children_named(set, "resource_ref") {
-        members.extend(changes(config, doc.attr(reference, "id").unwrap_or_default(), verb)?);
-    }
+    let members = listed.members.into_iter().map(|resource| Change { resource, verb }).collect();
     Ok(Set {
         id: doc.attr(set, "id").unwrap_or_default().into(),
         members,
@@ -183,8 +170,9 @@ fn read_set(doc: &Document, config: &Config, constraint: Element, set: Element) 
     })
 }
 
-fn of_sets(doc: &Document, config: &Config, constraint: Element, orders: &mut Orders) -> Result<(), String> {
-    let sets = doc.children_named(constraint, "resource_set").map(|set| read_set(doc, config, constraint, set));
+fn of_sets(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut Orders) -> Result<(), String> {
+    let (doc, config) = (input.doc, &cluster.config);
+    let sets = references::sets(input, cluster, constraint)?.into_iter().map(|set| read_set(doc, config, constraint, set));
     let sets = sets.collect::<Result<Vec<Set>, String>>()?;
     for set in &sets {
         for (at, &first) in set.members.iter().enumerate() {

@@ -28,7 +28,7 @@ fn after_fencing(scene: Scene, steps: &Steps, node: NodeIdx, fence: StepIdx, out
     for unit in config.units().filter(|&unit| scene.observed[unit].managed) {
         let (resource, state) = (&config[unit], &scene.observed[unit]);
         // Even what needs no fencing must not start while it may be active on the node unnoticed.
-        let may_be_there = || scene.facts.allows(unit, node) && !scene.is_known_on(unit, node);
+        let may_be_there = || scene.is_candidate(unit, node) && !scene.is_known_on(unit, node);
         if resource.needs_fencing() {
             let raises = steps.begin(unit, Verb::Start).chain(steps.begin(unit, Verb::Promote));
             out.link_all([fence], Kind::Sequence, raises.chain(steps.find(unit, Task::MigrateTo)));

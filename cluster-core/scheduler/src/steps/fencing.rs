@@ -92,7 +92,7 @@ fn unreachable(scene: Scene, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<S
 /// In a split without a majority, the node with the most important resources is fenced last.
 fn priority_delay_s(scene: Scene, node: NodeIdx) -> Option<u64> {
     let delay_ms = scene.config.settings.priority_fencing_delay_ms;
-    if delay_ms == 0 {
+    if delay_ms == 0 || !scene.observed[node].is_lost {
         return None;
     }
     let members: Vec<NodeIdx> = scene.config.node_indices().filter(|&at| !scene.config[at].is_remote()).collect();

@@ -34,6 +34,7 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
     let can_migrate = resource.allow_migrate
         && !state.failed
         && !state.must_stop
+        && !state.migration_failed
         && !state.is_starting()
         && state.role != Role::Promoted
         && state.active.iter().all(|&node| scene.is_up(node))

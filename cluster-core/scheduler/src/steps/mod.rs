@@ -105,7 +105,7 @@ fn counts_capacity(scene: Scene, node: NodeIdx) -> bool {
             let state = &scene.observed[unit];
             state.managed
                 && !scene.config[unit].is_removed()
-                && (scene.facts.allows(unit, node) || state.active.contains(&node))
+                && (scene.is_candidate(unit, node) || state.active.contains(&node))
         })
 }
 

@@ -42,7 +42,7 @@ fn unknown_in_anonymous_clone(scene: Scene, clone: ResourceIdx, node: NodeIdx) -
 
 fn can_be_asked(scene: Scene, at: NodeIdx) -> bool {
     let (node, state) = (&scene.config[at], &scene.observed[at]);
-    if state.is_unclean() || !state.discovery {
+    if state.is_unclean() || !state.discovery || node.is_quorum_only {
         return false;
     }
     let connection = node.connection;

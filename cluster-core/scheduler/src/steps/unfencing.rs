@@ -21,8 +21,8 @@ pub fn needs_unfencing(scene: Scene, unit: ResourceIdx) -> bool {
 
 pub(super) fn decide(scene: Scene, probes: &[Vec<NodeIdx>], findings: &[Vec<Finding>]) -> Vec<Option<Unfencing>> {
     let config = scene.config;
-    let devices: Vec<ResourceIdx> = config.units().filter(|&unit| config[unit].provides_unfencing()).collect();
-    if !config.settings.fencing || devices.is_empty() {
+    let devices: Vec<ResourceIdx> = config.units().filter(|&unit| config[unit].is_fence_device()).collect();
+    if !config.settings.fencing || !config.unfencing {
         return vec![None; config.nodes.len()];
     }
     let decide = |node: NodeIdx| {

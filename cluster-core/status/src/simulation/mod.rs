@@ -7,4 +7,3 @@ pub use text::Text;
 pub use xml::SimulationXml;
 
 /// What crm_simulate calls the step that its lines about utilization come from.
-const UTILIZATION_FUNCTION: &str = "pcmk__assign_resource";

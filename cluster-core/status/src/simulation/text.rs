@@ -1,17 +1,14 @@
 //! The text of a simulation: status, scores, what changes, what is done, and the status after it.
 
-use super::UTILIZATION_FUNCTION;
 use crate::build::{nodes, resources};
 use crate::lines::{self, Line, migration_summary, node_attributes};
 use crate::show::{Section, Sections, Show};
 use crate::text::{disabled, write};
 use crate::types::Status;
-use rhapsody_cib::Cib;
-use rhapsody_scheduler::assign::score_text;
-use rhapsody_scheduler::model::{Cluster, ResourceIdx, Role};
-use rhapsody_scheduler::report::scores::Amounts;
-use rhapsody_scheduler::report::summary::ResourceChange;
-use rhapsody_scheduler::report::{Change, ScoreLine};
+use rhapsody_cib::{Cib, Score};
+use rhapsody_scheduler::{Cluster, InstanceCounts};
+use rhapsody_scheduler::place::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
+use rhapsody_scheduler::summary::{Change, ResourceChange};
 use rhapsody_scheduler::simulate::{InjectedAttribute, Modification, Output, Step, When};
 use rhapsody_xml::Document;
 
@@ -50,17 +47,12 @@ impl Text {
     }
 
     fn head(&mut self, cluster: &Cluster) {
-        let note = disabled(cluster.options.maintenance, false);
+        let note = disabled(cluster.config.settings.maintenance, false);
         if !note.is_empty() {
             self.line(note);
         }
-        let is_instance = |rsc: ResourceIdx| {
-            let rsc = &cluster[rsc];
-            rsc.is_primitive() && !(rsc.is_removed() && rsc.role == Role::Stopped)
-        };
-        let (disabled, blocked) = (cluster.disabled_resources, cluster.blocked_resources);
+        let InstanceCounts { all, disabled, blocked } = cluster.instance_counts();
         if disabled > 0 || blocked > 0 {
-            let all = cluster.all_resources().filter(|rsc| is_instance(*rsc)).count();
             self.line(&format!(
                 "{disabled} of {all} resource instances DISABLED and {blocked} BLOCKED from further action due to failure\n"
             ));
@@ -194,13 +186,13 @@ fn score(line: &ScoreLine) -> String {
     };
     match line {
         ScoreLine::Allocation { function, resource, node, score } => {
-            format!("{function}: {resource} allocation score on {node}: {}", score_text(*score))
+            format!("{function}: {resource} allocation score on {node}: {}", Score(*score))
         }
         ScoreLine::Promotion { resource, node: Some(node), score } => {
-            format!("{resource} promotion score on {node}: {}", score_text(*score))
+            format!("{resource} promotion score on {node}: {}", Score(*score))
         }
         ScoreLine::Promotion { resource, node: None, score } => {
-            format!("{resource} promotion score (inactive): {}", score_text(*score))
+            format!("{resource} promotion score (inactive): {}", Score(*score))
         }
         ScoreLine::Capacity { comment, node, amounts } => {
             format!("{comment}: {node} capacity:{}", told(amounts))

@@ -1,16 +1,13 @@
 //! `simulate --output-as=xml`.
 
-use super::UTILIZATION_FUNCTION;
 use crate::build::{nodes, resources};
 use crate::show::Show;
 use crate::types::Status;
 use crate::xml::{add, entry_xml, failure_xml, finish_result, node_xml, result_document, yes};
-use rhapsody_cib::Cib;
-use rhapsody_scheduler::assign::score_text;
-use rhapsody_scheduler::model::Cluster;
-use rhapsody_scheduler::report::scores::Amounts;
-use rhapsody_scheduler::report::summary::ResourceChange;
-use rhapsody_scheduler::report::{Change, ScoreLine};
+use rhapsody_cib::{Cib, Score};
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::place::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
+use rhapsody_scheduler::summary::{Change, ResourceChange};
 use rhapsody_scheduler::simulate::{InjectedAttribute, Modification, Output, Step, When};
 use rhapsody_xml::{Document, Element};
 
@@ -121,13 +118,13 @@ impl Output for SimulationXml {
         for line in lines {
             match line {
                 ScoreLine::Allocation { function, resource, node, score } => {
-                    let score = score_text(*score);
+                    let score = Score(*score).to_string();
                     let values =
                         [("function", *function), ("node", node), ("score", &score), ("id", resource)];
                     add(&mut self.doc, at, "node_weight", &values);
                 }
                 ScoreLine::Promotion { resource, node, score } => {
-                    let score = score_text(*score);
+                    let score = Score(*score).to_string();
                     let element =
                         add(&mut self.doc, at, "promotion_score", &[("id", resource), ("score", &score)]);
                     if let Some(node) = node {
