@@ -17,7 +17,13 @@ pub enum Change {
 }
 
 /// Those of the resource on a node, and those of the operation.
-pub fn parameters(scene: Scene, rsc: ResourceIdx, node: Option<NodeIdx>, name: &str, interval_ms: u64) -> Values {
+pub fn parameters(
+    scene: Scene,
+    rsc: ResourceIdx,
+    node: Option<NodeIdx>,
+    name: &str,
+    interval_ms: u64,
+) -> Values {
     let (config, attributes) = (scene.config, scene.attributes(node));
     let mut parameters = config.parameters(scene.input, rsc, attributes);
     parameters.extend(config.operation_parameters(scene.input, rsc, name, interval_ms, attributes));
@@ -73,7 +79,9 @@ fn public_digest(scene: Scene, unit: ResourceIdx, parameters: &Values, private: 
     let is_device = scene.config[unit].is_fence_device();
     digest_of(parameters, |name| {
         let is_for_cluster = is_device && (name.starts_with("pcmk_") || name == "provides");
-        !is_for_cluster && !name.starts_with("CRM_meta_") && !private.split_whitespace().any(|other| other == name)
+        !is_for_cluster
+            && !name.starts_with("CRM_meta_")
+            && !private.split_whitespace().any(|other| other == name)
     })
 }
 

@@ -92,7 +92,9 @@ impl<'a> Scene<'a> {
         let clone = self.config.clone_of(unit).filter(|_| !resource.unique);
         clone.is_some_and(|(clone, _)| {
             let mut units = self.config.units_of(clone);
-            units.any(|other| self.config[other].name == resource.name && self.observed[other].is_known_on(node))
+            units.any(|other| {
+                self.config[other].name == resource.name && self.observed[other].is_known_on(node)
+            })
         })
     }
 }

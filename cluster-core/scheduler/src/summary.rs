@@ -52,7 +52,12 @@ pub(crate) fn changes(scene: Scene, plan: &Plan) -> Vec<Change> {
 /// A bundle is told replica by replica.
 fn in_listed_order(scene: Scene, top: ResourceIdx) -> Vec<ResourceIdx> {
     let Some(bundle) = scene.config[top].as_bundle() else { return scene.config.units_of(top).collect() };
-    bundle.replicas.iter().flat_map(|part| [part.ip, Some(part.container), part.connection, part.instance]).flatten().collect()
+    bundle
+        .replicas
+        .iter()
+        .flat_map(|part| [part.ip, Some(part.container), part.connection, part.instance])
+        .flatten()
+        .collect()
 }
 
 fn of_node(scene: Scene, plan: &Plan, at: NodeIdx) -> Option<Change> {
@@ -95,7 +100,9 @@ impl Unit<'_> {
             return match (to, promote) {
                 (None, _) => Vec::new(),
                 (_, Some(promote)) => {
-                    let reason = self.reason(promote).or_else(|| self.reason(start).filter(|_| self.is_blocked(promote)));
+                    let reason = self
+                        .reason(promote)
+                        .or_else(|| self.reason(start).filter(|_| self.is_blocked(promote)));
                     vec![self.entry("Promote", promote, reason, None, to)]
                 }
                 _ => one("Start", start, None, to),
@@ -111,11 +118,24 @@ impl Unit<'_> {
             };
         }
         if self.is_blocked(start) {
-            let stops = plan.steps.stops(unit).filter(|&stop| plan.steps[stop].need != Need::Seamless || !state.dangling.iter().any(|&node| Some(node) == plan.steps[stop].node));
-            let entry = |stop| self.entry("Stop", stop, self.reason_to_stop(stop, start), plan.steps[stop].node, None);
+            let stops = plan.steps.stops(unit).filter(|&stop| {
+                plan.steps[stop].need != Need::Seamless
+                    || !state.dangling.iter().any(|&node| Some(node) == plan.steps[stop].node)
+            });
+            let entry = |stop| {
+                self.entry("Stop", stop, self.reason_to_stop(stop, start), plan.steps[stop].node, None)
+            };
             return stops.map(entry).collect();
         }
-        let from = if state.active.len() > 1 && state.migration.is_none() && to.is_some_and(|to| state.active.contains(&to)) && plan.steps[start].implied { to } else { from };
+        let from = if state.active.len() > 1
+            && state.migration.is_none()
+            && to.is_some_and(|to| state.active.contains(&to))
+            && plan.steps[start].implied
+        {
+            to
+        } else {
+            from
+        };
         let change = match () {
             () if state.failed => "Recover",
             () if from != to => "Move",
@@ -128,7 +148,14 @@ impl Unit<'_> {
         vec![self.entry(change, start, reason, from, to)]
     }
 
-    fn entry(self, change: &'static str, step: StepIdx, reason: Option<String>, from: Option<NodeIdx>, to: Option<NodeIdx>) -> ResourceChange {
+    fn entry(
+        self,
+        change: &'static str,
+        step: StepIdx,
+        reason: Option<String>,
+        from: Option<NodeIdx>,
+        to: Option<NodeIdx>,
+    ) -> ResourceChange {
         let Unit { scene, unit, .. } = self;
         let name = |node: NodeIdx| scene.config[node].name.clone();
         ResourceChange {
@@ -167,7 +194,8 @@ impl Unit<'_> {
             (_, Need::Redefined) => Some("resource definition change".to_owned()),
             _ => {
                 let required = cause(Fact::Required(step)).map(|cause| self.describe("required", cause));
-                required.or_else(|| cause(Fact::Blocked(step)).map(|cause| self.describe("unrunnable", cause)))
+                required
+                    .or_else(|| cause(Fact::Blocked(step)).map(|cause| self.describe("unrunnable", cause)))
             }
         }
     }

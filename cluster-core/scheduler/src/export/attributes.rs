@@ -46,7 +46,9 @@ impl<'a> Attributes<'a> {
         let Some(node) = step.node else { return params };
         match step.task {
             Task::Shutdown => set(&mut params, "op_no_wait", true),
-            Task::Fence | Task::Unfence => set(&mut params, "stonith_action", names::fence_action(steps, step)),
+            Task::Fence | Task::Unfence => {
+                set(&mut params, "stonith_action", names::fence_action(steps, step))
+            }
             _ => {}
         }
         if let (Task::Fence, Some(fencing)) = (step.task, &steps.fencings[node.index()]) {
@@ -65,7 +67,10 @@ impl<'a> Attributes<'a> {
             Some((latest, task, params)) if (*latest, *task) == (rsc, step.task) => params.clone(),
             _ => {
                 let params = self.configured(step, rsc);
-                if step.task == Task::Probe && !config.parameters_vary(scene.input, rsc) && !self.operations_vary(rsc) {
+                if step.task == Task::Probe
+                    && !config.parameters_vary(scene.input, rsc)
+                    && !self.operations_vary(rsc)
+                {
                     self.latest = Some((rsc, step.task, params.clone()));
                 }
                 params
@@ -76,7 +81,9 @@ impl<'a> Attributes<'a> {
         }
         match step.task {
             Task::MigrateTo | Task::MigrateFrom => {
-                for (name, node) in [("migrate_source", scene.current(rsc)), ("migrate_target", scene.target(rsc))] {
+                for (name, node) in
+                    [("migrate_source", scene.current(rsc)), ("migrate_target", scene.target(rsc))]
+                {
                     node.into_iter().for_each(|node| set(&mut params, name, &config[node].name));
                 }
                 // Should the DC go away meanwhile, the next one must know that the migration has begun.
@@ -87,7 +94,12 @@ impl<'a> Attributes<'a> {
             Task::Cancel(which) => {
                 set(&mut params, "operation", names::recurring(scene, step).map_or("", |(name, _)| name));
                 if let Recurring::Recorded { entry, .. } = which {
-                    scene.input.doc.attr(entry, "call-id").into_iter().for_each(|id| set(&mut params, "call_id", id));
+                    scene
+                        .input
+                        .doc
+                        .attr(entry, "call-id")
+                        .into_iter()
+                        .for_each(|id| set(&mut params, "call_id", id));
                 }
             }
             Task::ClearFailures => set(&mut params, "op_no_wait", true),
@@ -95,7 +107,9 @@ impl<'a> Attributes<'a> {
             Task::Change(Verb::Stop) => {
                 let lock = scene.observed[rsc].lock.filter(|lock| Some(lock.node) == step.node);
                 let is_leaving = |node: NodeIdx| scene.observed[node].shutdown;
-                lock.filter(|lock| is_leaving(lock.node)).into_iter().for_each(|lock| set(&mut params, "shutdown_lock", lock.since));
+                lock.filter(|lock| is_leaving(lock.node))
+                    .into_iter()
+                    .for_each(|lock| set(&mut params, "shutdown_lock", lock.since));
             }
             _ => {}
         }
@@ -121,10 +135,13 @@ impl<'a> Attributes<'a> {
             _ => (&task, 0),
         });
         let parameters = digest::parameters(scene, rsc, step.node, name, interval_ms);
-        let mut params: Params = parameters.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
+        let mut params: Params =
+            parameters.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
         let meta = config.operation_meta(scene.input, rsc, name, interval_ms, scene.attributes(step.node));
         let role = meta.get("role").and_then(|role| Role::parse(role));
-        for (key, value) in meta.iter().filter(|(key, value)| *key != "on-fail" || can_respond(name, role, value)) {
+        for (key, value) in
+            meta.iter().filter(|(key, value)| *key != "on-fail" || can_respond(name, role, value))
+        {
             set(&mut params, &key.replace('-', "_"), value);
         }
         if let Some((clone, limits)) = config.clone_of(rsc) {
@@ -150,7 +167,9 @@ impl<'a> Attributes<'a> {
     fn expected_rc(&self, step: &Step, unit: ResourceIdx) -> Option<i32> {
         let (state, placed) = (&self.scene.observed[unit], &self.scene.placement[unit]);
         match step.task {
-            Task::Probe if !step.node.is_some_and(|node| state.active.contains(&node)) => Some(rc::NOT_RUNNING),
+            Task::Probe if !step.node.is_some_and(|node| state.active.contains(&node)) => {
+                Some(rc::NOT_RUNNING)
+            }
             Task::Probe if state.role == Role::Promoted => Some(rc::PROMOTED),
             Task::Monitor(_) if step.node != placed.node => Some(rc::NOT_RUNNING),
             Task::Monitor(_) if placed.role == Role::Promoted => Some(rc::PROMOTED),
@@ -160,7 +179,8 @@ impl<'a> Attributes<'a> {
 
     /// An agent in a guest learns where the guest runs (Pacemaker Explained, "Bundle Node Attributes").
     fn tell_of_host(&self, step: &Step, unit: ResourceIdx, params: &mut Params) {
-        let calls_agent = matches!(step.task, Task::Change(_) | Task::Probe | Task::Monitor(_) | Task::Notify(..));
+        let calls_agent =
+            matches!(step.task, Task::Change(_) | Task::Probe | Task::Monitor(_) | Task::Notify(..));
         if let Some(host) = routing::host(self.scene, step).filter(|_| calls_agent) {
             set(params, "physical_host", &self.scene.config[host].name);
             if let Some(target) = self.scene.config[unit].meta("container-attribute-target") {
@@ -178,9 +198,16 @@ impl<'a> Attributes<'a> {
         }
         let (Task::Change(verb) | Task::Notify(verb, _)) = step.task else { return };
         let Some((clone, _)) = self.scene.config.clone_of(rsc) else { return };
-        if self.plan.steps.milestone(clone, verb, Mark::Notify(When::Pre)).is_some_and(|pre| self.plan.graph.runs(pre)) {
-            let environment =
-                self.environments.entry(clone).or_insert_with(|| notify::environment(self.scene, self.plan, clone));
+        if self
+            .plan
+            .steps
+            .milestone(clone, verb, Mark::Notify(When::Pre))
+            .is_some_and(|pre| self.plan.graph.runs(pre))
+        {
+            let environment = self
+                .environments
+                .entry(clone)
+                .or_insert_with(|| notify::environment(self.scene, self.plan, clone));
             params.extend(environment.iter().cloned());
         }
     }
@@ -189,8 +216,13 @@ impl<'a> Attributes<'a> {
 /// Is this `on-fail` one that the operation can have?
 fn can_respond(operation: &str, role: Option<Role>, response: &str) -> bool {
     match operation {
-        "stop" => ["ignore", "block", "fence", "restart"].iter().any(|valid| valid.eq_ignore_ascii_case(response)),
+        "stop" => {
+            ["ignore", "block", "fence", "restart"].iter().any(|valid| valid.eq_ignore_ascii_case(response))
+        }
         "promote" => true,
-        _ => !response.eq_ignore_ascii_case("demote") || (operation == "monitor" && role == Some(Role::Promoted)),
+        _ => {
+            !response.eq_ignore_ascii_case("demote")
+                || (operation == "monitor" && role == Some(Role::Promoted))
+        }
     }
 }

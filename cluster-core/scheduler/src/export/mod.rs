@@ -54,9 +54,11 @@ impl<'a> Exporter<'a> {
         let is_pseudo = action.kind == ActionKind::Pseudo;
         action.resource = step.resource.filter(|_| !is_pseudo).and_then(|unit| self.resource(unit));
         action.params = self.attributes.of(step, is_pseudo);
-        action.downed = self.downed(step).into_iter().map(|node| self.scene.config[node].id.to_string()).collect();
+        action.downed =
+            self.downed(step).into_iter().map(|node| self.scene.config[node].id.to_string()).collect();
         action.priority = self.priority(step);
-        action.inputs = self.plan.graph.inputs(at).iter().map(|input| ActionId(self.ids[input.index()])).collect();
+        action.inputs =
+            self.plan.graph.inputs(at).iter().map(|input| ActionId(self.ids[input.index()])).collect();
         action.reason = step.node.and_then(|node| match step.task {
             Task::Fence => Some(self.plan.steps.fencings[node.index()].as_ref()?.reason.clone()),
             Task::Unfence => self.plan.steps.unfencings[node.index()].as_ref()?.reason.clone(),
@@ -98,8 +100,12 @@ impl<'a> Exporter<'a> {
     fn kind(&self, step: &Step) -> ActionKind {
         match step.task {
             _ if step.implied => ActionKind::Pseudo,
-            Task::Change(Verb::Start) if step.resource.is_some_and(|unit| self.migrates(unit)) => ActionKind::Pseudo,
-            Task::Milestone(..) | Task::FencingNotice(_) | Task::Vacated | Task::Barrier(_) => ActionKind::Pseudo,
+            Task::Change(Verb::Start) if step.resource.is_some_and(|unit| self.migrates(unit)) => {
+                ActionKind::Pseudo
+            }
+            Task::Milestone(..) | Task::FencingNotice(_) | Task::Vacated | Task::Barrier(_) => {
+                ActionKind::Pseudo
+            }
             Task::Fence | Task::Unfence | Task::Shutdown | Task::ClearFailures | Task::ClearHistory => {
                 ActionKind::Cluster
             }

@@ -124,6 +124,7 @@ fn key_of_node(scene: Scene, steps: &Steps, step: &Step) -> String {
 }
 
 pub(super) fn fence_action(steps: &Steps, step: &Step) -> &'static str {
-    let fencing = step.node.filter(|_| step.task == Task::Fence).and_then(|node| steps.fencings[node.index()].as_ref());
+    let fencing =
+        step.node.filter(|_| step.task == Task::Fence).and_then(|node| steps.fencings[node.index()].as_ref());
     fencing.map_or("on", |fencing| fencing.action)
 }

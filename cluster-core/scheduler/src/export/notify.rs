@@ -44,7 +44,9 @@ pub(super) fn environment(scene: Scene, plan: &Plan, clone: ResourceIdx) -> Vec<
     set("available_uname", nodes().filter(|&node| scene.is_candidate(clone, node)).map(name).collect());
     set("all_uname", nodes().map(name).collect());
     if config[clone].meta("container-attribute-target") == Some("host") {
-        let host = |node: NodeIdx| config[node].container.and_then(|container| scene.current(container)).unwrap_or(node);
+        let host = |node: NodeIdx| {
+            config[node].container.and_then(|container| scene.current(container)).unwrap_or(node)
+        };
         set("all_hosts", nodes().map(host).map(name).collect());
     }
     variables

@@ -9,7 +9,11 @@ use crate::steps::{StepIdx, Steps};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 /// Those of the candidates, taken in order, that close no cycle.
-pub(super) fn without_cycles(size: usize, waits: &[Precedence], candidates: Vec<Precedence>) -> Vec<Precedence> {
+pub(super) fn without_cycles(
+    size: usize,
+    waits: &[Precedence],
+    candidates: Vec<Precedence>,
+) -> Vec<Precedence> {
     if candidates.is_empty() {
         return candidates;
     }
@@ -38,7 +42,10 @@ pub fn cycles(scene: Scene, steps: &Steps, precedences: &Precedences, graph: &Gr
         let edges: FxHashSet<(StepIdx, StepIdx)> =
             cycle.iter().copied().cycle().skip(1).zip(cycle.iter().copied()).collect();
         let is_in_cycle = |wait: &Precedence| edges.contains(&(wait.before, wait.after));
-        let sources = precedences.sources.iter().filter(|(_, waits)| precedences.waits[waits.clone()].iter().any(is_in_cycle));
+        let sources = precedences
+            .sources
+            .iter()
+            .filter(|(_, waits)| precedences.waits[waits.clone()].iter().any(is_in_cycle));
         let mut ids: Vec<&str> = sources.filter_map(|&(constraint, _)| doc.attr(constraint, "id")).collect();
         let what = if ids.is_empty() { "resources" } else { "order constraints" };
         if ids.is_empty() {
@@ -47,7 +54,8 @@ pub fn cycles(scene: Scene, steps: &Steps, precedences: &Precedences, graph: &Gr
         }
         ids.sort_unstable();
         ids.dedup();
-        let text = format!("Actions wait for each other and cannot be done; see the {what} '{}'", ids.join("', '"));
+        let text =
+            format!("Actions wait for each other and cannot be done; see the {what} '{}'", ids.join("', '"));
         Issue::warning(ids.first().copied().unwrap_or_default(), text)
     };
     let mut issues: Vec<Issue> = find(graph).into_iter().map(describe).collect();
@@ -83,7 +91,8 @@ fn find(graph: &Graph) -> Vec<Vec<StepIdx>> {
             match visits[input.index()] {
                 Visit::Never => path.push((input, 0)),
                 Visit::OnPath if found.len() < CYCLES_TOLD => {
-                    found.push(path.iter().map(|&(step, _)| step).skip_while(|&step| step != input).collect());
+                    found
+                        .push(path.iter().map(|&(step, _)| step).skip_while(|&step| step != input).collect());
                 }
                 Visit::OnPath | Visit::Finished => {}
             }

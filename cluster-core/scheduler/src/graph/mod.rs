@@ -37,7 +37,10 @@ pub fn select(scene: Scene, steps: &Steps, precedences: &Precedences, resolution
         let arrival = step.resource.and_then(|unit| steps.find(unit, Task::MigrateFrom));
         arrival.is_some_and(|arrival| runs[arrival.index()])
     };
-    let weak = precedences.weak_waits.iter().filter(|wait| is_relevant(wait) && !ends_migration(&steps[wait.before]));
+    let weak = precedences
+        .weak_waits
+        .iter()
+        .filter(|wait| is_relevant(wait) && !ends_migration(&steps[wait.before]));
     let harmless = cycles::without_cycles(runs.len(), &waits, weak.copied().collect());
     waits.extend(harmless);
 

@@ -27,7 +27,9 @@ pub(super) fn derive(scene: Scene, steps: &Steps, resolution: &Resolution) -> (V
     let mut notices = Notices { first: steps.count(), steps: Vec::new(), waits: Vec::new() };
     for rsc in scene.config.resource_indices().filter(|&rsc| scene.config[rsc].notify) {
         if scene.config[rsc].as_clone().is_some() {
-            Verb::ALL.into_iter().for_each(|verb| of_change(scene, steps, resolution, rsc, verb, &mut notices));
+            Verb::ALL
+                .into_iter()
+                .for_each(|verb| of_change(scene, steps, resolution, rsc, verb, &mut notices));
         } else if scene.config[rsc].is_unit() && scene.config.clone_of(rsc).is_none() {
             after_fencing(steps, resolution, rsc, &mut notices);
         }
@@ -45,11 +47,20 @@ pub fn changing(
 ) -> impl Iterator<Item = StepIdx> {
     let all = scene.config.units_of(clone).flat_map(move |unit| steps.doing(unit, Task::Change(verb)));
     all.filter(move |&at| {
-        resolution.is_required(at) && steps[at].need != Need::Never && (verb == Verb::Stop || !resolution.is_blocked(at))
+        resolution.is_required(at)
+            && steps[at].need != Need::Never
+            && (verb == Verb::Stop || !resolution.is_blocked(at))
     })
 }
 
-fn of_change(scene: Scene, steps: &Steps, resolution: &Resolution, clone: ResourceIdx, verb: Verb, out: &mut Notices) {
+fn of_change(
+    scene: Scene,
+    steps: &Steps,
+    resolution: &Resolution,
+    clone: ResourceIdx,
+    verb: Verb,
+    out: &mut Notices,
+) {
     if changing(scene, steps, resolution, clone, verb).next().is_none() {
         return;
     }
@@ -81,25 +92,43 @@ fn of_change(scene: Scene, steps: &Steps, resolution: &Resolution, clone: Resour
 }
 
 /// The nodes on which a unit is active at the time of a notification.
-fn listeners(scene: Scene, steps: &Steps, resolution: &Resolution, unit: ResourceIdx, verb: Verb, when: When) -> Vec<NodeIdx> {
+fn listeners(
+    scene: Scene,
+    steps: &Steps,
+    resolution: &Resolution,
+    unit: ResourceIdx,
+    verb: Verb,
+    when: When,
+) -> Vec<NodeIdx> {
     let is_fenced = |node: NodeIdx| steps.fencings[node.index()].is_some();
     if !scene.observed[unit].managed {
         return Vec::new();
     }
     if verb.raises() {
         let start = steps.start(unit).filter(|&start| !resolution.is_blocked(start));
-        let is_there = |&start: &StepIdx| (verb, when) != (Verb::Start, When::Pre) || !resolution.is_required(start);
+        let is_there =
+            |&start: &StepIdx| (verb, when) != (Verb::Start, When::Pre) || !resolution.is_required(start);
         return start.filter(is_there).and_then(|start| steps[start].node).into_iter().collect();
     }
     let is_there = |&stop: &StepIdx| {
         let has_stopped = (verb, when) == (Verb::Stop, When::Post) && resolution.is_required(stop);
         !has_stopped && steps[stop].obstacle.is_none()
     };
-    steps.stops(unit).filter(is_there).filter_map(|stop| steps[stop].node).filter(|&node| !is_fenced(node)).collect()
+    steps
+        .stops(unit)
+        .filter(is_there)
+        .filter_map(|stop| steps[stop].node)
+        .filter(|&node| !is_fenced(node))
+        .collect()
 }
 
 /// The milestones around telling the others that fencing has stopped a unit.
-fn after_fencing(steps: &Steps, resolution: &Resolution, unit: ResourceIdx, out: &mut Notices) -> Vec<(StepIdx, StepIdx)> {
+fn after_fencing(
+    steps: &Steps,
+    resolution: &Resolution,
+    unit: ResourceIdx,
+    out: &mut Notices,
+) -> Vec<(StepIdx, StepIdx)> {
     let implied = steps.stops(unit).filter(|&stop| steps[stop].implied && resolution.runs(steps, stop));
     let fences = implied.filter_map(|stop| steps.of_node(steps[stop].node?, Task::Fence));
     let milestones = fences.map(|fence| {

@@ -44,10 +44,15 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
             out.link_all(start, Kind::Enables, steps.doing(connection, Task::Probe));
         }
         let probes = steps.doing(replica.container, Task::Probe);
-        out.link_all(probes.clone(), Kind::Sequence, bundle.inner.into_iter().flat_map(|inner| steps.begin(inner, Verb::Start)));
+        out.link_all(
+            probes.clone(),
+            Kind::Sequence,
+            bundle.inner.into_iter().flat_map(|inner| steps.begin(inner, Verb::Start)),
+        );
         if bundle.replicas_per_host == 1 {
             // Another replica may be found on the node.
-            let others = containers().filter(|&other| other != replica.container && scene.target(other).is_some());
+            let others =
+                containers().filter(|&other| other != replica.container && scene.target(other).is_some());
             for start in others.filter_map(|other| steps.start(other)) {
                 let there = probes.clone().filter(|&probe| steps[probe].node == steps[start].node);
                 out.link_all(there, Kind::Sequence, [start]);

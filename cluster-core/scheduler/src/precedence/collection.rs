@@ -9,7 +9,12 @@ use crate::plan::Scene;
 use crate::steps::{Mark, Need, Obstacle, StepIdx, Steps, Task, Verb, When};
 
 /// The changes of the members lie between the milestones, which are passed if any member changes.
-pub(super) fn enclose(steps: &Steps, collection: ResourceIdx, members: &[ResourceIdx], out: &mut Precedences) {
+pub(super) fn enclose(
+    steps: &Steps,
+    collection: ResourceIdx,
+    members: &[ResourceIdx],
+    out: &mut Precedences,
+) {
     for verb in Verb::ALL {
         let Some((begin, end)) = bounds(steps, collection, verb) else { continue };
         for &member in members {
@@ -39,12 +44,22 @@ pub(super) fn in_phases(steps: &Steps, collection: ResourceIdx, out: &mut Preced
     for (position, earlier) in Verb::ALL.into_iter().enumerate() {
         for &later in &Verb::ALL[position + 1..] {
             out.link_all(at(earlier, Mark::End), Kind::Sequence, at(later, Mark::Begin));
-            out.link_all(at(earlier, Mark::Notified(When::Post)), Kind::Sequence, at(later, Mark::Notify(When::Pre)));
+            out.link_all(
+                at(earlier, Mark::Notified(When::Post)),
+                Kind::Sequence,
+                at(later, Mark::Notify(When::Pre)),
+            );
         }
     }
 }
 
-pub(super) fn lower_group(scene: Scene, steps: &Steps, rsc: ResourceIdx, group: &Group, out: &mut Precedences) {
+pub(super) fn lower_group(
+    scene: Scene,
+    steps: &Steps,
+    rsc: ResourceIdx,
+    group: &Group,
+    out: &mut Precedences,
+) {
     let members = &scene.config[rsc].children[..];
     enclose(steps, rsc, members, out);
     let (Some((stop, stopped)), Some((start, running))) =
@@ -80,7 +95,14 @@ fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut P
     let change = |resource, verb| Change { resource, verb };
     let mut last_active = None;
     for (&earlier, &later) in members.iter().zip(members.iter().skip(1)) {
-        order::pair(scene, steps, change(earlier, Verb::Start), Strength::Mandatory, change(later, Verb::Start), out);
+        order::pair(
+            scene,
+            steps,
+            change(earlier, Verb::Start),
+            Strength::Mandatory,
+            change(later, Verb::Start),
+            out,
+        );
         order::restart_passes_on(steps, earlier, out);
         out.link_all(steps.end(earlier, Verb::Promote), Kind::Mandatory, steps.begin(later, Verb::Promote));
         out.link_all(steps.end(later, Verb::Demote), Kind::Sequence, steps.begin(earlier, Verb::Demote));
@@ -93,9 +115,19 @@ fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut P
                 out.after_probes_of(later, steps.start(earlier));
             }
         }
-        let Some(below) = last_active.filter(|&below| below == earlier || scene.is_active(later)) else { continue };
-        order::pair(scene, steps, change(later, Verb::Stop), Strength::Inverse, change(below, Verb::Stop), out);
-        for (own, next) in steps.stops(later).flat_map(|own| steps.stops(below).map(move |next| (own, next))) {
+        let Some(below) = last_active.filter(|&below| below == earlier || scene.is_active(later)) else {
+            continue;
+        };
+        order::pair(
+            scene,
+            steps,
+            change(later, Verb::Stop),
+            Strength::Inverse,
+            change(below, Verb::Stop),
+            out,
+        );
+        for (own, next) in steps.stops(later).flat_map(|own| steps.stops(below).map(move |next| (own, next)))
+        {
             if steps[own].need == Need::Never {
                 out.imply([Required(own)], Blocked(own));
             }
@@ -104,7 +136,13 @@ fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut P
     }
 }
 
-pub(super) fn lower_clone(scene: Scene, steps: &Steps, rsc: ResourceIdx, clone: &CloneSet, out: &mut Precedences) {
+pub(super) fn lower_clone(
+    scene: Scene,
+    steps: &Steps,
+    rsc: ResourceIdx,
+    clone: &CloneSet,
+    out: &mut Precedences,
+) {
     let instances = &scene.config[rsc].children[..];
     enclose(steps, rsc, instances, out);
     in_phases(steps, rsc, out);
@@ -126,10 +164,18 @@ pub(super) fn lower_clone(scene: Scene, steps: &Steps, rsc: ResourceIdx, clone: 
     }
 }
 
-fn notifications(steps: &Steps, clone: ResourceIdx, verb: Verb, (begin, end): (StepIdx, StepIdx), out: &mut Precedences) {
+fn notifications(
+    steps: &Steps,
+    clone: ResourceIdx,
+    verb: Verb,
+    (begin, end): (StepIdx, StepIdx),
+    out: &mut Precedences,
+) {
     let marks = Mark::ALL.map(|mark| steps.milestone(clone, verb, mark));
     let [Some(pre), Some(pre_done), _, _, Some(post), Some(post_done)] = marks else { return };
-    for (before, after) in [(pre, pre_done), (pre_done, begin), (pre_done, post), (end, post), (post, post_done)] {
+    for (before, after) in
+        [(pre, pre_done), (pre_done, begin), (pre_done, post), (end, post), (post, post_done)]
+    {
         out.link(before, Kind::Sequence, after);
     }
     for (announced, mark) in [(begin, pre), (begin, pre_done), (end, post), (end, post_done)] {

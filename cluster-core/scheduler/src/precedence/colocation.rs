@@ -8,7 +8,8 @@ use crate::plan::Scene;
 use crate::steps::{Obstacle, StepIdx, Steps, Verb};
 
 pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
-    let stated = scene.facts.affinities.iter().filter(|affinity| matches!(affinity.source, Source::Colocation(_)));
+    let stated =
+        scene.facts.affinities.iter().filter(|affinity| matches!(affinity.source, Source::Colocation(_)));
     for affinity in stated.filter(|affinity| affinity.is_mandatory()) {
         if affinity.binds() {
             only_with_primary(scene, steps, affinity, out);
@@ -20,7 +21,8 @@ pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
 
 /// A primary that is placed may still be unable to start. Then the dependent cannot either.
 fn only_with_primary(scene: Scene, steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
-    let starts: Vec<StepIdx> = scene.config.units_of(affinity.primary).filter_map(|unit| steps.start(unit)).collect();
+    let starts: Vec<StepIdx> =
+        scene.config.units_of(affinity.primary).filter_map(|unit| steps.start(unit)).collect();
     if starts.iter().all(|&start| steps[start].obstacle == Some(Obstacle::Unwanted)) {
         return;
     }
@@ -49,7 +51,8 @@ fn never_together(steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
         for after in coming.iter().flat_map(|&verb| steps.begin(comer, verb)) {
             let node = steps[after].node;
             let ends = leaving.iter().flat_map(|&verb| steps.end(leaver, verb));
-            let meeting = ends.filter(|&end| node.is_none() || steps[end].node.is_none() || steps[end].node == node);
+            let meeting =
+                ends.filter(|&end| node.is_none() || steps[end].node.is_none() || steps[end].node == node);
             out.link_all(meeting, Kind::Sequence, [after]);
             if leaving.contains(&Verb::Stop) {
                 out.after_probes.push(AfterProbes { unit: leaver, node, after });

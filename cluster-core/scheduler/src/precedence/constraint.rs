@@ -2,8 +2,8 @@
 //! (Pacemaker Explained, "Specifying the Order in which Resources Should Start/Stop", "Ordering Sets of Resources").
 
 use crate::config::{Config, ResourceIdx};
-use crate::steps::Verb;
 use crate::lower::references;
+use crate::steps::Verb;
 use crate::{Cluster, Input, Issue};
 use rhapsody_cib::boolean;
 use rhapsody_xml::{Document, Element};
@@ -111,7 +111,8 @@ fn flag(doc: &Document, e: Element, name: &str) -> Option<bool> {
 }
 
 fn verb(doc: &Document, e: Element, name: &str, default: Verb) -> Result<Verb, String> {
-    let parse = |text| Verb::parse(text).ok_or_else(|| format!("'{text}' is not an action that can be ordered"));
+    let parse =
+        |text| Verb::parse(text).ok_or_else(|| format!("'{text}' is not an action that can be ordered"));
     doc.attr(e, name).map_or(Ok(default), parse)
 }
 
@@ -124,14 +125,16 @@ fn of_pair(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut O
         if let Some(number) = doc.attr(constraint, &format!("{name}-instance")) {
             for change in &mut all {
                 let mut instances = config[change.resource].children.iter().copied();
-                let instance = instances.find(|&rsc| config[rsc].instance.is_some_and(|n| number.parse() == Ok(n)));
+                let instance =
+                    instances.find(|&rsc| config[rsc].instance.is_some_and(|n| number.parse() == Ok(n)));
                 change.resource = instance.ok_or_else(|| format!("'{id}' has no instance '{number}'"))?;
             }
         }
         Ok::<_, String>(all)
     };
     let first_verb = verb(doc, constraint, "first-action", Verb::Start)?;
-    let (firsts, thens) = (side("first", first_verb)?, side("then", verb(doc, constraint, "then-action", first_verb)?)?);
+    let (firsts, thens) =
+        (side("first", first_verb)?, side("then", verb(doc, constraint, "then-action", first_verb)?)?);
     let terms = terms(doc, config, constraint, None);
     for &first in &firsts {
         let any_will_do = flag(doc, constraint, "require-all") == Some(false);
@@ -157,7 +160,12 @@ fn of_pair(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut O
     Ok(())
 }
 
-fn read_set(doc: &Document, config: &Config, constraint: Element, listed: references::Set) -> Result<Set, String> {
+fn read_set(
+    doc: &Document,
+    config: &Config,
+    constraint: Element,
+    listed: references::Set,
+) -> Result<Set, String> {
     let set = listed.element;
     let verb = verb(doc, set, "action", Verb::Start)?;
     let members = listed.members.into_iter().map(|resource| Change { resource, verb }).collect();
@@ -172,7 +180,9 @@ fn read_set(doc: &Document, config: &Config, constraint: Element, listed: refere
 
 fn of_sets(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut Orders) -> Result<(), String> {
     let (doc, config) = (input.doc, &cluster.config);
-    let sets = references::sets(input, cluster, constraint)?.into_iter().map(|set| read_set(doc, config, constraint, set));
+    let sets = references::sets(input, cluster, constraint)?
+        .into_iter()
+        .map(|set| read_set(doc, config, constraint, set));
     let sets = sets.collect::<Result<Vec<Set>, String>>()?;
     for set in &sets {
         for (at, &first) in set.members.iter().enumerate() {
@@ -221,7 +231,11 @@ impl Orders {
             self.pairs.push(Order {
                 first: inverse(then),
                 then: inverse(first),
-                strength: if terms.strength == Strength::Optional { Strength::Optional } else { Strength::Inverse },
+                strength: if terms.strength == Strength::Optional {
+                    Strength::Optional
+                } else {
+                    Strength::Inverse
+                },
                 interleaved: is_interleaved(config, first, then),
                 source: terms.source,
             });

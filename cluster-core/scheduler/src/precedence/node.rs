@@ -7,7 +7,8 @@ use crate::plan::Scene;
 use crate::steps::{Need, StepIdx, Steps, Task, Verb, needs_unfencing};
 
 pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
-    let with = |task| scene.config.node_indices().filter_map(move |node| Some((node, steps.of_node(node, task)?)));
+    let with =
+        |task| scene.config.node_indices().filter_map(move |node| Some((node, steps.of_node(node, task)?)));
     let fences: Vec<(NodeIdx, StepIdx)> = with(Task::Fence).collect();
     for &(node, fence) in &fences {
         after_fencing(scene, steps, node, fence, out);
@@ -43,13 +44,18 @@ fn after_fencing(scene: Scene, steps: &Steps, node: NodeIdx, fence: StepIdx, out
         if resource.needs_fencing() || config[node].container.is_some() {
             let parent = resource.parent.filter(|&parent| config[parent].as_bundle().is_none());
             let top = parent.map(|parent| config.clone_of(parent).map_or(parent, |(clone, _)| clone));
-            out.link_all([fence], Kind::Sequence, top.into_iter().flat_map(|top| steps.begin(top, Verb::Stop)));
+            out.link_all(
+                [fence],
+                Kind::Sequence,
+                top.into_iter().flat_map(|top| steps.begin(top, Verb::Stop)),
+            );
             if !is_bundled {
                 out.link_all([fence], Kind::Sequence, there(Verb::Stop).chain(there(Verb::Demote)));
             }
         }
     }
-    let mut chores = scene.observed.chores.iter().filter(|chore| chore.kind == ChoreKind::ClearFailuresAfterFencing);
+    let mut chores =
+        scene.observed.chores.iter().filter(|chore| chore.kind == ChoreKind::ClearFailuresAfterFencing);
     if let Some(chore) = chores.find(|chore| config[chore.unit].connects == Some(node)) {
         out.link_all([fence], Kind::Sequence, steps.doing(chore.unit, Task::ClearFailures));
     }
@@ -58,9 +64,12 @@ fn after_fencing(scene: Scene, steps: &Steps, node: NodeIdx, fence: StepIdx, out
         let host = scene.current(container).filter(|&host| host < node);
         match host.and_then(|host| steps.of_node(host, Task::Fence)) {
             Some(of_host) => out.link(of_host, Kind::Sequence, fence),
-            None if scene.is_active(container) => out.link_all(steps.stops(container), Kind::Enables, [fence]),
+            None if scene.is_active(container) => {
+                out.link_all(steps.stops(container), Kind::Enables, [fence])
+            }
             None => {
-                let stops = config[node].connection.into_iter().flat_map(|connection| steps.stops(connection));
+                let stops =
+                    config[node].connection.into_iter().flat_map(|connection| steps.stops(connection));
                 out.link_all(stops, Kind::Sequence, [fence]);
             }
         }
@@ -77,7 +86,10 @@ fn among_nodes(
 ) {
     let is_dc = |node| scene.observed.dc == Some(node);
     let others = |all: &[(NodeIdx, StepIdx)]| -> Vec<StepIdx> {
-        all.iter().filter(|&&(node, step)| !is_dc(node) && !steps[step].implied).map(|&(_, step)| step).collect()
+        all.iter()
+            .filter(|&&(node, step)| !is_dc(node) && !steps[step].implied)
+            .map(|&(_, step)| step)
+            .collect()
     };
     let of_dc = |all: &[(NodeIdx, StepIdx)]| all.iter().find(|(node, _)| is_dc(*node)).map(|&(_, step)| step);
     let mut fenced = others(fences);
@@ -89,7 +101,14 @@ fn among_nodes(
     out.link_all(others(shutdowns), Kind::Sequence, of_dc(shutdowns));
 }
 
-fn on_node(scene: Scene, steps: &Steps, at: StepIdx, unit: ResourceIdx, node: NodeIdx, out: &mut Precedences) {
+fn on_node(
+    scene: Scene,
+    steps: &Steps,
+    at: StepIdx,
+    unit: ResourceIdx,
+    node: NodeIdx,
+    out: &mut Precedences,
+) {
     let resource = &scene.config[unit];
     let unfence = || steps.of_node(node, Task::Unfence).filter(|_| needs_unfencing(scene, unit));
     let vacated = |node| steps.of_node(node, Task::Vacated).filter(|_| !resource.is_removed());

@@ -33,7 +33,14 @@ pub(super) fn restart_passes_on(steps: &Steps, unit: ResourceIdx, out: &mut Prec
 }
 
 /// One order between two resources as wholes.
-pub(super) fn pair(scene: Scene, steps: &Steps, first: Change, strength: Strength, then: Change, out: &mut Precedences) {
+pub(super) fn pair(
+    scene: Scene,
+    steps: &Steps,
+    first: Change,
+    strength: Strength,
+    then: Change,
+    out: &mut Precedences,
+) {
     let (ends, begins) = (steps.end(first.resource, first.verb), steps.begin(then.resource, then.verb));
     out.link_all(ends.clone(), Kind::Sequence, begins.clone());
     if first.verb == Verb::Stop && scene.config[first.resource].is_unit() {
@@ -71,7 +78,8 @@ fn inside(scene: Scene, steps: &Steps, change: Change) -> impl Iterator<Item = S
 /// Nothing of `then` happens if `end` cannot.
 fn gate(scene: Scene, steps: &Steps, end: StepIdx, strength: Strength, then: Change, out: &mut Precedences) {
     for step in inside(scene, steps, then) {
-        let is_due = (strength == Strength::OneWay && steps[step].need != Need::Seamless).then_some(Required(step));
+        let is_due =
+            (strength == Strength::OneWay && steps[step].need != Need::Seamless).then_some(Required(step));
         out.because(Cause::Step(end), [Blocked(end)].into_iter().chain(is_due), Blocked(step));
     }
 }
@@ -87,7 +95,8 @@ fn trigger(scene: Scene, steps: &Steps, first: Change, end: StepIdx, then: Chang
     let premises: Vec<_> = match node.filter(|_| has_instances(scene, first.resource)) {
         None => vec![Required(end)],
         Some(node) => {
-            let local = instances(scene, first).filter(|&instance| host(scene, instance, first.verb) == Some(node));
+            let local =
+                instances(scene, first).filter(|&instance| host(scene, instance, first.verb) == Some(node));
             local.flat_map(|instance| steps.end(instance, first.verb)).map(Required).collect()
         }
     };
@@ -123,7 +132,13 @@ fn demand(scene: Scene, steps: &Steps, first: Change, then: Change, out: &mut Pr
 }
 
 /// A live migration is a start and a stop at once (Pacemaker Explained, "Migrating Resources").
-pub(super) fn around_migrations(steps: &Steps, first: Change, strength: Strength, then: Change, out: &mut Precedences) {
+pub(super) fn around_migrations(
+    steps: &Steps,
+    first: Change,
+    strength: Strength,
+    then: Change,
+    out: &mut Precedences,
+) {
     let arrival = |change: Change| steps.find(change.resource, Task::MigrateFrom);
     let departure = steps.find(then.resource, Task::MigrateTo);
     match (first.verb, then.verb) {
@@ -239,7 +254,9 @@ fn await_enough(scene: Scene, steps: &Steps, barrier: &Barrier, step: StepIdx, o
         }
     }
     // With instances that are counted, the clone passes its start whenever one of them goes.
-    for change in barrier.alternatives.iter().filter(|change| barrier.counts_instances && change.verb == Verb::Start) {
+    for change in
+        barrier.alternatives.iter().filter(|change| barrier.counts_instances && change.verb == Verb::Start)
+    {
         let clone = scene.config[change.resource].parent;
         if let Some(begin) = clone.and_then(|clone| steps.milestone(clone, Verb::Start, Mark::Begin)) {
             out.imply_any(steps.stops(change.resource).map(Required), Required(begin));

@@ -69,8 +69,8 @@ fn probes(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &
     let reload = steps.find(unit, Task::Reload);
     for probe in steps.doing(unit, Task::Probe) {
         out.link_all([probe], Kind::Sequence, [begin].into_iter().chain(reload));
-        let may_be_blocked =
-            steps[probe].obstacle.is_some() || steps[probe].node.is_some_and(|node| scene.config[node].is_remote());
+        let may_be_blocked = steps[probe].obstacle.is_some()
+            || steps[probe].node.is_some_and(|node| scene.config[node].is_remote());
         if !may_be_blocked || scene.config.bundle_of(unit).is_some() {
             continue;
         }

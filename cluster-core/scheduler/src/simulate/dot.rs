@@ -36,9 +36,11 @@ pub fn write(scene: Scene, plan: &Plan, all: bool) -> String {
         let font = if is_pseudo(at) { "orange" } else { "black" };
         let _ = writeln!(out, "{} [ style={style} color=\"{color}\" fontcolor=\"{font}\"]", label(at));
     }
-    let kept = graph.actions().flat_map(|after| graph.inputs(after).iter().map(move |&before| (after, before)));
+    let kept =
+        graph.actions().flat_map(|after| graph.inputs(after).iter().map(move |&before| (after, before)));
     let lapsed = plan.waits.iter().map(|wait| (wait.after, wait.before));
-    let edges: BTreeSet<_> = kept.chain(lapsed).filter(|&(after, before)| is_drawn(after) && is_drawn(before)).collect();
+    let edges: BTreeSet<_> =
+        kept.chain(lapsed).filter(|&(after, before)| is_drawn(after) && is_drawn(before)).collect();
     for (after, before) in edges {
         let style = if graph.runs(before) && graph.runs(after) { "bold" } else { "dashed" };
         let _ = writeln!(out, "{} -> {} [ style = {style}]", label(before), label(after));

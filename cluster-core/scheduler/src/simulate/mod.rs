@@ -138,7 +138,8 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
     answer.dot = request.dot.then(|| dot::write(scene, &plan, request.all_actions));
     answer.issues = cluster.issues().chain(&facts.issues).chain(&plan.issues).cloned().collect();
     // The actions with all their parameters are most of the work: they are made only on request.
-    answer.graph = request.graph.then(|| graph_xml::write(&cluster.config.settings, &export::transition(scene, &plan)));
+    answer.graph =
+        request.graph.then(|| graph_xml::write(&cluster.config.settings, &export::transition(scene, &plan)));
     if !request.simulate {
         return Ok(answer);
     }

@@ -20,7 +20,9 @@ pub(super) enum Remedy {
     /// It is active under another agent than is configured now.
     Replace,
     /// Begin a recurring operation anew.
-    Rerun { interval_ms: u32 },
+    Rerun {
+        interval_ms: u32,
+    },
     Do(Task),
 }
 
@@ -42,7 +44,9 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
     };
     for chore in &scene.observed.chores {
         let remedy = match chore.kind {
-            ChoreKind::ClearFailures | ChoreKind::ClearFailuresAfterFencing => Remedy::Do(Task::ClearFailures),
+            ChoreKind::ClearFailures | ChoreKind::ClearFailuresAfterFencing => {
+                Remedy::Do(Task::ClearFailures)
+            }
             ChoreKind::ClearHistory => Remedy::Do(Task::ClearHistory),
             ChoreKind::RestartMonitor { interval_ms } => Remedy::Rerun { interval_ms },
         };
@@ -54,7 +58,8 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
             remedies(scene, unit, history).into_iter().for_each(|remedy| note(unit, history.node, remedy));
         }
         if is_deleted(scene, unit) {
-            let counts = state.fail_counts.iter().filter(|count| count.effective > 0 && scene.is_up(count.node));
+            let counts =
+                state.fail_counts.iter().filter(|count| count.effective > 0 && scene.is_up(count.node));
             counts.for_each(|count| note(unit, count.node, Remedy::Do(Task::ClearFailures)));
         }
     }
@@ -71,7 +76,10 @@ fn remedies(scene: Scene, unit: ResourceIdx, history: &History) -> Vec<Remedy> {
     let delete = (!state.failed).then_some(Remedy::Do(Task::Delete));
     let is_active = state.active.contains(&history.node);
     if scene.config[unit].is_removed() {
-        return delete.into_iter().filter(|_| is_deleted(scene, unit) && (state.managed || !is_active)).collect();
+        return delete
+            .into_iter()
+            .filter(|_| is_deleted(scene, unit) && (state.managed || !is_active))
+            .collect();
     }
     let mut remedies = Vec::new();
     if has_other_agent(scene, unit, history) {
@@ -121,15 +129,17 @@ fn remedy(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> Op
         let has_changed = is_configured && digest::compare(scene, unit, node, record) != Change::None;
         return has_changed.then_some(Remedy::Rerun { interval_ms });
     }
-    let tells_parameters =
-        matches!(record.task, Start | Monitor | Promote | MigrateFrom) || (record.task == Demote && scene.input.live);
+    let tells_parameters = matches!(record.task, Start | Monitor | Promote | MigrateFrom)
+        || (record.task == Demote && scene.input.live);
     if !tells_parameters || !state.managed {
         return None;
     }
     match digest::compare(scene, unit, node, record) {
         Change::None => None,
         Change::Reloadable if state.failed => None,
-        Change::Reloadable if !state.is_starting() && state.role != Role::Stopped => Some(Remedy::Do(Task::Reload)),
+        Change::Reloadable if !state.is_starting() && state.role != Role::Stopped => {
+            Some(Remedy::Do(Task::Reload))
+        }
         Change::Reloadable | Change::Other => Some(Remedy::Restart),
     }
 }
@@ -137,7 +147,8 @@ fn remedy(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> Op
 /// Is the operation whose failure this is in the history a second time?
 fn has_own_entry(scene: Scene, unit: ResourceIdx, node: NodeIdx, failure: &Record) -> bool {
     scene.observed[unit].history(node).is_some_and(|history| {
-        let is_it = |record: &Record| record.task == failure.task && record.interval_ms == failure.interval_ms;
+        let is_it =
+            |record: &Record| record.task == failure.task && record.interval_ms == failure.interval_ms;
         present_records(scene, history).iter().any(|record| !record.is_last_failure && is_it(record))
     })
 }

@@ -58,14 +58,16 @@ fn may_fence(scene: Scene, node: NodeIdx) -> bool {
         NodeKind::Member => scene.observed[node].online,
         _ => settings.fence_remote_without_quorum && scene.observed[node].online,
     };
-    scene.config.can_fence() && (scene.observed.quorate || settings.no_quorum == NoQuorum::Ignore || without_quorum)
+    scene.config.can_fence()
+        && (scene.observed.quorate || settings.no_quorum == NoQuorum::Ignore || without_quorum)
 }
 
 /// A guest is fenced by stopping its container, which needs no device unless the host is lost too.
 fn of_guest(scene: Scene, node: NodeIdx, container: ResourceIdx) -> Option<Fencing> {
     let state = &scene.observed[node];
     let mut hosts = scene.observed[container].active.iter();
-    let can_stop = scene.observed[container].managed && hosts.all(|&host| scene.is_up(host) || may_fence(scene, host));
+    let can_stop =
+        scene.observed[container].managed && hosts.all(|&host| scene.is_up(host) || may_fence(scene, host));
     (state.needs_reconnect && can_stop).then(|| Fencing {
         action: if scene.target(container).is_some() { "reboot" } else { "off" },
         reason: "guest is unclean".to_owned(),
@@ -95,7 +97,8 @@ fn priority_delay_s(scene: Scene, node: NodeIdx) -> Option<u64> {
     if delay_ms == 0 || !scene.observed[node].is_lost {
         return None;
     }
-    let members: Vec<NodeIdx> = scene.config.node_indices().filter(|&at| !scene.config[at].is_remote()).collect();
+    let members: Vec<NodeIdx> =
+        scene.config.node_indices().filter(|&at| !scene.config[at].is_remote()).collect();
     let online = members.iter().filter(|&&member| scene.observed[member].online).count();
     let own = priority(scene, node);
     let others = || members.iter().map(|&member| priority(scene, member));
@@ -111,7 +114,10 @@ fn priority(scene: Scene, node: NodeIdx) -> i64 {
     let hosts = std::iter::once(node).chain(guests_on(scene, node));
     let units = hosts.flat_map(|host| &scene.observed[host].active);
     let priorities = units.map(|&unit| (scene.config[unit].priority, scene.observed[unit].role));
-    priorities.filter(|(own, _)| *own != 0).map(|(own, role)| i64::from(own) + i64::from(role == Role::Promoted)).sum()
+    priorities
+        .filter(|(own, _)| *own != 0)
+        .map(|(own, role)| i64::from(own) + i64::from(role == Role::Promoted))
+        .sum()
 }
 
 /// The guest nodes whose containers are active on a node.

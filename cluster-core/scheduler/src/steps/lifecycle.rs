@@ -18,7 +18,9 @@ enum Route {
     Redefine,
     /// `multiple-active=stop_unexpected`: stop everywhere but where it belongs.
     Prune,
-    Migrate { source: NodeIdx },
+    Migrate {
+        source: NodeIdx,
+    },
     /// The source has done its half.
     FinishMigration,
 }
@@ -48,7 +50,9 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
     let is_there = state.active.contains(&target);
     match state.active[..] {
         [source] if !is_there && can_migrate => Route::Migrate { source },
-        _ if copies > 1 && is_there && resource.multiple_active == MultipleActive::StopUnexpected => Route::Prune,
+        _ if copies > 1 && is_there && resource.multiple_active == MultipleActive::StopUnexpected => {
+            Route::Prune
+        }
         _ if redefined => Route::Redefine,
         _ if copies > 1 || !is_there || state.must_stop || has(Remedy::Replace) => Route::Restart,
         _ => Route::Stay,
@@ -80,7 +84,7 @@ pub(super) fn steps(
         _ => Need::required_if(role_changes || stop.is_required()),
     };
 
-    let lower = |verb, node: NodeIdx, need| {
+    let lower = |verb, node: NodeIdx, need: Need| {
         let implied = fencings[node.index()].is_some();
         let obstacle = match () {
             () if state.blocked => Some(Obstacle::Frozen),
@@ -128,7 +132,8 @@ pub(super) fn steps(
 /// A remote node that is offline may be reached later in the transition; its connection's start decides.
 fn can_act_on(scene: Scene, node: NodeIdx) -> bool {
     let state = &scene.observed[node];
-    let host_is_lost = |container| scene.observed[container].active.iter().any(|&host| !scene.is_up(host));
+    let host_is_lost =
+        |container: ResourceIdx| scene.observed[container].active.iter().any(|&host| !scene.is_up(host));
     !state.is_unclean()
         && (state.online || scene.config[node].is_remote())
         && !scene.config[node].container.is_some_and(host_is_lost)

@@ -129,7 +129,8 @@ impl Steps {
 
     pub fn doing(&self, rsc: ResourceIdx, task: Task) -> impl Iterator<Item = StepIdx> + Clone {
         // Probes come last, and in a large cluster they are nearly all there is.
-        let candidates = self.of(rsc).take_while(move |(_, step)| task == Task::Probe || step.task != Task::Probe);
+        let candidates =
+            self.of(rsc).take_while(move |(_, step)| task == Task::Probe || step.task != Task::Probe);
         candidates.filter(move |(_, step)| step.task == task).map(|(at, _)| at)
     }
 

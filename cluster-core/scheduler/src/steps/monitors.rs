@@ -14,7 +14,8 @@ pub(super) fn steps(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Ve
         return steps;
     }
     for (at, operation) in resource.operations.iter().enumerate() {
-        let is_twin = |other: &Operation| other.name == operation.name && other.interval_ms == operation.interval_ms;
+        let is_twin =
+            |other: &Operation| other.name == operation.name && other.interval_ms == operation.interval_ms;
         if !can_recur(operation) || resource.operations[..at].iter().any(is_twin) {
             continue;
         }
@@ -45,7 +46,9 @@ pub(super) fn steps(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Ve
 
 fn can_recur(operation: &Operation) -> bool {
     let task = config::Task::parse(&operation.name);
-    operation.enabled && operation.interval_ms > 0 && matches!(task, config::Task::Monitor | config::Task::Other)
+    operation.enabled
+        && operation.interval_ms > 0
+        && matches!(task, config::Task::Monitor | config::Task::Other)
 }
 
 fn is_running(scene: Scene, unit: ResourceIdx, node: NodeIdx, operation: &Operation) -> bool {

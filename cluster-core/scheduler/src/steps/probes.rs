@@ -23,7 +23,8 @@ pub(super) fn needed(scene: Scene) -> Vec<Vec<NodeIdx>> {
                 }
             }
         } else if resource.is_unit() && !config.clone_of(rsc).is_some_and(|(clone, _)| is_anonymous(clone)) {
-            let is_unknown = |&node: &NodeIdx| !scene.observed[rsc].is_known_on(node) && may_probe(scene, rsc, node);
+            let is_unknown =
+                |&node: &NodeIdx| !scene.observed[rsc].is_known_on(node) && may_probe(scene, rsc, node);
             probes[rsc.index()] = nodes.iter().copied().filter(is_unknown).collect();
         }
     }

@@ -19,7 +19,11 @@ pub fn needs_unfencing(scene: Scene, unit: ResourceIdx) -> bool {
     scene.config[unit].requires == Requires::Unfencing || scene.config[unit].is_fence_device()
 }
 
-pub(super) fn decide(scene: Scene, probes: &[Vec<NodeIdx>], findings: &[Vec<Finding>]) -> Vec<Option<Unfencing>> {
+pub(super) fn decide(
+    scene: Scene,
+    probes: &[Vec<NodeIdx>],
+    findings: &[Vec<Finding>],
+) -> Vec<Option<Unfencing>> {
     let config = scene.config;
     let devices: Vec<ResourceIdx> = config.units().filter(|&unit| config[unit].is_fence_device()).collect();
     if !config.settings.fencing || !config.unfencing {
@@ -27,7 +31,10 @@ pub(super) fn decide(scene: Scene, probes: &[Vec<NodeIdx>], findings: &[Vec<Find
     }
     let decide = |node: NodeIdx| {
         let state = &scene.observed[node];
-        if config[node].container.is_some() || state.is_unclean() || !(state.online || config[node].is_remote()) {
+        if config[node].container.is_some()
+            || state.is_unclean()
+            || !(state.online || config[node].is_remote())
+        {
             return None;
         }
         let entries: Vec<[String; 2]> = devices.iter().map(|&device| entries(scene, device, node)).collect();
@@ -35,7 +42,8 @@ pub(super) fn decide(scene: Scene, probes: &[Vec<NodeIdx>], findings: &[Vec<Find
             state.attr(attribute).is_some_and(|list| list.split(',').any(|recorded| recorded == entry))
         };
         let is_current = |[all, public]: &[String; 2]| {
-            is_recorded("#digests-all", all) || (scene.input.sanitized && is_recorded("#digests-secure", public))
+            is_recorded("#digests-all", all)
+                || (scene.input.sanitized && is_recorded("#digests-secure", public))
         };
         let reason = match state.attr("#node-unfenced") {
             None | Some("0") => Some(first_user(scene, node, probes)?),
@@ -56,7 +64,9 @@ fn entries(scene: Scene, device: ResourceIdx, node: NodeIdx) -> [String; 2] {
 
 fn first_user(scene: Scene, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<String> {
     let tops = scene.config.top.iter();
-    let users = || tops.clone().flat_map(|&top| scene.config.units_of(top)).filter(|&unit| needs_unfencing(scene, unit));
+    let users = || {
+        tops.clone().flat_map(|&top| scene.config.units_of(top)).filter(|&unit| needs_unfencing(scene, unit))
+    };
     let probed = users().find(|unit| probes[unit.index()].contains(&node)).map(|unit| (unit, "monitor"));
     let is_started = |&unit: &ResourceIdx| scene.target(unit) == Some(node) && scene.observed[unit].managed;
     let (unit, operation) = probed.or_else(|| Some((users().find(is_started)?, "start")))?;
@@ -64,7 +74,8 @@ fn first_user(scene: Scene, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<St
 }
 
 fn changed_device(devices: &[ResourceIdx], node: NodeIdx, findings: &[Vec<Finding>]) -> Option<String> {
-    let here = devices.iter().flat_map(|device| &findings[device.index()]).filter(|finding| finding.node == node);
+    let here =
+        devices.iter().flat_map(|device| &findings[device.index()]).filter(|finding| finding.node == node);
     let mut reasons = here.filter_map(|finding| match finding.remedy {
         Remedy::Replace => Some("Device definition changed"),
         Remedy::Restart => Some("Device parameters changed"),

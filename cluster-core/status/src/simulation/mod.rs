@@ -5,5 +5,3 @@ mod xml;
 
 pub use text::Text;
 pub use xml::SimulationXml;
-
-/// What crm_simulate calls the step that its lines about utilization come from.

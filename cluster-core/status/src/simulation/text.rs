@@ -6,10 +6,10 @@ use crate::show::{Section, Sections, Show};
 use crate::text::{disabled, write};
 use crate::types::Status;
 use rhapsody_cib::{Cib, Score};
-use rhapsody_scheduler::{Cluster, InstanceCounts};
 use rhapsody_scheduler::place::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
-use rhapsody_scheduler::summary::{Change, ResourceChange};
 use rhapsody_scheduler::simulate::{InjectedAttribute, Modification, Output, Step, When};
+use rhapsody_scheduler::summary::{Change, ResourceChange};
+use rhapsody_scheduler::{Cluster, InstanceCounts};
 use rhapsody_xml::Document;
 
 #[derive(Debug, Default)]

@@ -7,8 +7,8 @@ use crate::xml::{add, entry_xml, failure_xml, finish_result, node_xml, result_do
 use rhapsody_cib::{Cib, Score};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::place::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
-use rhapsody_scheduler::summary::{Change, ResourceChange};
 use rhapsody_scheduler::simulate::{InjectedAttribute, Modification, Output, Step, When};
+use rhapsody_scheduler::summary::{Change, ResourceChange};
 use rhapsody_xml::{Document, Element};
 
 /// Builds the document while a simulation goes on.
