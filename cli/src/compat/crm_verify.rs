@@ -99,7 +99,9 @@ fn findings(cib: &Cib) -> Findings {
     }
     let can_fence = config.can_fence() && observed.quorate;
     let lost = config.node_indices().filter(|&node| observed[node].is_unclean() && !can_fence);
-    found.warnings.extend(lost.map(|node| format!("Node {} is unclean but cannot be fenced", config[node].name)));
+    found
+        .warnings
+        .extend(lost.map(|node| format!("Node {} is unclean but cannot be fenced", config[node].name)));
     for e in cib.resources().into_iter().flat_map(|all| cib.descendants(all)) {
         match cib.name(e) {
             "primitive" => found.errors.extend(same_operations(cib, e)),

@@ -35,9 +35,12 @@ struct Spec<'a> {
 pub(super) fn add(config: &mut Config, reader: &mut Reader, element: Element) {
     let id = reader.input.doc.attr(element, "id").unwrap_or_default();
     let meta = reader.explicit_meta([element], None, &Values::default());
-    let read = Spec::read(reader, element, id).and_then(|spec| Ok((inner_clone(reader, &spec, &meta)?, spec)));
+    let read =
+        Spec::read(reader, element, id).and_then(|spec| Ok((inner_clone(reader, &spec, &meta)?, spec)));
     let (inner, spec) = match read {
-        Ok(_) if config.resource_or_instance(id).is_some() => return reader.ignore(id, "another resource has the same id"),
+        Ok(_) if config.resource_or_instance(id).is_some() => {
+            return reader.ignore(id, "another resource has the same id");
+        }
         Ok(read) => read,
         Err(why) => return reader.ignore(id, &why),
     };
@@ -51,10 +54,11 @@ pub(super) fn add(config: &mut Config, reader: &mut Reader, element: Element) {
     };
     let mut definition = reader.define(id, Kind::Bundle(Box::new(bundle.clone())), meta.clone(), None);
     definition.element = Some(element);
-    definition.unique = inner.as_ref().is_some_and(|clone| clone.definition.unique);
+    definition.unique = spec.replicas_per_host > 1;
     let rsc = config.push(id.into(), Arc::new(definition), None, None, Origin::Configured);
 
-    bundle.replicas = (0..spec.replicas).map(|number| add_replica(config, reader, &spec, rsc, &meta, number)).collect();
+    bundle.replicas =
+        (0..spec.replicas).map(|number| add_replica(config, reader, &spec, rsc, &meta, number)).collect();
     if let Some(outline) = inner {
         let clone = config.instantiate(&outline, Some(rsc), None, Origin::Implicit);
         bundle.inner = Some(clone);
@@ -77,7 +81,10 @@ fn inner_clone(reader: &mut Reader, spec: &Spec, bundle_meta: &Values) -> Result
         ("globally-unique".into(), (spec.replicas_per_host > 1).to_smolstr()),
     ]);
     if promotable {
-        meta.extend([("promotable".into(), "true".into()), ("promoted-max".into(), spec.promoted_max.to_smolstr())]);
+        meta.extend([
+            ("promotable".into(), "true".into()),
+            ("promoted-max".into(), spec.promoted_max.to_smolstr()),
+        ]);
     }
     let id = format!("{}-{}", spec.id, if promotable { "master" } else { "clone" });
     reader.clone_of(&id, None, meta, primitive).map(Some)
@@ -93,13 +100,21 @@ fn add_replica(
 ) -> Replica {
     // A role of the primitive inside means nothing to the parts around it.
     let mut meta = meta.clone();
-    meta.retain(|name, value| name != "target-role" || !matches!(super::Role::parse(value), Some(role) if role > super::Role::Started));
+    meta.retain(|name, value| {
+        name != "target-role"
+            || !matches!(super::Role::parse(value), Some(role) if role > super::Role::Started)
+    });
     let mut add = |definition: Definition| {
         config.push(definition.name.clone(), Arc::new(definition), Some(bundle), None, Origin::Implicit)
     };
     let mut monitored = |id: &str, agent: &str, implicit_parameters: Values| {
-        let definition = reader.define(id, Kind::Primitive(Agent::ocf("heartbeat", agent)), meta.clone(), None);
-        Definition { implicit_parameters, operations: vec![Operation::implicit("monitor", 60_000, None)], ..definition }
+        let definition =
+            reader.define(id, Kind::Primitive(Agent::ocf("heartbeat", agent)), meta.clone(), None);
+        Definition {
+            implicit_parameters,
+            operations: vec![Operation::implicit("monitor", 60_000, None)],
+            ..definition
+        }
     };
     let address = spec.addresses.get(number as usize).map(ToSmolStr::to_smolstr);
     let ip = address.as_ref().map(|address| {
@@ -149,17 +164,23 @@ impl<'a> Spec<'a> {
             addresses: Vec::new(),
         };
         if let Some(text) = spec.network_option("ip-range-start") {
-            let first = text.parse().map_err(|_| format!("its ip-range-start '{text}' is no IPv4 address"))?;
-            spec.addresses = std::iter::successors(Some(first), next_address).take(spec.replicas as usize).collect();
+            let first =
+                text.parse().map_err(|_| format!("its ip-range-start '{text}' is no IPv4 address"))?;
+            spec.addresses =
+                std::iter::successors(Some(first), next_address).take(spec.replicas as usize).collect();
             if spec.addresses.len() < spec.replicas as usize {
                 return Err(format!("there are not enough addresses after '{text}'"));
             }
         } else if spec.primitive.is_some() {
             if spec.network_option("control-port").is_none() {
-                return Err("its primitive cannot be reached without ip-range-start or control-port".to_owned());
+                return Err(
+                    "its primitive cannot be reached without ip-range-start or control-port".to_owned()
+                );
             }
             if spec.replicas_per_host > 1 {
-                let text = format!("Bundle '{id}' has replicas-per-host=1: its replicas have no addresses of their own");
+                let text = format!(
+                    "Bundle '{id}' has replicas-per-host=1: its replicas have no addresses of their own"
+                );
                 reader.issues.push(Issue::error(id, text));
                 spec.replicas_per_host = 1;
             }
@@ -233,7 +254,8 @@ impl<'a> Spec<'a> {
 
     fn mounts(&self) -> Vec<Mount<'a>> {
         let doc = self.doc;
-        let mappings = doc.child(self.element, "storage").into_iter().flat_map(|storage| doc.children(storage));
+        let mappings =
+            doc.child(self.element, "storage").into_iter().flat_map(|storage| doc.children(storage));
         let mut mounts: Vec<Mount> = mappings
             .filter_map(|e| {
                 let directory = doc.attr(e, "source-dir");

@@ -2,7 +2,8 @@
 //! "Groups", "Clones" and "Reusing Resource Definitions").
 
 use super::{
-    Agent, CloneSet, Definition, Group, INFINITY, Kind, MultipleActive, Requires, Role, Settings, Values, operation,
+    Agent, CloneSet, Definition, Group, INFINITY, Kind, MultipleActive, Requires, Role, Settings, Values,
+    operation,
 };
 use crate::{Input, Issue};
 use rhapsody_cib::{RuleContext, boolean, duration, number, nvpair};
@@ -40,7 +41,14 @@ pub(super) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub fn new(input: &'a Input<'a>, settings: &'a Settings, unfencing: bool) -> Reader<'a> {
-        Reader { input, settings, unfencing, node_count: 0, templates: FxHashMap::default(), issues: Vec::new() }
+        Reader {
+            input,
+            settings,
+            unfencing,
+            node_count: 0,
+            templates: FxHashMap::default(),
+            issues: Vec::new(),
+        }
     }
 
     /// A primitive, group or clone; `None`, with an issue, if it cannot be used.
@@ -75,10 +83,12 @@ impl<'a> Reader<'a> {
         let mut definition = self.define(id, Kind::Primitive(agent), meta, parent.clone_is_unique);
         definition.element = Some(element);
         definition.template = template;
-        definition.operations = operation::read(doc, element, template, self.settings.fencing, &mut self.issues);
+        definition.operations =
+            operation::read(doc, element, template, self.settings.fencing, &mut self.issues);
         if is_connection {
             let parameter = |owner| {
-                let mut values = nvpair::resolve(doc, owner, "instance_attributes", &self.input.rule_context());
+                let mut values =
+                    nvpair::resolve(doc, owner, "instance_attributes", &self.input.rule_context());
                 duration::parse_ms(&values.swap_remove("reconnect_interval")?)
             };
             let interval_ms = [element].into_iter().chain(template).find_map(parameter).unwrap_or(0);
@@ -136,6 +146,7 @@ impl<'a> Reader<'a> {
             let text = format!("Clone '{id}' is anonymous: only OCF and fence agents can be globally unique");
             self.issues.push(Issue::warning(id, text));
             unique = false;
+            clone.max = clone.max.min(self.node_count.max(1));
         }
         if !unique && clone.node_max > 1 {
             let text = format!("Clone '{id}' has clone-node-max=1: it is not globally unique");
@@ -150,7 +161,8 @@ impl<'a> Reader<'a> {
 
     pub fn bounded(&mut self, id: &str, instances: u32) -> u32 {
         if instances > MAX_INSTANCES {
-            let text = format!("'{id}' has {MAX_INSTANCES} instances, the most there can be, and not {instances}");
+            let text =
+                format!("'{id}' has {MAX_INSTANCES} instances, the most there can be, and not {instances}");
             self.issues.push(Issue::warning(id, text));
         }
         instances.min(MAX_INSTANCES)
@@ -197,7 +209,13 @@ impl<'a> Reader<'a> {
     }
 
     /// Applies the defaults and interprets the meta-attributes.
-    pub fn define(&mut self, id: &str, kind: Kind, meta: Values, clone_is_unique: Option<bool>) -> Definition {
+    pub fn define(
+        &mut self,
+        id: &str,
+        kind: Kind,
+        meta: Values,
+        clone_is_unique: Option<bool>,
+    ) -> Definition {
         let agent = if let Kind::Primitive(agent) = &kind { Some(agent) } else { None };
         let meta = self.with_defaults(meta, agent);
         let settings = self.settings;
@@ -223,7 +241,11 @@ impl<'a> Reader<'a> {
             allow_migrate: flag(&meta, "allow-migrate", is_connection && !meta.contains_key("container")),
             allow_unhealthy_nodes: flag(&meta, "allow-unhealthy-nodes", false),
             requires: self.requires(id, &meta, agent),
-            multiple_active: match meta.get("multiple-active").map(|text| text.to_ascii_lowercase()).as_deref() {
+            multiple_active: match meta
+                .get("multiple-active")
+                .map(|text| text.to_ascii_lowercase())
+                .as_deref()
+            {
                 Some("block") => MultipleActive::Block,
                 Some("stop_only") => MultipleActive::StopOnly,
                 Some("stop_unexpected") => MultipleActive::StopUnexpected,

@@ -3,8 +3,8 @@
 
 use super::definition::{Outline, Parent, Reader};
 use super::{
-    Agent, Config, Definition, Kind, Node, NodeIdx, NodeKind, Operation, Origin, Resource, ResourceIdx, Settings,
-    Values, bundle, natural_cmp, node, ticket,
+    Agent, Config, Definition, Kind, Node, NodeIdx, NodeKind, Operation, Origin, Resource, ResourceIdx,
+    Settings, Values, bundle, natural_cmp, node, ticket,
 };
 use crate::{Input, Issue};
 use rhapsody_cib::{duration, nvpair};
@@ -44,7 +44,7 @@ impl Config {
         }
         let resources = &config.resources;
         config.top.sort_by_key(|rsc| Reverse(resources[rsc.index()].priority));
-        config.add_removed_connections(&mut reader);
+        config.add_removed_nodes(input);
         config.link_containers(&mut reader.issues);
         config.number_nodes();
         config.read_tags_and_templates(input);
@@ -61,11 +61,27 @@ impl Config {
         let mut reader = Reader::new(input, &self.settings, self.unfencing);
         let mut definition = reader.define(id, Kind::Primitive(agent), Values::default(), None);
         definition.managed &= self.settings.stop_removed_resources;
-        let rsc = self.push(id.into(), Arc::new(definition), None, None, Origin::Removed);
-        if let Some(container) = doc.attr(history, "container").and_then(|id| self.resource(id)) {
+        Some(self.push(id.into(), Arc::new(definition), None, None, Origin::Removed))
+    }
+
+    /// Links a removed resource with the container that its history names, and a connection with its node.
+    pub(crate) fn link_removed(&mut self, rsc: ResourceIdx, container: Option<&str>) {
+        if self[rsc].container.is_none()
+            && let Some(container) =
+                container.and_then(|id| self.resource(id)).filter(|&other| !self.encloses(rsc, other))
+        {
             self.put_inside(rsc, container);
         }
-        Some(rsc)
+        if self[rsc].agent().is_some_and(Agent::is_remote_connection)
+            && let Some(node) = self.node(&self[rsc].id).filter(|&node| self[node].is_remote())
+        {
+            self.connect(node, rsc);
+        }
+    }
+
+    /// Is `inner` the same as `outer`, or inside it?
+    fn encloses(&self, outer: ResourceIdx, inner: ResourceIdx) -> bool {
+        std::iter::successors(Some(inner), |&at| self[at].container).any(|at| at == outer)
     }
 
     /// Adds one instance to a clone that is found active more often than it has instances.
@@ -132,7 +148,17 @@ impl Config {
         }
         let (children, contents) = (Vec::new(), Vec::new());
         let (connects, container) = (None, None);
-        self.resources.push(Resource { id, definition, parent, children, instance, origin, connects, container, contents });
+        self.resources.push(Resource {
+            id,
+            definition,
+            parent,
+            children,
+            instance,
+            origin,
+            connects,
+            container,
+            contents,
+        });
         rsc
     }
 
@@ -159,13 +185,18 @@ impl Config {
             let members = doc.children_named(top, "primitive").filter(|_| doc.name(top) == "group");
             for primitive in [top].into_iter().filter(|&e| doc.name(e) == "primitive").chain(members) {
                 let Some(id) = doc.attr(primitive, "id") else { continue };
-                if primitive == top && Agent::of(doc, primitive).is_some_and(|agent| agent.is_remote_connection()) {
+                if primitive == top
+                    && Agent::of(doc, primitive).is_some_and(|agent| agent.is_remote_connection())
+                {
                     self.remote_node(id);
                     continue;
                 }
-                let Some(name) = nvpair::value(doc, primitive, "meta_attributes", "remote-node") else { continue };
+                let Some(name) = nvpair::value(doc, primitive, "meta_attributes", "remote-node") else {
+                    continue;
+                };
                 if self.remote_node(name).kind == NodeKind::Member {
-                    let text = format!("The remote-node of '{id}' is ignored: '{name}' is a member of the cluster");
+                    let text =
+                        format!("The remote-node of '{id}' is ignored: '{name}' is a member of the cluster");
                     reader.issues.push(Issue::error(id, text));
                 } else {
                     guests.push(Guest { name: name.into(), container: id.into(), element: primitive });
@@ -197,8 +228,8 @@ impl Config {
     }
 
     /// A connection that was deleted while it is active still has a node behind it.
-    fn add_removed_connections(&mut self, reader: &mut Reader) {
-        let (input, doc) = (reader.input, reader.input.doc);
+    fn add_removed_nodes(&mut self, input: &Input) {
+        let doc = input.doc;
         for history in input.status("node_state").flat_map(|state| input.histories(state)) {
             if doc.attr(history, "type") == Some("remote")
                 && Agent::of(doc, history).is_some_and(|agent| agent.is_remote_connection())
@@ -206,8 +237,8 @@ impl Config {
                 && let Some(id) = doc.attr(history, "id")
                 && self.resource_or_instance(id).is_none()
             {
-                self.add_removed(input, history);
-                self.remote_node(id);
+                let node = self.remote_node(id);
+                node.is_removed = node.element.is_none();
             }
         }
     }
@@ -216,16 +247,19 @@ impl Config {
     fn link_containers(&mut self, issues: &mut Vec<Issue>) {
         for rsc in self.resource_indices() {
             let resource = &self[rsc];
-            let Some(name) = resource.meta("container").filter(|_| resource.is_unit() && resource.container.is_none())
+            let Some(name) =
+                resource.meta("container").filter(|_| resource.is_unit() && resource.container.is_none())
             else {
                 continue;
             };
-            let encloses = |container: ResourceIdx| std::iter::successors(Some(container), |&at| self[at].container).any(|at| at == rsc);
-            match self.resource(name).filter(|&container| !encloses(container)) {
+
+            match self.resource(name).filter(|&container| !self.encloses(rsc, container)) {
                 Some(container) => self.put_inside(rsc, container),
                 None => {
                     let id = &resource.name;
-                    let text = format!("The container of '{id}' is ignored: '{name}' is no resource that can hold it");
+                    let text = format!(
+                        "The container of '{id}' is ignored: '{name}' is no resource that can hold it"
+                    );
                     issues.push(Issue::error(id, text));
                 }
             }
@@ -238,8 +272,11 @@ impl Config {
         for node in self.node_indices() {
             let name = self[node].name.clone();
             self.node_by_name.entry(name.to_ascii_lowercase().into()).or_insert(node);
-            let is_connection = |&rsc: &ResourceIdx| self[rsc].agent().is_some_and(Agent::is_remote_connection);
-            if let Some(connection) = self.resource(&name).filter(is_connection).filter(|_| self[node].is_remote()) {
+            let is_connection =
+                |&rsc: &ResourceIdx| self[rsc].agent().is_some_and(Agent::is_remote_connection);
+            if let Some(connection) =
+                self.resource(&name).filter(is_connection).filter(|_| self[node].is_remote())
+            {
                 self.connect(node, connection);
             }
         }
@@ -255,8 +292,10 @@ impl Config {
             entry.kind = NodeKind::Guest;
         }
         if let Some(parent) = self[connection].parent.filter(|&parent| self[parent].as_bundle().is_some())
-            && let Kind::Bundle(bundle) = &mut Arc::make_mut(&mut self.resources[parent.index()].definition).kind
-            && let Some(replica) = bundle.replicas.iter_mut().find(|replica| replica.connection == Some(connection))
+            && let Kind::Bundle(bundle) =
+                &mut Arc::make_mut(&mut self.resources[parent.index()].definition).kind
+            && let Some(replica) =
+                bundle.replicas.iter_mut().find(|replica| replica.connection == Some(connection))
         {
             replica.node = Some(node);
         }
@@ -266,7 +305,8 @@ impl Config {
         let doc = input.doc;
         for tag in input.entries("tags") {
             let Some(id) = doc.attr(tag, "id") else { continue };
-            let listed = doc.children_named(tag, "obj_ref").filter_map(|e| doc.attr(e, "id")).map(SmolStr::new);
+            let listed =
+                doc.children_named(tag, "obj_ref").filter_map(|e| doc.attr(e, "id")).map(SmolStr::new);
             self.tags.entry(id.into()).or_default().extend(listed);
         }
         for template in input.entries("resources").filter(|&e| doc.name(e) == "template") {

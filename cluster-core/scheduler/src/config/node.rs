@@ -25,6 +25,8 @@ pub struct Node {
     pub score: i32,
     /// `type="ping"`: it counts for quorum, but nothing runs or is probed on it.
     pub is_quorum_only: bool,
+    /// Only the history of its deleted connection knows it.
+    pub is_removed: bool,
     /// The `ocf:pacemaker:remote` unit through which a remote or guest node is reached.
     pub connection: Option<ResourceIdx>,
     /// The unit that a guest node is inside of.
@@ -43,7 +45,18 @@ impl Node {
 impl Node {
     pub(super) fn new(name: &str, id: &str, kind: NodeKind) -> Node {
         let (name, id) = (name.into(), id.into());
-        Node { name, id, kind, element: None, score: 0, is_quorum_only: false, connection: None, container: None, reserved_for: None }
+        Node {
+            name,
+            id,
+            kind,
+            element: None,
+            score: 0,
+            is_quorum_only: false,
+            is_removed: false,
+            connection: None,
+            container: None,
+            reserved_for: None,
+        }
     }
 }
 

@@ -93,7 +93,8 @@ impl OnFail {
     fn suits(self, task: Task, interval_ms: u64, role: Option<Role>) -> bool {
         match self {
             OnFail::Demote => {
-                task == Task::Promote || (task == Task::Monitor && interval_ms > 0 && role == Some(Role::Promoted))
+                task == Task::Promote
+                    || (task == Task::Monitor && interval_ms > 0 && role == Some(Role::Promoted))
             }
             // Both need the very stop that has failed.
             OnFail::Standby | OnFail::Stop => task != Task::Stop,
@@ -104,7 +105,14 @@ impl OnFail {
 
 impl Operation {
     pub(super) fn implicit(name: &str, interval_ms: u64, implicit_timeout_ms: Option<u64>) -> Operation {
-        Operation { element: None, name: name.into(), interval_ms, role: None, enabled: true, implicit_timeout_ms }
+        Operation {
+            element: None,
+            name: name.into(),
+            interval_ms,
+            role: None,
+            enabled: true,
+            implicit_timeout_ms,
+        }
     }
 
     fn is_recurring_monitor(&self) -> bool {
@@ -153,7 +161,14 @@ fn read_one(doc: &Document, element: Element, fencing: bool, issues: &mut Vec<Is
         }
     }
     let enabled = doc.attr(element, "enabled").and_then(boolean::parse).unwrap_or(true);
-    Some(Operation { element: Some(element), name: name.into(), interval_ms, role, enabled, implicit_timeout_ms: None })
+    Some(Operation {
+        element: Some(element),
+        name: name.into(),
+        interval_ms,
+        role,
+        enabled,
+        implicit_timeout_ms: None,
+    })
 }
 
 impl Config {
@@ -179,7 +194,8 @@ impl Config {
         let doc = input.doc;
         let context = self.operation_context(input, rsc, name, interval_ms, node);
         let defaults = input.section("op_defaults");
-        let mut meta = defaults.map(|e| nvpair::resolve(doc, e, "meta_attributes", &context)).unwrap_or_default();
+        let mut meta =
+            defaults.map(|e| nvpair::resolve(doc, e, "meta_attributes", &context)).unwrap_or_default();
 
         let is_probe = name == "monitor" && interval_ms == 0;
         if is_probe && let Some(timeout) = self.timeout_of_most_frequent_monitor(doc, rsc) {
@@ -230,7 +246,8 @@ impl Config {
     pub fn on_fail(&self, input: &Input, rsc: ResourceIdx, name: &str, interval_ms: u64) -> OnFail {
         let task = Task::parse(name);
         let configured = self.configured_on_fail(input, rsc, name, interval_ms).or_else(|| {
-            let monitors = self[rsc].operations.iter().filter(|op| task == Task::Demote && op.is_recurring_monitor());
+            let monitors =
+                self[rsc].operations.iter().filter(|op| task == Task::Demote && op.is_recurring_monitor());
             let promoted = monitors.filter(|op| op.role == Some(Role::Promoted));
             let responses = promoted.filter_map(|op| OnFail::parse(input.doc.attr(op.element?, "on-fail")?));
             responses.filter(|&on_fail| on_fail != OnFail::Demote).max()
@@ -238,7 +255,8 @@ impl Config {
         let resource = &self[rsc];
         let fencing = self.settings.fencing;
         // A connection that could not be made says nothing about the node; one that broke does.
-        let was_connected = resource.connects.is_some() && task != Task::Start && (task != Task::Monitor || interval_ms > 0);
+        let was_connected =
+            resource.connects.is_some() && task != Task::Start && (task != Task::Monitor || interval_ms > 0);
         match configured {
             Some(OnFail::Fence) if !fencing => OnFail::Stop,
             Some(on_fail) if on_fail != OnFail::RestartContainer => on_fail,
@@ -251,10 +269,23 @@ impl Config {
         }
     }
 
-    fn configured_on_fail(&self, input: &Input, rsc: ResourceIdx, name: &str, interval_ms: u64) -> Option<OnFail> {
+    fn configured_on_fail(
+        &self,
+        input: &Input,
+        rsc: ResourceIdx,
+        name: &str,
+        interval_ms: u64,
+    ) -> Option<OnFail> {
         let meta = self.operation_meta(input, rsc, name, interval_ms, None);
         let role = meta.get("role").and_then(|text| Role::parse(text));
-        OnFail::parse(meta.get("on-fail")?).filter(|on_fail| on_fail.suits(Task::parse(name), interval_ms, role))
+        // A monitor that was disabled after it failed still says what its failure means.
+        let disabled = self[rsc]
+            .operations
+            .iter()
+            .find(|op| !op.enabled && op.name == name && op.interval_ms == interval_ms);
+        let of_disabled = disabled.and_then(|op| input.doc.attr(op.element?, "on-fail"));
+        OnFail::parse(meta.get("on-fail").map(SmolStr::as_str).or(of_disabled)?)
+            .filter(|on_fail| on_fail.suits(Task::parse(name), interval_ms, role))
     }
 
     fn timeout_of_most_frequent_monitor(&self, doc: &Document, rsc: ResourceIdx) -> Option<SmolStr> {

@@ -42,7 +42,14 @@ impl Config {
         amounts(values.unwrap_or_default())
     }
 
-    fn inherit(&self, input: &Input, rsc: ResourceIdx, kind: &str, node: Option<&Values>, values: &mut Values) {
+    fn inherit(
+        &self,
+        input: &Input,
+        rsc: ResourceIdx,
+        kind: &str,
+        node: Option<&Values>,
+        values: &mut Values,
+    ) {
         let context = RuleContext { node, ..input.rule_context() };
         for owner in self.sources(rsc) {
             let sets: Vec<Element> = input.doc.children_named(owner, kind).collect();

@@ -88,9 +88,16 @@ impl Settings {
 impl Settings {
     pub(super) fn read(input: &Input, issues: &mut Vec<Issue>) -> Settings {
         let doc = input.doc;
-        let sets: Vec<_> = input.entries("crm_config").filter(|&e| doc.name(e) == "cluster_property_set").collect();
+        let sets: Vec<_> =
+            input.entries("crm_config").filter(|&e| doc.name(e) == "cluster_property_set").collect();
         let mut properties = Values::default();
-        nvpair::resolve_blocks(doc, &sets, &input.rule_context(), Some("cib-bootstrap-options"), &mut properties);
+        nvpair::resolve_blocks(
+            doc,
+            &sets,
+            &input.rule_context(),
+            Some("cib-bootstrap-options"),
+            &mut properties,
+        );
         let mut read = Properties { values: &properties, issues };
 
         let fencing = read.flag(&["fencing-enabled", "stonith-enabled"], true);
@@ -117,7 +124,11 @@ impl Settings {
             red,
             yellow,
             green,
-            health_base: if health == HealthStrategy::Progressive { read.score("node-health-base", 0) } else { 0 },
+            health_base: if health == HealthStrategy::Progressive {
+                read.score("node-health-base", 0)
+            } else {
+                0
+            },
             fencing,
             fencing_action: read.choice(&["fencing-action", "stonith-action"], FENCING_ACTIONS),
             fencing_timeout_ms: read.duration_ms(&["fencing-timeout", "stonith-timeout"], 60_000),
@@ -190,7 +201,8 @@ impl Properties<'_> {
         let (name, text) = names.iter().find_map(|name| self.values.get_key_value(*name))?;
         let value = parse(text);
         if value.is_none() {
-            let text = format!("Cluster option '{name}' has its default value because '{text}' is not valid for it");
+            let text =
+                format!("Cluster option '{name}' has its default value because '{text}' is not valid for it");
             self.issues.push(Issue::error(name, text));
         }
         value
@@ -214,7 +226,8 @@ impl Properties<'_> {
     }
 
     fn choice<T: Copy>(&mut self, names: &[&str], choices: &[(&str, T)]) -> T {
-        let chosen = self.parsed(names, |text| choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)));
+        let chosen =
+            self.parsed(names, |text| choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)));
         chosen.unwrap_or(&choices[0]).1
     }
 }

@@ -74,12 +74,20 @@ fn dependencies(
         let own = [SmolStr::new(name)];
         let listed = config.listed_under(name).filter(|_| config.resource_or_instance(name).is_none());
         for name in listed.unwrap_or(&own) {
-            let resource = config.resource_or_instance(name).ok_or(format!("there is no resource '{name}'"))?;
+            let resource =
+                config.resource_or_instance(name).ok_or(format!("there is no resource '{name}'"))?;
             // What is cloned depends on the ticket with all its instances.
             let is_cloned = config.resource(name).is_none();
-            let resource = config.clone_of(resource).filter(|_| is_cloned).map_or(resource, |(clone, _)| clone);
+            let resource =
+                config.clone_of(resource).filter(|_| is_cloned).map_or(resource, |(clone, _)| clone);
             let loss_policy = policy.unwrap_or(default);
-            found.push(TicketDependency { id: id.into(), ticket: ticket.into(), resource, role, loss_policy });
+            found.push(TicketDependency {
+                id: id.into(),
+                ticket: ticket.into(),
+                resource,
+                role,
+                loss_policy,
+            });
         }
     }
     Ok(found)

@@ -24,7 +24,8 @@ fn lose_tickets(config: &Config, observed: &mut Observed) {
         }
         for unit in config.units_of(dependency.resource) {
             let state = &mut observed.resources[unit.index()];
-            let is_concerned = state.role > Role::Stopped && dependency.role.is_none_or(|role| role == state.role);
+            let is_concerned =
+                state.role > Role::Stopped && dependency.role.is_none_or(|role| role == state.role);
             match dependency.loss_policy {
                 LossPolicy::Fence if is_concerned => {
                     for node in &state.active {
@@ -54,13 +55,16 @@ fn lock_to_leaving_nodes(config: &Config, observed: &mut Observed, now: i64) {
                 None
             }
             (None, &[node]) if observed[node].shutdown && !observed[node].is_unclean() => {
-                let since = observed[node].attr("shutdown").and_then(number::integer).filter(|&time| time > 0);
+                let since =
+                    observed[node].attr("shutdown").and_then(number::integer).filter(|&time| time > 0);
                 Some(Lock { node, since: since.unwrap_or(now) })
             }
             (None, _) => None,
         };
         observed.resources[unit.index()].lock = lock;
         let limit_s = config.settings.shutdown_lock_limit_s;
-        observed.recheck_not_after(lock.filter(|_| limit_s > 0).map(|lock| lock.since.saturating_add(limit_s + 1)));
+        observed.recheck_not_after(
+            lock.filter(|_| limit_s > 0).map(|lock| lock.since.saturating_add(limit_s + 1)),
+        );
     }
 }

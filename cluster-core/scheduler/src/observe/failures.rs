@@ -27,13 +27,16 @@ impl Counts {
         let mut counts = Counts::default();
         for (name, value) in attributes {
             let (subject, count) = if let Some(subject) = name.strip_prefix("fail-count-") {
-                (subject, Count { failures: Score::read(value).map_or(0, |score| score.0.max(0)), last: None })
+                (
+                    subject,
+                    Count { failures: Score::read(value).map_or(0, |score| score.0.max(0)), last: None },
+                )
             } else if let Some(subject) = name.strip_prefix("last-failure-") {
                 (subject, Count { failures: 0, last: number::integer(value).filter(|&time| time > 0) })
             } else {
                 continue;
             };
-            let id = subject.split_once('#').map_or(subject, |(id, _operation)| id);
+            let Some((id, _operation)) = subject.split_once('#') else { continue };
             for (map, key) in [(&mut counts.by_id, id), (&mut counts.by_name, without_instance(id))] {
                 let sum = map.entry(key.into()).or_default();
                 sum.failures = (sum.failures + count.failures).min(INFINITY);
@@ -48,9 +51,17 @@ impl Counts {
     }
 
     /// Of one unit. `timeout_s` is 0 where failures do not expire.
-    pub fn of(&self, config: &Config, unit: ResourceIdx, node: NodeIdx, timeout_s: i64, now: i64) -> Option<FailCount> {
+    pub fn of(
+        &self,
+        config: &Config,
+        unit: ResourceIdx,
+        node: NodeIdx,
+        timeout_s: i64,
+        now: i64,
+    ) -> Option<FailCount> {
         let resource = &config[unit];
-        let count = if resource.unique { self.by_id.get(&resource.id) } else { self.by_name.get(&resource.name) }?;
+        let count =
+            if resource.unique { self.by_id.get(&resource.id) } else { self.by_name.get(&resource.name) }?;
         let expired = timeout_s > 0 && count.last.is_some_and(|last| now > last.saturating_add(timeout_s));
         let effective = if expired { 0 } else { count.failures };
         Some(FailCount { node, effective, recorded: count.failures, last_failure: count.last })

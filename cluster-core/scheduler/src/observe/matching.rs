@@ -10,7 +10,10 @@ use rhapsody_xml::Element;
 pub(super) enum Owner {
     Unit(ResourceIdx),
     /// Some instance of `clone`; `first` is the unit in its first instance.
-    Anonymous { clone: ResourceIdx, first: ResourceIdx },
+    Anonymous {
+        clone: ResourceIdx,
+        first: ResourceIdx,
+    },
 }
 
 impl Owner {
@@ -65,16 +68,21 @@ impl Tally<'_> {
             members.into_iter().find_map(|unit| observed[unit].active.first().copied())
         };
         let instances = || config[clone].children.iter().copied();
-        let here = instances().find(|&instance| location(instance) == Some(node));
-        let idle = || instances().find(|&instance| location(instance).is_none() && !observed[unit_in(instance)].blocked);
-        // What needs no fencing starts elsewhere at once, and its number must be free for that.
-        let state = &observed[node];
-        let is_written_off = !config[first].needs_fencing() && (!state.online || state.is_unclean()) && config[node].container.is_none();
-        let chosen = match here {
-            // The same primitive is active twice on the node, under different numbers.
-            Some(instance) if !observed[unit_in(instance)].active.is_empty() => None,
-            Some(instance) => Some(instance),
-            None => idle().filter(|&instance| !is_written_off || config[instance].is_removed()),
+        let mut here = instances().filter(|&instance| location(instance) == Some(node)).peekable();
+        let chosen = if here.peek().is_some() {
+            // An old history may have the same primitive active twice on a node, under different numbers.
+            here.find(|&instance| observed[unit_in(instance)].active.is_empty())
+        } else {
+            // What needs no fencing starts elsewhere at once, if there is room, and its number must be free for that.
+            let is_lost =
+                (!observed[node].online || observed[node].is_unclean()) && config[node].container.is_none();
+            let is_everywhere =
+                config[clone].as_clone().is_some_and(|clone| clone.max as usize == config.nodes.len());
+            let is_written_off = is_lost && !config[first].needs_fencing() && !is_everywhere;
+            let is_idle = |&instance: &ResourceIdx| {
+                location(instance).is_none() && !observed[unit_in(instance)].blocked
+            };
+            instances().filter(is_idle).find(|&instance| !is_written_off || config[instance].is_removed())
         };
         let chosen = chosen.or_else(|| self.config.add_surplus_instance(clone)).unwrap_or(first_instance);
         self.cover_new_resources();

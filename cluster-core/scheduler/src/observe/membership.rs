@@ -32,7 +32,6 @@ pub(super) fn read(input: &Input, config: &Config, observed: &mut Observed) -> V
                 let says = |name| doc.attr(element, name).is_some_and(is_set);
                 state.was_fenced = says("node_fenced");
                 state.told_maintenance = says("node_in_maintenance");
-                state.maintenance |= node.connection.is_some_and(|rsc| !config[rsc].managed);
             }
             Some(element) => {
                 let report = Report::read(input, element, &state);
@@ -51,7 +50,9 @@ pub(super) fn read(input: &Input, config: &Config, observed: &mut Observed) -> V
             }
             None => {
                 state.unseen = true;
-                if !node.is_remote() && settings.fencing && settings.startup_fencing {
+                let may_run_resources = node.kind == NodeKind::Member
+                    || (node.kind == NodeKind::Remote && node.connection.is_some());
+                if may_run_resources && settings.fencing && settings.startup_fencing {
                     state.condemn("node is unclean");
                 }
             }
@@ -66,7 +67,13 @@ fn is_set(text: &str) -> bool {
     boolean::parse(text).unwrap_or_else(|| number::integer(text).is_some_and(|time| time > 0))
 }
 
-fn attributes(input: &Input, settings: &Settings, node: &Node, state: Option<Element>, is_dc: bool) -> Values {
+fn attributes(
+    input: &Input,
+    settings: &Settings,
+    node: &Node,
+    state: Option<Element>,
+    is_dc: bool,
+) -> Values {
     let doc = input.doc;
     let kind = match node.kind {
         NodeKind::Member => "cluster",
@@ -81,8 +88,10 @@ fn attributes(input: &Input, settings: &Settings, node: &Node, state: Option<Ele
         ("#is_dc", Some(if is_dc { "true" } else { "false" })),
         ("#cluster-name", cluster_name),
     ];
-    let mut all: Values = built_in.into_iter().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect();
-    let transient = state.and_then(|state| doc.child(state, "transient_attributes"));
+    let mut all: Values =
+        built_in.into_iter().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect();
+    let transient =
+        state.filter(|_| !node.is_removed).and_then(|state| doc.child(state, "transient_attributes"));
     for owner in [node.element, transient].into_iter().flatten() {
         let context = RuleContext { node: Some(&all), ..input.rule_context() };
         let found = nvpair::resolve(doc, owner, "instance_attributes", &context);
@@ -147,7 +156,7 @@ struct Report<'a> {
 #[derive(Clone, Copy)]
 enum Membership {
     Online,
-    Joining,
+    Joining { online: bool },
     Offline,
     Unclean { why: &'static str, online: bool },
 }
@@ -183,16 +192,16 @@ impl<'a> Report<'a> {
             Report { member: None, .. } => unclean("peer has not been seen by the cluster"),
             Report { join: "banned", .. } => unclean("peer failed Pacemaker membership criteria"),
             _ if !is_wanted && is_overdue => unclean("peer pending timed out on joining the process group"),
-            _ if !is_wanted && (member || self.running) => {
-                if member { Membership::Joining } else { Membership::Offline }
-            }
+            _ if !is_wanted && (member || self.running) => Membership::Joining { online: member },
             _ if !is_wanted => Membership::Offline,
-            Report { terminate: true, member: Some(false), running: false, join: "down", .. } => Membership::Offline,
+            Report { expected: false, member: Some(false), running: false, join: "down", .. } => {
+                Membership::Offline
+            }
             Report { member: Some(false), .. } => unclean(LOST),
             Report { running: false, .. } => unclean("peer process is no longer available"),
             Report { terminate: true, .. } => unclean("fencing was requested"),
             Report { join: "member", .. } => Membership::Online,
-            Report { join: "pending" | "down", .. } => Membership::Joining,
+            Report { join: "pending" | "down", .. } => Membership::Joining { online: true },
             _ => unclean("peer was in an unknown state"),
         }
     }
@@ -217,7 +226,9 @@ impl Membership {
     fn apply(self, state: &mut NodeState) {
         match self {
             Membership::Online => state.online = true,
-            Membership::Joining => (state.online, state.pending, state.standby) = (true, true, true),
+            Membership::Joining { online } => {
+                (state.online, state.pending, state.standby) = (online, true, true)
+            }
             Membership::Offline => {}
             Membership::Unclean { why, online } => {
                 state.online = online;

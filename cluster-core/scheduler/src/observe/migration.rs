@@ -11,8 +11,8 @@ pub(super) struct Elsewhere {
     /// The other node, if the unit may be active there although that node's history does not say so.
     pub active_on: Option<NodeIdx>,
     pub half_done: Option<Migration>,
-    /// The unit has left this node, which still has to stop it.
-    pub dangling: bool,
+    /// A node where the unit is not known to be active, but where the migration may have left something.
+    pub to_stop_on: Option<NodeIdx>,
     pub failed: bool,
 }
 
@@ -27,7 +27,8 @@ impl Peer {
     fn of(subject: Subject, record: &Record) -> Option<Peer> {
         let doc = subject.input.doc;
         let side = if record.task == Task::MigrateTo { "migrate_target" } else { "migrate_source" };
-        let node = subject.config.node(doc.attr(record.element, side)?).filter(|&node| node != subject.node)?;
+        let node =
+            subject.config.node(doc.attr(record.element, side)?).filter(|&node| node != subject.node)?;
         let state = &subject.nodes[node.index()];
         let mut histories = state.element.into_iter().flat_map(|state| subject.input.histories(state));
         let history = histories.find(|&history| doc.attr(history, "id") == Some(subject.id));
@@ -48,7 +49,10 @@ impl Peer {
     /// Has the peer found out the unit's state since the migration? Then its own history tells it.
     fn has_moved_on(&self, own_half: Option<&Record>, other_half: &Record) -> bool {
         self.records.iter().any(|record| {
-            tells_state(record) && own_half.map_or(record.time > other_half.time, |half| is_later(record, half))
+            tells_state(record)
+                && own_half.map_or(other_half.time > 0 && record.time > other_half.time, |half| {
+                    is_later(record, half)
+                })
         })
     }
 
@@ -81,7 +85,8 @@ fn is_superseded(record: &Record, records: &[Record]) -> bool {
 /// A `migrate_to` is in flight. If its node is lost, nobody knows whether the unit has arrived.
 pub(super) fn sending(subject: Subject, record: &Record, elsewhere: &mut Elsewhere) {
     if subject.nodes[subject.node.index()].is_unclean() {
-        elsewhere.active_on = Peer::of(subject, record).filter(|target| target.is_online).map(|target| target.node);
+        elsewhere.to_stop_on =
+            Peer::of(subject, record).filter(|target| target.is_online).map(|target| target.node);
     }
 }
 
@@ -97,10 +102,10 @@ pub(super) fn sent(subject: Subject, record: &Record, records: &[Record], elsewh
     let may_be_there = target.is_online && !target_moved_on;
     match arrival.map(|arrival| arrival.result) {
         Some(Verdict::Done) => {
-            elsewhere.dangling = true;
+            elsewhere.to_stop_on = Some(subject.node);
             return Role::Stopped;
         }
-        Some(Verdict::Pending) | None if !target.is_known() => {}
+        Some(Verdict::Pending) | None if target.is_online && !target.is_known() => {}
         Some(Verdict::Pending) | None if may_be_there => {
             elsewhere.active_on = Some(target.node);
             if subject.nodes[subject.node.index()].online {
@@ -120,6 +125,6 @@ pub(super) fn failed(subject: Subject, record: &Record, records: &[Record], else
     if peer.is_known() && !peer.has_moved_on(peer.half(subject, other), record) {
         elsewhere.active_on = peer.is_online.then_some(peer.node);
     } else if record.task == Task::MigrateTo && !is_superseded(record, records) {
-        elsewhere.dangling = true;
+        elsewhere.to_stop_on = Some(subject.node);
     }
 }

@@ -56,21 +56,25 @@ pub(crate) fn observe(input: &Input, config: Config) -> (Config, Observed) {
             break;
         }
     }
-    // What a lost node has recorded may still be active until the node is fenced.
+    // The same holds for remote nodes that cannot be reached.
     if tally.config.settings.fencing {
         waiting.into_iter().for_each(|node| tally.read_node(node));
     }
     tally.finish()
 }
 
-/// Reads the histories of a node that is online, or that may hold shutdown locks.
+/// Reads the histories of a node once its state is settled, if they count at all.
 fn read_if_reachable(tally: &mut Tally, node: NodeIdx) -> bool {
+    if tally.config[node].is_remote() {
+        tally.link_removed();
+    }
     let (entry, locks) = (&tally.config[node], tally.config.settings.shutdown_lock);
     let is_started = |unit: Option<_>| unit.is_some_and(|unit| tally.role_so_far(unit) == Role::Started);
     let is_reachable = match entry.container {
         Some(_) => is_started(entry.connection) && is_started(entry.container),
         None if entry.is_remote() => is_started(entry.connection) || (locks && entry.connection.is_some()),
-        None => tally.observed[node].online || locks,
+        // What a lost member has recorded may still be active until it is fenced.
+        None => tally.observed[node].online || locks || tally.config.settings.fencing,
     };
     if is_reachable {
         tally.read_node(node);

@@ -4,7 +4,6 @@
 use super::{Record, Verdict};
 use crate::config::Task;
 use rhapsody_xml::{Document, Element};
-use std::cmp::Ordering;
 
 /// Exit codes of agents.
 pub mod rc {
@@ -44,10 +43,15 @@ pub fn records_of(doc: &Document, history: Element) -> Vec<Record> {
 
 pub(super) fn append(doc: &Document, history: Element, records: &mut Vec<Record>) {
     let first = records.len();
-    for record in doc.children_named(history, "lrm_rsc_op").filter_map(|element| read(doc, element)) {
-        // Pending entries make the order partial, which the library's sort does not accept.
-        let newer = records[first..].iter().rev().take_while(|other| order(doc, other, &record).is_gt()).count();
-        records.insert(records.len() - newer, record);
+    records.extend(doc.children_named(history, "lrm_rsc_op").filter_map(|element| read(doc, element)));
+    let records = &mut records[first..];
+    records.sort_by_key(|record| (record.call_id < 0, record.call_id, record.time));
+    // An entry has no call id while it is pending. It is newer than all but those that were planned later.
+    for at in records.partition_point(|record| record.call_id >= 0)..records.len() {
+        let pending = records[at];
+        if let Some(later) = records[..at].iter().position(|record| is_planned_after(doc, record, &pending)) {
+            records[later..=at].rotate_right(1);
+        }
     }
 }
 
@@ -85,7 +89,7 @@ fn verdict(is_probe: bool, status: i32, rc: i32, expected: Option<i32>) -> Verdi
             Verdict::Unavailable
         }
         (execution::DONE | execution::ERROR, _) => match rc {
-            _ if Some(rc) == expected => Verdict::Done,
+            rc::OK | rc::NOT_RUNNING | rc::PROMOTED if Some(rc) == expected => Verdict::Done,
             rc::OK | rc::NOT_RUNNING | rc::PROMOTED if is_probe => Verdict::Done,
             rc::OK if expected.is_none() => Verdict::Done,
             _ => Verdict::Failed,
@@ -94,16 +98,17 @@ fn verdict(is_probe: bool, status: i32, rc: i32, expected: Option<i32>) -> Verdi
     }
 }
 
-/// Of two entries of one node.
-fn order(doc: &Document, a: &Record, b: &Record) -> Ordering {
-    match (a.call_id, b.call_id) {
-        (0.., 0..) => (a.call_id, a.time).cmp(&(b.call_id, b.time)),
-        (..0, ..0) => Ordering::Equal,
-        // One has no call id yet. It is the newer one unless the same DC has planned the other later.
-        _ => match (transition(doc, a), transition(doc, b)) {
-            (Some((x, dc)), Some((y, other_dc))) if dc == other_dc && x != y && x >= 0 && y >= 0 => x.cmp(&y),
-            _ => b.call_id.cmp(&a.call_id),
-        },
+/// Is it from a later transition of the same DC, or the result of the very action that is pending?
+fn is_planned_after(doc: &Document, record: &Record, pending: &Record) -> bool {
+    let key = |record: &Record| doc.attr(record.element, "transition-key");
+    match (transition(doc, record), transition(doc, pending)) {
+        (Some((number, dc)), Some((pending_number @ 0.., pending_dc)))
+            if dc == pending_dc && record.call_id >= 0 =>
+        {
+            let is_same_operation = (record.task, record.interval_ms) == (pending.task, pending.interval_ms);
+            number > pending_number || (is_same_operation && key(record) == key(pending))
+        }
+        _ => false,
     }
 }
 

@@ -26,8 +26,8 @@ pub(super) struct Course {
     pub failure_ignored: bool,
     pub role_limit: Option<Role>,
     pub pending: Option<Pending>,
-    /// A stop failed for good and the node cannot be fenced.
-    pub stuck: bool,
+    /// A stop has failed in a way that trying again would not cure.
+    pub stop_is_hopeless: bool,
     /// A failure shows that the connection to the node is gone.
     pub disconnected: bool,
     /// With `None` for all nodes.
@@ -35,8 +35,24 @@ pub(super) struct Course {
     pub elsewhere: Elsewhere,
 }
 
+/// Someone else may stop what the cluster does not manage: that is no failure.
+pub(super) fn excuse_stops(subject: Subject, records: &mut [Record]) {
+    if !subject.config[subject.unit].managed {
+        for record in records.iter_mut().filter(|record| record.result == Verdict::Failed) {
+            if record.rc == rc::NOT_RUNNING && record.has_exited(subject.input.doc) {
+                record.result = Verdict::Done;
+            }
+        }
+    }
+}
+
 /// Marks the failures that have expired, and returns what has to be done about them.
-pub(super) fn expire(subject: Subject, records: &mut [Record], timeout_s: i64, count: Option<FailCount>) -> Vec<ChoreKind> {
+pub(super) fn expire(
+    subject: Subject,
+    records: &mut [Record],
+    timeout_s: i64,
+    count: Option<FailCount>,
+) -> Vec<ChoreKind> {
     let Subject { input, config, unit, .. } = subject;
     let mut chores = Vec::new();
     if timeout_s == 0 || count.is_some_and(|count| count.effective > 0) {
@@ -45,18 +61,27 @@ pub(super) fn expire(subject: Subject, records: &mut [Record], timeout_s: i64, c
     let (resource, here) = (&config[unit], &subject.nodes[subject.node.index()]);
     let reconnects = resource.reconnect_interval_ms > 0;
     // A broken connection must not be forgotten before its node has been fenced.
-    let awaits_fencing =
-        reconnects && config.settings.fencing && resource.connects.is_some_and(|node| !subject.nodes[node.index()].was_fenced);
+    let awaits_fencing = reconnects
+        && config.settings.fencing
+        && resource.connects.is_some_and(|node| !subject.nodes[node.index()].was_fenced);
     for record in records {
         let is_monitor = record.task == Task::Monitor && record.interval_ms > 0;
-        if record.time == 0 || input.now < record.time.saturating_add(timeout_s) || (awaits_fencing && is_monitor) {
+        if record.time == 0
+            || input.now < record.time.saturating_add(timeout_s)
+            || (awaits_fencing && is_monitor)
+        {
             continue;
         }
         let is_counted = count.is_some_and(|count| count.recorded > 0);
-        if (is_counted || (reconnects && record.is_last_failure)) && !chores.contains(&ChoreKind::ClearFailures) {
+        if (is_counted || (reconnects && record.is_last_failure))
+            && !chores.contains(&ChoreKind::ClearFailures)
+        {
             chores.push(ChoreKind::ClearFailures);
         }
-        if matches!(record.result, Verdict::Failed | Verdict::Unavailable) {
+        // An agent that is missing does not come back by itself; only a probe can find out.
+        let is_lasting =
+            record.result == Verdict::Failed && record.execution(input.doc) == execution::NOT_INSTALLED;
+        if matches!(record.result, Verdict::Failed | Verdict::Unavailable) && !is_lasting {
             record.result = Verdict::Expired;
             let restart = ChoreKind::RestartMonitor { interval_ms: record.interval_ms };
             if record.interval_ms > 0 && here.online && !here.is_unclean() && !chores.contains(&restart) {
@@ -106,7 +131,11 @@ impl Course {
             _ => {}
         }
         if !record.is_probe() {
-            self.pending.get_or_insert(Pending { task: record.task, interval_ms: record.interval_ms, node: subject.node });
+            self.pending.get_or_insert(Pending {
+                task: record.task,
+                interval_ms: record.interval_ms,
+                node: subject.node,
+            });
         }
     }
 
@@ -115,8 +144,12 @@ impl Course {
         // The role afterwards, and whether an earlier failure is over.
         let (role, recovers) = match (record.task, record.rc) {
             (_, rc::NOT_RUNNING) | (Task::Stop, _) => (Role::Stopped, true),
-            (Task::Monitor, rc::PROMOTED) => (Role::Promoted, failed == Some((record.task, record.interval_ms))),
-            (Task::Monitor, _) => (self.role.max(Role::Started), failed == Some((record.task, record.interval_ms))),
+            (Task::Monitor, rc::PROMOTED) => {
+                (Role::Promoted, failed == Some((record.task, record.interval_ms)))
+            }
+            (Task::Monitor, _) => {
+                (self.role.max(Role::Started), failed == Some((record.task, record.interval_ms)))
+            }
             (Task::Start | Task::MigrateFrom, _) => (Role::Started, true),
             (Task::Promote, _) => (Role::Promoted, true),
             (Task::Demote, _) => (Role::Unpromoted, self.on_fail() == Some(OnFail::Demote)),
@@ -124,6 +157,9 @@ impl Course {
             (Task::Reload | Task::Notify | Task::Other, _) => (self.role.max(Role::Started), false),
         };
         self.role = role;
+        if role == Role::Stopped {
+            self.pending = None;
+        }
         let is_lasting = match self.on_fail() {
             Some(OnFail::Ban | OnFail::Stop | OnFail::Standby | OnFail::Fence) => true,
             Some(OnFail::Reconnect) => subject.config[subject.unit].reconnect_interval_ms > 0,
@@ -139,22 +175,17 @@ impl Course {
         let Subject { input, config, unit, node, .. } = subject;
         let resource = &config[unit];
         let exit = record.has_exited(input.doc).then_some(record.rc);
-        // Someone else may stop what the cluster does not manage.
-        if exit == Some(rc::NOT_RUNNING) && !resource.managed {
-            return self.succeed(subject, record, records);
-        }
+
         if matches!(exit, Some(rc::PROMOTED | rc::FAILED_PROMOTED)) {
             self.role = Role::Promoted;
         }
         let status = record.execution(input.doc);
         self.disconnected |= status == execution::NOT_CONNECTED;
         let ban = severity(record, status);
-        if ban.is_some() && record.task == Task::Stop && exit.is_some() && !config.can_fence() {
-            self.stuck = true;
-        }
+        self.stop_is_hopeless |= ban.is_some() && record.task == Task::Stop && exit.is_some();
         let on_fail = match config.on_fail(input, unit, record.name(input.doc), record.interval_ms.into()) {
             // There is no agent that could go on.
-            on_fail if status == execution::NOT_INSTALLED && on_fail < OnFail::Ban => OnFail::Ban,
+            on_fail if status == execution::NOT_INSTALLED => on_fail.max(OnFail::Restart),
             on_fail => on_fail,
         };
         // Stopping the container stops what is in it.
@@ -179,7 +210,8 @@ impl Course {
             }
             _ => self.role.max(Role::Started),
         };
-        let stays_down = on_fail == OnFail::Stop || (on_fail == OnFail::Reconnect && resource.reconnect_interval_ms > 0);
+        let stays_down =
+            on_fail == OnFail::Stop || (on_fail == OnFail::Reconnect && resource.reconnect_interval_ms > 0);
         if record.task == Task::Stop {
             self.bans.push((Some(node), BanCause::FailedStop));
         }
@@ -208,7 +240,13 @@ fn severity(record: &Record, status: i32) -> Option<BanCause> {
             execution::DONE | execution::ERROR,
             rc::INVALID_PARAMETER | rc::UNIMPLEMENTED | rc::NO_PERMISSION | rc::NOT_INSTALLED,
         )
-        | (execution::HARD_ERROR | execution::NO_FENCE_DEVICE | execution::NO_SECRETS, _) => Some(BanCause::HardError),
+        | (
+            execution::HARD_ERROR
+            | execution::NOT_INSTALLED
+            | execution::NO_FENCE_DEVICE
+            | execution::NO_SECRETS,
+            _,
+        ) => Some(BanCause::HardError),
         _ => None,
     }
 }

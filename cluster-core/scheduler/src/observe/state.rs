@@ -92,7 +92,8 @@ pub struct ResourceState {
     /// A live migration whose `migrate_to` has succeeded and whose `migrate_from` has not run. The unit
     /// is active on both nodes.
     pub migration: Option<Migration>,
-    /// Sources of completed migrations that still need their stop. It is not active there.
+    /// Nodes that need a stop because of a migration, although it does not count as active there: the source
+    /// of one that is complete, or the target of one whose source was lost.
     pub dangling: Vec<NodeIdx>,
     pub lock: Option<Lock>,
     /// The name under which an anonymous instance was found in a history, where that is not its id.

@@ -6,7 +6,9 @@ use super::matching::Owner;
 use super::replay::{self, Course, Subject};
 use super::{Ban, BanCause, Chore, ChoreKind, History, Lock, Observed, ResourceState, record};
 use crate::Input;
-use crate::config::{Config, INFINITY, MultipleActive, NodeIdx, NodeKind, OnFail, ResourceIdx, Role};
+use crate::config::{
+    Config, INFINITY, MultipleActive, NoQuorum, NodeIdx, NodeKind, OnFail, ResourceIdx, Role,
+};
 use rhapsody_cib::number;
 use rhapsody_xml::Element;
 
@@ -16,6 +18,7 @@ pub(super) struct Tally<'a> {
     pub observed: Observed,
     /// By node.
     counts: Vec<Counts>,
+    is_read: Vec<bool>,
     /// Where `failure-timeout` does not apply, by the first instance of the unit.
     unexpiring: Vec<(ResourceIdx, NodeIdx)>,
 }
@@ -23,7 +26,8 @@ pub(super) struct Tally<'a> {
 impl<'a> Tally<'a> {
     pub fn new(input: &'a Input<'a>, config: Config, observed: Observed) -> Tally<'a> {
         let counts = observed.nodes.iter().map(|node| Counts::read(&node.attributes)).collect();
-        let mut tally = Tally { input, config, observed, counts, unexpiring: Vec::new() };
+        let is_read = vec![false; config.nodes.len()];
+        let mut tally = Tally { input, config, observed, counts, is_read, unexpiring: Vec::new() };
         tally.cover_new_resources();
         tally
     }
@@ -48,6 +52,7 @@ impl<'a> Tally<'a> {
     }
 
     pub fn read_node(&mut self, node: NodeIdx) {
+        self.is_read[node.index()] = true;
         if self.config[node].is_remote() {
             self.follow_connection(node);
         }
@@ -74,11 +79,13 @@ impl<'a> Tally<'a> {
         let (config, unit) = (&self.config, owner.representative());
         let subject = Subject { input, config, nodes: &self.observed.nodes, unit, node, id };
         let records = &mut self.observed.records[first..];
+        replay::excuse_stops(subject, records);
         let timeout_s = failures::timeout_s(input, config, unit, records);
         if timeout_s != config[unit].failure_timeout_s {
             self.unexpiring.push((unit, node));
         }
-        let count = (timeout_s > 0).then(|| self.counts[node.index()].of(config, unit, node, timeout_s, input.now));
+        let count =
+            (timeout_s > 0).then(|| self.counts[node.index()].of(config, unit, node, timeout_s, input.now));
         let chores = replay::expire(subject, records, timeout_s, count.flatten());
         let course = replay::replay(subject, records);
 
@@ -116,14 +123,13 @@ impl<'a> Tally<'a> {
         state.role_limit = state.role_limit.into_iter().chain(course.role_limit).min();
         state.pending = state.pending.or(course.pending);
         state.migration = course.elsewhere.half_done.or(state.migration);
-        if course.elsewhere.dangling {
-            state.dangling.push(node);
-        }
+        state.dangling.extend(course.elsewhere.to_stop_on);
         if course.elsewhere.failed {
             (state.failed, state.must_stop, state.migration_failed) = (true, true, true);
         }
-        if course.stuck {
+        if course.stop_is_hopeless && !self.can_be_fenced(node) {
             self.block(unit);
+            self.state(unit).failed |= course.is_active();
         }
         if course.disconnected
             && let Some(connection) = self.config[node].connection.filter(|&rsc| self.config[rsc].managed)
@@ -179,7 +185,9 @@ impl<'a> Tally<'a> {
         if is_multiple && self.config[unit].multiple_active == MultipleActive::Block {
             self.block(unit);
             let parent = self.config[unit].parent.map(|parent| &self.config[parent]);
-            let whole = parent.filter(|parent| parent.as_clone().is_none() && parent.multiple_active == MultipleActive::Block);
+            let whole = parent.filter(|parent| {
+                parent.as_clone().is_none() && parent.multiple_active == MultipleActive::Block
+            });
             for sibling in whole.map(|parent| parent.children.clone()).unwrap_or_default() {
                 self.block(sibling);
             }
@@ -207,6 +215,12 @@ impl<'a> Tally<'a> {
         }
     }
 
+    /// Without quorum only the nodes of this partition can be fenced.
+    fn can_be_fenced(&self, node: NodeIdx) -> bool {
+        let has_quorum = self.observed.quorate || self.config.settings.no_quorum == NoQuorum::Ignore;
+        self.config.can_fence() && (has_quorum || self.observed[node].online)
+    }
+
     /// A guest is fenced by recovering its container.
     fn fence(&mut self, node: NodeIdx, why: &str) {
         let entry = &self.config[node];
@@ -230,9 +244,21 @@ impl<'a> Tally<'a> {
         }
     }
 
+    /// A removed resource names its container in its history; that may have been found only after it.
+    pub fn link_removed(&mut self) {
+        let removed: Vec<_> =
+            self.config.top.iter().rev().copied().take_while(|&rsc| self.config[rsc].is_removed()).collect();
+        for unit in removed {
+            let mut histories = self.observed[unit].histories.iter();
+            let container = histories.find_map(|history| self.input.doc.attr(history.element, "container"));
+            self.config.link_removed(unit, container);
+        }
+    }
+
     fn was_guest(&self, connection: ResourceIdx) -> bool {
         let names_container = |history: &History| self.input.doc.has_attr(history.element, "container");
-        self.config[connection].is_removed() && self.observed[connection].histories.iter().any(names_container)
+        self.config[connection].is_removed()
+            && self.observed[connection].histories.iter().any(names_container)
     }
 
     fn respond(&mut self, unit: ResourceIdx, node: NodeIdx, on_fail: OnFail, is_active: bool) {
@@ -274,11 +300,15 @@ impl<'a> Tally<'a> {
         let entry = &self.config[node];
         let Some(connection) = entry.connection.map(|unit| &self.observed[unit]) else { return };
         let container = entry.container.map(|unit| &self.observed[unit]);
-        let host = container.filter(|container| container.active.len() == 1).map(|container| container.active[0]);
-        let host_is_lost = host.is_some_and(|host| !self.observed[host].online && self.observed[host].is_unclean());
+        let host =
+            container.filter(|container| container.active.len() == 1).map(|container| container.active[0]);
+        let host_is_lost =
+            host.is_some_and(|host| !self.observed[host].online && self.observed[host].is_unclean());
         let container_failed = container.is_some_and(|container| container.failed);
-        let is_stopped = connection.role != Role::Started || container.is_some_and(|container| container.role == Role::Stopped);
-        let is_disabled = entry.connection.is_some_and(|unit| self.config[unit].target_role == Some(Role::Stopped));
+        let is_stopped = connection.role != Role::Started
+            || container.is_some_and(|container| container.role == Role::Stopped);
+        let is_disabled =
+            entry.connection.is_some_and(|unit| self.config[unit].target_role == Some(Role::Stopped));
         let is_leaving = is_disabled || connection.role_limit == Some(Role::Stopped);
         let connection_failed = connection.failed;
 
@@ -293,10 +323,16 @@ impl<'a> Tally<'a> {
     }
 
     pub fn finish(mut self) -> (Config, Observed) {
+        self.link_removed();
         for node in self.config.node_indices() {
-            if self.config[node].is_remote() {
+            let Some(connection) = self.config[node].connection else { continue };
+            if !self.is_read[node.index()] {
                 self.follow_connection(node);
             }
+            // Nothing can be done on a node if nothing can be done about its connection.
+            let state = &self.observed[connection];
+            self.observed.nodes[node.index()].maintenance |=
+                !state.managed && self.observed[node].element.is_some();
         }
         for state in &mut self.observed.resources {
             state.histories.sort_by_key(|history| history.node);
@@ -313,21 +349,29 @@ impl<'a> Tally<'a> {
         for node in config.node_indices().filter(|node| !self.counts[node.index()].is_empty()) {
             let count_of = |unit: ResourceIdx| {
                 let is_same = |&(other, at): &(ResourceIdx, NodeIdx)| {
-                    at == node && (other == unit || (!config[unit].unique && config[other].name == config[unit].name))
+                    at == node
+                        && (other == unit
+                            || (!config[unit].unique && config[other].name == config[unit].name))
                 };
                 let timeout_s = config[unit].failure_timeout_s;
-                let timeout_s = if timeout_s > 0 && self.unexpiring.iter().any(is_same) { 0 } else { timeout_s };
+                let timeout_s =
+                    if timeout_s > 0 && self.unexpiring.iter().any(is_same) { 0 } else { timeout_s };
                 Some((self.counts[node.index()].of(config, unit, node, timeout_s, now)?, timeout_s))
             };
             for unit in config.units() {
                 let own = count_of(unit);
                 if let Some((count, timeout_s @ 1..)) = own.filter(|(count, _)| count.effective > 0) {
-                    self.observed.recheck_not_after(count.last_failure.map(|last| last.saturating_add(timeout_s + 1)));
+                    self.observed
+                        .recheck_not_after(count.last_failure.map(|last| last.saturating_add(timeout_s + 1)));
                 }
                 // What fails inside a container is a failure of the container, except in a bundle.
                 let contents = config[unit].contents.iter().filter(|_| config.bundle_of(unit).is_none());
                 let inner = contents.filter_map(|&inner| count_of(inner));
-                let counts = own.into_iter().chain(inner.map(|(count, timeout_s)| (super::FailCount { recorded: 0, ..count }, timeout_s)));
+                let counts =
+                    own.into_iter()
+                        .chain(inner.map(|(count, timeout_s)| {
+                            (super::FailCount { recorded: 0, ..count }, timeout_s)
+                        }));
                 let sum = counts.map(|(count, _)| count).reduce(|sum, count| super::FailCount {
                     effective: (sum.effective + count.effective).min(INFINITY),
                     ..sum

@@ -3,7 +3,7 @@
 use crate::types::Told;
 use crate::words;
 use rhapsody_scheduler::Cluster;
-use rhapsody_scheduler::config::{NodeIdx, NodeKind, ResourceIdx, Role};
+use rhapsody_scheduler::config::{NodeIdx, ResourceIdx, Role};
 use rhapsody_scheduler::observe::{Verdict, rc};
 
 /// Are all of its primitives active, or (without `all`) is one?
@@ -12,7 +12,10 @@ pub fn is_active(cluster: &Cluster, rsc: ResourceIdx, all: bool) -> bool {
     let runs = |unit: ResourceIdx| {
         let state = &observed[unit];
         // What was left on a node that went down cleanly is gone, unless the cluster has no say over it.
-        state.active.iter().any(|&node| !state.managed || observed[node].online || observed[node].is_unclean())
+        state
+            .active
+            .iter()
+            .any(|&node| !state.managed || observed[node].online || observed[node].is_unclean())
     };
     let mut units = config.units_of(rsc);
     if all { units.all(runs) } else { units.any(runs) }
@@ -39,7 +42,10 @@ pub fn told(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Tol
             if !observed[node].online && observed[node].is_unclean() {
                 return Told::InFull;
             }
-            Told::On { node: config[node].name.to_string(), promoted: observed[instance].role == Role::Promoted }
+            Told::On {
+                node: config[node].name.to_string(),
+                promoted: observed[instance].role == Role::Promoted,
+            }
         }
         _ => Told::InFull,
     }
@@ -48,13 +54,16 @@ pub fn told(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Tol
 /// The nodes where an instance could be and none is, each with the reason if there is one.
 pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<String>)> {
     let Cluster { config, observed, .. } = cluster;
-    let is_disabled = config[clone].target_role == Some(Role::Stopped);
+    let first = config[clone].children.first().copied();
+    let is_disabled =
+        [clone].into_iter().chain(first).any(|rsc| config[rsc].target_role == Some(Role::Stopped));
     // In an opt-in cluster the constraints would tell; the nodes that know the clone come near enough.
     let is_candidate = |node: NodeIdx| {
         let is_known = || config.units_of(clone).any(|unit| observed[unit].is_known_on(node));
-        config[node].kind != NodeKind::Guest && (config.settings.symmetric || is_known())
+        !config[node].is_removed && (config.settings.symmetric || is_known())
     };
-    let idle = config.node_indices().filter(|&node| is_candidate(node) && !observed[clone].active.contains(&node));
+    let idle =
+        config.node_indices().filter(|&node| is_candidate(node) && !observed[clone].active.contains(&node));
     idle.map(|node| {
         let why = failed_probe(cluster, clone, Some(node)).or(is_disabled.then_some("disabled"));
         (config[node].name.to_string(), why.map(str::to_owned))
@@ -67,6 +76,7 @@ pub fn failed_probe(cluster: &Cluster, rsc: ResourceIdx, node: Option<NodeIdx>) 
     let Cluster { config, observed, .. } = cluster;
     let histories = config.units_of(rsc).flat_map(|unit| &observed[unit].histories);
     let histories = histories.filter(|history| node.is_none_or(|node| node == history.node));
-    let probe = histories.flat_map(|history| observed.records(history)).find(|r| r.result == Verdict::Unavailable)?;
+    let probe =
+        histories.flat_map(|history| observed.records(history)).find(|r| r.result == Verdict::Unavailable)?;
     Some(words::exit(if probe.rc == rc::INVALID_PARAMETER { probe.rc } else { rc::NOT_INSTALLED }))
 }

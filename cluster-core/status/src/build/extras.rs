@@ -45,7 +45,10 @@ fn banned(cib: &Cib, cluster: &Cluster, location: Element, rule: Element) -> Vec
     let nodes = cluster.config.node_indices();
     nodes
         .filter(|&node| {
-            let context = RuleContext { node: Some(&cluster.observed[node].attributes), ..RuleContext::at(cluster.now) };
+            let context = RuleContext {
+                node: Some(&cluster.observed[node].attributes),
+                ..RuleContext::at(cluster.now)
+            };
             rules::evaluate(cib, rule, &context)
         })
         .collect()

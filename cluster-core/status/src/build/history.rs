@@ -12,7 +12,8 @@ use std::collections::HashMap;
 /// The `<lrm_resource>` elements of the nodes that are online, each with the name of its node.
 pub fn histories<'a>(cib: &'a Cib, status: &Status) -> Vec<(&'a str, Element)> {
     let is_online = |name: &&str| status.nodes.iter().any(|node| node.online && node.name == *name);
-    let named = node_states(cib).filter_map(|state| Some((cib.attr(state, "uname").filter(is_online)?, state)));
+    let named =
+        node_states(cib).filter_map(|state| Some((cib.attr(state, "uname").filter(is_online)?, state)));
     named.flat_map(|(name, state)| histories_in(cib, state).map(move |history| (name, history))).collect()
 }
 
@@ -51,7 +52,8 @@ fn histories_in(cib: &Cib, node_state: Element) -> impl Iterator<Item = Element>
 /// For each node that is online, in the order of the status section: its name and its histories.
 fn by_node<'a>(cib: &Cib, cluster: &'a Cluster) -> Vec<(&'a str, Vec<(ResourceIdx, &'a History)>)> {
     let Cluster { config, observed, .. } = cluster;
-    let all = config.units().flat_map(|unit| observed[unit].histories.iter().map(move |history| (unit, history)));
+    let all =
+        config.units().flat_map(|unit| observed[unit].histories.iter().map(move |history| (unit, history)));
     let by_element: HashMap<Element, _> = all.map(|entry| (entry.1.element, entry)).collect();
     let of_node = |state: Element| {
         let node = config.node_indices().find(|&node| observed[node].element == Some(state))?;

@@ -50,6 +50,9 @@ fn node(cluster: &Cluster, at: NodeIdx, unknown_set: &str) -> Node {
         is_dc: observed.dc == Some(at),
         resources: node.active.iter().map(|&rsc| config[rsc].id.to_string()).collect(),
         id_as_resource: entry.container.map(|rsc| config[rsc].id.to_string()),
-        host: entry.container.and_then(|rsc| observed[rsc].active.first()).map(|&on| config[on].name.to_string()),
+        host: entry
+            .container
+            .and_then(|rsc| observed[rsc].active.first())
+            .map(|&on| config[on].name.to_string()),
     }
 }

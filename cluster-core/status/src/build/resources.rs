@@ -69,7 +69,11 @@ impl Build<'_> {
     fn resource(&self, at: ResourceIdx) -> Resource {
         let (rsc, state) = (&self.config[at], &self.observed[at]);
         let role = state.role;
-        let expected = state.pending.map(|pending| pending.node).or(state.lock.map(|lock| lock.node)).filter(|_| state.active.is_empty());
+        let expected = state
+            .pending
+            .map(|pending| pending.node)
+            .or(state.lock.map(|lock| lock.node))
+            .filter(|_| state.active.is_empty());
         let alone = if state.active.len() > 1 { None } else { state.active.first().copied().or(expected) };
         let probe = (role == Role::Stopped).then(|| failed_probe(self.cluster, at, alone)).flatten();
         Resource {
@@ -157,7 +161,8 @@ impl Build<'_> {
             container: Some(self.resource(r.container)),
             connection: r.connection.map(|part| self.resource(part)),
         };
-        let replicas: Vec<Replica> = (0..).zip(data.iter().flat_map(|data| &data.replicas)).map(replica).collect();
+        let replicas: Vec<Replica> =
+            (0..).zip(data.iter().flat_map(|data| &data.replicas)).map(replica).collect();
         Bundle {
             id: rsc.id.to_string(),
             kind: data.map(|d| d.runtime.to_string()).unwrap_or_default(),

@@ -112,7 +112,10 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
         );
     }
     let marked = |mark: &str| -> Vec<&str> {
-        nodes(cluster).filter(|(_, state)| state.attr(mark).is_some()).map(|(node, _)| node.name.as_str()).collect()
+        nodes(cluster)
+            .filter(|(_, state)| state.attr(mark).is_some())
+            .map(|(node, _)| node.name.as_str())
+            .collect()
     };
     let others = marked(OTHER_CONF);
     if !others.is_empty() {
