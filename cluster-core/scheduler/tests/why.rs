@@ -1,8 +1,8 @@
 //! The explanation of a plan names each thing that was added to a score, and what stands in the way.
 
 use rhapsody_cib::Cib;
+use rhapsody_scheduler::config::INFINITY;
 use rhapsody_scheduler::explain::{Cause, NodeReasons, Reasons, explain};
-use rhapsody_scheduler::model::INFINITY;
 use rhapsody_scheduler::{Options, schedule};
 
 const NOW: i64 = 1_790_000_000;
@@ -121,11 +121,11 @@ fn parts_add_up() {
         "<rsc_location id='l1' rsc='b' node='n1' score='5'/><rsc_location id='l2' rsc='b' node='n2' score='-3'/>\
          <rsc_colocation id='c1' rsc='b' with-rsc='a' score='40'/>",
     );
-    let plain = schedule(&cib, &Options { now: NOW, ..Options::default() });
+    let starts = schedule(&cib, &Options { now: NOW, ..Options::default() }).transition.actions;
+    let start = starts.iter().find(|action| action.key == "b_start_0").unwrap();
+    assert_eq!(one(&cib, "b").assigned.as_deref(), start.node.as_deref());
     for id in ["a", "b"] {
         let told = one(&cib, id);
-        let model = &plain.model[plain.model.resource(id).unwrap()];
-        assert_eq!(told.assigned, model.assigned.map(|n| plain.model[n].name.clone()));
         for node in told.nodes.iter().filter(|n| n.obstacles.is_empty()) {
             let sum = node.parts.iter().map(|p| p.score).sum::<i32>().max(-INFINITY);
             assert_eq!(Some(sum), node.score, "{id} on {}: {:?}", node.node, node.parts);

@@ -2,18 +2,13 @@
 
 use crate::lines::Line;
 use crate::xml::add;
-use rhapsody_cib::Cib;
-use rhapsody_scheduler::assign::score_text;
-use rhapsody_scheduler::constraints::Colocation;
-use rhapsody_scheduler::model::{ResourceIdx, Role};
-use rhapsody_scheduler::plan::Plan;
-use rhapsody_scheduler::unpack::{Env, unpack};
-use rhapsody_scheduler::{Options, model};
+use rhapsody_cib::{Cib, Score};
+use rhapsody_scheduler::config::{Config, ResourceIdx, Role};
+use rhapsody_scheduler::lower::{self, Affinity, AffinityIdx, Facts, Source};
+use rhapsody_scheduler::{Cluster, Input};
 use rhapsody_xml::{Document, Element};
 
 /// What is listed of one resource.
-use std::collections::BTreeMap;
-
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Relations {
     resource: String,
@@ -65,38 +60,16 @@ impl Relations {
 
     fn from(cib: &Cib, now: i64, id: &str, all: bool, as_whole: bool) -> Option<Relations> {
         let cib = cib.upgraded();
-        let env = Env::new(&cib, now);
-        let cluster = unpack(&env);
-        let rsc = find(&cluster, id)?;
-        let mut plan = Plan::new(&env, cluster, &Options { now, ..Options::default() });
-        plan.unpack_constraints();
-        // A score that comes from a rule is known by the rule.
-        let rules = cib.constraints().into_iter().flat_map(|all| cib.children_named(all, "rsc_location"));
-        let rules = rules.filter_map(|e| {
-            let rule = cib.child(e, "rule")?;
-            Some((
-                cib.attr(e, "id")?.to_owned(),
-                cib.attr(rule, "id").or(cib.attr(rule, "id-ref"))?.to_owned(),
-            ))
-        });
-        let rules: BTreeMap<String, String> = rules.collect();
-        let top = if as_whole { plan.c.top_of(rsc) } else { rsc };
-        let mut found = relations(&plan, top, Way::Both, all, &mut vec![top]);
-        found.name_rules(&rules);
-        Some(found)
-    }
-
-    fn name_rules(&mut self, rules: &BTreeMap<String, String>) {
-        for place in &mut self.places {
-            if let Some(rule) = rules.get(&place.constraint) {
-                place.constraint.clone_from(rule);
-            }
-        }
-        for company in self.dependents.iter_mut().chain(&mut self.leaders) {
-            if let Some(relations) = &mut company.relations {
-                relations.name_rules(rules);
-            }
-        }
+        let input = Input::new(&cib, now);
+        let cluster = Cluster::read(&input);
+        let rsc = cluster.config.resource_or_instance(id)?;
+        let facts = lower::placement_facts(&input, &cluster);
+        let top = if as_whole { cluster.config.outermost(rsc) } else { rsc };
+        Some(Listing { config: &cluster.config, facts: &facts, all }.relations(
+            top,
+            Way::Both,
+            &mut vec![top],
+        ))
     }
 
     pub fn text(&self) -> String {
@@ -197,51 +170,64 @@ impl Relations {
     }
 }
 
-/// By its id, or the one that all instances have in the configuration.
-fn find(cluster: &model::Cluster, id: &str) -> Option<ResourceIdx> {
-    cluster.resource(id).or_else(|| cluster.all_resources().find(|&rsc| cluster[rsc].definition.id == id))
+struct Listing<'a> {
+    config: &'a Config,
+    facts: &'a Facts,
+    all: bool,
 }
 
-fn relations(plan: &Plan, rsc: ResourceIdx, way: Way, all: bool, above: &mut Vec<ResourceIdx>) -> Relations {
-    let at = rsc.0 as usize;
-    let mut places = Vec::new();
-    for location in plan.locations_of[at].iter().rev().map(|&i| &plan.locations[i as usize]) {
-        places.extend(location.nodes.iter().map(|(node, score)| Place {
-            constraint: location.id.clone(),
-            node: plan.c[*node].name.to_string(),
-            score: score_text(*score),
-        }));
+impl Listing<'_> {
+    fn relations(&self, rsc: ResourceIdx, way: Way, above: &mut Vec<ResourceIdx>) -> Relations {
+        let mut company = |of: &[AffinityIdx], next: Way| {
+            let wanted = way == Way::Both || (self.all && way == next);
+            let affinities = of.iter().map(|&index| self.facts.affinity(index));
+            let own = affinities
+                .filter(|a| wanted && rsc == if next == Way::Dependents { a.primary } else { a.dependent });
+            own.filter_map(|affinity| self.together(affinity, next, above)).collect::<Vec<_>>()
+        };
+        Relations {
+            resource: self.config[rsc].id.to_string(),
+            places: self.places(rsc),
+            dependents: company(&self.facts.item(rsc).dependents, Way::Dependents),
+            leaders: company(&self.facts.item(rsc).primaries, Way::Leaders),
+        }
     }
-    let mut company = |of: &[rhapsody_scheduler::constraints::ColocationIdx], next: Way| {
-        let wanted = way == Way::Both || (all && way == next);
-        let known = of.iter().map(|i| &plan.colocations[i.0 as usize]).filter(|c| wanted && c.explicit);
-        known.map(|c| together(plan, c, next, all, above)).collect::<Vec<_>>()
-    };
-    Relations {
-        resource: plan.c[rsc].id.to_string(),
-        places,
-        dependents: company(&plan.with_this[at], Way::Dependents),
-        leaders: company(&plan.this_with[at], Way::Leaders),
-    }
-}
 
-fn together(plan: &Plan, c: &Colocation, way: Way, all: bool, above: &mut Vec<ResourceIdx>) -> Company {
-    let other = if way == Way::Dependents { c.dependent } else { c.primary };
-    let relations = (!above.contains(&other)).then(|| {
-        above.push(other);
-        let found = relations(plan, other, way, all, above);
-        above.pop();
-        found
-    });
-    let role = |role: Role| (role > Role::Started).then(|| role.as_str());
-    Company {
-        constraint: c.id.to_string(),
-        rsc: plan.c[c.dependent].id.to_string(),
-        with: plan.c[c.primary].id.to_string(),
-        roles: [role(c.dependent_role), role(c.primary_role)],
-        attribute: c.node_attribute.as_deref().unwrap_or("#uname").to_owned(),
-        score: score_text(c.score),
-        other: plan.c[other].id.to_string(),
-        relations,
+    fn places(&self, rsc: ResourceIdx) -> Vec<Place> {
+        let mut places = Vec::new();
+        for preference in
+            self.facts.preferences.iter().rev().filter(|p| p.resource == rsc && p.stated_for == rsc)
+        {
+            let Source::Location { id, rule } = &preference.source else { continue };
+            places.extend(preference.scores.iter().map(|&(node, score)| Place {
+                // A score that comes from a rule is known by the rule.
+                constraint: rule.as_ref().unwrap_or(id).to_string(),
+                node: self.config[node].name.to_string(),
+                score: Score(score).to_string(),
+            }));
+        }
+        places
+    }
+
+    /// `None` for what no constraint states.
+    fn together(&self, affinity: &Affinity, way: Way, above: &mut Vec<ResourceIdx>) -> Option<Company> {
+        let Source::Colocation(id) = &affinity.source else { return None };
+        let other = if way == Way::Dependents { affinity.dependent } else { affinity.primary };
+        let relations = (!above.contains(&other)).then(|| {
+            above.push(other);
+            let found = self.relations(other, way, above);
+            above.pop();
+            found
+        });
+        Some(Company {
+            constraint: id.to_string(),
+            rsc: self.config[affinity.dependent].id.to_string(),
+            with: self.config[affinity.primary].id.to_string(),
+            roles: [affinity.dependent_role, affinity.primary_role].map(|role| role.map(Role::as_str)),
+            attribute: affinity.sites.as_ref().map_or("#uname", |sites| &sites.attribute).to_owned(),
+            score: Score(affinity.score).to_string(),
+            other: self.config[other].id.to_string(),
+            relations,
+        })
     }
 }

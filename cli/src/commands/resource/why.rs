@@ -8,7 +8,7 @@ use crate::failure::Failure;
 use crate::output::json;
 use rhapsody_cib::Score;
 use rhapsody_scheduler::explain::{NodeReasons, Reasons, explain};
-use rhapsody_scheduler::model::Role;
+
 use serde_json::{Value, json};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -56,7 +56,7 @@ fn lines(r: &Reasons) -> Vec<String> {
         nodes => format!("{} on {}", r.role, nodes.join(", ")),
     };
     let next = match &r.assigned {
-        Some(node) => format!("{} on {node}", role_word(r.next_role)),
+        Some(node) => format!("{} on {node}", r.next_role),
         None => "nowhere".to_owned(),
     };
     let mut lines = vec![format!("{} ({}): {now}; wanted: {next}", r.id, r.agent)];
@@ -77,11 +77,6 @@ fn lines(r: &Reasons) -> Vec<String> {
     });
     r.nodes.iter().for_each(|node| node_lines(node, &mut lines));
     lines
-}
-
-/// An ordinary resource that runs is started.
-fn role_word(role: Role) -> Role {
-    if role == Role::Unknown { Role::Started } else { role }
 }
 
 fn node_lines(n: &NodeReasons, lines: &mut Vec<String>) {

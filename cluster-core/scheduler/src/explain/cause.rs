@@ -15,7 +15,10 @@ pub enum Cause {
     Internal(SmolStr),
     Health,
     Stickiness,
-    Failures { count: i32, threshold: i32 },
+    Failures {
+        count: i32,
+        threshold: i32,
+    },
     ExclusiveDiscovery,
     ShutdownLock,
     Ticket(SmolStr),
@@ -34,9 +37,16 @@ impl Cause {
             Source::Symmetry => internal("score of the node"),
             Source::Location { id, .. } => Cause::Location(id.clone()),
             Source::Colocation(id) => Cause::Colocation(id.clone()),
-            Source::Group(group) => Cause::Internal(format_smolstr!("members of group '{}' run together", config[*group].id)),
-            Source::Bundle(bundle) => Cause::Internal(format_smolstr!("parts of bundle '{}' run together", config[*bundle].id)),
-            Source::Container(container) => Cause::Internal(format_smolstr!("container '{}' and its contents run together", config[*container].id)),
+            Source::Group(group) => {
+                Cause::Internal(format_smolstr!("members of group '{}' run together", config[*group].id))
+            }
+            Source::Bundle(bundle) => {
+                Cause::Internal(format_smolstr!("parts of bundle '{}' run together", config[*bundle].id))
+            }
+            Source::Container(container) => Cause::Internal(format_smolstr!(
+                "container '{}' and its contents run together",
+                config[*container].id
+            )),
             Source::RemoteNode => internal("it cannot run on a remote or guest node"),
             Source::BundleNode => internal("the node belongs to a bundle"),
             Source::Unmanaged => internal("it is unmanaged and active there"),
@@ -48,7 +58,9 @@ impl Cause {
             Source::Failure(_) => Cause::History,
             Source::ShutdownLock => Cause::ShutdownLock,
             Source::Ticket(ticket) => Cause::Ticket(ticket.clone()),
-            Source::OnFail | Source::TargetRole | Source::Removed | Source::StopAll | Source::NoQuorum => Cause::Stopped,
+            Source::OnFail | Source::TargetRole | Source::Removed | Source::StopAll | Source::NoQuorum => {
+                Cause::Stopped
+            }
             Source::PromotionScore => Cause::PromotionScore,
             Source::InstanceLimit => Cause::InstanceLimit,
             Source::Utilization => Cause::Utilization,

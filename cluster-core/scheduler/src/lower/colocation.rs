@@ -53,13 +53,17 @@ fn sites(cluster: &Cluster, attribute: &str) -> Arc<Sites> {
     let site = |node: NodeIdx| {
         *first_with.entry(cluster.observed[node].attr(attribute).map(str::to_ascii_lowercase)).or_insert(node)
     };
-    Arc::new(Sites { attribute: attribute.into(), of_node: cluster.config.node_indices().map(site).collect() })
+    Arc::new(Sites {
+        attribute: attribute.into(),
+        of_node: cluster.config.node_indices().map(site).collect(),
+    })
 }
 
 fn pairs(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Pair>, String> {
     let doc = input.doc;
     let score_of = |element| {
-        let parse = |text| cluster.config.settings.score(text).ok_or_else(|| format!("'{text}' is not a score"));
+        let parse =
+            |text| cluster.config.settings.score(text).ok_or_else(|| format!("'{text}' is not a score"));
         doc.attr(element, "score").map(parse).transpose()
     };
     let score = score_of(element)?.unwrap_or(0);

@@ -47,7 +47,10 @@ pub enum Effect {
 pub enum Source {
     /// Every node is a candidate in a symmetric cluster.
     Symmetry,
-    Location { id: SmolStr, rule: Option<SmolStr> },
+    Location {
+        id: SmolStr,
+        rule: Option<SmolStr>,
+    },
     Colocation(SmolStr),
     /// A member is with the one before it.
     Group(ResourceIdx),
@@ -63,7 +66,10 @@ pub enum Source {
     Stickiness,
     Unmanaged,
     Health,
-    Threshold { count: i32, threshold: i32 },
+    Threshold {
+        count: i32,
+        threshold: i32,
+    },
     Failure(BanCause),
     /// A failure limits the role (`on-fail=stop` or `demote`).
     OnFail,

@@ -63,7 +63,10 @@ pub fn affinities(config: &Config) -> impl Iterator<Item = Affinity> {
             None => implied(unit, container, Source::Container(container)),
             Some((bundle, _)) => {
                 config[unit].connects?;
-                Affinity { score: CONNECTION_AT_CONTAINER, ..implied(unit, container, Source::Bundle(bundle)) }
+                Affinity {
+                    score: CONNECTION_AT_CONTAINER,
+                    ..implied(unit, container, Source::Bundle(bundle))
+                }
             }
         })
     })

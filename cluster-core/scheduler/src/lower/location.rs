@@ -139,7 +139,8 @@ fn rule_scores(
     let attribute = doc.attr(rule, "score-attribute").map(|name| with_captures(name, &subject.captures));
     let on_node = |node: NodeIdx| {
         let state = &cluster.observed[node];
-        let params = reads_resource.then(|| config.parameters(input, subject.resource, Some(&state.attributes)));
+        let params =
+            reads_resource.then(|| config.parameters(input, subject.resource, Some(&state.attributes)));
         let context = RuleContext {
             node: Some(&state.attributes),
             params: params.as_ref(),
@@ -193,7 +194,8 @@ pub fn distribute(config: &Config, preference: Preference) -> Vec<Preference> {
             }
             Kind::Clone(_) => pending.extend(resource.children.iter().map(|&instance| same(instance))),
             Kind::Bundle(bundle) => {
-                let on_hosts = bundle.replicas.iter().flat_map(|replica| [Some(replica.container), replica.ip]);
+                let on_hosts =
+                    bundle.replicas.iter().flat_map(|replica| [Some(replica.container), replica.ip]);
                 pending.extend(on_hosts.flatten().map(same));
             }
         }

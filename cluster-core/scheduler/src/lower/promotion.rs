@@ -19,7 +19,8 @@ pub fn of(cluster: &Cluster, clone: ResourceIdx) -> Option<Promotion> {
             on_host: resource.meta("container-attribute-target") == Some("host"),
         }
     };
-    let of_instance = |&instance: &ResourceIdx| (instance, config.units_of(instance).map(attribute).collect());
+    let of_instance =
+        |&instance: &ResourceIdx| (instance, config.units_of(instance).map(attribute).collect());
     Some(Promotion {
         clone,
         max: limits.promoted_max,
@@ -57,7 +58,9 @@ impl ScoreAttribute {
 pub fn preferences(cluster: &Cluster, items: &[Item], earlier: &[Preference]) -> Vec<Preference> {
     let config = &cluster.config;
     let mut bans = FxHashSet::default();
-    for preference in earlier.iter().filter(|p| p.effect != Effect::Promote && config.is_promotable(p.resource)) {
+    for preference in
+        earlier.iter().filter(|p| p.effect != Effect::Promote && config.is_promotable(p.resource))
+    {
         let nodes = preference.scores.iter().filter(|&&(_, score)| score <= -INFINITY);
         bans.extend(nodes.map(|&(node, _)| (preference.resource, node)));
     }
@@ -69,7 +72,8 @@ pub fn preferences(cluster: &Cluster, items: &[Item], earlier: &[Preference]) ->
             let Some(attributes) = promotion.attributes.get(&instance.actor) else { continue };
             let on_node = |node: NodeIdx| {
                 let counted = attributes.iter().filter(|a| !bans.contains(&(a.unit, node)));
-                let found = counted.filter_map(|a| a.read(cluster, node).filter(|_| a.applies(cluster, node)));
+                let found =
+                    counted.filter_map(|a| a.read(cluster, node).filter(|_| a.applies(cluster, node)));
                 let sum = found.fold(0, i32::saturating_add).min(INFINITY);
                 (sum > 0 && cluster.can_host(node)).then_some((node, sum))
             };

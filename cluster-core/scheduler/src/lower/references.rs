@@ -11,7 +11,8 @@ pub fn resource(cluster: &Cluster, id: &str) -> Option<ResourceIdx> {
     let config = &cluster.config;
     config.resource(id).or_else(|| {
         let top = config.outermost(config.resource_or_instance(id)?);
-        let is_known = |unit: ResourceIdx| config[unit].name == id && !cluster.observed[unit].histories.is_empty();
+        let is_known =
+            |unit: ResourceIdx| config[unit].name == id && !cluster.observed[unit].histories.is_empty();
         config.units_of(top).any(|unit| !config[unit].unique && is_known(unit)).then_some(top)
     })
 }
@@ -36,11 +37,13 @@ pub struct Set {
 pub fn sets(input: &Input, cluster: &Cluster, constraint: Element) -> Result<Vec<Set>, String> {
     let doc = input.doc;
     let set = |element| {
-        let element = rules::referenced(doc, element)
-            .ok_or_else(|| format!("no resource set '{}'", doc.attr(element, "id-ref").unwrap_or_default()))?;
+        let element = rules::referenced(doc, element).ok_or_else(|| {
+            format!("no resource set '{}'", doc.attr(element, "id-ref").unwrap_or_default())
+        })?;
         let mut members = Vec::new();
         for reference in doc.children_named(element, "resource_ref") {
-            members.extend(resources(cluster, doc.attr(reference, "id").unwrap_or_default()).map_err(unknown)?);
+            members
+                .extend(resources(cluster, doc.attr(reference, "id").unwrap_or_default()).map_err(unknown)?);
         }
         Ok(Set { element, members })
     };

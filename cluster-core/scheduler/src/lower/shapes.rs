@@ -24,7 +24,8 @@ pub fn item(cluster: &Cluster, rsc: ResourceIdx) -> Item {
             promotion: promotion::of(cluster, rsc),
         })),
         Kind::Bundle(bundle) => {
-            let instance = |r: &Replica| Instance { seat: r.container, actor: r.instance.unwrap_or(r.container) };
+            let instance =
+                |r: &Replica| Instance { seat: r.container, actor: r.instance.unwrap_or(r.container) };
             let parts = bundle.replicas.iter().flat_map(|r| [r.ip, r.connection, r.instance]);
             Shape::Copies(Box::new(Copies {
                 instances: bundle.replicas.iter().map(instance).collect(),

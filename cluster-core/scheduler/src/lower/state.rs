@@ -20,17 +20,19 @@ pub fn health(cluster: &Cluster) -> Vec<Preference> {
     config.top.iter().flat_map(of).collect()
 }
 
-/// A unit sticks to its node only if it has exactly one.
+/// A managed unit sticks to its node only if it has exactly one. An unmanaged one holds on to all that it has.
 pub fn stickiness(cluster: &Cluster) -> impl Iterator<Item = Preference> {
     cluster.config.units().filter_map(|unit| {
         let (resource, state) = (&cluster.config[unit], &cluster.observed[unit]);
-        let &[node] = state.active.as_slice() else { return None };
-        let (score, source) = match (resource.managed && !resource.maintenance, state.managed) {
-            (false, _) => (INFINITY, Source::Unmanaged),
-            (true, true) => (resource.stickiness, Source::Stickiness),
-            (true, false) => return None,
+        let is_held = !resource.managed || state.maintenance || (state.blocked && state.failed);
+        let (score, effect, source) = match state.active.len() {
+            1.. if is_held => (INFINITY, Effect::Admit, Source::Unmanaged),
+            1 if state.managed && resource.stickiness != 0 => {
+                (resource.stickiness, Effect::Adjust, Source::Stickiness)
+            }
+            _ => return None,
         };
-        (score != 0).then(|| Preference::new(unit, [(node, score)].into(), Effect::Adjust, source))
+        Some(Preference::new(unit, state.active.iter().map(|&node| (node, score)).collect(), effect, source))
     })
 }
 
@@ -57,7 +59,9 @@ pub fn failures(cluster: &Cluster) -> Vec<Preference> {
                 ban(whole, banned([count.node]), Source::Threshold { count: count.effective, threshold });
             }
         }
-        if state.active.len() > 1 && state.migration.is_none() && resource.multiple_active == MultipleActive::StopOnly
+        if state.active.len() > 1
+            && state.migration.is_none()
+            && resource.multiple_active == MultipleActive::StopOnly
         {
             ban(unit, everywhere.clone(), Source::MultipleActive);
         }
@@ -92,6 +96,7 @@ pub fn ceiling(cluster: &Cluster, rsc: ResourceIdx) -> Option<(Role, Source)> {
         config.settings.stop_all.then_some((Role::Stopped, Source::StopAll)),
         without_quorum.then_some((Role::Unpromoted, Source::NoQuorum)),
     ];
-    let limits = limits.into_iter().flatten().filter(|(role, _)| matches!(role, Role::Stopped | Role::Unpromoted));
+    let limits =
+        limits.into_iter().flatten().filter(|(role, _)| matches!(role, Role::Stopped | Role::Unpromoted));
     limits.min_by_key(|(role, _)| *role)
 }

@@ -14,7 +14,7 @@ pub fn bans(cluster: &Cluster) -> Vec<Preference> {
         let needed_to_run = dependency.role != Some(Role::Promoted);
         let must_stop = |&unit: &ResourceIdx| match dependency.loss_policy {
             LossPolicy::Stop => true,
-            LossPolicy::Fence | LossPolicy::Freeze if revoked && !cluster.observed[unit].active.is_empty() => false,
+            LossPolicy::Freeze if revoked && !cluster.observed[unit].active.is_empty() => false,
             LossPolicy::Fence | LossPolicy::Freeze | LossPolicy::Demote => needed_to_run,
         };
         let source = Source::Ticket(dependency.ticket.clone());
@@ -34,6 +34,10 @@ pub fn vetoes(cluster: &Cluster, clone: ResourceIdx) -> Vec<Source> {
 
 fn missing(cluster: &Cluster) -> impl Iterator<Item = &TicketDependency> {
     cluster.config.ticket_dependencies.iter().filter(|dependency| {
-        !cluster.observed.tickets.get(&dependency.ticket).is_some_and(|ticket| ticket.granted && !ticket.standby)
+        !cluster
+            .observed
+            .tickets
+            .get(&dependency.ticket)
+            .is_some_and(|ticket| ticket.granted && !ticket.standby)
     })
 }

@@ -9,7 +9,10 @@ pub enum Task {
     /// Report the scores that a collection starts with.
     Show(ResourceIdx),
     Follow(ResourceIdx, AffinityIdx),
-    Weigh { unit: ResourceIdx, mandatory: bool },
+    Weigh {
+        unit: ResourceIdx,
+        mandatory: bool,
+    },
     Choose(ResourceIdx),
     /// Place all instances.
     Spread(ResourceIdx),
@@ -61,7 +64,9 @@ fn entries(config: &Config, facts: &Facts, rsc: ResourceIdx) -> Vec<Entry> {
         // What is mandatory comes first, so that mere wishes cannot rule it out.
         Shape::Unit => {
             for mandatory in [true, false] {
-                for &index in item.primaries.iter().filter(|&&i| facts.affinity(i).is_mandatory() == mandatory) {
+                for &index in
+                    item.primaries.iter().filter(|&&i| facts.affinity(i).is_mandatory() == mandatory)
+                {
                     entries.push(Entry::Need(facts.affinity(index).primary));
                     entries.push(Entry::Task(Task::Follow(rsc, index)));
                 }

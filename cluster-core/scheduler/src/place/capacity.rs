@@ -33,7 +33,9 @@ impl Capacities {
         };
         let offered = |node| config.capacity(input, node, Some(&cluster.observed[node].attributes));
         let free = config.node_indices().map(offered).map(&mut numbered).collect();
-        let needed = |rsc: ResourceIdx| if config[rsc].is_unit() { config.utilization(input, rsc) } else { Vec::new() };
+        let needed = |rsc: ResourceIdx| {
+            if config[rsc].is_unit() { config.utilization(input, rsc) } else { Vec::new() }
+        };
         let needs = config.resource_indices().map(needed).map(&mut numbered).collect();
         Capacities { names, free, needs }
     }
@@ -47,7 +49,8 @@ impl Capacities {
     }
 
     fn change(&mut self, unit: ResourceIdx, node: NodeIdx, by: fn(i64, i64) -> i64) {
-        let (Some(needs), Some(free)) = (self.needs.get(unit.index()), self.free.get_mut(node.index())) else {
+        let (Some(needs), Some(free)) = (self.needs.get(unit.index()), self.free.get_mut(node.index()))
+        else {
             return;
         };
         for (name, left) in free {
@@ -99,7 +102,11 @@ impl Board<'_> {
     ///
     /// If some node has room for all that must run together with the unit, only such nodes remain.
     /// Otherwise the unit needs room for itself, and prefers the node where most of the others will fit.
-    pub(super) fn keep_to_capacity(&mut self, unit: ResourceIdx, favourite: Option<NodeIdx>) -> Option<NodeIdx> {
+    pub(super) fn keep_to_capacity(
+        &mut self,
+        unit: ResourceIdx,
+        favourite: Option<NodeIdx>,
+    ) -> Option<NodeIdx> {
         if self.config.settings.placement == PlacementStrategy::Default {
             return favourite;
         }
@@ -114,7 +121,8 @@ impl Board<'_> {
             needs = self.capacities.total(&[unit]);
             roomiest = candidates.iter().copied().min_by(|&a, &b| self.capacities.compare(b, a));
         }
-        let too_small: Vec<NodeIdx> = candidates.into_iter().filter(|&n| !self.capacities.fits(&needs, n)).collect();
+        let too_small: Vec<NodeIdx> =
+            candidates.into_iter().filter(|&n| !self.capacities.fits(&needs, n)).collect();
         self.ban_where(unit, &Source::Utilization, |node| too_small.binary_search(&node).is_ok());
         favourite.or(roomiest)
     }

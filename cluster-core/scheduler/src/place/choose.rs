@@ -31,10 +31,13 @@ impl Board<'_> {
 
     /// If a container is on a remote node, its connection is made from where that node's is.
     fn follow_remote_host(&mut self, unit: ResourceIdx) {
-        let Some(container) = self.config[unit].container.filter(|_| self.config[unit].connects.is_some()) else {
+        let Some(container) = self.config[unit].container.filter(|_| self.config[unit].connects.is_some())
+        else {
             return;
         };
-        let Some(outer) = self.node_of(container).and_then(|host| self.config[host].connection) else { return };
+        let Some(outer) = self.node_of(container).and_then(|host| self.config[host].connection) else {
+            return;
+        };
         if let Some(placed) = self.placed[outer.index()] {
             self.ban_where(unit, &Source::Container(container), |node| Some(node) != placed.node);
         }

@@ -50,11 +50,13 @@ impl Board<'_> {
 
     /// Unless `enforced`, a change that would leave the unit no node is not made.
     fn apply(&mut self, unit: ResourceIdx, affinity: &Affinity, anchors: &[Anchor], enforced: bool) {
-        let is_at = |anchor: &Anchor, node| anchor.node.map(|at| affinity.site(at)) == Some(affinity.site(node));
+        let is_at =
+            |anchor: &Anchor, node| anchor.node.map(|at| affinity.site(at)) == Some(affinity.site(node));
         let mut row = self.rows[unit].to_vec();
         if affinity.binds() {
             // Among instances in a role, the dependent takes the one that is best placed.
-            let inherits = self.primary_role(affinity).is_some() && self.config[affinity.primary].as_clone().is_some();
+            let inherits =
+                self.primary_role(affinity).is_some() && self.config[affinity.primary].as_clone().is_some();
             for (node, cell) in self.config.node_indices().zip(&mut row) {
                 *cell = match anchors.iter().find(|anchor| is_at(anchor, node)) {
                     Some(anchor) if inherits && anchor.node == Some(node) => add(*cell, anchor.score),
@@ -107,9 +109,7 @@ impl Board<'_> {
             if affinity.binds() && self.is_blocked(instance) {
                 continue;
             }
-            let head = self.head(instance.seat);
-            self.placed[head.index()]?;
-            anchors.extend(self.anchors_of(instance.seat, affinity).into_iter().flatten());
+            anchors.extend(self.anchors_of(self.head(instance.seat), affinity)?);
         }
         Some(anchors)
     }
@@ -148,7 +148,8 @@ impl Board<'_> {
         }
         let partner = match self.current_node(unit).filter(|node| on_node[node.index()].is_some()) {
             Some(current) if row[current.index()] >= 0 => Some(current),
-            _ => self.best_node(row, None, |node| on_node[node.index()].is_some() && row[node.index()] != ABSENT),
+            _ => self
+                .best_node(row, None, |node| on_node[node.index()].is_some() && row[node.index()] != ABSENT),
         };
         match partner.and_then(|node| on_node[node.index()]) {
             Some(seat) => self.anchors_of(seat, affinity),

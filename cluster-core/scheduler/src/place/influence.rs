@@ -60,9 +60,14 @@ impl Board<'_> {
     /// May the dependent influence `primary`, which is the primary of the affinity or a part of it?
     pub(super) fn has_say(&self, affinity: &Affinity, primary: ResourceIdx) -> bool {
         let is_active = !self.cluster.observed[primary].active.is_empty();
+        // Nor does the connection to a replica care where the container is.
+        if matches!(affinity.source, Source::Bundle(_)) && !affinity.binds() {
+            return false;
+        }
         // A connection that can migrate follows its container for free.
         let dependent = &self.config[affinity.dependent];
-        let is_free = dependent.connects.is_some() && dependent.allow_migrate && !self.is_failed(affinity.dependent);
+        let is_free =
+            dependent.connects.is_some() && dependent.allow_migrate && !self.is_failed(affinity.dependent);
         !is_active || (affinity.influence && !is_free)
     }
 
@@ -85,12 +90,16 @@ impl Board<'_> {
             let voice = self.head(affinity.dependent);
             let factor = outer * (affinity.score as f32 / INFINITY as f32);
             let is_detour = !seen.insert(voice) || !affinity.binds();
-            let allowed = stack.is_empty() || spend(&mut budget.steps) && (!is_detour || spend(&mut budget.detours));
+            let allowed =
+                stack.is_empty() || spend(&mut budget.steps) && (!is_detour || spend(&mut budget.detours));
             if allowed && !on_path.contains(&voice) {
                 self.wishes(affinity, &mut wishes);
-                self.blend(row, &wishes, affinity, factor, floor, &mut trial);
+                self.blend(row, &wishes, affinity, factor, &mut trial);
                 if self.has_candidate(&trial) {
-                    row.copy_from_slice(&trial);
+                    for (cell, &sum) in row.iter_mut().zip(&trial) {
+                        *cell =
+                            if floor == Floor::Zero && sum < 0 && *cell >= 0 { (*cell).min(1) } else { sum };
+                    }
                     on_path.insert(voice);
                     stack.push(Frame { voice, factor, rest: self.facts.item(voice).dependents.iter() });
                 }
@@ -122,7 +131,7 @@ impl Board<'_> {
         }
     }
 
-    fn blend(&self, row: &[i32], wishes: &[i32], affinity: &Affinity, factor: f32, floor: Floor, out: &mut Vec<i32>) {
+    fn blend(&self, row: &[i32], wishes: &[i32], affinity: &Affinity, factor: f32, out: &mut Vec<i32>) {
         // For each site, the best that the dependent could get there.
         let usable = |node: usize| if self.usable[node] { wishes[node].max(-INFINITY) } else { -INFINITY };
         let by_site = affinity.sites.as_ref().map(|sites| {
@@ -147,10 +156,7 @@ impl Board<'_> {
             if cell == ABSENT || (factor < 0.0 && wish < 0 && !draws) {
                 return cell;
             }
-            match add(cell, scaled(wish, factor)) {
-                sum if floor == Floor::Zero && sum < 0 && cell >= 0 => cell.min(1),
-                sum => sum,
-            }
+            add(cell, scaled(wish, factor))
         }));
     }
 }
@@ -162,7 +168,13 @@ fn spend(budget: &mut u32) -> bool {
 /// However small the factor, a wish is not lost to rounding.
 fn scaled(wish: i32, factor: f32) -> i32 {
     match (wish as f32 * factor).round() as i32 {
-        0 if wish != 0 => if factor < 0.0 { -1 } else { 1 },
+        0 if wish != 0 => {
+            if factor < 0.0 {
+                -1
+            } else {
+                1
+            }
+        }
         rounded => rounded,
     }
 }

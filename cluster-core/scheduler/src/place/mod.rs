@@ -123,7 +123,8 @@ impl Board<'_> {
 
     fn ban_where(&mut self, rsc: ResourceIdx, source: &Source, is_banned: impl Fn(NodeIdx) -> bool) {
         let cells = self.config.node_indices().zip(&self.rows[rsc]);
-        let row: Vec<i32> = cells.map(|(node, &cell)| if is_banned(node) { rows::ban(cell) } else { cell }).collect();
+        let row: Vec<i32> =
+            cells.map(|(node, &cell)| if is_banned(node) { rows::ban(cell) } else { cell }).collect();
         self.set_row(rsc, &row, source);
     }
 }

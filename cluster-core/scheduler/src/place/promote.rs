@@ -23,9 +23,13 @@ impl Board<'_> {
     pub(super) fn promote(&mut self, owner: ResourceIdx) {
         let Some(copies) = self.facts.copies(owner) else { return };
         let Some(promotion) = &copies.promotion else { return };
-        let locations: Vec<&Preference> = self.facts.preferences.iter().filter(|p| p.effect == Effect::Promote).collect();
-        let mut candidates: Vec<Candidate> =
-            copies.instances.iter().map(|&instance| self.candidate(owner, promotion, &locations, instance)).collect();
+        let locations: Vec<&Preference> =
+            self.facts.preferences.iter().filter(|p| p.effect == Effect::Promote).collect();
+        let mut candidates: Vec<Candidate> = copies
+            .instances
+            .iter()
+            .map(|&instance| self.candidate(owner, promotion, &locations, instance))
+            .collect();
 
         // What speaks for a node speaks for each instance on it that may be promoted at all.
         let mut row = self.rows[promotion.clone].to_vec();
@@ -35,8 +39,10 @@ impl Board<'_> {
             }
         }
         self.weigh_for_promotion(owner, &candidates, &mut row);
-        for candidate in candidates.iter_mut().filter(|candidate| candidate.score >= 0) {
-            let on_node = candidate.node.filter(|_| promotion.vetoes.is_empty()).map(|node| row[node.index()]);
+        let is_ranked = |c: &&mut Candidate| c.score >= 0 && !self.stays_promoted(c.instance);
+        for candidate in candidates.iter_mut().filter(is_ranked) {
+            let on_node =
+                candidate.node.filter(|_| promotion.vetoes.is_empty()).map(|node| row[node.index()]);
             candidate.score = on_node.map_or(-INFINITY, |score| score.max(-INFINITY));
         }
 
@@ -70,26 +76,42 @@ impl Board<'_> {
         }
     }
 
+    fn stays_promoted(&self, instance: Instance) -> bool {
+        let state = &self.cluster.observed[self.head(instance.actor)];
+        !state.managed && state.role == Role::Promoted
+    }
+
     fn is_eligible(&self, candidate: &Candidate) -> bool {
         let is_usable = |node: Option<NodeIdx>| node.is_some_and(|node| self.usable[node.index()]);
         candidate.score >= 0 && is_usable(candidate.node) && candidate.host.is_some()
     }
 
-    fn candidate(&self, owner: ResourceIdx, promotion: &Promotion, locations: &[&Preference], instance: Instance) -> Candidate {
+    fn candidate(
+        &self,
+        owner: ResourceIdx,
+        promotion: &Promotion,
+        locations: &[&Preference],
+        instance: Instance,
+    ) -> Candidate {
         let head = self.head(instance.actor);
         let (node, host) = (self.node_of(head), self.node_of(self.head(instance.seat)));
         let Some(at) = node else { return Candidate { instance, node, host, score: -INFINITY } };
 
-        let state = &self.cluster.observed[head];
-        let is_held_down = |unit| matches!(self.facts.item(unit).ceiling, Some((_, Source::TargetRole | Source::OnFail)));
-        let mut score = if !state.managed && state.role == Role::Promoted {
+        let is_held_down =
+            |unit| matches!(self.facts.item(unit).ceiling, Some((_, Source::TargetRole | Source::OnFail)));
+        let mut score = if self.stays_promoted(instance) {
             INFINITY
-        } else if self.config.units_of(instance.actor).any(|unit| self.node_of(unit).is_some() && is_held_down(unit)) {
+        } else if self
+            .config
+            .units_of(instance.actor)
+            .any(|unit| self.node_of(unit).is_some() && is_held_down(unit))
+        {
             -INFINITY
         } else {
             self.promotion_score(promotion, instance, at, host).unwrap_or(NO_SCORE)
         };
-        for preference in locations.iter().filter(|p| [promotion.clone, instance.actor].contains(&p.resource)) {
+        for preference in locations.iter().filter(|p| [promotion.clone, instance.actor].contains(&p.resource))
+        {
             let there = preference.scores.iter().filter(|&&(node, _)| node == at);
             score = there.fold(score, |sum, &(_, score)| add(sum, score));
         }
@@ -124,7 +146,8 @@ impl Board<'_> {
         let role = affinity.dependent_role?;
         let site = affinity.site(host?);
         let anchors = self.anchors(affinity)?;
-        let together = anchors.iter().any(|anchor| anchor.node.is_some_and(|node| affinity.site(node) == site));
+        let together =
+            anchors.iter().any(|anchor| anchor.node.is_some_and(|node| affinity.site(node) == site));
         // Being with any instance of a clone is a condition, and no reason to prefer one node.
         let with_any = self.facts.copies(affinity.primary).is_some()
             && self.primary_role(affinity).is_none()

@@ -84,7 +84,8 @@ impl Board<'_> {
 
     pub(super) fn report_promotion(&mut self, instance: ResourceIdx, node: Option<NodeIdx>, score: i32) {
         if self.report.show_scores {
-            let (resource, node) = (self.config[instance].id.clone(), node.map(|node| self.config[node].name.clone()));
+            let (resource, node) =
+                (self.config[instance].id.clone(), node.map(|node| self.config[node].name.clone()));
             self.report.lines.push(ScoreLine::Promotion { resource, node, score });
         }
     }

@@ -30,7 +30,11 @@ impl Rows {
             let row = &mut rows[preference.resource];
             for &(node, score) in preference.scores.iter() {
                 let cell = &mut row[node.index()];
-                *cell = if *cell == ABSENT && preference.effect == Effect::Admit { score } else { add(*cell, score) };
+                *cell = if *cell == ABSENT && preference.effect == Effect::Admit {
+                    score
+                } else {
+                    add(*cell, score)
+                };
             }
         }
         rows

@@ -35,7 +35,8 @@ impl Board<'_> {
 
         let seats = self.seats_in_order(owner, copies);
         let mut tally = Tally { owner, copies, on_node: vec![0; row.len()], total: 0 };
-        let open_nodes = self.config.node_indices().filter(|&n| self.usable[n.index()] && row[n.index()] != ABSENT);
+        let open_nodes =
+            self.config.node_indices().filter(|&n| self.usable[n.index()] && row[n.index()] != ABSENT);
         let fair_share = (copies.max / (open_nodes.count() as u32).max(1)).max(1);
         for &seat in &seats {
             let stays = self.current_node(seat).filter(|&node| {
@@ -153,6 +154,10 @@ impl Board<'_> {
 
     /// How much the instance, and the resources that are colocated with its clone, like its node.
     fn attachment(&self, owner: ResourceIdx, seat: ResourceIdx, node: NodeIdx) -> i32 {
+        let item = self.facts.item(owner);
+        if item.primaries.is_empty() && item.dependents.is_empty() {
+            return 0;
+        }
         let mut row = vec![ABSENT; self.config.nodes.len()];
         row[node.index()] = self.rows[seat][node.index()].max(-INFINITY);
         let mut budget = Budget::full();
