@@ -55,12 +55,14 @@ pub fn told(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Tol
 pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<String>)> {
     let Cluster { config, observed, .. } = cluster;
     let first = config[clone].children.first().copied();
-    let is_disabled =
-        [clone].into_iter().chain(first).any(|rsc| config[rsc].target_role == Some(Role::Stopped));
+    let target_role = [clone].into_iter().chain(first).find_map(|rsc| config[rsc].meta("target-role"));
+    let is_disabled = target_role.and_then(Role::parse) == Some(Role::Stopped);
     // In an opt-in cluster the constraints would tell; the nodes that know the clone come near enough.
     let is_candidate = |node: NodeIdx| {
         let is_known = || config.units_of(clone).any(|unit| observed[unit].is_known_on(node));
-        !config[node].is_removed && (config.settings.symmetric || is_known())
+        // The nodes of a bundle are listed only for the clones that are configured after it.
+        let is_later = config[node].reserved_for.is_some_and(|unit| unit > clone);
+        !config[node].is_removed && !is_later && (config.settings.symmetric || is_known())
     };
     let idle =
         config.node_indices().filter(|&node| is_candidate(node) && !observed[clone].active.contains(&node));
