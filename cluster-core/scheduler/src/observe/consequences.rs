@@ -14,6 +14,11 @@ pub(crate) fn for_planning(config: &Config, mut observed: Observed, now: i64) ->
     if config.settings.fencing && !config.can_fence() {
         observed.resources.iter_mut().for_each(|state| state.managed = false);
     }
+    let Observed { chores, resources, nodes, .. } = &mut observed;
+    chores.retain(|chore| {
+        let is_within_reach = resources[chore.unit.index()].managed && nodes[chore.node.index()].online;
+        chore.kind != ChoreKind::ClearFailures || is_within_reach
+    });
     observed
 }
 

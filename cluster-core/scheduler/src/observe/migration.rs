@@ -119,12 +119,10 @@ pub(super) fn sent(subject: Subject, record: &Record, records: &[Record], elsewh
 }
 
 /// One half has failed, so the unit may be on both nodes.
-pub(super) fn failed(subject: Subject, record: &Record, records: &[Record], elsewhere: &mut Elsewhere) {
+pub(super) fn failed(subject: Subject, record: &Record, elsewhere: &mut Elsewhere) {
     let Some(peer) = Peer::of(subject, record) else { return };
     let other = if record.task == Task::MigrateTo { Task::MigrateFrom } else { Task::MigrateTo };
     if peer.is_known() && !peer.has_moved_on(peer.half(subject, other), record) {
         elsewhere.active_on = peer.is_online.then_some(peer.node);
-    } else if record.task == Task::MigrateTo && !is_superseded(record, records) {
-        elsewhere.to_stop_on = Some(subject.node);
     }
 }

@@ -205,7 +205,7 @@ impl Course {
             // It is stopped next; to demote it again would fail again.
             Task::Demote => Role::Unpromoted,
             Task::MigrateTo | Task::MigrateFrom => {
-                migration::failed(subject, record, records, &mut self.elsewhere);
+                migration::failed(subject, record, &mut self.elsewhere);
                 Role::Started
             }
             _ => self.role.max(Role::Started),

@@ -94,7 +94,7 @@ impl<'a> Tally<'a> {
             Owner::Anonymous { clone, first } => self.instance(clone, first, node),
         };
         let records = first as u32..self.observed.records.len() as u32;
-        if self.config[unit].id != id {
+        if course.is_active() && self.config[unit].id != id {
             self.state(unit).history_id = Some(id.into());
         }
         self.state(unit).histories.push(History { node, element, role: course.role, records });
@@ -310,11 +310,13 @@ impl<'a> Tally<'a> {
         let is_disabled =
             entry.connection.is_some_and(|unit| self.config[unit].target_role == Some(Role::Stopped));
         let is_leaving = is_disabled || connection.role_limit == Some(Role::Stopped);
-        let connection_failed = connection.failed;
+        let (connection_failed, is_unmanaged) = (connection.failed, !connection.managed);
 
         let state = &mut self.observed.nodes[node.index()];
         state.online = !(container_failed || connection_failed || is_stopped || host_is_lost);
         state.shutdown |= is_leaving;
+        // Nothing can be done on a node if nothing can be done about its connection.
+        state.maintenance |= is_unmanaged && state.element.is_some();
         if container_failed {
             state.needs_reconnect = true;
         } else if !connection_failed && (is_stopped || host_is_lost) {
@@ -325,14 +327,9 @@ impl<'a> Tally<'a> {
     pub fn finish(mut self) -> (Config, Observed) {
         self.link_removed();
         for node in self.config.node_indices() {
-            let Some(connection) = self.config[node].connection else { continue };
             if !self.is_read[node.index()] {
                 self.follow_connection(node);
             }
-            // Nothing can be done on a node if nothing can be done about its connection.
-            let state = &self.observed[connection];
-            self.observed.nodes[node.index()].maintenance |=
-                !state.managed && self.observed[node].element.is_some();
         }
         for state in &mut self.observed.resources {
             state.histories.sort_by_key(|history| history.node);

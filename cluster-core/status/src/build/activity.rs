@@ -60,9 +60,9 @@ pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<
     // In an opt-in cluster the constraints would tell; the nodes that know the clone come near enough.
     let is_candidate = |node: NodeIdx| {
         let is_known = || config.units_of(clone).any(|unit| observed[unit].is_known_on(node));
-        // The nodes of a bundle are listed only for the clones that are configured after it.
-        let is_later = config[node].reserved_for.is_some_and(|unit| unit > clone);
-        !config[node].is_removed && !is_later && (config.settings.symmetric || is_known())
+        let entry = &config[node];
+        let is_listed = entry.element.is_some() || (!entry.is_removed && entry.reserved_for.is_none());
+        is_listed && (config.settings.symmetric || is_known())
     };
     let idle =
         config.node_indices().filter(|&node| is_candidate(node) && !observed[clone].active.contains(&node));
