@@ -57,6 +57,8 @@ pub fn compare(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) 
     let change = match needs_restart {
         Some(true) => Change::Other,
         _ if recorded("op-digest") == Some(&digest_of(&parameters, |_| true)) => return Change::None,
+        // The agent has not said that it can reload what belongs to an operation.
+        Some(false) if recorded("op-digest") == Some(&of_unit(scene, unit, node)[0]) => Change::Other,
         Some(false) => Change::Reloadable,
         None => Change::Other,
     };
@@ -68,11 +70,10 @@ pub fn compare(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) 
     if only_secrets_differ { Change::None } else { change }
 }
 
-/// The digests of all parameters of a fence device and of its public ones, as a node keeps them
-/// when it is unfenced.
-pub fn of_device(scene: Scene, device: ResourceIdx, node: NodeIdx) -> [String; 2] {
-    let parameters = scene.config.parameters(scene.input, device, scene.attributes(Some(node)));
-    [digest_of(&parameters, |_| true), public_digest(scene, device, &parameters, PRIVATE)]
+/// The digests of all parameters of a unit and of its public ones, without those of any operation.
+pub fn of_unit(scene: Scene, unit: ResourceIdx, node: NodeIdx) -> [String; 2] {
+    let parameters = scene.config.parameters(scene.input, unit, scene.attributes(Some(node)));
+    [digest_of(&parameters, |_| true), public_digest(scene, unit, &parameters, PRIVATE)]
 }
 
 fn public_digest(scene: Scene, unit: ResourceIdx, parameters: &Values, private: &str) -> String {

@@ -51,7 +51,8 @@ impl<'a> Scene<'a> {
     pub fn current(self, rsc: ResourceIdx) -> Option<NodeIdx> {
         let state = &self.observed[rsc];
         let up = || state.active.iter().copied().find(|&node| self.is_up(node));
-        let source = state.migration.map(|migration| migration.source);
+        let source =
+            state.migration.map(|migration| migration.source).filter(|node| state.active.contains(node));
         // A lost node does not hold back what needs no fencing.
         let clean = || if self.config[rsc].needs_fencing() { None } else { up() };
         source.or_else(clean).or(state.active.first().copied())
@@ -71,7 +72,13 @@ impl<'a> Scene<'a> {
 
     /// Online, and not about to be fenced.
     pub fn is_up(self, node: NodeIdx) -> bool {
-        self.observed[node].online && !self.observed[node].is_unclean()
+        self.observed[node].online && !self.is_unclean(node)
+    }
+
+    /// A remote node of which nothing is known yet is spared if its connection can be made.
+    pub fn is_unclean(self, node: NodeIdx) -> bool {
+        let can_connect = || self.config[node].connection.is_some_and(|unit| self.target(unit).is_some());
+        self.observed[node].is_unclean() && !(self.observed[node].unseen && can_connect())
     }
 
     /// Was the node ever considered for the resource, be it with a score that forbids it?

@@ -35,8 +35,9 @@ pub fn resolve(steps: &Steps, precedences: &Precedences) -> Resolution {
     loop {
         for implication in reached.drain(..).map(|number| &implications[number]) {
             let at = slot(implication.conclusion);
-            if !given[at] {
-                causes[at] = causes[at].or(implication.cause);
+            let is_overriding = matches!(implication.cause, Some(Cause::Colocation(_)));
+            if !given[at] && (causes[at].is_none() || is_overriding) {
+                causes[at] = implication.cause;
             }
             if !std::mem::replace(&mut holds[at], true) {
                 worklist.push_back(implication.conclusion);
@@ -68,7 +69,7 @@ impl Resolution {
         self.holds[slot(Fact::Blocked(step))]
     }
 
-    /// The first thing outside of the step's own unit from which the fact followed.
+    /// The first thing outside of the step's own unit from which the fact followed; a colocation before all else.
     pub fn cause(&self, fact: Fact) -> Option<Cause> {
         self.causes[slot(fact)]
     }

@@ -99,6 +99,7 @@ impl Unit<'_> {
         if from.is_none() {
             return match (to, promote) {
                 (None, _) => Vec::new(),
+                _ if self.lacks_partner(start) => Vec::new(),
                 (_, Some(promote)) => {
                     let reason = self
                         .reason(promote)
@@ -178,7 +179,23 @@ impl Unit<'_> {
         if self.plan.steps[start].node.is_none() {
             return Some("node availability".to_owned());
         }
+        if self.lacks_partner(start) {
+            return None;
+        }
         self.reason_not_to_migrate().or_else(|| self.reason(start)).or_else(|| self.reason(stop))
+    }
+
+    /// Is it an interleaved instance without a partner on its node, or with one that lacks its own?
+    fn lacks_partner(self, start: StepIdx) -> bool {
+        let (steps, config) = (&self.plan.steps, self.scene.config);
+        let cause = |step| self.plan.resolution.cause(Fact::Blocked(step));
+        let is_instance =
+            |step: StepIdx| steps[step].resource.is_some_and(|rsc| config[rsc].instance.is_some());
+        let chain = std::iter::successors(Some(start), |&step| match cause(step) {
+            Some(Cause::Step(before)) if is_instance(step) && is_instance(before) => Some(before),
+            _ => None,
+        });
+        chain.take(config.resources.len()).any(|step| cause(step) == Some(Cause::NoPartner))
     }
 
     fn reason_not_to_migrate(self) -> Option<String> {
@@ -193,6 +210,9 @@ impl Unit<'_> {
             (Some(Obstacle::QuorumFreeze), _) => Some("quorum freeze".to_owned()),
             (_, Need::Redefined) => Some("resource definition change".to_owned()),
             _ => {
+                if let Some(with @ Cause::Colocation(_)) = cause(Fact::Blocked(step)) {
+                    return Some(self.describe("", with));
+                }
                 let required = cause(Fact::Required(step)).map(|cause| self.describe("required", cause));
                 required
                     .or_else(|| cause(Fact::Blocked(step)).map(|cause| self.describe("unrunnable", cause)))
@@ -204,6 +224,7 @@ impl Unit<'_> {
         let config = self.scene.config;
         match cause {
             Cause::Colocation(with) => format!("colocation with {}", config[with].id),
+            Cause::NoPartner => "node availability".to_owned(),
             Cause::Step(step) => {
                 let step = &self.plan.steps[step];
                 let task = export::task_name(self.scene, &self.plan.steps, step);

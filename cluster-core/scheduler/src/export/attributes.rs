@@ -1,7 +1,7 @@
 //! The `attributes` of an action: the parameters of the agent, and the rest as `CRM_meta_*`.
 
 use super::{names, notify, routing};
-use crate::config::{NodeIdx, ResourceIdx, Role};
+use crate::config::{NodeIdx, Operation, ResourceIdx, Role};
 use crate::digest;
 use crate::observe::rc;
 use crate::plan::{Plan, Scene};
@@ -134,10 +134,22 @@ impl<'a> Attributes<'a> {
             Task::FencingNotice(_) => ("notify", 0),
             _ => (&task, 0),
         });
-        let parameters = digest::parameters(scene, rsc, step.node, name, interval_ms);
+        let parameters =
+            resource.is_unit().then(|| digest::parameters(scene, rsc, step.node, name, interval_ms));
         let mut params: Params =
-            parameters.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
-        let meta = config.operation_meta(scene.input, rsc, name, interval_ms, scene.attributes(step.node));
+            parameters.into_iter().flatten().map(|(name, value)| (name.into(), value.into())).collect();
+        let mut meta =
+            config.operation_meta(scene.input, rsc, name, interval_ms, scene.attributes(step.node));
+        let is_disabled = |op: &&Operation| !op.enabled && op.name == name && op.interval_ms == interval_ms;
+        let cancelled =
+            resource.operations.iter().find(is_disabled).filter(|_| matches!(step.task, Task::Cancel(_)));
+        for (key, value) in
+            cancelled.and_then(|op| op.element).into_iter().flat_map(|op| scene.input.doc.attrs(op))
+        {
+            if key != "id" {
+                meta.entry(key.into()).or_insert_with(|| value.into());
+            }
+        }
         let role = meta.get("role").and_then(|role| Role::parse(role));
         for (key, value) in
             meta.iter().filter(|(key, value)| *key != "on-fail" || can_respond(name, role, value))
@@ -198,6 +210,12 @@ impl<'a> Attributes<'a> {
         }
         let (Task::Change(verb) | Task::Notify(verb, _)) = step.task else { return };
         let Some((clone, _)) = self.scene.config.clone_of(rsc) else { return };
+        let mut stops = self.scene.config.units_of(clone).flat_map(|unit| self.plan.steps.stops(unit));
+        if step.task == Task::Notify(Verb::Stop, When::Post)
+            && stops.any(|stop| self.plan.steps[stop].implied && self.plan.graph.runs(stop))
+        {
+            set(params, "notify_key_operation", "stonith");
+        }
         if self
             .plan
             .steps

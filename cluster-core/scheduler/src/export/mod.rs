@@ -124,6 +124,9 @@ impl<'a> Exporter<'a> {
         let recorded = self.scene.observed[unit].history_id.as_ref();
         let (id, long_id) = match recorded {
             _ if resource.unique || resource.instance.is_none() => (&resource.id, None),
+            Some(recorded) if *recorded != resource.name && resource.is_removed() => {
+                (recorded, Some(&resource.id))
+            }
             Some(recorded) if *recorded != resource.name => (&resource.name, Some(recorded)),
             _ => (&resource.name, Some(&resource.id)),
         };

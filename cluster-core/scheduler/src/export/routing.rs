@@ -15,7 +15,11 @@ pub(super) fn router(scene: Scene, step: &Step) -> Option<NodeIdx> {
 
 /// The node that runs the container of the step's node.
 pub(super) fn host(scene: Scene, step: &Step) -> Option<NodeIdx> {
-    place_during(scene, step, scene.config[step.node?].container?)
+    let container = scene.config[step.node?].container?;
+    match step.task {
+        Task::Change(Verb::Stop | Verb::Demote) => scene.current(container),
+        _ => place_during(scene, step, container),
+    }
 }
 
 /// What winds things down is done before a connection or container moves, the rest afterwards.

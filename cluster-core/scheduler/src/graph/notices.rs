@@ -37,7 +37,7 @@ pub(super) fn derive(scene: Scene, steps: &Steps, resolution: &Resolution) -> (V
     (notices.steps, notices.waits)
 }
 
-/// The steps in a clone that the instances are told of. A stop counts even while it is blocked.
+/// The steps in a clone that the instances are told of. A stop on a lost node counts even while that cannot be fenced.
 pub fn changing(
     scene: Scene,
     steps: &Steps,
@@ -49,7 +49,8 @@ pub fn changing(
     all.filter(move |&at| {
         resolution.is_required(at)
             && steps[at].need != Need::Never
-            && (verb == Verb::Stop || !resolution.is_blocked(at))
+            && (!resolution.is_blocked(at)
+                || (verb == Verb::Stop && steps[at].node.is_some_and(|node| scene.is_unclean(node))))
     })
 }
 

@@ -8,7 +8,9 @@ use crate::plan::Scene;
 use crate::steps::{Obstacle, StepIdx, Steps, Task, Verb};
 
 pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bundle, out: &mut Precedences) {
-    in_phases(steps, rsc, out);
+    if bounds(steps, rsc, Verb::Promote).is_some() {
+        in_phases(steps, rsc, out);
+    }
     let containers = || bundle.replicas.iter().map(|replica| replica.container);
     for verb in Verb::ALL {
         let Some((begin, end)) = bounds(steps, rsc, verb) else { continue };
@@ -41,7 +43,8 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
             out.link_all(steps.stops(replica.container), Kind::Demands, steps.stops(ip));
         }
         if let Some(connection) = replica.connection {
-            out.link_all(start, Kind::Enables, steps.doing(connection, Task::Probe));
+            let kind = if scene.is_active(replica.container) { Kind::Sequence } else { Kind::Enables };
+            out.link_all(start, kind, steps.doing(connection, Task::Probe));
         }
         let probes = steps.doing(replica.container, Task::Probe);
         out.link_all(

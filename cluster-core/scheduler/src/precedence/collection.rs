@@ -9,7 +9,8 @@ use crate::plan::Scene;
 use crate::steps::{Mark, Need, Obstacle, StepIdx, Steps, Task, Verb, When};
 
 /// The changes of the members lie between the milestones, which are passed if any member changes.
-pub(super) fn enclose(
+fn enclose(
+    scene: Scene,
     steps: &Steps,
     collection: ResourceIdx,
     members: &[ResourceIdx],
@@ -24,7 +25,12 @@ pub(super) fn enclose(
                 out.after_probes_of(member, [end]);
             }
         }
-        let is_wanted = |&step: &StepIdx| steps[step].obstacle != Some(Obstacle::Unwanted);
+        // A group that is down and kept down from the outset does not even begin.
+        let is_wanted = |&step: &StepIdx| match steps[step].obstacle {
+            Some(Obstacle::Unwanted) => false,
+            Some(_) if verb.raises() => scene.is_active(collection),
+            _ => steps[step].need != Need::Never,
+        };
         let migrations = members.iter().filter(|_| matches!(verb, Verb::Start | Verb::Stop));
         let migrations = migrations.filter_map(|&member| steps.find(member, Task::MigrateFrom));
         let begins = members.iter().flat_map(|&member| steps.begin(member, verb)).filter(is_wanted);
@@ -61,7 +67,7 @@ pub(super) fn lower_group(
     out: &mut Precedences,
 ) {
     let members = &scene.config[rsc].children[..];
-    enclose(steps, rsc, members, out);
+    enclose(scene, steps, rsc, members, out);
     let (Some((stop, stopped)), Some((start, running))) =
         (bounds(steps, rsc, Verb::Stop), bounds(steps, rsc, Verb::Start))
     else {
@@ -70,17 +76,21 @@ pub(super) fn lower_group(
     out.link(stop, Kind::Sequence, stopped);
     out.link(start, Kind::Enables, running);
     out.link(stopped, Kind::Sequence, start);
+    let all = |verb| members.iter().flat_map(move |&member| steps.end(member, verb));
     if scene.config[rsc].parent.is_none() {
-        out.imply([Required(stopped)], Required(start));
+        let active = members
+            .iter()
+            .filter(|&&member| scene.is_active(member))
+            .filter_map(|&member| steps.start(member));
+        let given_up = active.filter(|&member| steps[member].obstacle == Some(Obstacle::Unwanted));
+        out.imply_any(given_up.map(Required), Required(start));
     }
-    if scene.target(rsc).is_none() {
+    let leading = &members[..if group.ordered { members.len().min(1) } else { members.len() }];
+    if leading.iter().all(|&member| scene.target(member).is_none()) {
         out.imply([], Blocked(start));
     }
-    let all = |verb| members.iter().flat_map(move |&member| steps.end(member, verb));
     out.imply_any(all(Verb::Start).map(Blocked), Blocked(running));
-    for member in all(Verb::Stop) {
-        out.imply([Required(member), Blocked(member)], Blocked(stopped));
-    }
+    out.imply_any(all(Verb::Stop).map(Blocked), Blocked(stopped));
     if let Some((promote, promoted)) = bounds(steps, rsc, Verb::Promote) {
         out.link_all(steps.begin(rsc, Verb::Demote), Kind::Sequence, [promote]);
         out.imply(all(Verb::Promote).map(Blocked), Blocked(promote));
@@ -144,7 +154,7 @@ pub(super) fn lower_clone(
     out: &mut Precedences,
 ) {
     let instances = &scene.config[rsc].children[..];
-    enclose(steps, rsc, instances, out);
+    enclose(scene, steps, rsc, instances, out);
     in_phases(steps, rsc, out);
     for verb in Verb::ALL {
         let Some((begin, end)) = bounds(steps, rsc, verb) else { continue };
@@ -191,6 +201,9 @@ fn one_by_one(steps: &Steps, instances: &[ResourceIdx], verb: Verb, out: &mut Pr
         for &higher in instances[position + 1..].iter().take(reach) {
             let (first, then) = if verb.raises() { (lower, higher) } else { (higher, lower) };
             out.link_all(steps.end(first, verb), Kind::Sequence, steps.begin(then, verb));
+            if verb == Verb::Stop {
+                out.after_probes_of(first, steps.begin(then, verb));
+            }
         }
     }
 }

@@ -154,7 +154,8 @@ fn of_pair(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut O
             if needed == 0 {
                 orders.forward(config, first, then, terms);
             }
-            orders.backward(config, first, then, terms);
+            let strength = if needed == 0 { terms.strength } else { Strength::Optional };
+            orders.backward(config, first, then, Terms { strength, ..terms });
         }
     }
     Ok(())

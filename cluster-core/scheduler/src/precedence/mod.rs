@@ -62,6 +62,8 @@ pub struct Implication {
 pub enum Cause {
     Step(StepIdx),
     Colocation(ResourceIdx),
+    /// The interleaved clone has no instance on the node.
+    NoPartner,
 }
 
 /// If `cause` turns out to need a start, `effect` is restarted.

@@ -29,7 +29,9 @@ fn after_fencing(scene: Scene, steps: &Steps, node: NodeIdx, fence: StepIdx, out
     for unit in config.units().filter(|&unit| scene.observed[unit].managed) {
         let (resource, state) = (&config[unit], &scene.observed[unit]);
         // Even what needs no fencing must not start while it may be active on the node unnoticed.
-        let may_be_there = || scene.is_candidate(unit, node) && !scene.is_known_on(unit, node);
+        let is_instance = resource.parent.is_some_and(|parent| config[parent].as_clone().is_some());
+        let is_known = || if is_instance { scene.is_known_on(unit, node) } else { state.is_known_on(node) };
+        let may_be_there = || resource.needs_quorum() && scene.is_candidate(unit, node) && !is_known();
         if resource.needs_fencing() {
             let raises = steps.begin(unit, Verb::Start).chain(steps.begin(unit, Verb::Promote));
             out.link_all([fence], Kind::Sequence, raises.chain(steps.find(unit, Task::MigrateTo)));
@@ -111,7 +113,7 @@ fn on_node(
 ) {
     let resource = &scene.config[unit];
     let unfence = || steps.of_node(node, Task::Unfence).filter(|_| needs_unfencing(scene, unit));
-    let vacated = |node| steps.of_node(node, Task::Vacated).filter(|_| !resource.is_removed());
+    let vacated = |node| steps.of_node(node, Task::Vacated).filter(|_| steps.takes_capacity[unit.index()]);
     match steps[at].task {
         Task::Probe => out.link_all(unfence(), Kind::Sequence, [at]),
         Task::Change(Verb::Start) => {
@@ -127,7 +129,9 @@ fn on_node(
             if resource.requires == Requires::Unfencing && !resource.is_fence_device() {
                 out.link_all([at], Kind::Sequence, unfence());
             }
-            out.link_all([at], Kind::Sequence, vacated(node));
+            if scene.observed[unit].active.contains(&node) {
+                out.link_all([at], Kind::Sequence, vacated(node));
+            }
             let is_left_running = steps[at].need == Need::Never && !scene.observed[unit].blocked;
             if !is_left_running {
                 out.link_all([at], Kind::Enables, steps.of_node(node, Task::Shutdown));

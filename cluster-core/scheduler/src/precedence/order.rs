@@ -42,13 +42,29 @@ pub(super) fn pair(
     out: &mut Precedences,
 ) {
     let (ends, begins) = (steps.end(first.resource, first.verb), steps.begin(then.resource, then.verb));
-    out.link_all(ends.clone(), Kind::Sequence, begins.clone());
-    if first.verb == Verb::Stop && scene.config[first.resource].is_unit() {
+    let clone_of = |change: Change| scene.config.clone_of(change.resource).map(|(clone, _)| clone);
+    let are_partners = clone_of(first).is_some() && clone_of(first) != clone_of(then);
+    let migrates = steps.find(first.resource, Task::MigrateFrom).is_some();
+    if migrates && (strength, first.verb) == (Strength::Optional, Verb::Stop) {
+        // The stop that ends a migration takes nothing down.
+        let waits =
+            ends.clone().flat_map(|before| begins.clone().map(move |after| Precedence { before, after }));
+        out.weak_waits.extend(waits);
+    } else {
+        out.link_all(ends.clone(), Kind::Sequence, begins.clone());
+    }
+    if first.verb == Verb::Stop && scene.config[first.resource].is_unit() && !are_partners {
         out.after_probes_of(first.resource, begins);
     }
     around_migrations(steps, first, strength, then, out);
     if scene.input.live {
         await_what_is_under_way(scene, steps, first, then, out);
+    }
+    if strength != Strength::Optional && !first.verb.raises() {
+        let frozen = scene.config.units_of(first.resource).filter(|&unit| scene.observed[unit].blocked);
+        for stop in frozen.flat_map(|unit| steps.end(unit, first.verb)) {
+            inside(scene, steps, then).for_each(|step| out.couple(stop, Kind::Enables, step));
+        }
     }
     match strength {
         Strength::Optional => {}
@@ -87,7 +103,7 @@ fn gate(scene: Scene, steps: &Steps, end: StepIdx, strength: Strength, then: Cha
 /// If `first` happens, `then` happens again.
 fn trigger(scene: Scene, steps: &Steps, first: Change, end: StepIdx, then: Change, out: &mut Precedences) {
     let config = scene.config;
-    if first.verb.raises() && then.verb == Verb::Start {
+    if (first.verb, then.verb) == (Verb::Start, Verb::Start) {
         out.ripple(first.resource, then.resource);
     }
     // A single resource depends only on the instance beside it (ordering/instance-elsewhere-stops).
@@ -118,10 +134,6 @@ fn trigger(scene: Scene, steps: &Steps, first: Change, end: StepIdx, then: Chang
 fn demand(scene: Scene, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
     if first.verb.raises() {
         return;
-    }
-    let frozen = scene.config.units_of(first.resource).filter(|&unit| scene.observed[unit].blocked);
-    for stop in frozen.flat_map(|unit| steps.end(unit, first.verb)) {
-        inside(scene, steps, then).for_each(|step| out.couple(stop, Kind::Enables, step));
     }
     // That one instance of a clone goes down asks nothing: the others still serve.
     if !has_instances(scene, then.resource) && !has_instances(scene, first.resource) {
@@ -230,7 +242,8 @@ fn interleave(scene: Scene, steps: &Steps, order: &Order, out: &mut Precedences)
             Some(resource) => pair(scene, steps, Change { resource, ..first }, strength, then, out),
             None if is_forward && then.verb.raises() => {
                 for step in scene.config.units_of(instance).flat_map(|unit| steps.begin(unit, then.verb)) {
-                    out.imply((strength == Strength::OneWay).then_some(Required(step)), Blocked(step));
+                    let is_due = (strength == Strength::OneWay).then_some(Required(step));
+                    out.because(Cause::NoPartner, is_due, Blocked(step));
                 }
             }
             None => {}

@@ -3,11 +3,14 @@
 use super::{Kind, Precedences};
 use crate::config::{NodeIdx, ResourceIdx};
 use crate::plan::Scene;
-use crate::steps::{Reach, StepIdx, Steps, Task, Verb};
+use crate::steps::{Reach, StepIdx, Steps, Task, Verb, may_probe};
 
 pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
     if !scene.config.nodes.iter().any(|node| node.is_remote()) {
         return;
+    }
+    for node in scene.config.node_indices() {
+        instead_of_probes(scene, steps, node, out);
     }
     for (at, step) in steps.iter() {
         let Some((unit, node)) = step.resource.zip(step.node) else { continue };
@@ -20,6 +23,20 @@ pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
         if step.task == Task::Change(Verb::Start) {
             moves_there(scene, steps, unit, node, connection, out);
         }
+    }
+}
+
+/// A guest that goes down is not probed. What may be in it has stopped once its container has.
+fn instead_of_probes(scene: Scene, steps: &Steps, node: NodeIdx, out: &mut Precedences) {
+    let Some(container) = scene.config[node].container else { return };
+    let stops = steps.stops(container).filter(|&stop| steps[stop].need.is_required());
+    if stops.clone().next().is_none() {
+        return;
+    }
+    let unknown =
+        scene.config.units().filter(|&unit| may_probe(scene, unit, node) && !scene.is_known_on(unit, node));
+    for unit in unknown.filter(|&unit| scene.config.bundle_of(unit).is_none()) {
+        out.link_all(stops.clone(), Kind::Sequence, steps.begin(scene.config.outermost(unit), Verb::Start));
     }
 }
 
@@ -75,7 +92,7 @@ fn moves_there(
     connection: ResourceIdx,
     out: &mut Precedences,
 ) {
-    if !scene.is_active(connection) && !scene.observed[unit].active.contains(&node) {
+    if !scene.observed[unit].active.contains(&node) {
         out.link_all(steps.start(connection), Kind::Sequence, steps.stops(unit));
     }
 }

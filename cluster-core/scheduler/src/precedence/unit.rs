@@ -8,7 +8,7 @@ use crate::steps::{Mark, Obstacle, Recurring, StepIdx, Steps, Task, Verb};
 
 pub(super) fn lower(scene: Scene, steps: &Steps, unit: ResourceIdx, out: &mut Precedences) {
     let Some(start) = steps.start(unit) else { return };
-    restart(steps, unit, start, out);
+    restart(scene, steps, unit, start, out);
     migration(steps, unit, start, out);
     probes(scene, steps, unit, start, out);
     upkeep(scene, steps, unit, start, out);
@@ -24,7 +24,7 @@ pub(super) fn lower(scene: Scene, steps: &Steps, unit: ResourceIdx, out: &mut Pr
 }
 
 /// Demote, stop, start, promote. An active unit cannot do one of stop and start without the other.
-fn restart(steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
+fn restart(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
     let demotes = steps.doing(unit, Task::Change(Verb::Demote));
     let promote = steps.find(unit, Task::Change(Verb::Promote));
     let restarts = steps[start].node.is_some() && steps.find(unit, Task::MigrateFrom).is_none();
@@ -35,14 +35,17 @@ fn restart(steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedenc
             out.imply([Required(stop)], Required(start));
             out.imply_any([Required(start), Blocked(start)], Required(stop));
         }
+        out.link_all(demotes.clone(), Kind::Sequence, [stop]);
         for demote in demotes.clone().filter(|&demote| steps[demote].node == steps[stop].node) {
-            out.link(demote, Kind::Sequence, stop);
             out.imply([Required(stop)], Required(demote));
             out.imply([Blocked(demote)], Blocked(stop));
         }
     }
     if let Some(promote) = promote {
-        out.link_all(demotes.chain([start]), Kind::Sequence, [promote]);
+        // In a group the milestones keep the two apart.
+        let in_group =
+            scene.config[unit].parent.is_some_and(|parent| scene.config[parent].as_group().is_some());
+        out.link_all(demotes.filter(|_| !in_group).chain([start]), Kind::Sequence, [promote]);
         out.imply([Blocked(start)], Blocked(promote));
     }
 }
@@ -126,7 +129,7 @@ fn upkeep(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &
                 out.link(at, Kind::Sequence, start);
             }
             Task::ClearFailures if resource.is_removed() => {
-                out.link_all([at], Kind::Sequence, here(Task::Change(Verb::Stop)));
+                out.link_all([at], Kind::Sequence, steps.stops(unit));
             }
             _ => {}
         }

@@ -2,8 +2,8 @@
 //! removed resources, expired failures (Pacemaker Explained, "Reloading an Agent After a Definition Change").
 
 use super::monitors::present_records;
-use super::{Need, Recurring, Step, Task};
-use crate::config::{self, NodeIdx, ResourceIdx, Role};
+use super::{Fencing, Need, Recurring, Step, Task};
+use crate::config::{self, NodeIdx, ResourceIdx};
 use crate::digest::{self, Change};
 use crate::observe::{ChoreKind, History, Record, Verdict};
 use crate::plan::Scene;
@@ -17,7 +17,7 @@ pub(super) struct Finding {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Remedy {
     Restart,
-    /// It is active under another agent than is configured now.
+    /// It is active under another agent than is configured now, or cannot be reloaded as it is still starting.
     Replace,
     /// Begin a recurring operation anew.
     Rerun {
@@ -27,9 +27,11 @@ pub(super) enum Remedy {
 }
 
 impl Finding {
-    pub fn step(&self, unit: ResourceIdx) -> Option<Step> {
+    pub fn step(&self, unit: ResourceIdx, fencings: &[Option<Fencing>]) -> Option<Step> {
         let Remedy::Do(task) = self.remedy else { return None };
-        Some(Step::of(unit, task, Some(self.node), Need::Required))
+        let is_moot = fencings[self.node.index()].is_some()
+            && !matches!(task, Task::ClearFailures | Task::ClearHistory);
+        (!is_moot).then(|| Step::of(unit, task, Some(self.node), Need::Required))
     }
 }
 
@@ -54,16 +56,24 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
     }
     for unit in scene.config.units() {
         let state = &scene.observed[unit];
-        for history in state.histories.iter().filter(|history| scene.is_up(history.node)) {
+        for history in state.histories.iter().filter(|history| is_reviewed(scene, history.node)) {
             remedies(scene, unit, history).into_iter().for_each(|remedy| note(unit, history.node, remedy));
         }
         if is_deleted(scene, unit) {
-            let counts =
-                state.fail_counts.iter().filter(|count| count.effective > 0 && scene.is_up(count.node));
+            let counts = state
+                .fail_counts
+                .iter()
+                .filter(|count| count.effective > 0 && is_reviewed(scene, count.node));
             counts.for_each(|count| note(unit, count.node, Remedy::Do(Task::ClearFailures)));
         }
     }
     all
+}
+
+/// A node that is being emptied is not worth it.
+fn is_reviewed(scene: Scene, node: NodeIdx) -> bool {
+    let state = &scene.observed[node];
+    scene.is_up(node) && (state.maintenance || !(state.shutdown || state.standby))
 }
 
 /// A surplus instance of an anonymous clone shares its history with those that stay.
@@ -93,6 +103,11 @@ fn remedies(scene: Scene, unit: ResourceIdx, history: &History) -> Vec<Remedy> {
         let present = present_records(scene, history).iter();
         remedies.extend(present.filter_map(|record| remedy(scene, unit, history.node, record)));
     }
+    let is_redefined =
+        remedies.iter().any(|remedy| matches!(remedy, Remedy::Restart | Remedy::Do(Task::Reload)));
+    if is_redefined && state.fail_count(history.node).is_some_and(|count| count.effective > 0) {
+        remedies.push(Remedy::Do(Task::ClearFailures));
+    }
     remedies
 }
 
@@ -105,11 +120,16 @@ fn has_other_agent(scene: Scene, unit: ResourceIdx, history: &History) -> bool {
     })
 }
 
-/// A start or monitor that failed with other parameters than it has now gets another chance.
+/// A start or monitor that failed with other parameters than it has now, or is gone, is forgiven.
 fn failure_is_obsolete(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> bool {
-    record.is_last_failure
-        && matches!(record.task, config::Task::Start | config::Task::Monitor)
-        && scene.input.doc.has_attr(record.element, "op-digest")
+    if !record.is_last_failure || !matches!(record.task, config::Task::Start | config::Task::Monitor) {
+        return false;
+    }
+    if record.interval_ms > 0 && scene.config.operation(unit, "monitor", record.interval_ms.into()).is_none()
+    {
+        return true;
+    }
+    scene.input.doc.has_attr(record.element, "op-digest")
         && digest::compare(scene, unit, node, record) != Change::None
 }
 
@@ -137,10 +157,9 @@ fn remedy(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> Op
     match digest::compare(scene, unit, node, record) {
         Change::None => None,
         Change::Reloadable if state.failed => None,
-        Change::Reloadable if !state.is_starting() && state.role != Role::Stopped => {
-            Some(Remedy::Do(Task::Reload))
-        }
-        Change::Reloadable | Change::Other => Some(Remedy::Restart),
+        Change::Reloadable if state.is_starting() => Some(Remedy::Replace),
+        Change::Reloadable => Some(Remedy::Do(Task::Reload)),
+        Change::Other => Some(Remedy::Restart),
     }
 }
 

@@ -42,7 +42,11 @@ pub(super) fn decide(scene: Scene, probes: &[Vec<NodeIdx>]) -> Vec<Option<Fencin
         if let Some(container) = config[node].container {
             return of_guest(scene, node, container);
         }
-        let reason = scene.observed[node].unclean.clone().or_else(|| unreachable(scene, node, probes))?;
+        let reason = scene.observed[node]
+            .unclean
+            .clone()
+            .filter(|_| scene.is_unclean(node))
+            .or_else(|| unreachable(scene, node, probes))?;
         (manages_anything && may_fence(scene, node)).then(|| Fencing {
             action: config.settings.fencing_action,
             reason,

@@ -32,11 +32,12 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
     }
     let Some(target) = scene.target(unit) else { return Route::Restart };
     let has = |remedy| findings.iter().any(|finding| finding.remedy == remedy);
-    let redefined = has(Remedy::Restart);
+    let redefined = has(Remedy::Restart) && !has(Remedy::Replace);
     let can_migrate = resource.allow_migrate
         && !state.failed
         && !state.must_stop
         && !state.migration_failed
+        && state.dangling.is_empty()
         && !state.is_starting()
         && state.role != Role::Promoted
         && state.active.iter().all(|&node| scene.is_up(node))
@@ -113,7 +114,13 @@ pub(super) fn steps(
     }
     steps.extend(state.active.iter().copied().filter(is_left).map(|node| lower(Verb::Stop, node, stop)));
     let leftover = if state.managed { Need::Seamless } else { Need::Never };
-    steps.extend(state.dangling.iter().map(|&node| lower(Verb::Stop, node, leftover)));
+    steps.extend(
+        state
+            .dangling
+            .iter()
+            .filter(|node| !state.active.contains(node))
+            .map(|&node| lower(Verb::Stop, node, leftover)),
+    );
     if let Route::Migrate { source } = route {
         steps.push(Step::of(unit, Task::MigrateTo, Some(source), Need::Required));
     }
@@ -134,7 +141,7 @@ fn can_act_on(scene: Scene, node: NodeIdx) -> bool {
     let state = &scene.observed[node];
     let host_is_lost =
         |container: ResourceIdx| scene.observed[container].active.iter().any(|&host| !scene.is_up(host));
-    !state.is_unclean()
+    !scene.is_unclean(node)
         && (state.online || scene.config[node].is_remote())
         && !scene.config[node].container.is_some_and(host_is_lost)
 }
@@ -149,8 +156,7 @@ fn obstacle(scene: Scene, unit: ResourceIdx) -> Option<Obstacle> {
         NoQuorum::Ignore => None,
         NoQuorum::Demote if state.role >= Role::Unpromoted => None,
         NoQuorum::Freeze => {
-            let is_running = state.active.iter().any(|&node| scene.is_up(node));
-            (!is_running || placed.role > state.role).then_some(Obstacle::QuorumFreeze)
+            (!scene.is_active(unit) || placed.role > state.role).then_some(Obstacle::QuorumFreeze)
         }
         NoQuorum::Stop | NoQuorum::Demote | NoQuorum::Fence => Some(Obstacle::NoQuorum),
     }

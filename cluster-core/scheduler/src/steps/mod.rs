@@ -12,6 +12,7 @@ mod step;
 mod unfencing;
 
 pub use fencing::{Fencing, Reach, guests_on};
+pub use probes::may_probe;
 pub use step::{Mark, Need, Obstacle, Recurring, Step, StepIdx, Task, Verb, When};
 pub use unfencing::{Unfencing, needs_unfencing};
 
@@ -30,6 +31,8 @@ pub struct Steps {
     pub fencings: Vec<Option<Fencing>>,
     /// For each node, why it is unfenced.
     pub unfencings: Vec<Option<Unfencing>>,
+    /// For each resource, whether it is a unit whose utilization counts.
+    pub takes_capacity: Vec<bool>,
     /// The constraint or set of each [`Task::Barrier`], and whether it counts instances of a clone.
     pub barriers: Vec<(SmolStr, bool)>,
 }
@@ -49,7 +52,7 @@ pub fn derive(scene: Scene, orders: &Orders) -> Steps {
             let findings = &findings[rsc.index()];
             all.extend(lifecycle::steps(scene, rsc, findings, &fencings));
             all.extend(monitors::steps(scene, rsc, findings));
-            all.extend(findings.iter().filter_map(|finding| finding.step(rsc)));
+            all.extend(findings.iter().filter_map(|finding| finding.step(rsc, &fencings)));
             all.extend(probes::steps(scene, rsc, &probes[rsc.index()], &fencings));
         } else {
             all.extend(milestones(scene, rsc));
@@ -57,17 +60,21 @@ pub fn derive(scene: Scene, orders: &Orders) -> Steps {
         by_resource.push(from..all.len() as u32);
     }
 
+    let takes_capacity: Vec<bool> = config.resource_indices().map(|rsc| takes_capacity(scene, rsc)).collect();
     let mut by_node = Vec::with_capacity(config.nodes.len());
     for node in config.node_indices() {
         let from = all.len() as u32;
         let state = &scene.observed[node];
         let fencing = &fencings[node.index()];
         let leaves = state.online && state.shutdown && fencing.is_none() && !config[node].is_remote();
+        let may_take_capacity = |unit: ResourceIdx| {
+            takes_capacity[unit.index()] && (scene.is_candidate(unit, node) || state.active.contains(&unit))
+        };
         let tasks = [
             (Task::Fence, fencing.is_some()),
             (Task::Unfence, unfencings[node.index()].is_some()),
             (Task::Shutdown, leaves),
-            (Task::Vacated, counts_capacity(scene, node)),
+            (Task::Vacated, config.units().any(may_take_capacity)),
         ];
         all.extend(tasks.into_iter().filter(|(_, is_due)| *is_due).map(|(task, _)| Step {
             node: Some(node),
@@ -80,7 +87,7 @@ pub fn derive(scene: Scene, orders: &Orders) -> Steps {
     let first_barrier = all.len() as u32;
     let barriers: Vec<_> = orders.barriers.iter().map(|b| (b.id.clone(), b.counts_instances)).collect();
     all.extend((0..barriers.len() as u32).map(|at| Step::new(Task::Barrier(at), Need::Optional)));
-    Steps { all, by_resource, by_node, first_barrier, fencings, unfencings, barriers }
+    Steps { all, by_resource, by_node, first_barrier, fencings, unfencings, barriers, takes_capacity }
 }
 
 /// The points at which a collection begins and ends each of its changes.
@@ -98,15 +105,12 @@ fn milestones(scene: Scene, rsc: ResourceIdx) -> impl Iterator<Item = Step> {
     })
 }
 
-/// Do starts on this node have to wait until the stops there have freed its capacity?
-fn counts_capacity(scene: Scene, node: NodeIdx) -> bool {
+/// Is the unit one whose start has to wait until the stops on its node have freed capacity?
+fn takes_capacity(scene: Scene, rsc: ResourceIdx) -> bool {
     scene.config.settings.placement != PlacementStrategy::Default
-        && scene.config.units().any(|unit| {
-            let state = &scene.observed[unit];
-            state.managed
-                && !scene.config[unit].is_removed()
-                && (scene.is_candidate(unit, node) || state.active.contains(&node))
-        })
+        && scene.config[rsc].is_unit()
+        && scene.observed[rsc].managed
+        && !scene.config.utilization(scene.input, rsc).is_empty()
 }
 
 impl Steps {

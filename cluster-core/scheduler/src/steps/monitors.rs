@@ -16,7 +16,7 @@ pub(super) fn steps(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Ve
     for (at, operation) in resource.operations.iter().enumerate() {
         let is_twin =
             |other: &Operation| other.name == operation.name && other.interval_ms == operation.interval_ms;
-        if !can_recur(operation) || resource.operations[..at].iter().any(is_twin) {
+        if !can_recur(operation) || resource.operations.iter().filter(|other| is_twin(other)).count() > 1 {
             continue;
         }
         let runs_on = |node| is_running(scene, unit, node, operation);
@@ -84,7 +84,7 @@ pub(super) fn present_records<'a>(scene: Scene<'a>, history: &History) -> &'a [R
         .iter()
         .rposition(|record| matches!(record.task, Start | MigrateFrom))
         .or_else(|| since.iter().rposition(|record| matches!(record.task, Promote | Demote)))
-        .or_else(|| since.iter().position(found_active));
+        .or_else(|| since.iter().any(found_active).then_some(0));
     match started {
         Some(at) => &since[at..],
         None if stopped.is_some() => &[],

@@ -43,7 +43,7 @@ fn unknown_in_anonymous_clone(scene: Scene, clone: ResourceIdx, node: NodeIdx) -
 
 fn can_be_asked(scene: Scene, at: NodeIdx) -> bool {
     let (node, state) = (&scene.config[at], &scene.observed[at]);
-    if state.is_unclean() || !state.discovery || node.is_quorum_only {
+    if scene.is_unclean(at) || !state.discovery || node.is_quorum_only {
         return false;
     }
     let connection = node.connection;
@@ -61,9 +61,10 @@ fn can_be_asked(scene: Scene, at: NodeIdx) -> bool {
     }
 }
 
-fn may_probe(scene: Scene, unit: ResourceIdx, at: NodeIdx) -> bool {
+pub fn may_probe(scene: Scene, unit: ResourceIdx, at: NodeIdx) -> bool {
     let (config, resource, node) = (scene.config, &scene.config[unit], &scene.config[at]);
-    if resource.is_removed() {
+    // What is inside of a container is not asked for from the outside.
+    if resource.is_removed() || (resource.container.is_some() && resource.connects.is_none()) {
         return false;
     }
     let is_bundled = config.bundle_of(unit).is_some() && config.clone_of(unit).is_some();
@@ -73,7 +74,7 @@ fn may_probe(scene: Scene, unit: ResourceIdx, at: NodeIdx) -> bool {
     let hosts_guest = || resource.contents.iter().any(|&inside| config[inside].connects.is_some());
     let needs_member = resource.is_fence_device()
         || resource.connects.is_some()
-        || (hosts_guest() && config.bundle_of(unit).is_none());
+        || (hosts_guest() && (node.kind == NodeKind::Guest || config.bundle_of(unit).is_none()));
     !(node.is_remote() && needs_member) && scene.facts.may_probe(unit, at)
 }
 

@@ -25,14 +25,16 @@ pub(super) fn decide(
     findings: &[Vec<Finding>],
 ) -> Vec<Option<Unfencing>> {
     let config = scene.config;
-    let devices: Vec<ResourceIdx> = config.units().filter(|&unit| config[unit].is_fence_device()).collect();
+    let mut devices: Vec<ResourceIdx> =
+        config.units().filter(|&unit| config[unit].is_fence_device()).collect();
     if !config.settings.fencing || !config.unfencing {
         return vec![None; config.nodes.len()];
     }
+    devices.sort_by_key(|&device| &config[device].id);
     let decide = |node: NodeIdx| {
         let state = &scene.observed[node];
         if config[node].container.is_some()
-            || state.is_unclean()
+            || scene.is_unclean(node)
             || !(state.online || config[node].is_remote())
         {
             return None;
@@ -59,7 +61,7 @@ pub(super) fn decide(
 fn entries(scene: Scene, device: ResourceIdx, node: NodeIdx) -> [String; 2] {
     let resource = &scene.config[device];
     let agent = resource.agent().map_or("", |agent| &agent.name);
-    digest::of_device(scene, device, node).map(|digest| format!("{}:{agent}:{digest}", resource.id))
+    digest::of_unit(scene, device, node).map(|digest| format!("{}:{agent}:{digest}", resource.id))
 }
 
 fn first_user(scene: Scene, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<String> {
