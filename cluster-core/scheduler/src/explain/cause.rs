@@ -51,6 +51,7 @@ impl Cause {
             Source::BundleNode => internal("the node belongs to a bundle"),
             Source::Unmanaged => internal("it is unmanaged and active there"),
             Source::MultipleActive => internal("it is active on several nodes (multiple-active=stop_only)"),
+            Source::Shutdown => internal("its remote node is shutting down"),
             Source::ExclusiveDiscovery => Cause::ExclusiveDiscovery,
             Source::Stickiness => Cause::Stickiness,
             Source::Health => Cause::Health,

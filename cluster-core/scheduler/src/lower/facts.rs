@@ -78,6 +78,8 @@ pub enum Source {
     Ticket(SmolStr),
     TargetRole,
     Removed,
+    /// The remote node of a connection is shutting down.
+    Shutdown,
     StopAll,
     NoQuorum,
     PromotionScore,
@@ -153,6 +155,8 @@ pub struct Copies {
     pub node_max: u32,
     /// As a dependent, each instance follows one instance of the primary.
     pub interleave: bool,
+    /// As a primary, it is followed in that way whatever the dependent says.
+    pub always_paired: bool,
     /// Placed after the instances: the other parts of a bundle's replicas.
     pub attendants: Vec<ResourceIdx>,
     pub promotion: Option<Promotion>,

@@ -9,7 +9,10 @@ const CONNECTION_AT_CONTAINER: i32 = 10_000;
 
 /// The nodes that resources may use without any constraint.
 pub fn candidates(config: &Config) -> Vec<Preference> {
-    let general = config.node_indices().filter(|&node| config[node].reserved_for.is_none());
+    let is_gone = |node: NodeIdx| {
+        config[node].element.is_none() && config[node].connection.is_some_and(|rsc| config[rsc].is_removed())
+    };
+    let general = config.node_indices().filter(|&node| config[node].reserved_for.is_none() && !is_gone(node));
     let general: NodeScores = general.map(|node| (node, config[node].score)).collect();
     let mut all = Vec::new();
     for rsc in config.resource_indices() {
@@ -25,12 +28,22 @@ pub fn candidates(config: &Config) -> Vec<Preference> {
         let there = |rsc, score| Preference::new(rsc, [(node, score)].into(), Effect::Admit, source.clone());
         all.push(there(instance, INFINITY));
         all.extend(config[instance].parent.map(|clone| there(clone, 0)));
+        // A node that is listed in the configuration shows in the scores of what is defined before it.
+        if let Some(container) =
+            config[node].container.filter(|_| config.settings.symmetric && config[node].element.is_some())
+        {
+            let scores = banned([node]);
+            let earlier = config.resource_indices().take_while(|&rsc| rsc <= container);
+            all.extend(
+                earlier.map(|rsc| Preference::new(rsc, scores.clone(), Effect::Admit, Source::BundleNode)),
+            );
+        }
     }
     all
 }
 
 pub fn bans(config: &Config) -> Vec<Preference> {
-    let remote = banned(config.node_indices().filter(|&node| config[node].is_remote()));
+    let remote = banned(config.node_indices().filter(|&node| config[node].connection.is_some()));
     if remote.is_empty() {
         return Vec::new();
     }

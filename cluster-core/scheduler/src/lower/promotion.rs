@@ -2,7 +2,7 @@
 
 use super::{Effect, Item, Preference, Promotion, ScoreAttribute, Shape, Source, ticket};
 use crate::Cluster;
-use crate::config::{INFINITY, NodeIdx, ResourceIdx};
+use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
 use rustc_hash::FxHashSet;
 use smol_str::format_smolstr;
 
@@ -37,11 +37,13 @@ impl ScoreAttribute {
         Some(cluster.config.settings.score(text).unwrap_or(0))
     }
 
-    /// An active instance is not drawn to a node by the score that another instance has earned there.
+    /// An instance with a history is not drawn to a node by the score that another instance has earned there.
     pub fn applies(&self, cluster: &Cluster, node: NodeIdx) -> bool {
         let Cluster { config, observed, .. } = cluster;
         let state = &observed[self.unit];
-        if state.active.is_empty() || state.active.contains(&node) || state.is_known_on(node) {
+        let is_new =
+            state.active.is_empty() && state.histories.iter().all(|history| history.role == Role::Unknown);
+        if is_new || state.active.contains(&node) || state.is_known_on(node) {
             return true;
         }
         let Some((clone, _)) = config.clone_of(self.unit).filter(|_| !config[self.unit].unique) else {

@@ -4,6 +4,8 @@ use super::{Affinity, Copies, Instance, Item, Members, Shape, Source, promotion,
 use crate::Cluster;
 use crate::config::{Config, INFINITY, Kind, Replica, ResourceIdx};
 
+use rhapsody_cib::boolean;
+
 pub fn item(cluster: &Cluster, rsc: ResourceIdx) -> Item {
     let resource = &cluster.config[rsc];
     let shape = match &resource.kind {
@@ -20,6 +22,7 @@ pub fn item(cluster: &Cluster, rsc: ResourceIdx) -> Item {
             max: clone.max,
             node_max: clone.node_max,
             interleave: clone.interleave,
+            always_paired: false,
             attendants: Vec::new(),
             promotion: promotion::of(cluster, rsc),
         })),
@@ -31,7 +34,8 @@ pub fn item(cluster: &Cluster, rsc: ResourceIdx) -> Item {
                 instances: bundle.replicas.iter().map(instance).collect(),
                 max: bundle.replicas.len() as u32,
                 node_max: bundle.replicas_per_host,
-                interleave: false,
+                interleave: resource.meta("interleave").and_then(boolean::parse).unwrap_or(false),
+                always_paired: true,
                 attendants: parts.chain([bundle.inner]).flatten().collect(),
                 promotion: bundle.inner.and_then(|inner| promotion::of(cluster, inner)),
             }))

@@ -2,7 +2,7 @@
 
 use super::{Effect, NodeScores, Preference, Source, banned, location};
 use crate::Cluster;
-use crate::config::{INFINITY, MultipleActive, NoQuorum, ResourceIdx, Role};
+use crate::config::{INFINITY, MultipleActive, NoQuorum, OnFail, ResourceIdx, Role};
 
 /// The health of a node is a location for every resource (Pacemaker Explained, "Node Health Strategy").
 pub fn health(cluster: &Cluster) -> Vec<Preference> {
@@ -24,7 +24,8 @@ pub fn health(cluster: &Cluster) -> Vec<Preference> {
 pub fn stickiness(cluster: &Cluster) -> impl Iterator<Item = Preference> {
     cluster.config.units().filter_map(|unit| {
         let (resource, state) = (&cluster.config[unit], &cluster.observed[unit]);
-        let is_held = !resource.managed || state.maintenance || (state.blocked && state.failed);
+        let is_held =
+            !resource.managed || state.maintenance || (state.blocked && state.on_fail == Some(OnFail::Block));
         let (score, effect, source) = match state.active.len() {
             1.. if is_held => (INFINITY, Effect::Admit, Source::Unmanaged),
             1 if state.managed && resource.stickiness != 0 => {
@@ -93,6 +94,7 @@ pub fn ceiling(cluster: &Cluster, rsc: ResourceIdx) -> Option<(Role, Source)> {
         resource.is_removed().then_some((Role::Stopped, Source::Removed)),
         resource.target_role.map(|role| (role, Source::TargetRole)),
         state.role_limit.map(|role| (role, Source::OnFail)),
+        resource.connects.filter(|&node| observed[node].shutdown).map(|_| (Role::Stopped, Source::Shutdown)),
         config.settings.stop_all.then_some((Role::Stopped, Source::StopAll)),
         without_quorum.then_some((Role::Unpromoted, Source::NoQuorum)),
     ];

@@ -36,7 +36,15 @@ impl Capacities {
         let needed = |rsc: ResourceIdx| {
             if config[rsc].is_unit() { config.utilization(input, rsc) } else { Vec::new() }
         };
-        let needs = config.resource_indices().map(needed).map(&mut numbered).collect();
+        let mut needs: Vec<Quantities> = config.resource_indices().map(needed).map(&mut numbered).collect();
+        // What the primitive of a bundle needs is taken from the host of its container.
+        for replica in
+            config.resources.iter().filter_map(|rsc| rsc.as_bundle()).flat_map(|bundle| &bundle.replicas)
+        {
+            if let Some(instance) = replica.instance {
+                needs[replica.container.index()] = std::mem::take(&mut needs[instance.index()]);
+            }
+        }
         Capacities { names, free, needs }
     }
 

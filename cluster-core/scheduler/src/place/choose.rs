@@ -10,7 +10,7 @@ impl Board<'_> {
     pub(super) fn choose(&mut self, unit: ResourceIdx, favourite: Option<NodeIdx>) {
         let state = &self.cluster.observed[unit];
         let stopped_by = self.facts.item(unit).ceiling.as_ref().filter(|(role, _)| *role == Role::Stopped);
-        if let Some((_, source @ (Source::TargetRole | Source::OnFail))) = stopped_by {
+        if let Some((_, source @ (Source::TargetRole | Source::OnFail | Source::Shutdown))) = stopped_by {
             self.set_row(unit, &vec![-INFINITY; self.config.nodes.len()], source);
         }
         self.follow_remote_host(unit);
@@ -95,7 +95,10 @@ impl Board<'_> {
             self.report_utilization(unit, node);
         }
         if let Some(remote) = self.config[unit].connects {
-            self.usable[remote.index()] = node.is_some() && self.cluster.can_host_once_online(remote);
+            // What runs in a bundle is stopped for want of the connection, and not for want of a node.
+            let stays = self.config[remote].reserved_for.is_some() && self.cluster.observed[remote].online;
+            self.usable[remote.index()] =
+                (node.is_some() || stays) && self.cluster.can_host_once_online(remote);
         }
     }
 

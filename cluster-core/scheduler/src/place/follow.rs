@@ -20,7 +20,7 @@ impl Board<'_> {
         let copies = self.facts.copies(affinity.primary);
         let primary_role = self.primary_role(affinity);
         let anchors = match copies {
-            Some(copies) if primary_role.is_none() && self.is_interleaved(affinity) => {
+            Some(copies) if affinity.primary_role.is_none() && self.is_interleaved(affinity) => {
                 self.partner(unit, affinity, copies)
             }
             _ => self.anchors(affinity),
@@ -91,7 +91,8 @@ impl Board<'_> {
     }
 
     pub(super) fn is_interleaved(&self, affinity: &Affinity) -> bool {
-        self.facts.copies(affinity.dependent).is_some_and(|copies| copies.interleave)
+        let always = self.facts.copies(affinity.primary).is_some_and(|copies| copies.always_paired);
+        self.facts.copies(affinity.dependent).is_some_and(|copies| copies.interleave || always)
     }
 
     /// Where the primary is. `None` if that is not decided, or the affinity cannot apply.

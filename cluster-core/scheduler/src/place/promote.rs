@@ -108,7 +108,7 @@ impl Board<'_> {
         {
             -INFINITY
         } else {
-            self.promotion_score(promotion, instance, at, host).unwrap_or(NO_SCORE)
+            self.promotion_score(promotion, instance, at).unwrap_or(NO_SCORE)
         };
         for preference in locations.iter().filter(|p| [promotion.clone, instance.actor].contains(&p.resource))
         {
@@ -122,20 +122,15 @@ impl Board<'_> {
     }
 
     /// The sum of what the agents of the instance have set for the node.
-    fn promotion_score(
-        &self,
-        promotion: &Promotion,
-        instance: Instance,
-        node: NodeIdx,
-        host: Option<NodeIdx>,
-    ) -> Option<i32> {
-        let host = host?;
+    fn promotion_score(&self, promotion: &Promotion, instance: Instance, node: NodeIdx) -> Option<i32> {
         let scores = promotion.attributes.get(&instance.actor)?.iter().filter_map(|attribute| {
             let counts = self.usable[node.index()]
                 && self.rows[attribute.unit][node.index()] >= 0
                 && attribute.applies(self.cluster, node);
-            let guest_host = || self.config[node].container.and_then(|container| self.node_of(container));
-            let holder = if attribute.on_host { guest_host().unwrap_or(host) } else { node };
+            let holder = match self.config[node].container.filter(|_| attribute.on_host) {
+                Some(container) => self.node_of(container)?,
+                None => node,
+            };
             attribute.read(self.cluster, holder).filter(|_| counts)
         });
         scores.reduce(add)

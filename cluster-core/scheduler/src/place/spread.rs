@@ -146,20 +146,20 @@ impl Board<'_> {
                 current.is_none(),
                 usable.is_none(),
                 usable.is_some() && self.has_failed(seat),
-                Reverse(usable.map(|node| self.attachment(owner, seat, node))),
+                Reverse(usable.map(|node| self.attachment(owner, node))),
             )
         });
         seats
     }
 
-    /// How much the instance, and the resources that are colocated with its clone, like its node.
-    fn attachment(&self, owner: ResourceIdx, seat: ResourceIdx, node: NodeIdx) -> i32 {
+    /// How much the clone, and the resources that are colocated with it, like a node.
+    fn attachment(&self, owner: ResourceIdx, node: NodeIdx) -> i32 {
         let item = self.facts.item(owner);
         if item.primaries.is_empty() && item.dependents.is_empty() {
             return 0;
         }
         let mut row = vec![ABSENT; self.config.nodes.len()];
-        row[node.index()] = self.rows[seat][node.index()].max(-INFINITY);
+        row[node.index()] = self.rows[owner][node.index()].max(-INFINITY);
         let mut budget = Budget::full();
         for affinity in self.facts.item(owner).primaries.iter().map(|&index| self.facts.affinity(index)) {
             let reversed = crate::lower::Affinity { dependent: affinity.primary, ..affinity.clone() };
