@@ -35,7 +35,7 @@ pub fn resolve(steps: &Steps, precedences: &Precedences) -> Resolution {
     loop {
         for implication in reached.drain(..).map(|number| &implications[number]) {
             let at = slot(implication.conclusion);
-            let is_overriding = matches!(implication.cause, Some(Cause::Colocation(_)));
+            let is_overriding = matches!(implication.cause, Some(Cause::Colocation { prevails: true, .. }));
             if !given[at] && (causes[at].is_none() || is_overriding) {
                 causes[at] = implication.cause;
             }
@@ -69,7 +69,7 @@ impl Resolution {
         self.holds[slot(Fact::Blocked(step))]
     }
 
-    /// The first thing outside of the step's own unit from which the fact followed; a colocation before all else.
+    /// The first thing outside of the step's own unit from which the fact followed.
     pub fn cause(&self, fact: Fact) -> Option<Cause> {
         self.causes[slot(fact)]
     }

@@ -109,7 +109,7 @@ impl Unit<'_> {
                 _ => one("Start", start, None, to),
             };
         }
-        if required(Task::Change(Verb::Stop)).is_none() {
+        if required(Task::Change(Verb::Stop)).is_none() && state.role != Role::Stopped {
             return match (demote, promote, running(Task::Reload)) {
                 (_, _, Some(reload)) => one("Reload", reload, from, to),
                 (Some(_), Some(promote), _) => one("Re-promote", promote, from, to),
@@ -142,7 +142,7 @@ impl Unit<'_> {
             () if from != to => "Move",
             () => "Restart",
         };
-        let reason = match plan.steps[start].implied {
+        let reason = match plan.steps[start].implied && state.failed {
             true => Some("being multiply active".to_owned()),
             false => self.reason_not_to_migrate().or_else(|| self.reason(start)),
         };
@@ -210,7 +210,7 @@ impl Unit<'_> {
             (Some(Obstacle::QuorumFreeze), _) => Some("quorum freeze".to_owned()),
             (_, Need::Redefined) => Some("resource definition change".to_owned()),
             _ => {
-                if let Some(with @ Cause::Colocation(_)) = cause(Fact::Blocked(step)) {
+                if let Some(with @ Cause::Colocation { prevails: true, .. }) = cause(Fact::Blocked(step)) {
                     return Some(self.describe("", with));
                 }
                 let required = cause(Fact::Required(step)).map(|cause| self.describe("required", cause));
@@ -223,7 +223,7 @@ impl Unit<'_> {
     fn describe(self, adjective: &str, cause: Cause) -> String {
         let config = self.scene.config;
         match cause {
-            Cause::Colocation(with) => format!("colocation with {}", config[with].id),
+            Cause::Colocation { with, .. } => format!("colocation with {}", config[with].id),
             Cause::NoPartner => "node availability".to_owned(),
             Cause::Step(step) => {
                 let step = &self.plan.steps[step];

@@ -213,7 +213,7 @@ impl<'a> Spec<'a> {
         let name = self.replica_name(number);
         let address = self.addresses.get(number as usize);
         let mut words = vec![String::new()];
-        words.extend(self.primitive.map(|_| "--restart=no".to_owned()));
+        words.extend((self.runtime_name() == "docker").then(|| "--restart=no".to_owned()));
         words.extend(address.map(|_| format!("-h {name}")));
         words.push("-e PCMK_stderr=1".to_owned());
         words.extend(self.option("network").map(|network| format!("--net={network}")));

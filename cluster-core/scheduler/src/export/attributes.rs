@@ -104,14 +104,15 @@ impl<'a> Attributes<'a> {
             }
             Task::ClearFailures => set(&mut params, "op_no_wait", true),
             Task::ClearHistory => set(&mut params, "on_fail", "ignore"),
-            Task::Change(Verb::Stop) => {
-                let lock = scene.observed[rsc].lock.filter(|lock| Some(lock.node) == step.node);
-                let is_leaving = |node: NodeIdx| scene.observed[node].shutdown;
-                lock.filter(|lock| is_leaving(lock.node))
-                    .into_iter()
-                    .for_each(|lock| set(&mut params, "shutdown_lock", lock.since));
-            }
             _ => {}
+        }
+        // Once its node is back, a stop is an ordinary one.
+        let is_locked = |node: NodeIdx| {
+            let holds = step.task != Task::Change(Verb::Stop) || scene.observed[node].shutdown;
+            step.node == Some(node) && holds && step.task != Task::ClearHistory
+        };
+        if let Some(lock) = scene.observed[rsc].lock.filter(|lock| is_locked(lock.node)) {
+            set(&mut params, "shutdown_lock", lock.since);
         }
         self.tell_of_host(step, rsc, &mut params);
         self.tell_of_clone(step, rsc, &mut params);

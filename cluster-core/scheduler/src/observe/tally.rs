@@ -94,7 +94,7 @@ impl<'a> Tally<'a> {
             Owner::Anonymous { clone, first } => self.instance(clone, first, node),
         };
         let records = first as u32..self.observed.records.len() as u32;
-        if course.is_active() && self.config[unit].id != id {
+        if (course.is_active() || !id.contains(':')) && self.config[unit].id != id {
             self.state(unit).history_id = Some(id.into());
         }
         self.state(unit).histories.push(History { node, element, role: course.role, records });

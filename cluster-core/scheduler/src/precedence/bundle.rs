@@ -40,6 +40,7 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
         let start = steps.start(replica.container);
         if let Some(ip) = replica.ip {
             out.link_all(steps.start(ip), Kind::Enables, start);
+            out.link_all(steps.doing(replica.container, Task::Probe), Kind::Sequence, steps.start(ip));
             out.link_all(steps.stops(replica.container), Kind::Demands, steps.stops(ip));
         }
         if let Some(connection) = replica.connection {
@@ -54,11 +55,10 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
         );
         if bundle.replicas_per_host == 1 {
             // Another replica may be found on the node.
-            let others =
-                containers().filter(|&other| other != replica.container && scene.target(other).is_some());
-            for start in others.filter_map(|other| steps.start(other)) {
-                let there = probes.clone().filter(|&probe| steps[probe].node == steps[start].node);
-                out.link_all(there, Kind::Sequence, [start]);
+            let others = containers().filter(|&other| other != replica.container);
+            for change in others.flat_map(|other| steps.stops(other).chain(steps.start(other))) {
+                let there = probes.clone().filter(|&probe| steps[probe].node == steps[change].node);
+                out.link_all(there, Kind::Sequence, [change]);
             }
         }
     }

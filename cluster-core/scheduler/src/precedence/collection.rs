@@ -3,7 +3,7 @@
 
 use super::Fact::{Blocked, Required};
 use super::constraint::{Change, Strength};
-use super::{Kind, Precedences, order};
+use super::{Cause, Kind, Precedences, order};
 use crate::config::{CloneSet, Group, ResourceIdx};
 use crate::plan::Scene;
 use crate::steps::{Mark, Need, Obstacle, StepIdx, Steps, Task, Verb, When};
@@ -121,6 +121,9 @@ fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut P
         } else {
             // It must not be running while what it builds on starts.
             out.link_all(steps.stops(later), Kind::Sequence, steps.start(earlier));
+            for (stop, start) in steps.stops(later).zip(steps.start(earlier)) {
+                out.because(Cause::Step(stop), [Required(stop), Blocked(stop)], Blocked(start));
+            }
             if scene.is_active(later) {
                 out.after_probes_of(later, steps.start(earlier));
             }

@@ -29,7 +29,12 @@ fn only_with_primary(scene: Scene, steps: &Steps, affinity: &Affinity, out: &mut
     let verb = if affinity.dependent_role == Some(Role::Promoted) { Verb::Promote } else { Verb::Start };
     let needed = scene.config[affinity.primary].as_group().map(|_| 1);
     for step in scene.config.subtree(affinity.dependent).flat_map(|rsc| steps.begin(rsc, verb)) {
-        let cause = Cause::Colocation(affinity.primary);
+        let prevails = steps[step].resource.is_some_and(|rsc| {
+            let config = scene.config;
+            config[rsc].instance.is_none()
+                && config[rsc].parent.is_none_or(|group| config[group].children[0] == rsc)
+        });
+        let cause = Cause::Colocation { with: affinity.primary, prevails };
         out.add(starts.iter().copied().map(Blocked), needed, Blocked(step), Some(cause));
     }
 }

@@ -61,7 +61,11 @@ pub struct Implication {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     Step(StepIdx),
-    Colocation(ResourceIdx),
+    /// If it `prevails`, it is named even where an order leads to the same.
+    Colocation {
+        with: ResourceIdx,
+        prevails: bool,
+    },
     /// The interleaved clone has no instance on the node.
     NoPartner,
 }

@@ -35,7 +35,7 @@ fn after_fencing(scene: Scene, steps: &Steps, node: NodeIdx, fence: StepIdx, out
         if resource.needs_fencing() {
             let raises = steps.begin(unit, Verb::Start).chain(steps.begin(unit, Verb::Promote));
             out.link_all([fence], Kind::Sequence, raises.chain(steps.find(unit, Task::MigrateTo)));
-        } else if may_be_there() && config[node].container != Some(unit) {
+        } else if may_be_there() {
             out.link_all([fence], Kind::Sequence, steps.start(unit));
         }
         if !state.active.contains(&node) {

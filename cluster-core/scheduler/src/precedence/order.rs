@@ -45,13 +45,14 @@ pub(super) fn pair(
     let clone_of = |change: Change| scene.config.clone_of(change.resource).map(|(clone, _)| clone);
     let are_partners = clone_of(first).is_some() && clone_of(first) != clone_of(then);
     let migrates = steps.find(first.resource, Task::MigrateFrom).is_some();
-    if migrates && (strength, first.verb) == (Strength::Optional, Verb::Stop) {
-        // The stop that ends a migration takes nothing down.
-        let waits =
-            ends.clone().flat_map(|before| begins.clone().map(move |after| Precedence { before, after }));
-        out.weak_waits.extend(waits);
-    } else {
-        out.link_all(ends.clone(), Kind::Sequence, begins.clone());
+    for before in ends.clone() {
+        // The stop that ends a migration takes nothing down. One inside of a guest that is fenced follows
+        // from the stop of its container, and cannot come before that.
+        let is_weak = (migrates && (strength, first.verb) == (Strength::Optional, Verb::Stop))
+            || (steps[before].implied
+                && steps[before].node.is_some_and(|node| scene.config[node].container.is_some()));
+        let waits = if is_weak { &mut out.weak_waits } else { &mut out.waits };
+        waits.extend(begins.clone().map(|after| Precedence { before, after }));
     }
     if first.verb == Verb::Stop && scene.config[first.resource].is_unit() && !are_partners {
         out.after_probes_of(first.resource, begins);
@@ -64,6 +65,13 @@ pub(super) fn pair(
         let frozen = scene.config.units_of(first.resource).filter(|&unit| scene.observed[unit].blocked);
         for stop in frozen.flat_map(|unit| steps.end(unit, first.verb)) {
             inside(scene, steps, then).for_each(|step| out.couple(stop, Kind::Enables, step));
+        }
+        // Not so if its node is lost: a partition without quorum has to stop what it runs.
+        for end in ends.clone().filter(|&end| steps[end].obstacle.is_none() && steps[end].need != Need::Never)
+        {
+            for step in inside(scene, steps, then) {
+                out.because(Cause::Step(end), [Required(end), Blocked(end)], Blocked(step));
+            }
         }
     }
     match strength {
@@ -252,7 +260,14 @@ fn interleave(scene: Scene, steps: &Steps, order: &Order, out: &mut Precedences)
 }
 
 fn await_enough(scene: Scene, steps: &Steps, barrier: &Barrier, step: StepIdx, out: &mut Precedences) {
-    let ends = || barrier.alternatives.iter().flat_map(|change| steps.end(change.resource, change.verb));
+    // Of a clone, a set awaits only that it begins (hybrid/one-of-clones).
+    let ends = || {
+        barrier.alternatives.iter().flat_map(|&Change { resource, verb }| {
+            let begin =
+                steps.milestone(resource, verb, Mark::Begin).filter(|_| has_instances(scene, resource));
+            begin.into_iter().chain(steps.end(resource, verb).filter(move |_| begin.is_none()))
+        })
+    };
     out.link_all(ends(), Kind::Sequence, [step]);
     out.imply_any(ends().map(Required), Required(step));
     let too_many = (ends().count() as u32 + 1).saturating_sub(barrier.needed);

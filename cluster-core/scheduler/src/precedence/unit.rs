@@ -15,6 +15,7 @@ pub(super) fn lower(scene: Scene, steps: &Steps, unit: ResourceIdx, out: &mut Pr
     if let Some(container) = scene.config[unit].container {
         out.link_all(steps.start(container), Kind::Mandatory, [start]);
         out.link_all(steps.stops(unit), Kind::Demands, steps.stops(container));
+        out.link_all(steps.stops(unit), Kind::Sequence, steps.find(container, Task::MigrateTo));
         if scene.config[unit].connects.is_some() {
             out.link_all(steps.doing(container, Task::Probe), Kind::Sequence, steps.stops(unit));
         } else {

@@ -103,8 +103,9 @@ fn remedies(scene: Scene, unit: ResourceIdx, history: &History) -> Vec<Remedy> {
         let present = present_records(scene, history).iter();
         remedies.extend(present.filter_map(|record| remedy(scene, unit, history.node, record)));
     }
-    let is_redefined =
-        remedies.iter().any(|remedy| matches!(remedy, Remedy::Restart | Remedy::Do(Task::Reload)));
+    let is_redefined = remedies
+        .iter()
+        .any(|remedy| matches!(remedy, Remedy::Restart | Remedy::Rerun { .. } | Remedy::Do(Task::Reload)));
     if is_redefined && state.fail_count(history.node).is_some_and(|count| count.effective > 0) {
         remedies.push(Remedy::Do(Task::ClearFailures));
     }
@@ -125,12 +126,15 @@ fn failure_is_obsolete(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &
     if !record.is_last_failure || !matches!(record.task, config::Task::Start | config::Task::Monitor) {
         return false;
     }
+    let changed = || {
+        scene.input.doc.has_attr(record.element, "op-digest")
+            && digest::compare(scene, unit, node, record) != Change::None
+    };
     if record.interval_ms > 0 && scene.config.operation(unit, "monitor", record.interval_ms.into()).is_none()
     {
-        return true;
+        return scene.observed[unit].fail_count(node).is_some_and(|count| count.effective > 0) || changed();
     }
-    scene.input.doc.has_attr(record.element, "op-digest")
-        && digest::compare(scene, unit, node, record) != Change::None
+    changed()
 }
 
 fn remedy(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> Option<Remedy> {

@@ -1,5 +1,6 @@
 //! Which nodes are fenced (Pacemaker Explained, "Fencing"; Pacemaker Remote, "Remote Nodes").
 
+use super::may_probe;
 use crate::config::{NoQuorum, NodeIdx, NodeKind, ResourceIdx, Role};
 use crate::plan::Scene;
 
@@ -35,7 +36,7 @@ impl Reach {
     }
 }
 
-pub(super) fn decide(scene: Scene, probes: &[Vec<NodeIdx>]) -> Vec<Option<Fencing>> {
+pub(super) fn decide(scene: Scene) -> Vec<Option<Fencing>> {
     let config = scene.config;
     let manages_anything = config.units().any(|unit| scene.observed[unit].managed);
     let decide = |node: NodeIdx| {
@@ -46,7 +47,7 @@ pub(super) fn decide(scene: Scene, probes: &[Vec<NodeIdx>]) -> Vec<Option<Fencin
             .unclean
             .clone()
             .filter(|_| scene.is_unclean(node))
-            .or_else(|| unreachable(scene, node, probes))?;
+            .or_else(|| unreachable(scene, node))?;
         (manages_anything && may_fence(scene, node)).then(|| Fencing {
             action: config.settings.fencing_action,
             reason,
@@ -80,19 +81,23 @@ fn of_guest(scene: Scene, node: NodeIdx, container: ResourceIdx) -> Option<Fenci
 }
 
 /// Placement may leave a remote node without a connection, and what runs there out of reach.
-fn unreachable(scene: Scene, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<String> {
+fn unreachable(scene: Scene, node: NodeIdx) -> Option<String> {
     let connection = scene.config[node].connection?;
     if Reach::of(scene, connection) != Reach::Never {
         return None;
     }
-    let what = if scene.observed[node].active.iter().any(|&unit| scene.observed[unit].managed) {
-        "active but"
-    } else if probes.iter().any(|nodes| nodes.contains(&node)) {
-        "in unknown state and"
-    } else {
+    let (state, own) = (&scene.observed[node], &scene.observed[connection]);
+    let is_unknown = |unit| may_probe(scene, unit, node) && !scene.is_known_on(unit, node);
+    let what = if state.active.iter().any(|&unit| scene.observed[unit].managed) {
+        "resources are active but"
+    } else if (own.failed && state.was_fenced) || !state.discovery || !scene.config.units().any(is_unknown) {
         return None;
+    } else if state.online {
+        "resources are in unknown state and"
+    } else {
+        "the"
     };
-    Some(format!("resources are {what} connection is unrecoverable"))
+    Some(format!("{what} connection is unrecoverable"))
 }
 
 /// In a split without a majority, the node with the most important resources is fenced last.

@@ -32,7 +32,7 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
     }
     let Some(target) = scene.target(unit) else { return Route::Restart };
     let has = |remedy| findings.iter().any(|finding| finding.remedy == remedy);
-    let redefined = has(Remedy::Restart) && !has(Remedy::Replace);
+    let redefined = has(Remedy::Restart);
     let can_migrate = resource.allow_migrate
         && !state.failed
         && !state.must_stop
@@ -54,8 +54,9 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
         _ if copies > 1 && is_there && resource.multiple_active == MultipleActive::StopUnexpected => {
             Route::Prune
         }
+        _ if state.must_stop || state.role == Role::Stopped => Route::Restart,
         _ if redefined => Route::Redefine,
-        _ if copies > 1 || !is_there || state.must_stop || has(Remedy::Replace) => Route::Restart,
+        _ if copies > 1 || !is_there || has(Remedy::Replace) => Route::Restart,
         _ => Route::Stay,
     }
 }
@@ -95,13 +96,17 @@ pub(super) fn steps(
         Step { implied, obstacle, ..Step::of(unit, Task::Change(verb), Some(node), need) }
     };
     let raise = |verb, is_wanted: bool, need| {
-        let obstacle = if is_wanted { obstacle(scene, unit) } else { Some(Obstacle::Unwanted) };
+        let obstacle = match () {
+            () if !is_wanted => Some(Obstacle::Unwanted),
+            () if state.blocked && state.failed => Some(Obstacle::Frozen),
+            () => obstacle(scene, unit),
+        };
         let implied = route == Route::Prune && verb == Verb::Start;
         Step { implied, obstacle, ..Step::of(unit, Task::Change(verb), placed.node, need) }
     };
     let is_left = |&node: &NodeIdx| match route {
         Route::Prune | Route::FinishMigration => Some(node) != placed.node,
-        _ => true,
+        _ => state.role != Role::Stopped,
     };
 
     let mut steps = Vec::new();
@@ -142,6 +147,7 @@ fn can_act_on(scene: Scene, node: NodeIdx) -> bool {
     let host_is_lost =
         |container: ResourceIdx| scene.observed[container].active.iter().any(|&host| !scene.is_up(host));
     !scene.is_unclean(node)
+        && !state.pending
         && (state.online || scene.config[node].is_remote())
         && !scene.config[node].container.is_some_and(host_is_lost)
 }

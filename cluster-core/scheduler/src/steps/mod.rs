@@ -40,7 +40,7 @@ pub struct Steps {
 pub fn derive(scene: Scene, orders: &Orders) -> Steps {
     let config = scene.config;
     let probes = probes::needed(scene);
-    let fencings = fencing::decide(scene, &probes);
+    let fencings = fencing::decide(scene);
     let findings = drift::review(scene);
     let unfencings = unfencing::decide(scene, &probes, &findings);
 

@@ -20,16 +20,17 @@ pub(super) fn steps(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Ve
             continue;
         }
         let runs_on = |node| is_running(scene, unit, node, operation);
+        let rerun = Remedy::Rerun { interval_ms: operation.interval_ms as u32 };
+        let is_outdated = |node| findings.contains(&Finding { node, remedy: rerun });
         let begin = |node| {
-            let rerun = Finding { node, remedy: Remedy::Rerun { interval_ms: operation.interval_ms as u32 } };
-            let need = Need::required_if(!runs_on(node) || findings.contains(&rerun));
+            let need = Need::required_if(!runs_on(node) || is_outdated(node));
             Step::of(unit, Task::Monitor(at as u32), Some(node), need)
         };
         if let Some(node) = placed.node.filter(|&node| !scene.observed[node].maintenance) {
             if operation.role.map_or(placed.role != Role::Promoted, |role| role == placed.role) {
                 let is_lost = !state.managed && !scene.is_up(node);
                 steps.push(Step { obstacle: is_lost.then_some(Obstacle::Unreachable), ..begin(node) });
-            } else if runs_on(node) {
+            } else if runs_on(node) && (state.role != placed.role || !is_outdated(node)) {
                 let cancel = Task::Cancel(Recurring::Configured(at as u32));
                 steps.push(Step::of(unit, cancel, Some(node), Need::Required));
             }

@@ -74,7 +74,7 @@ pub fn may_probe(scene: Scene, unit: ResourceIdx, at: NodeIdx) -> bool {
     let hosts_guest = || resource.contents.iter().any(|&inside| config[inside].connects.is_some());
     let needs_member = resource.is_fence_device()
         || resource.connects.is_some()
-        || (hosts_guest() && (node.kind == NodeKind::Guest || config.bundle_of(unit).is_none()));
+        || (hosts_guest() && node.kind == NodeKind::Guest);
     !(node.is_remote() && needs_member) && scene.facts.may_probe(unit, at)
 }
 

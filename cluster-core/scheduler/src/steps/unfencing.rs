@@ -30,7 +30,7 @@ pub(super) fn decide(
     if !config.settings.fencing || !config.unfencing {
         return vec![None; config.nodes.len()];
     }
-    devices.sort_by_key(|&device| &config[device].id);
+    devices.reverse();
     let decide = |node: NodeIdx| {
         let state = &scene.observed[node];
         if config[node].container.is_some()
