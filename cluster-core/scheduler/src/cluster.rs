@@ -44,7 +44,7 @@ impl Cluster {
             if !resource.is_removed() || state.role > Role::Stopped {
                 counts.all += 1;
                 counts.disabled += usize::from(resource.target_role.is_some());
-                counts.blocked += usize::from(state.blocked);
+                counts.blocked += usize::from(state.blocked && !state.frozen);
             }
         }
         counts

@@ -37,7 +37,9 @@ fn lose_tickets(config: &Config, observed: &mut Observed) {
                         observed.nodes[node.index()].condemn("deadman ticket was lost");
                     }
                 }
-                LossPolicy::Freeze if is_concerned => (state.blocked, state.managed) = (true, false),
+                LossPolicy::Freeze if is_concerned && !state.blocked => {
+                    (state.blocked, state.frozen, state.managed) = (true, true, false)
+                }
                 _ => {}
             }
         }

@@ -1,6 +1,6 @@
 //! Fail counts and their expiry (Pacemaker Explained, "Failure Counts" and "Failure Response").
 
-use super::{FailCount, Record, Verdict};
+use super::{FailCount, Observed, Record, Verdict};
 use crate::Input;
 use crate::config::{Config, INFINITY, NodeIdx, OnFail, ResourceIdx, Values};
 use rhapsody_cib::{Score, number};
@@ -46,10 +46,6 @@ impl Counts {
         counts
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.by_id.is_empty()
-    }
-
     /// Of one unit. `timeout_s` is 0 where failures do not expire.
     pub fn of(
         &self,
@@ -65,6 +61,44 @@ impl Counts {
         let expired = timeout_s > 0 && count.last.is_some_and(|last| now > last.saturating_add(timeout_s));
         let effective = if expired { 0 } else { count.failures };
         Some(FailCount { node, effective, recorded: count.failures, last_failure: count.last })
+    }
+}
+
+/// Gives each unit its fail counts. `counts` is by node; `unexpiring` is where `failure-timeout` does not apply.
+pub(super) fn credit(
+    config: &Config,
+    observed: &mut Observed,
+    counts: &[Counts],
+    unexpiring: &[(ResourceIdx, NodeIdx)],
+    now: i64,
+) {
+    for (node, counts) in config.node_indices().zip(counts).filter(|(_, counts)| !counts.by_id.is_empty()) {
+        let timeout_s = |unit: ResourceIdx| {
+            let is_same = |other: ResourceIdx| {
+                other == unit || (!config[unit].unique && config[other].name == config[unit].name)
+            };
+            let never_expires = || unexpiring.iter().any(|&(other, at)| at == node && is_same(other));
+            Some(config[unit].failure_timeout_s)
+                .filter(|&seconds| seconds > 0 && !never_expires())
+                .unwrap_or(0)
+        };
+        let count_of = |unit| counts.of(config, unit, node, timeout_s(unit), now);
+        for unit in config.units() {
+            let mut count = count_of(unit);
+            if let Some(FailCount { effective: 1.., last_failure: Some(last), .. }) = count
+                && let seconds @ 1.. = timeout_s(unit)
+            {
+                observed.recheck_not_after(Some(last.saturating_add(seconds + 1)));
+            }
+            // What fails inside a container is a failure of the container, except in a bundle.
+            let contents = config[unit].contents.iter().filter(|_| config.bundle_of(unit).is_none());
+            for inner in contents.filter_map(|&inner| count_of(inner)) {
+                let sum =
+                    count.get_or_insert(FailCount { node, effective: 0, recorded: 0, last_failure: None });
+                sum.effective = (sum.effective + inner.effective).min(INFINITY);
+            }
+            observed.resources[unit.index()].fail_counts.extend(count);
+        }
     }
 }
 

@@ -8,6 +8,7 @@ mod failures;
 mod matching;
 mod membership;
 mod migration;
+mod reachability;
 mod record;
 mod replay;
 mod state;

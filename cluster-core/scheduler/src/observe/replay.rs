@@ -35,14 +35,23 @@ pub(super) struct Course {
     pub elsewhere: Elsewhere,
 }
 
-/// Someone else may stop what the cluster does not manage: that is no failure.
-pub(super) fn excuse_stops(subject: Subject, records: &mut [Record]) {
-    if !subject.config[subject.unit].managed {
-        for record in records.iter_mut().filter(|record| record.result == Verdict::Failed) {
-            if record.rc == rc::NOT_RUNNING && record.has_exited(subject.input.doc) {
-                record.result = Verdict::Done;
+/// Corrects the verdicts that depend on the unit and not only on the entry.
+pub(super) fn review(subject: Subject, records: &mut [Record]) {
+    let Subject { input, config, unit, .. } = subject;
+    for record in records {
+        record.result = match record.result {
+            // Someone else may stop what the cluster does not manage.
+            Verdict::Failed
+                if !config[unit].managed && record.rc == rc::NOT_RUNNING && record.has_exited(input.doc) =>
+            {
+                Verdict::Done
             }
-        }
+            // All replicas have the same image, so no other would do better.
+            Verdict::Unavailable if config[unit].instance.is_some() && config.bundle_of(unit).is_some() => {
+                Verdict::Failed
+            }
+            verdict => verdict,
+        };
     }
 }
 

@@ -75,6 +75,8 @@ pub struct ResourceState {
     pub maintenance: bool,
     /// Left as it is because of `on-fail=block`, `multiple-active=block` or a frozen ticket.
     pub blocked: bool,
+    /// It is blocked only because of a ticket.
+    pub frozen: bool,
     /// It is shown as FAILED.
     pub failed: bool,
     pub failure_ignored: bool,

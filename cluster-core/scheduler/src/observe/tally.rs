@@ -6,9 +6,7 @@ use super::matching::Owner;
 use super::replay::{self, Course, Subject};
 use super::{Ban, BanCause, Chore, ChoreKind, History, Lock, Observed, ResourceState, record};
 use crate::Input;
-use crate::config::{
-    Config, INFINITY, MultipleActive, NoQuorum, NodeIdx, NodeKind, OnFail, ResourceIdx, Role,
-};
+use crate::config::{Config, MultipleActive, NodeIdx, OnFail, ResourceIdx, Role};
 use rhapsody_cib::number;
 use rhapsody_xml::Element;
 
@@ -79,7 +77,7 @@ impl<'a> Tally<'a> {
         let (config, unit) = (&self.config, owner.representative());
         let subject = Subject { input, config, nodes: &self.observed.nodes, unit, node, id };
         let records = &mut self.observed.records[first..];
-        replay::excuse_stops(subject, records);
+        replay::review(subject, records);
         let timeout_s = failures::timeout_s(input, config, unit, records);
         if timeout_s != config[unit].failure_timeout_s {
             self.unexpiring.push((unit, node));
@@ -164,7 +162,7 @@ impl<'a> Tally<'a> {
         (state.blocked, state.managed) = (true, false);
     }
 
-    fn recover(&mut self, unit: ResourceIdx) {
+    pub fn recover(&mut self, unit: ResourceIdx) {
         let state = self.state(unit);
         (state.failed, state.must_stop) = (true, true);
     }
@@ -192,73 +190,6 @@ impl<'a> Tally<'a> {
                 self.block(sibling);
             }
         }
-    }
-
-    /// A node that is gone while something is active on it has not left cleanly, whatever else it says.
-    fn suspect_node(&mut self, unit: ResourceIdx, node: NodeIdx) {
-        let (entry, state) = (&self.config[node], &self.observed[node]);
-        if state.online || state.maintenance || !self.observed[unit].managed {
-            return;
-        }
-        let id = self.config[unit].id.clone();
-        if entry.kind == NodeKind::Guest {
-            self.recover(unit);
-            self.fence(node, "");
-        } else if self.config.settings.fencing && !state.is_unclean() {
-            if entry.connection.is_some_and(|connection| !self.observed[connection].failed) {
-                self.observed.nodes[node.index()].unseen = true;
-                let until = "fencing will be revoked if remote connection can be re-established elsewhere";
-                self.fence(node, &format!("{id} is active there ({until})"));
-            } else {
-                self.fence(node, &format!("{id} is thought to be active there"));
-            }
-        }
-    }
-
-    /// Without quorum only the nodes of this partition can be fenced.
-    fn can_be_fenced(&self, node: NodeIdx) -> bool {
-        let has_quorum = self.observed.quorate || self.config.settings.no_quorum == NoQuorum::Ignore;
-        self.config.can_fence() && (has_quorum || self.observed[node].online)
-    }
-
-    /// A guest is fenced by recovering its container.
-    fn fence(&mut self, node: NodeIdx, why: &str) {
-        let entry = &self.config[node];
-        let is_managed = |unit: ResourceIdx| self.observed[unit].managed;
-        match (entry.container, entry.connection) {
-            (Some(container), _) => {
-                if is_managed(container) && !self.observed[container].failed {
-                    self.recover(container);
-                    self.observed.nodes[node.index()].needs_reconnect = true;
-                }
-            }
-            // A deleted guest whose container is gone as well.
-            (None, Some(connection)) if self.was_guest(connection) => self.recover(connection),
-            (None, Some(connection)) => {
-                let needs_reconnect = is_managed(connection);
-                let state = &mut self.observed.nodes[node.index()];
-                state.needs_reconnect |= needs_reconnect;
-                state.condemn(why);
-            }
-            (None, None) => self.observed.nodes[node.index()].condemn(why),
-        }
-    }
-
-    /// A removed resource names its container in its history; that may have been found only after it.
-    pub fn link_removed(&mut self) {
-        let removed: Vec<_> =
-            self.config.top.iter().rev().copied().take_while(|&rsc| self.config[rsc].is_removed()).collect();
-        for unit in removed {
-            let mut histories = self.observed[unit].histories.iter();
-            let container = histories.find_map(|history| self.input.doc.attr(history.element, "container"));
-            self.config.link_removed(unit, container);
-        }
-    }
-
-    fn was_guest(&self, connection: ResourceIdx) -> bool {
-        let names_container = |history: &History| self.input.doc.has_attr(history.element, "container");
-        self.config[connection].is_removed()
-            && self.observed[connection].histories.iter().any(names_container)
     }
 
     fn respond(&mut self, unit: ResourceIdx, node: NodeIdx, on_fail: OnFail, is_active: bool) {
@@ -295,35 +226,6 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// A remote node is online as long as its connection, and its container if it has one, are sound.
-    fn follow_connection(&mut self, node: NodeIdx) {
-        let entry = &self.config[node];
-        let Some(connection) = entry.connection.map(|unit| &self.observed[unit]) else { return };
-        let container = entry.container.map(|unit| &self.observed[unit]);
-        let host =
-            container.filter(|container| container.active.len() == 1).map(|container| container.active[0]);
-        let host_is_lost =
-            host.is_some_and(|host| !self.observed[host].online && self.observed[host].is_unclean());
-        let container_failed = container.is_some_and(|container| container.failed);
-        let is_stopped = connection.role != Role::Started
-            || container.is_some_and(|container| container.role == Role::Stopped);
-        let is_disabled =
-            entry.connection.is_some_and(|unit| self.config[unit].target_role == Some(Role::Stopped));
-        let is_leaving = is_disabled || connection.role_limit == Some(Role::Stopped);
-        let (connection_failed, is_unmanaged) = (connection.failed, !connection.managed);
-
-        let state = &mut self.observed.nodes[node.index()];
-        state.online = !(container_failed || connection_failed || is_stopped || host_is_lost);
-        state.shutdown |= is_leaving;
-        // Nothing can be done on a node if nothing can be done about its connection.
-        state.maintenance |= is_unmanaged && state.element.is_some();
-        if container_failed {
-            state.needs_reconnect = true;
-        } else if !connection_failed && (is_stopped || host_is_lost) {
-            state.needs_reconnect = !is_stopped;
-        }
-    }
-
     pub fn finish(mut self) -> (Config, Observed) {
         self.link_removed();
         for node in self.config.node_indices() {
@@ -335,59 +237,10 @@ impl<'a> Tally<'a> {
             state.histories.sort_by_key(|history| history.node);
             state.histories.shrink_to_fit();
         }
-        self.count_failures();
+        failures::credit(&self.config, &mut self.observed, &self.counts, &self.unexpiring, self.input.now);
         self.delay_clearing_until_fenced();
         self.sum_up_collections();
         (self.config, self.observed)
-    }
-
-    fn count_failures(&mut self) {
-        let (config, now) = (&self.config, self.input.now);
-        for node in config.node_indices().filter(|node| !self.counts[node.index()].is_empty()) {
-            let count_of = |unit: ResourceIdx| {
-                let is_same = |&(other, at): &(ResourceIdx, NodeIdx)| {
-                    at == node
-                        && (other == unit
-                            || (!config[unit].unique && config[other].name == config[unit].name))
-                };
-                let timeout_s = config[unit].failure_timeout_s;
-                let timeout_s =
-                    if timeout_s > 0 && self.unexpiring.iter().any(is_same) { 0 } else { timeout_s };
-                Some((self.counts[node.index()].of(config, unit, node, timeout_s, now)?, timeout_s))
-            };
-            for unit in config.units() {
-                let own = count_of(unit);
-                if let Some((count, timeout_s @ 1..)) = own.filter(|(count, _)| count.effective > 0) {
-                    self.observed
-                        .recheck_not_after(count.last_failure.map(|last| last.saturating_add(timeout_s + 1)));
-                }
-                // What fails inside a container is a failure of the container, except in a bundle.
-                let contents = config[unit].contents.iter().filter(|_| config.bundle_of(unit).is_none());
-                let inner = contents.filter_map(|&inner| count_of(inner));
-                let counts =
-                    own.into_iter()
-                        .chain(inner.map(|(count, timeout_s)| {
-                            (super::FailCount { recorded: 0, ..count }, timeout_s)
-                        }));
-                let sum = counts.map(|(count, _)| count).reduce(|sum, count| super::FailCount {
-                    effective: (sum.effective + count.effective).min(INFINITY),
-                    ..sum
-                });
-                self.observed.resources[unit.index()].fail_counts.extend(sum);
-            }
-        }
-    }
-
-    /// Clearing the failure of a connection lets it start again, which must not happen before the fencing.
-    fn delay_clearing_until_fenced(&mut self) {
-        let Observed { chores, nodes, .. } = &mut self.observed;
-        for chore in chores.iter_mut().filter(|chore| chore.kind == ChoreKind::ClearFailures) {
-            let resource = &self.config[chore.unit];
-            let is_unclean = resource.connects.is_some_and(|node| nodes[node.index()].is_unclean());
-            if is_unclean && resource.reconnect_interval_ms > 0 && self.config.settings.fencing {
-                chore.kind = ChoreKind::ClearFailuresAfterFencing;
-            }
-        }
     }
 
     fn sum_up_collections(&mut self) {

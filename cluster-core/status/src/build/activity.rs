@@ -76,7 +76,12 @@ pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<
 /// What a probe said that found the resource unable to run: on this node, or on any.
 pub fn failed_probe(cluster: &Cluster, rsc: ResourceIdx, node: Option<NodeIdx>) -> Option<&'static str> {
     let Cluster { config, observed, .. } = cluster;
-    let histories = config.units_of(rsc).flat_map(|unit| &observed[unit].histories);
+    // The history of an anonymous instance that is not active may have been credited to any other.
+    let clone = config.clone_of(rsc).map(|(clone, _)| clone).filter(|&clone| !config[clone].unique);
+    let units = config
+        .units_of(clone.unwrap_or(rsc))
+        .filter(|&unit| !config[rsc].is_unit() || config[unit].name == config[rsc].name);
+    let histories = units.flat_map(|unit| &observed[unit].histories);
     let histories = histories.filter(|history| node.is_none_or(|node| node == history.node));
     let probe =
         histories.flat_map(|history| observed.records(history)).find(|r| r.result == Verdict::Unavailable)?;

@@ -17,15 +17,15 @@ pub fn histories<'a>(cib: &'a Cib, status: &Status) -> Vec<(&'a str, Element)> {
     named.flat_map(|(name, state)| histories_in(cib, state).map(move |history| (name, history))).collect()
 }
 
-/// The operations of a history, oldest first. With `active`, only those since the resource was started,
-/// and none if it has been stopped since.
+/// The operations of a history, oldest first. With `active`, only those since the resource was last
+/// started or stopped.
 pub fn operations_since(cib: &Cib, history: Element, active: bool) -> Vec<Element> {
     let records = records_of(cib, history);
-    let first = if active { start_of_activity(&records) } else { Some(0) };
-    first.map_or(&[][..], |first| &records[first..]).iter().map(|record| record.element).collect()
+    let first = if active { start_of_activity(&records) } else { 0 };
+    records[first..].iter().map(|record| record.element).collect()
 }
 
-fn start_of_activity(records: &[Record]) -> Option<usize> {
+fn start_of_activity(records: &[Record]) -> usize {
     let stop = records.iter().rposition(|record| record.task == Task::Stop && record.result == Verdict::Done);
     let after_stop = stop.map_or(0, |stop| stop + 1);
     let since = &records[after_stop..];
@@ -37,7 +37,7 @@ fn start_of_activity(records: &[Record]) -> Option<usize> {
             task => matches!(task, Task::Promote | Task::Demote),
         })
     };
-    Some(after_stop + start.or_else(found)?)
+    after_stop + start.or_else(found).unwrap_or(0)
 }
 
 fn node_states(cib: &Cib) -> impl Iterator<Item = Element> {
