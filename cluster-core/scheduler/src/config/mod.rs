@@ -12,6 +12,8 @@ mod operation;
 mod parameters;
 mod resource;
 mod settings;
+#[cfg(test)]
+mod tests;
 mod ticket;
 
 pub use node::{Node, NodeKind, natural_cmp};

@@ -13,6 +13,8 @@ mod record;
 mod replay;
 mod state;
 mod tally;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use consequences::for_planning;
 pub use failures::without_instance;
