@@ -1,9 +1,10 @@
 //! `make differential`: the same generated CIBs through ours and through the installed
 //! `crm_simulate`, and how often both decide alike, by feature.
 //!
-//! Usage: `differential [--cases N] [--seed N] [--show]`. What is compared is the transition summary
-//! (as a set of lines) and the cluster's state afterwards. Debian's scheduler is older than the one
-//! ours follows, so this is a guide: each disagreement is a place to look, not a verdict.
+//! Usage: `differential [--cases N] [--seed N] [--show] [--against RHAPSODY]`. What is compared is the
+//! transition summary and the executed actions (each as a set of lines) and the cluster's state afterwards.
+//! Debian's scheduler is older than the one ours follows, so this is a guide: each disagreement is a place to
+//! look, not a verdict. With `--against`, the other side is another build of `rhapsody`.
 
 #[path = "differential/generate.rs"]
 mod generate;
@@ -16,15 +17,19 @@ use std::process::Command;
 #[derive(Debug, PartialEq, Eq)]
 struct Decision {
     summary: BTreeSet<String>,
+    /// Empty against `crm_simulate`, whose older version has other pseudo-actions.
+    actions: BTreeSet<String>,
     afterwards: String,
 }
 
 fn main() {
-    let option = |name: &str| std::env::args().skip_while(|a| a != name).nth(1).and_then(|n| n.parse().ok());
+    let value = |name: &str| std::env::args().skip_while(|a| a != name).nth(1);
+    let option = |name: &str| value(name).and_then(|n| n.parse().ok());
+    let against = value("--against");
     let cases: u64 = option("--cases").unwrap_or(300);
     let first: u64 = option("--seed").unwrap_or(1);
     let show = std::env::args().any(|a| a == "--show");
-    if !rhapsody_tests::has("crm_simulate") {
+    if against.is_none() && !rhapsody_tests::has("crm_simulate") {
         return;
     }
     let ours = rhapsody_tests::bin_dir().join("rhapsody");
@@ -38,8 +43,12 @@ fn main() {
             eprintln!("Error: cannot write {}: {problem}", file.display());
             std::process::exit(1);
         }
-        let Some(theirs) = simulate(Path::new("crm_simulate"), &[], &file) else { continue };
-        let mine = simulate(&ours, &["simulate"], &file);
+        let theirs = match &against {
+            Some(program) => simulate(Path::new(program), &["simulate"], &file, true),
+            None => simulate(Path::new("crm_simulate"), &[], &file, false),
+        };
+        let Some(theirs) = theirs else { continue };
+        let mine = simulate(&ours, &["simulate"], &file, against.is_some());
         let same = mine.as_ref() == Some(&theirs);
         asked += 1;
         agreed += u64::from(same);
@@ -54,25 +63,30 @@ fn main() {
         }
     }
     let _ = std::fs::remove_file(&file);
+    if asked == 0 {
+        eprintln!("Error: the other program gave no answer for any of the clusters");
+        std::process::exit(1);
+    }
     for (feature, (same, all)) in &by_feature {
         println!("{feature:<22} {same:>5} of {all}");
     }
     println!("differential: {agreed} of {asked} decided alike");
 }
 
-fn simulate(program: &Path, before: &[&str], cib: &Path) -> Option<Decision> {
+fn simulate(program: &Path, before: &[&str], cib: &Path, with_actions: bool) -> Option<Decision> {
     let out =
         Command::new(program).args(before).arg("-x").arg(cib).arg("-S").env("TZ", "UTC").output().ok()?;
     let text = String::from_utf8_lossy(&out.stdout).into_owned();
     let (_, after_summary) = text.split_once("Transition Summary:")?;
     let (summary, rest) = after_summary.split_once("Executing Cluster Transition:")?;
-    let (_, afterwards) = rest.split_once("Revised Cluster Status:")?;
+    let (actions, afterwards) = rest.split_once("Revised Cluster Status:")?;
     // The older program calls maintenance unmanaged.
     let words = |line: &str| {
         line.split_whitespace().collect::<Vec<_>>().join(" ").replace("maintenance)", "unmanaged)")
     };
     Some(Decision {
         summary: summary.lines().map(words).filter(|l| l.starts_with('*')).collect(),
+        actions: actions.lines().filter(|_| with_actions).map(words).collect(),
         afterwards: afterwards.lines().map(words).filter(|l| !l.is_empty()).collect::<Vec<_>>().join("\n"),
     })
 }
@@ -82,10 +96,10 @@ fn tell_difference(theirs: &Decision, ours: Option<&Decision>) {
         println!("  ours gave no answer");
         return;
     };
-    for line in theirs.summary.difference(&ours.summary) {
+    for line in theirs.summary.difference(&ours.summary).chain(theirs.actions.difference(&ours.actions)) {
         println!("  only theirs: {line}");
     }
-    for line in ours.summary.difference(&theirs.summary) {
+    for line in ours.summary.difference(&theirs.summary).chain(ours.actions.difference(&theirs.actions)) {
         println!("  only ours:   {line}");
     }
     if theirs.afterwards != ours.afterwards {

@@ -43,7 +43,8 @@ pub fn candidates(config: &Config) -> Vec<Preference> {
 }
 
 pub fn bans(config: &Config) -> Vec<Preference> {
-    let remote = banned(config.node_indices().filter(|&node| config[node].connection.is_some()));
+    let remote = banned(config.node_indices().filter(|&node| config[node].is_remote()));
+    let connected = banned(config.node_indices().filter(|&node| config[node].connection.is_some()));
     if remote.is_empty() {
         return Vec::new();
     }
@@ -56,8 +57,10 @@ pub fn bans(config: &Config) -> Vec<Preference> {
             all.push(Preference::new(rsc, scores.clone(), Effect::Adjust, source));
         };
         let holds_guest = !in_bundle && guest_in(config, rsc).is_some();
-        if resource.connects.is_some() || resource.is_fence_device() || holds_guest {
+        if resource.connects.is_some() || holds_guest {
             ban(&remote, Source::RemoteNode);
+        } else if resource.is_fence_device() {
+            ban(&connected, Source::RemoteNode);
         } else if !(reserved.is_empty() || in_bundle && config.clone_of(rsc).is_some()) {
             ban(&reserved, Source::BundleNode);
         }

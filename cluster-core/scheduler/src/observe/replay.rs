@@ -221,7 +221,7 @@ impl Course {
         };
         let stays_down =
             on_fail == OnFail::Stop || (on_fail == OnFail::Reconnect && resource.reconnect_interval_ms > 0);
-        if record.task == Task::Stop {
+        if record.task == Task::Stop || (record.task == Task::Demote && on_fail == OnFail::Block) {
             self.bans.push((Some(node), BanCause::FailedStop));
         }
         if stays_down {

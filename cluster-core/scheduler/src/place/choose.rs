@@ -11,7 +11,7 @@ impl Board<'_> {
         let state = &self.cluster.observed[unit];
         let stopped_by = self.facts.item(unit).ceiling.as_ref().filter(|(role, _)| *role == Role::Stopped);
         if let Some((_, source @ (Source::TargetRole | Source::OnFail | Source::Shutdown))) = stopped_by {
-            self.set_row(unit, &vec![-INFINITY; self.config.nodes.len()], source);
+            self.ban_everywhere(unit, source);
         }
         self.follow_remote_host(unit);
         if !self.config[unit].is_removed() {

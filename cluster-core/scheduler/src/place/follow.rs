@@ -26,6 +26,14 @@ impl Board<'_> {
             _ => self.anchors(affinity),
         };
         let Some(anchors) = anchors else { return };
+        if anchors.is_empty()
+            && affinity.binds()
+            && affinity.dependent_role.is_none()
+            && self.is_interleaved(affinity)
+            && primary_role.is_none()
+        {
+            return self.ban_everywhere(unit, &affinity.source);
+        }
 
         if affinity.dependent_role.is_some() {
             // The affinity decides on promotion. An instance only leans to where that will be possible.

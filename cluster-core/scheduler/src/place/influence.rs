@@ -18,12 +18,15 @@ const DETOURS_MAX: u32 = 1024;
 /// every link of a chain would read the rest of it.
 const SETTLED_STEPS_MAX: u32 = 64;
 
-/// What happens to a node that a dependent would push below zero.
+/// How far dependents may push scores below zero.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Floor {
+    /// Without limit: the scores only rank something.
     None,
-    /// It stays a candidate: dependents may sort the nodes of a clone, but take none away.
-    Zero,
+    /// At least one candidate remains.
+    OneNode,
+    /// All candidates remain: dependents may sort the nodes of a clone, but take none away.
+    EveryNode,
 }
 
 pub struct Budget {
@@ -51,8 +54,20 @@ impl Board<'_> {
         for &index in &self.facts.item(unit).dependents {
             let affinity = self.facts.affinity(index);
             if affinity.is_mandatory() == mandatory && self.has_say(affinity, unit) {
-                self.weigh(&mut row, affinity, Floor::None, &mut budget);
+                self.weigh(&mut row, affinity, Floor::OneNode, &mut budget);
                 self.set_row(unit, &row, &affinity.source);
+            }
+        }
+    }
+
+    /// Adds the scores of the primaries, to rank a resource before it follows them.
+    pub(super) fn weigh_primaries(&self, row: &mut [i32], rsc: ResourceIdx, floor: Floor) {
+        for affinity in self.facts.item(rsc).primaries.iter().map(|&index| self.facts.affinity(index)) {
+            let wishes = &self.rows[self.head(affinity.primary)];
+            let mut trial = Vec::new();
+            self.blend(row, wishes, affinity, affinity.score as f32 / INFINITY as f32, &mut trial);
+            if floor == Floor::None || self.has_candidate(&trial) {
+                row.copy_from_slice(&trial);
             }
         }
     }
@@ -95,10 +110,13 @@ impl Board<'_> {
             if allowed && !on_path.contains(&voice) {
                 self.wishes(affinity, &mut wishes);
                 self.blend(row, &wishes, affinity, factor, &mut trial);
-                if self.has_candidate(&trial) {
+                if floor == Floor::None || self.has_candidate(&trial) {
                     for (cell, &sum) in row.iter_mut().zip(&trial) {
-                        *cell =
-                            if floor == Floor::Zero && sum < 0 && *cell >= 0 { (*cell).min(1) } else { sum };
+                        *cell = if floor == Floor::EveryNode && sum < 0 && *cell >= 0 {
+                            (*cell).min(1)
+                        } else {
+                            sum
+                        };
                     }
                     on_path.insert(voice);
                     stack.push(Frame { voice, factor, rest: self.facts.item(voice).dependents.iter() });

@@ -20,7 +20,7 @@ mod spread;
 pub use placement::{Adjustment, Placed, Placement};
 pub use report::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
 
-use crate::config::{Config, NodeIdx, ResourceIdx};
+use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx};
 use crate::lower::{Facts, Source};
 use crate::{Cluster, Input, Options};
 use agenda::Task;
@@ -119,6 +119,11 @@ impl Board<'_> {
     fn set_row(&mut self, rsc: ResourceIdx, row: &[i32], source: &Source) {
         self.report.changed(rsc, &self.rows[rsc], row, source);
         self.rows[rsc].copy_from_slice(row);
+    }
+
+    /// Unlike other bans, this one shows on nodes that never were candidates.
+    fn ban_everywhere(&mut self, rsc: ResourceIdx, source: &Source) {
+        self.set_row(rsc, &vec![-INFINITY; self.config.nodes.len()], source);
     }
 
     fn ban_where(&mut self, rsc: ResourceIdx, source: &Source, is_banned: impl Fn(NodeIdx) -> bool) {

@@ -167,7 +167,7 @@ impl Board<'_> {
         let mut budget = Budget::full();
         for affinity in self.facts.item(owner).dependents.iter().map(|&index| self.facts.affinity(index)) {
             if affinity.primary_role == Some(Role::Promoted) && self.has_say(affinity, owner) {
-                self.weigh(&mut by_host, affinity, Floor::Zero, &mut budget);
+                self.weigh(&mut by_host, affinity, Floor::EveryNode, &mut budget);
             }
         }
         if !in_containers {

@@ -32,10 +32,11 @@ impl Board<'_> {
     fn claim(&self, resource: ResourceIdx, nodes: &[NodeIdx]) -> Claim {
         let head = self.head(resource);
         let mut row = self.rows[head].to_vec();
+        self.weigh_primaries(&mut row, head, Floor::OneNode);
         let mut budget = Budget::shallow();
         for affinity in self.facts.item(head).dependents.iter().map(|&index| self.facts.affinity(index)) {
             if self.has_say(affinity, affinity.primary) {
-                self.weigh(&mut row, affinity, Floor::None, &mut budget);
+                self.weigh(&mut row, affinity, Floor::OneNode, &mut budget);
             }
         }
         let score = |node: NodeIdx| row[node.index()].max(-INFINITY);

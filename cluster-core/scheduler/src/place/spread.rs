@@ -29,7 +29,7 @@ impl Board<'_> {
     pub(super) fn spread(&mut self, owner: ResourceIdx) {
         let Some(copies) = self.facts.copies(owner) else { return };
         let mut row = self.rows[owner].to_vec();
-        self.weigh_all(&mut row, owner, Floor::Zero);
+        self.weigh_all(&mut row, owner, Floor::EveryNode);
         self.rows[owner].copy_from_slice(&row);
         self.report_collection(owner);
 
@@ -160,11 +160,7 @@ impl Board<'_> {
         }
         let mut row = vec![ABSENT; self.config.nodes.len()];
         row[node.index()] = self.rows[owner][node.index()].max(-INFINITY);
-        let mut budget = Budget::full();
-        for affinity in self.facts.item(owner).primaries.iter().map(|&index| self.facts.affinity(index)) {
-            let reversed = crate::lower::Affinity { dependent: affinity.primary, ..affinity.clone() };
-            self.weigh(&mut row, &reversed, Floor::None, &mut budget);
-        }
+        self.weigh_primaries(&mut row, owner, Floor::None);
         self.weigh_all(&mut row, owner, Floor::None);
         row[node.index()]
     }
