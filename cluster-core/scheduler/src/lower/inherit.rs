@@ -14,8 +14,8 @@ pub fn link(cluster: &Cluster, affinities: &[Affinity], items: &mut [Item]) {
         items[stated.primary.index()].dependents.push(index);
     }
     for item in items.iter_mut() {
-        item.primaries.sort_by_key(|&index| claim(config, affinity(index).primary));
-        item.dependents.sort_by_key(|&index| claim(config, affinity(index).dependent));
+        item.primaries.sort_by_key(|&index| (claim(config, affinity(index).primary), Reverse(index.0)));
+        item.dependents.sort_by_key(|&index| (claim(config, affinity(index).dependent), Reverse(index.0)));
     }
 
     // Parents come first, so that a cloned group has its clone's affinities before it hands them on.

@@ -102,6 +102,11 @@ impl Board<'_> {
         self.placed[unit.index()]?.node
     }
 
+    /// Of a group, the node of the first member that has one.
+    fn node_of_any(&self, rsc: ResourceIdx) -> Option<NodeIdx> {
+        self.config.units_of(rsc).find_map(|unit| self.node_of(unit))
+    }
+
     /// The unit that stands for a group: the others follow it.
     fn head(&self, rsc: ResourceIdx) -> ResourceIdx {
         self.facts.members(rsc).and_then(|group| group.members.first().copied()).unwrap_or(rsc)

@@ -93,19 +93,18 @@ impl Board<'_> {
         locations: &[&Preference],
         instance: Instance,
     ) -> Candidate {
-        let head = self.head(instance.actor);
-        let (node, host) = (self.node_of(head), self.node_of(self.head(instance.seat)));
+        let (node, host) = (self.node_of_any(instance.actor), self.node_of_any(instance.seat));
         let Some(at) = node else { return Candidate { instance, node, host, score: -INFINITY } };
 
-        let is_held_down =
-            |unit| matches!(self.facts.item(unit).ceiling, Some((_, Source::TargetRole | Source::OnFail)));
+        // A group is promoted as a whole or not at all.
+        let is_held_down = |unit| {
+            let ceiling = &self.facts.item(unit).ceiling;
+            self.node_of(unit).is_none() || matches!(ceiling, Some((_, Source::TargetRole | Source::OnFail)))
+        };
+        let is_managed = self.cluster.observed[self.head(instance.actor)].managed;
         let mut score = if self.stays_promoted(instance) {
             INFINITY
-        } else if self
-            .config
-            .units_of(instance.actor)
-            .any(|unit| self.node_of(unit).is_some() && is_held_down(unit))
-        {
+        } else if is_managed && self.config.units_of(instance.actor).any(is_held_down) {
             -INFINITY
         } else {
             self.promotion_score(promotion, instance, at).unwrap_or(NO_SCORE)

@@ -3,9 +3,10 @@
 use super::Board;
 use super::influence::{Budget, Floor};
 use crate::config::{INFINITY, NodeIdx, PlacementStrategy, ResourceIdx};
+use crate::lower::Source;
 use std::cmp::Ordering;
 
-/// What a resource and its dependents want, before anything is placed.
+/// What a resource, its members and its primaries want, before anything is placed.
 struct Claim {
     resource: ResourceIdx,
     priority: i32,
@@ -35,7 +36,7 @@ impl Board<'_> {
         self.weigh_primaries(&mut row, head, Floor::OneNode);
         let mut budget = Budget::shallow();
         for affinity in self.facts.item(head).dependents.iter().map(|&index| self.facts.affinity(index)) {
-            if self.has_say(affinity, affinity.primary) {
+            if matches!(affinity.source, Source::Group(_)) && self.has_say(affinity, affinity.primary) {
                 self.weigh(&mut row, affinity, Floor::OneNode, &mut budget);
             }
         }

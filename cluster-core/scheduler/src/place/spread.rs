@@ -6,7 +6,7 @@
 use super::influence::{Budget, Floor};
 use super::rows::ABSENT;
 use super::{Board, Placed, agenda};
-use crate::config::{INFINITY, NodeIdx, ResourceIdx};
+use crate::config::{NodeIdx, ResourceIdx};
 use crate::lower::{Copies, Source};
 use std::cmp::Reverse;
 
@@ -43,7 +43,7 @@ impl Board<'_> {
                 tally.total < copies.max
                     && tally.on_node[node.index()] < fair_share
                     && self.usable[node.index()]
-                    && !self.has_failed(seat)
+                    && !(self.config[seat].is_unit() && self.has_failed(seat))
             });
             if let Some(node) = stays.filter(|&node| self.try_to_stay(seat, node, &tally)) {
                 tally.count(node);
@@ -114,7 +114,7 @@ impl Board<'_> {
         for task in agenda::of_instance(self.config, self.facts, seat) {
             self.perform(task, favourite);
         }
-        self.config.units_of(seat).find_map(|unit| self.node_of(unit))
+        self.node_of_any(seat)
     }
 
     fn leave_out(&mut self, seat: ResourceIdx) {
@@ -152,14 +152,14 @@ impl Board<'_> {
         seats
     }
 
-    /// How much the clone, and the resources that are colocated with it, like a node.
+    /// How much the resources that are colocated with the clone like a node.
     fn attachment(&self, owner: ResourceIdx, node: NodeIdx) -> i32 {
         let item = self.facts.item(owner);
         if item.primaries.is_empty() && item.dependents.is_empty() {
             return 0;
         }
         let mut row = vec![ABSENT; self.config.nodes.len()];
-        row[node.index()] = self.rows[owner][node.index()].max(-INFINITY);
+        row[node.index()] = 0;
         self.weigh_primaries(&mut row, owner, Floor::None);
         self.weigh_all(&mut row, owner, Floor::None);
         row[node.index()]
