@@ -182,7 +182,8 @@ impl Unit<'_> {
         if self.lacks_partner(start) {
             return None;
         }
-        self.reason_not_to_migrate().or_else(|| self.reason(start)).or_else(|| self.reason(stop))
+        let (first, second) = if self.is_blocked(stop) { (stop, start) } else { (start, stop) };
+        self.reason_not_to_migrate().or_else(|| self.reason(first)).or_else(|| self.reason(second))
     }
 
     /// Is it an interleaved instance without a partner on its node, or with one that lacks its own?

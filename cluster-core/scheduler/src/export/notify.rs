@@ -43,9 +43,13 @@ pub(super) fn environment(scene: Scene, plan: &Plan, clone: ResourceIdx) -> Vec<
     let nodes = || config.node_indices();
     let top = config.outermost(clone);
     let is_available = |&node: &NodeIdx| {
-        let is_host = scene.is_candidate(top, node) && config[node].reserved_for.is_none();
+        let is_host = scene.is_candidate(top, node);
         let is_named = !scene.facts.has_exclusive_discovery(top) || scene.facts.may_probe(top, node);
-        (is_host && is_named) || (top != clone && scene.is_candidate(clone, node))
+        if top == clone {
+            is_host && is_named
+        } else {
+            config[node].reserved_for.is_none() || scene.is_candidate(clone, node)
+        }
     };
     set("available_uname", nodes().filter(is_available).map(name).collect());
     set("all_uname", nodes().map(name).collect());

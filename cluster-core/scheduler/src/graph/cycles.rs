@@ -6,9 +6,9 @@ use crate::plan::Scene;
 use crate::precedence::{Precedence, Precedences};
 use crate::resolve::Adjacency;
 use crate::steps::{StepIdx, Steps};
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashSet;
 
-/// Those of the candidates, taken in order, that close no cycle.
+/// The candidates without those, taken in order, that are part of a cycle.
 pub(super) fn without_cycles(
     size: usize,
     waits: &[Precedence],
@@ -18,21 +18,23 @@ pub(super) fn without_cycles(
         return candidates;
     }
     let followers = Adjacency::new(size, waits.iter().map(|wait| (wait.before.index(), wait.after)));
-    let mut accepted: FxHashMap<StepIdx, Vec<StepIdx>> = FxHashMap::default();
+    let weak = Adjacency::new(
+        size,
+        candidates.iter().enumerate().map(|(number, wait)| (wait.before.index(), number)),
+    );
+    let mut is_kept = vec![true; candidates.len()];
     let mut seen_in = vec![usize::MAX; size];
-    let mut kept = Vec::new();
-    for (round, candidate) in candidates.into_iter().enumerate() {
+    for (round, candidate) in candidates.iter().enumerate() {
         let mut open = vec![candidate.after];
-        while let Some(at) = open.pop() {
-            let next = followers.of(at.index()).iter().chain(accepted.get(&at).into_iter().flatten());
+        while let Some(at) = open.pop().filter(|_| seen_in[candidate.before.index()] != round) {
+            let kept = weak.of(at.index()).iter().filter(|&&number| is_kept[number]);
+            let next =
+                followers.of(at.index()).iter().copied().chain(kept.map(|&number| candidates[number].after));
             open.extend(next.filter(|step| std::mem::replace(&mut seen_in[step.index()], round) != round));
         }
-        if seen_in[candidate.before.index()] != round {
-            accepted.entry(candidate.before).or_default().push(candidate.after);
-            kept.push(candidate);
-        }
+        is_kept[round] = seen_in[candidate.before.index()] != round;
     }
-    kept
+    candidates.into_iter().zip(is_kept).filter_map(|(wait, is_kept)| is_kept.then_some(wait)).collect()
 }
 
 /// Names each constraint that is part of a cycle, or else the resources in it.

@@ -41,7 +41,7 @@ pub fn select(scene: Scene, steps: &Steps, precedences: &Precedences, resolution
         .weak_waits
         .iter()
         .filter(|wait| is_relevant(wait) && !ends_migration(&steps[wait.before]));
-    let harmless = cycles::without_cycles(runs.len(), &waits, weak.rev().copied().collect());
+    let harmless = cycles::without_cycles(runs.len(), &waits, weak.copied().collect());
     waits.extend(harmless);
 
     waits.sort_unstable_by_key(|wait| (wait.after, wait.before));

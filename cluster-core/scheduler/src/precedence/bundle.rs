@@ -20,8 +20,18 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
         let is_wanted = |&step: &StepIdx| steps[step].obstacle != Some(Obstacle::Unwanted);
         out.link_all([begin], Kind::Sequence, begins());
         out.link_all(ends(), Kind::Sequence, [end]);
-        out.imply_any(begins().filter(is_wanted).map(Required), Required(begin));
-        out.imply_any(ends().filter(is_wanted).map(Required), Required(end));
+        // What follows inside from a change of a container does not begin anything anew.
+        let instances = bundle.replicas.iter().filter_map(|replica| replica.instance);
+        let own = instances
+            .flat_map(|instance| steps.begin(instance, verb))
+            .filter(|&step| steps[step].need.is_required());
+        let initiators = containers().flat_map(|container| steps.begin(container, verb)).chain(own);
+        out.imply_any(initiators.filter(is_wanted).map(Required), Required(begin));
+        if verb == Verb::Promote {
+            out.imply([Required(begin)], Required(end));
+        } else {
+            out.imply_any(ends().filter(is_wanted).map(Required), Required(end));
+        }
         match verb {
             Verb::Demote => out.link(begin, Kind::Sequence, end),
             Verb::Stop => {
@@ -40,7 +50,6 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
         let start = steps.start(replica.container);
         if let Some(ip) = replica.ip {
             out.link_all(steps.start(ip), Kind::Enables, start);
-            out.link_all(steps.doing(replica.container, Task::Probe), Kind::Sequence, steps.start(ip));
             out.link_all(steps.stops(replica.container), Kind::Demands, steps.stops(ip));
         }
         if let Some(connection) = replica.connection {

@@ -28,8 +28,9 @@ fn enclose(
         // A group that is down and kept down from the outset does not even begin.
         let is_wanted = |&step: &StepIdx| match steps[step].obstacle {
             Some(Obstacle::Unwanted) => false,
+            _ if steps[step].need == Need::Never => false,
             Some(_) if verb.raises() => scene.is_active(collection),
-            _ => steps[step].need != Need::Never,
+            _ => true,
         };
         let migrations = members.iter().filter(|_| matches!(verb, Verb::Start | Verb::Stop));
         let migrations = migrations.filter_map(|&member| steps.find(member, Task::MigrateFrom));
@@ -123,6 +124,9 @@ fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut P
             out.link_all(steps.stops(later), Kind::Sequence, steps.start(earlier));
             for (stop, start) in steps.stops(later).zip(steps.start(earlier)) {
                 out.because(Cause::Step(stop), [Required(stop), Blocked(stop)], Blocked(start));
+            }
+            if let Some((arrival, start)) = steps.find(later, Task::MigrateFrom).zip(steps.start(earlier)) {
+                out.because(Cause::Step(start), [Required(start)], Blocked(arrival));
             }
             if scene.is_active(later) {
                 out.after_probes_of(later, steps.start(earlier));

@@ -2,10 +2,10 @@
 
 use super::Fact::Blocked;
 use super::{AfterProbes, Cause, Kind, Precedences};
-use crate::config::Role;
+use crate::config::{ResourceIdx, Role};
 use crate::lower::{Affinity, Source};
 use crate::plan::Scene;
-use crate::steps::{Obstacle, StepIdx, Steps, Verb};
+use crate::steps::{Steps, Verb};
 
 pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
     let stated =
@@ -21,21 +21,28 @@ pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
 
 /// A primary that is placed may still be unable to start. Then the dependent cannot either.
 fn only_with_primary(scene: Scene, steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
-    let starts: Vec<StepIdx> =
-        scene.config.units_of(affinity.primary).filter_map(|unit| steps.start(unit)).collect();
-    if starts.iter().all(|&start| steps[start].obstacle == Some(Obstacle::Unwanted)) {
+    let config = scene.config;
+    let replicas = config[affinity.primary].as_bundle().map(|bundle| &bundle.replicas);
+    let units: Vec<ResourceIdx> = match replicas {
+        Some(replicas) => replicas.iter().map(|replica| replica.container).collect(),
+        None => config.units_of(affinity.primary).collect(),
+    };
+    // Placement has seen to that, except for the inside of a bundle, which keeps its nodes.
+    let in_bundle = config.bundle_of(affinity.dependent).is_some();
+    if !in_bundle && units.iter().all(|&unit| scene.target(unit).is_none()) {
         return;
     }
+    let with = replicas.and(units.first().copied()).unwrap_or(affinity.primary);
     let verb = if affinity.dependent_role == Some(Role::Promoted) { Verb::Promote } else { Verb::Start };
-    let needed = scene.config[affinity.primary].as_group().map(|_| 1);
-    for step in scene.config.subtree(affinity.dependent).flat_map(|rsc| steps.begin(rsc, verb)) {
-        let prevails = steps[step].resource.is_some_and(|rsc| {
-            let config = scene.config;
-            config[rsc].instance.is_none()
-                && config[rsc].parent.is_none_or(|group| config[group].children[0] == rsc)
-        });
-        let cause = Cause::Colocation { with: affinity.primary, prevails };
-        out.add(starts.iter().copied().map(Blocked), needed, Blocked(step), Some(cause));
+    let needed = config[affinity.primary].as_group().map(|_| 1);
+    for rsc in config.subtree(affinity.dependent) {
+        let is_leading = config[rsc].instance.is_none()
+            && config[rsc].parent.is_none_or(|group| config[group].children[0] == rsc);
+        let prevails = if in_bundle { !config.is_promotable(rsc) } else { is_leading };
+        for step in steps.begin(rsc, verb) {
+            let starts = units.iter().filter_map(|&unit| steps.start(unit));
+            out.add(starts.map(Blocked), needed, Blocked(step), Some(Cause::Colocation { with, prevails }));
+        }
     }
 }
 

@@ -26,17 +26,30 @@ pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
     }
 }
 
-/// A guest that goes down is not probed. What may be in it has stopped once its container has.
+/// A guest that goes down, or may not be up, is not probed. What may be in it starts elsewhere only once
+/// its container has stopped, or has been looked for.
 fn instead_of_probes(scene: Scene, steps: &Steps, node: NodeIdx, out: &mut Precedences) {
     let Some(container) = scene.config[node].container else { return };
-    let stops = steps.stops(container).filter(|&stop| steps[stop].need.is_required());
-    if stops.clone().next().is_none() {
+    let is_unseen = scene.config.node_indices().all(|host| !scene.observed[container].is_known_on(host));
+    let probes =
+        steps.doing(container, Task::Probe).filter(|_| is_unseen && scene.target(container).is_some());
+    let tells = steps.stops(container).filter(|&stop| steps[stop].need.is_required()).chain(probes);
+    if tells.clone().next().is_none() {
         return;
     }
-    let unknown =
-        scene.config.units().filter(|&unit| may_probe(scene, unit, node) && !scene.is_known_on(unit, node));
-    for unit in unknown.filter(|&unit| scene.config.bundle_of(unit).is_none()) {
-        out.link_all(stops.clone(), Kind::Sequence, steps.begin(scene.config.outermost(unit), Verb::Start));
+    let is_unknown = |unit| {
+        may_probe(scene, unit, node)
+            && !scene.is_known_on(unit, node)
+            && scene.config.bundle_of(unit).is_none()
+    };
+    let is_probed_there = |top| {
+        let mut probes = scene.config.units_of(top).flat_map(|unit| steps.doing(unit, Task::Probe));
+        probes.any(|probe| steps[probe].node == Some(node))
+    };
+    for &top in scene.config.top.iter().filter(|&&top| top != scene.config.outermost(container)) {
+        if scene.config.units_of(top).any(is_unknown) && !is_probed_there(top) {
+            out.link_all(tells.clone(), Kind::Sequence, steps.begin(top, Verb::Start));
+        }
     }
 }
 
@@ -50,12 +63,15 @@ fn in_guest(
     let step = &steps[at];
     match step.task {
         Task::Change(Verb::Start | Verb::Promote) => {
-            out.link_all(steps.start(container), Kind::Mandatory, [at]);
+            // A connection that is not placed is the nearer reason.
+            let kind = if scene.target(connection).is_some() { Kind::Mandatory } else { Kind::Sequence };
+            out.link_all(steps.start(container), kind, [at]);
             out.link_all(steps.start(connection), Kind::Enables, [at]);
         }
         Task::Change(Verb::Stop | Verb::Demote) if step.implied || scene.observed[container].failed => {}
         Task::Change(verb) => before_disconnect(steps, at, verb, connection, out),
         Task::Monitor(_) => out.link_all(steps.start(connection), Kind::Mandatory, [at]),
+        Task::Cancel(_) => out.link_all(steps.start(connection), Kind::Sequence, [at]),
         _ => out.link_all(steps.start(connection), Kind::Enables, [at]),
     }
 }

@@ -78,14 +78,16 @@ fn probes(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &
         if !may_be_blocked || scene.config.bundle_of(unit).is_some() {
             continue;
         }
-        for waiting in scene.config.units_of(clone.unwrap_or(unit)).filter(|&other| !scene.is_active(other)) {
-            let Some(start) = steps.start(waiting) else { continue };
-            if clone.is_some() {
-                out.couple(probe, Kind::Enables, start);
-            } else {
-                out.imply([Blocked(probe)], Blocked(start));
-            }
+        let whole = clone.unwrap_or(unit);
+        if !scene.is_active(whole) {
+            let starts = scene.config.subtree(whole).flat_map(|rsc| steps.begin(rsc, Verb::Start));
+            starts.for_each(|start| out.imply([Blocked(probe)], Blocked(start)));
+            continue;
         }
+        let inactive = scene.config.units_of(whole).filter(|&other| !scene.is_active(other));
+        inactive
+            .filter_map(|other| steps.start(other))
+            .for_each(|start| out.couple(probe, Kind::Enables, start));
     }
 }
 
@@ -106,7 +108,7 @@ fn upkeep(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &
                 out.link(start, Kind::Mandatory, at);
                 out.link_all(promote, Kind::Enables, [at]);
                 if promote.is_none() {
-                    out.link_all(here(Task::Change(Verb::Demote)), Kind::Enables, [at]);
+                    out.link_all(steps.begin(unit, Verb::Demote), Kind::Enables, [at]);
                 }
                 out.link_all(here(Task::Reload), Kind::Triggers, [at]);
             }

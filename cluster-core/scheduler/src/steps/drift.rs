@@ -5,7 +5,7 @@ use super::monitors::present_records;
 use super::{Fencing, Need, Recurring, Step, Task};
 use crate::config::{self, NodeIdx, ResourceIdx};
 use crate::digest::{self, Change};
-use crate::observe::{ChoreKind, History, Record, Verdict};
+use crate::observe::{ChoreKind, History, Record, Verdict, rc};
 use crate::plan::Scene;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,10 +56,16 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
     }
     for unit in scene.config.units() {
         let state = &scene.observed[unit];
+        for history in state.histories.iter().filter(|history| scene.is_up(history.node)) {
+            let mut records = scene.observed.records(history).iter();
+            if records.any(|record| failure_is_obsolete(scene, unit, history.node, record)) {
+                note(unit, history.node, Remedy::Do(Task::ClearFailures));
+            }
+        }
         for history in state.histories.iter().filter(|history| is_reviewed(scene, history.node)) {
             remedies(scene, unit, history).into_iter().for_each(|remedy| note(unit, history.node, remedy));
         }
-        if is_deleted(scene, unit) {
+        if is_deleted(scene, unit) && state.histories.iter().any(|history| is_reviewed(scene, history.node)) {
             let counts = state
                 .fail_counts
                 .iter()
@@ -95,10 +101,6 @@ fn remedies(scene: Scene, unit: ResourceIdx, history: &History) -> Vec<Remedy> {
     if has_other_agent(scene, unit, history) {
         remedies.extend(is_active.then_some(Remedy::Replace).into_iter().chain(delete));
     }
-    let records = scene.observed.records(history);
-    if records.iter().any(|record| failure_is_obsolete(scene, unit, history.node, record)) {
-        remedies.push(Remedy::Do(Task::ClearFailures));
-    }
     if is_active {
         let present = present_records(scene, history).iter();
         remedies.extend(present.filter_map(|record| remedy(scene, unit, history.node, record)));
@@ -124,6 +126,9 @@ fn has_other_agent(scene: Scene, unit: ResourceIdx, history: &History) -> bool {
 /// A start or monitor that failed with other parameters than it has now, or is gone, is forgiven.
 fn failure_is_obsolete(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> bool {
     if !record.is_last_failure || !matches!(record.task, config::Task::Start | config::Task::Monitor) {
+        return false;
+    }
+    if scene.config[unit].is_removed() || scene.config.bundle_of(unit).is_some() {
         return false;
     }
     let changed = || {
@@ -155,7 +160,8 @@ fn remedy(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> Op
     }
     let tells_parameters = matches!(record.task, Start | Monitor | Promote | MigrateFrom)
         || (record.task == Demote && scene.input.live);
-    if !tells_parameters || !state.managed {
+    let found_nothing = record.is_probe() && record.rc == rc::NOT_RUNNING;
+    if !tells_parameters || found_nothing || !state.managed {
         return None;
     }
     match digest::compare(scene, unit, node, record) {

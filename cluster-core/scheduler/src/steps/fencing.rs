@@ -90,12 +90,14 @@ fn unreachable(scene: Scene, node: NodeIdx) -> Option<String> {
     let is_unknown = |unit| may_probe(scene, unit, node) && !scene.is_known_on(unit, node);
     let what = if state.active.iter().any(|&unit| scene.observed[unit].managed) {
         "resources are active but"
-    } else if (own.failed && state.was_fenced) || !state.discovery || !scene.config.units().any(is_unknown) {
+    } else if own.failed && state.was_fenced {
         return None;
-    } else if state.online {
+    } else if own.failed && !state.online {
+        "the"
+    } else if state.online && state.discovery && scene.config.units().any(is_unknown) {
         "resources are in unknown state and"
     } else {
-        "the"
+        return None;
     };
     Some(format!("{what} connection is unrecoverable"))
 }

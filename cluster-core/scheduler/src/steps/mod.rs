@@ -107,10 +107,15 @@ fn milestones(scene: Scene, rsc: ResourceIdx) -> impl Iterator<Item = Step> {
 
 /// Is the unit one whose start has to wait until the stops on its node have freed capacity?
 fn takes_capacity(scene: Scene, rsc: ResourceIdx) -> bool {
-    scene.config.settings.placement != PlacementStrategy::Default
-        && scene.config[rsc].is_unit()
+    let config = scene.config;
+    // What the primitive of a bundle needs is taken from the host of its container.
+    let mut replicas = config.bundle_of(rsc).into_iter().flat_map(|(_, bundle)| &bundle.replicas);
+    let inner = replicas.find(|replica| replica.container == rsc).and_then(|replica| replica.instance);
+    config.settings.placement != PlacementStrategy::Default
+        && config[rsc].is_unit()
         && scene.observed[rsc].managed
-        && !scene.config.utilization(scene.input, rsc).is_empty()
+        && !(config.bundle_of(rsc).is_some() && config.clone_of(rsc).is_some())
+        && !config.utilization(scene.input, inner.unwrap_or(rsc)).is_empty()
 }
 
 impl Steps {

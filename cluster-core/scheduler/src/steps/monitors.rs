@@ -13,6 +13,7 @@ pub(super) fn steps(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Ve
     if state.blocked || state.maintenance {
         return steps;
     }
+    let is_redefined = findings.iter().any(|finding| finding.remedy == Remedy::Restart);
     for (at, operation) in resource.operations.iter().enumerate() {
         let is_twin =
             |other: &Operation| other.name == operation.name && other.interval_ms == operation.interval_ms;
@@ -30,7 +31,7 @@ pub(super) fn steps(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Ve
             if operation.role.map_or(placed.role != Role::Promoted, |role| role == placed.role) {
                 let is_lost = !state.managed && !scene.is_up(node);
                 steps.push(Step { obstacle: is_lost.then_some(Obstacle::Unreachable), ..begin(node) });
-            } else if runs_on(node) && (state.role != placed.role || !is_outdated(node)) {
+            } else if runs_on(node) && !(is_outdated(node) && (state.role == placed.role || is_redefined)) {
                 let cancel = Task::Cancel(Recurring::Configured(at as u32));
                 steps.push(Step::of(unit, cancel, Some(node), Need::Required));
             }
