@@ -16,7 +16,8 @@ pub(crate) fn for_planning(config: &Config, mut observed: Observed, now: i64) ->
     }
     let Observed { chores, resources, nodes, .. } = &mut observed;
     chores.retain(|chore| {
-        let is_within_reach = resources[chore.unit.index()].managed && nodes[chore.node.index()].online;
+        let is_within_reach =
+            resources[chore.unit.index()].managed && !nodes[chore.node.index()].is_unclean();
         chore.kind != ChoreKind::ClearFailures || is_within_reach
     });
     observed

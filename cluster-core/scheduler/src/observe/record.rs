@@ -129,6 +129,11 @@ impl Record {
         doc.attr(self.element, "op-status").and_then(|text| text.parse().ok()).unwrap_or(execution::DONE)
     }
 
+    /// Is it a probe that says that the resource cannot run on the node?
+    pub fn finds_agent_unusable(&self, doc: &Document) -> bool {
+        verdict(self.is_probe(), self.execution(doc), self.rc, None) == Verdict::Unavailable
+    }
+
     /// Did the agent run to its end, so that the exit code is its own?
     pub(super) fn has_exited(&self, doc: &Document) -> bool {
         matches!(self.execution(doc), execution::DONE | execution::ERROR)

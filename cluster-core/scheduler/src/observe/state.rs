@@ -98,7 +98,7 @@ pub struct ResourceState {
     /// of one that is complete, or the target of one whose source was lost.
     pub dangling: Vec<NodeIdx>,
     pub lock: Option<Lock>,
-    /// The name under which an anonymous instance was found active, where that is not its id.
+    /// The name under which an anonymous instance is recorded, where that is not its id.
     pub history_id: Option<SmolStr>,
     /// One for each node that has a history of it, by node.
     pub histories: Vec<History>,

@@ -1,7 +1,7 @@
 //! Sums up the histories of all nodes: where each unit is active, and what its failures mean for it, for
 //! its container and for its node.
 
-use super::failures::{self, Counts};
+use super::failures::{self, Counts, without_instance};
 use super::matching::Owner;
 use super::replay::{self, Course, Subject};
 use super::{Ban, BanCause, Chore, ChoreKind, History, Lock, Observed, ResourceState, record};

@@ -9,16 +9,17 @@ use rhapsody_scheduler::config::{ResourceIdx, Task};
 use rhapsody_scheduler::observe::{History, Record, Verdict, rc, records_of};
 use std::collections::HashMap;
 
-/// The `<lrm_resource>` elements of the nodes that are online, each with the name of its node.
+/// The `<lrm_resource>` elements, each with the name of its node. Those of offline nodes count only with fencing.
 pub fn histories<'a>(cib: &'a Cib, status: &Status) -> Vec<(&'a str, Element)> {
-    let is_online = |name: &&str| status.nodes.iter().any(|node| node.online && node.name == *name);
-    let named =
-        node_states(cib).filter_map(|state| Some((cib.attr(state, "uname").filter(is_online)?, state)));
+    let counts = |name: &&str| {
+        status.nodes.iter().any(|node| node.name == *name && (node.online || status.summary.stonith_enabled))
+    };
+    let named = node_states(cib).filter_map(|state| Some((cib.attr(state, "uname").filter(counts)?, state)));
     named.flat_map(|(name, state)| histories_in(cib, state).map(move |history| (name, history))).collect()
 }
 
-/// The operations of a history, oldest first. With `active`, only those since the resource was last
-/// started or stopped.
+/// The operations of a history, oldest first. With `active`, only those since the resource was started,
+/// and none if it has been stopped since.
 pub fn operations_since(cib: &Cib, history: Element, active: bool) -> Vec<Element> {
     let records = records_of(cib, history);
     let first = if active { start_of_activity(&records) } else { 0 };
@@ -26,18 +27,19 @@ pub fn operations_since(cib: &Cib, history: Element, active: bool) -> Vec<Elemen
 }
 
 fn start_of_activity(records: &[Record]) -> usize {
-    let stop = records.iter().rposition(|record| record.task == Task::Stop && record.result == Verdict::Done);
-    let after_stop = stop.map_or(0, |stop| stop + 1);
-    let since = &records[after_stop..];
-    let start = since.iter().rposition(|record| matches!(record.task, Task::Start | Task::MigrateFrom));
-    // It may have been found running.
+    let last = |tasks: &[Task]| records.iter().rposition(|record| tasks.contains(&record.task));
+    let stop = last(&[Task::Stop]);
+    // The history may no longer have the start, or the resource was found running.
     let found = || {
-        since.iter().position(|record| match record.task {
-            Task::Monitor => matches!(record.rc, rc::OK | rc::PROMOTED),
-            task => matches!(task, Task::Promote | Task::Demote),
-        })
+        let is_running =
+            |record: &Record| record.task == Task::Monitor && matches!(record.rc, rc::OK | rc::PROMOTED);
+        (stop.unwrap_or(0)..records.len()).find(|&at| is_running(&records[at]))
     };
-    after_stop + start.or_else(found).unwrap_or(0)
+    let start = last(&[Task::Start, Task::MigrateFrom])
+        .or_else(|| last(&[Task::Promote, Task::Demote]))
+        .or_else(found)
+        .unwrap_or(0);
+    if stop >= Some(start) { records.len() } else { start }
 }
 
 fn node_states(cib: &Cib) -> impl Iterator<Item = Element> {
@@ -112,7 +114,8 @@ pub fn failures(cib: &Cib, cluster: &Cluster) -> Vec<Failure> {
             let first = failures.len();
             for record in cluster.observed.records(history) {
                 let is_degraded = record.result == Verdict::Done && exit_code(cib, record) != record.rc;
-                if record.task == Task::Notify || !(record.result == Verdict::Failed || is_degraded) {
+                let is_failure = record.result == Verdict::Failed && !record.finds_agent_unusable(cib);
+                if record.task == Task::Notify || !(is_failure || is_degraded) {
                     continue;
                 }
                 // The last failure is recorded twice.
