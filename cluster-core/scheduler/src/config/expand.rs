@@ -25,7 +25,7 @@ impl Config {
         let mut reader = Reader { issues, ..Reader::new(input, &settings, unfencing) };
         let templates = input.entries("resources").filter(|&e| doc.name(e) == "template");
         reader.templates = templates.filter_map(|e| Some((doc.attr(e, "id")?, e))).collect();
-        let guests = config.add_remote_nodes(&mut reader);
+        let guests = if settings.remote_nodes { config.add_remote_nodes(&mut reader) } else { Vec::new() };
         let parent = Parent { meta: &Values::default(), clone_is_unique: None };
         for element in input.entries("resources") {
             reader.node_count = config.nodes.len() as u32;
@@ -44,7 +44,9 @@ impl Config {
         }
         let resources = &config.resources;
         config.top.sort_by_key(|rsc| Reverse(resources[rsc.index()].priority));
-        config.add_removed_nodes(input);
+        if settings.remote_nodes {
+            config.add_removed_nodes(input);
+        }
         config.link_containers(&mut reader.issues);
         config.number_nodes();
         config.read_tags_and_templates(input);
@@ -283,6 +285,9 @@ impl Config {
     }
 
     fn connect(&mut self, node: NodeIdx, connection: ResourceIdx) {
+        if !self.settings.remote_nodes {
+            return;
+        }
         self.resources[connection.index()].connects = Some(node);
         let container = self[connection].container;
         let entry = &mut self.nodes[node.index()];

@@ -37,6 +37,9 @@ pub enum HealthStrategy {
 pub struct Settings {
     /// Every property as it is written, for those that have no field.
     pub properties: Values,
+    /// False in a Rhapsody cluster, which has no client for Pacemaker Remote. Connections are then ordinary
+    /// resources without a node behind them, so that no node that cannot be reached holds up the rest.
+    pub remote_nodes: bool,
     pub symmetric: bool,
     pub maintenance: bool,
     pub stop_all: bool,
@@ -115,6 +118,7 @@ impl Settings {
         let seconds = |ms: u64| (ms / 1000) as i64;
         let settings = Settings {
             properties: Values::default(),
+            remote_nodes: !properties.get("dc-version").is_some_and(|version| version.ends_with("-rhapsody")),
             symmetric: read.flag(&["symmetric-cluster"], true),
             maintenance: read.flag(&["maintenance-mode"], false),
             stop_all: read.flag(&["stop-all-resources"], false),

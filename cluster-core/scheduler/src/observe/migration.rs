@@ -10,6 +10,8 @@ use crate::config::{NodeIdx, Role, Task};
 pub(super) struct Elsewhere {
     /// The other node, if the unit may be active there although that node's history does not say so.
     pub active_on: Option<NodeIdx>,
+    /// It got there, if at all, by a migration that failed.
+    pub is_suspect: bool,
     pub half_done: Option<Migration>,
     /// A node where the unit is not known to be active, but where the migration may have left something.
     pub to_stop_on: Option<NodeIdx>,
@@ -124,5 +126,6 @@ pub(super) fn failed(subject: Subject, record: &Record, elsewhere: &mut Elsewher
     let other = if record.task == Task::MigrateTo { Task::MigrateFrom } else { Task::MigrateTo };
     if peer.is_known() && !peer.has_moved_on(peer.half(subject, other), record) {
         elsewhere.active_on = peer.is_online.then_some(peer.node);
+        elsewhere.is_suspect = peer.is_online;
     }
 }

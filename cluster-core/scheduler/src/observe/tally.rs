@@ -92,7 +92,8 @@ impl<'a> Tally<'a> {
             Owner::Anonymous { clone, first } => self.instance(clone, first, node),
         };
         let records = first as u32..self.observed.records.len() as u32;
-        if (course.is_active() || !id.contains(':')) && self.config[unit].id != id {
+        // A number in the name is kept only as long as the node has something active under it.
+        if (course.is_active() || without_instance(id) == id) && self.config[unit].id != id {
             self.state(unit).history_id = Some(id.into());
         }
         self.state(unit).histories.push(History { node, element, role: course.role, records });
@@ -122,6 +123,8 @@ impl<'a> Tally<'a> {
         state.pending = state.pending.or(course.pending);
         state.migration = course.elsewhere.half_done.or(state.migration);
         state.dangling.extend(course.elsewhere.to_stop_on);
+        // Nobody knows how much of it has arrived, also if the source has been stopped since.
+        state.must_stop |= course.elsewhere.is_suspect;
         if course.elsewhere.failed {
             (state.failed, state.must_stop, state.migration_failed) = (true, true, true);
         }
