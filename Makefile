@@ -68,7 +68,7 @@ soak: ## many simulated worlds (SEEDS=50000)
 
 fuzz: ## parsers and the scheduler under random input for a while (SECONDS_EACH=60)
 	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-xml -p rhapsody-cib -p rhapsody-conf --test fuzz -- --nocapture
-	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-scheduler --test fuzz --test idle -- --nocapture
+	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-scheduler --test fuzz --test generated -- --nocapture
 
 completions: ## writes completions/ anew from the commands
 	$(CARGO) build -q -p rhapsody-cli

@@ -1,8 +1,10 @@
 //! The parameters that an agent gets, and their digests, by which a history shows whether they have changed.
 
-use crate::config::{NodeIdx, ResourceIdx, Values};
-use crate::observe::Record;
+use crate::config::{Config, NodeIdx, ResourceIdx, Task, Values};
+use crate::observe::{Observed, Record, Verdict};
+use crate::place::Placement;
 use crate::plan::Scene;
+use crate::{Cluster, Input};
 use rhapsody_cib::digest::{in_op_digest, op_digest};
 
 /// Where a history does not say which parameters are private.
@@ -16,21 +18,79 @@ pub enum Change {
     Other,
 }
 
+/// What parameters depend on.
+#[derive(Clone, Copy)]
+pub struct Context<'a> {
+    input: &'a Input<'a>,
+    config: &'a Config,
+    observed: &'a Observed,
+    placement: Option<&'a Placement>,
+}
+
+impl<'a> From<Scene<'a>> for Context<'a> {
+    fn from(scene: Scene<'a>) -> Context<'a> {
+        Context {
+            input: scene.input,
+            config: scene.config,
+            observed: scene.observed,
+            placement: Some(scene.placement),
+        }
+    }
+}
+
+impl<'a> Context<'a> {
+    pub fn before_placement(input: &'a Input<'a>, cluster: &'a Cluster) -> Context<'a> {
+        Context { input, config: &cluster.config, observed: &cluster.observed, placement: None }
+    }
+
+    fn attributes(self, node: Option<NodeIdx>) -> Option<&'a Values> {
+        node.map(|node| &self.observed[node].attributes)
+    }
+
+    fn host(self, container: ResourceIdx) -> Option<NodeIdx> {
+        let target = self.placement.and_then(|placement| placement[container].node);
+        target.or_else(|| self.observed[container].active.first().copied())
+    }
+}
+
+/// A start or monitor that failed with other parameters than it has now, or is gone, is forgiven.
+pub fn failure_is_obsolete<'a>(
+    context: impl Into<Context<'a>>,
+    unit: ResourceIdx,
+    node: NodeIdx,
+    record: &Record,
+) -> bool {
+    let context = context.into();
+    if !record.is_last_failure
+        || record.result == Verdict::Done
+        || !matches!(record.task, Task::Start | Task::Monitor)
+    {
+        return false;
+    }
+    let is_gone = record.interval_ms > 0
+        && context.config.operation(unit, "monitor", record.interval_ms.into()).is_none();
+    let still_counts = context.observed[unit].fail_count(node).is_some_and(|count| count.effective > 0);
+    (is_gone && still_counts)
+        || (context.input.doc.has_attr(record.element, "op-digest")
+            && compare(context, unit, node, record) != Change::None)
+}
+
 /// Those of the resource on a node, and those of the operation.
-pub fn parameters(
-    scene: Scene,
+pub fn parameters<'a>(
+    context: impl Into<Context<'a>>,
     rsc: ResourceIdx,
     node: Option<NodeIdx>,
     name: &str,
     interval_ms: u64,
 ) -> Values {
-    let (config, attributes) = (scene.config, scene.attributes(node));
-    let mut parameters = config.parameters(scene.input, rsc, attributes);
-    parameters.extend(config.operation_parameters(scene.input, rsc, name, interval_ms, attributes));
+    let context = context.into();
+    let (config, attributes) = (context.config, context.attributes(node));
+    let mut parameters = config.parameters(context.input, rsc, attributes);
+    parameters.extend(config.operation_parameters(context.input, rsc, name, interval_ms, attributes));
     // A bundle without addresses of its own is reached at the node that runs the container.
     if let Some(container) = config[rsc].container
         && let Some(address) = parameters.get_mut("addr").filter(|address| *address == "#uname")
-        && let Some(host) = scene.target(container).or_else(|| scene.current(container))
+        && let Some(host) = context.host(container)
     {
         address.clone_from(&config[host].name);
     }
@@ -38,15 +98,21 @@ pub fn parameters(
 }
 
 /// How the configuration differs from what a recorded operation was run with.
-pub fn compare(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> Change {
-    let recorded = |name| scene.input.doc.attr(record.element, name);
+pub fn compare<'a>(
+    context: impl Into<Context<'a>>,
+    unit: ResourceIdx,
+    node: NodeIdx,
+    record: &Record,
+) -> Change {
+    let context = context.into();
+    let recorded = |name| context.input.doc.attr(record.element, name);
     let interval_ms = u64::from(record.interval_ms);
     // Whatever made the unit active did so with the parameters of a start.
     let name = if interval_ms == 0 { "start" } else { recorded("operation").unwrap_or_default() };
-    let mut parameters = parameters(scene, unit, Some(node), name, interval_ms);
+    let mut parameters = parameters(context, unit, Some(node), name, interval_ms);
     if interval_ms > 0 {
-        let attributes = scene.attributes(Some(node));
-        let mut meta = scene.config.operation_meta(scene.input, unit, name, interval_ms, attributes);
+        let attributes = context.attributes(Some(node));
+        let mut meta = context.config.operation_meta(context.input, unit, name, interval_ms, attributes);
         parameters.extend(meta.swap_remove("timeout").map(|timeout| ("CRM_meta_timeout".into(), timeout)));
     }
     let is_listed = |list: &str, name: &str| list.split_whitespace().any(|listed| listed == name);
@@ -58,26 +124,27 @@ pub fn compare(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) 
         Some(true) => Change::Other,
         _ if recorded("op-digest") == Some(&digest_of(&parameters, |_| true)) => return Change::None,
         // The agent has not said that it can reload what belongs to an operation.
-        Some(false) if recorded("op-digest") == Some(&of_unit(scene, unit, node)[0]) => Change::Other,
+        Some(false) if recorded("op-digest") == Some(&of_unit(context, unit, node)[0]) => Change::Other,
         Some(false) => Change::Reloadable,
         None => Change::Other,
     };
-    let only_secrets_differ = scene.input.sanitized
+    let only_secrets_differ = context.input.sanitized
         && recorded("op-secure-digest").is_some_and(|digest| {
             let private = recorded("op-secure-params").unwrap_or(PRIVATE);
-            digest == public_digest(scene, unit, &parameters, private)
+            digest == public_digest(context, unit, &parameters, private)
         });
     if only_secrets_differ { Change::None } else { change }
 }
 
 /// The digests of all parameters of a unit and of its public ones, without those of any operation.
-pub fn of_unit(scene: Scene, unit: ResourceIdx, node: NodeIdx) -> [String; 2] {
-    let parameters = scene.config.parameters(scene.input, unit, scene.attributes(Some(node)));
-    [digest_of(&parameters, |_| true), public_digest(scene, unit, &parameters, PRIVATE)]
+pub fn of_unit<'a>(context: impl Into<Context<'a>>, unit: ResourceIdx, node: NodeIdx) -> [String; 2] {
+    let context = context.into();
+    let parameters = context.config.parameters(context.input, unit, context.attributes(Some(node)));
+    [digest_of(&parameters, |_| true), public_digest(context, unit, &parameters, PRIVATE)]
 }
 
-fn public_digest(scene: Scene, unit: ResourceIdx, parameters: &Values, private: &str) -> String {
-    let is_device = scene.config[unit].is_fence_device();
+fn public_digest(context: Context, unit: ResourceIdx, parameters: &Values, private: &str) -> String {
+    let is_device = context.config[unit].is_fence_device();
     digest_of(parameters, |name| {
         let is_for_cluster = is_device && (name.starts_with("pcmk_") || name == "provides");
         !is_for_cluster

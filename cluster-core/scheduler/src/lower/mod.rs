@@ -29,7 +29,7 @@ pub fn placement_facts(input: &Input, cluster: &Cluster) -> Facts {
     preferences.extend(state::health(cluster));
     preferences.extend(locations.iter().flat_map(|location| location::lower(config, location)));
     preferences.extend(state::stickiness(cluster));
-    preferences.extend(state::failures(cluster));
+    preferences.extend(state::failures(input, cluster));
     preferences.extend(state::locks(cluster));
     preferences.extend(ticket::bans(cluster));
     preferences.extend(discovery::bans(config, &discovery));

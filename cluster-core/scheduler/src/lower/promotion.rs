@@ -3,7 +3,8 @@
 use super::{Effect, Item, Preference, Promotion, ScoreAttribute, Shape, Source, ticket};
 use crate::Cluster;
 use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
-use rustc_hash::FxHashSet;
+use rhapsody_cib::Score;
+use rustc_hash::FxHashMap;
 use smol_str::format_smolstr;
 
 pub fn of(cluster: &Cluster, clone: ResourceIdx) -> Option<Promotion> {
@@ -59,13 +60,15 @@ impl ScoreAttribute {
 /// Instances prefer the nodes on which they could be promoted.
 pub fn preferences(cluster: &Cluster, items: &[Item], earlier: &[Preference]) -> Vec<Preference> {
     let config = &cluster.config;
-    let mut bans = FxHashSet::default();
+    let mut totals: FxHashMap<(ResourceIdx, NodeIdx), Score> = FxHashMap::default();
     for preference in
         earlier.iter().filter(|p| p.effect != Effect::Promote && config.is_promotable(p.resource))
     {
-        let nodes = preference.scores.iter().filter(|&&(_, score)| score <= -INFINITY);
-        bans.extend(nodes.map(|&(node, _)| (preference.resource, node)));
+        for &(node, score) in preference.scores.iter().filter(|&&(_, score)| score != 0) {
+            *totals.entry((preference.resource, node)).or_default() += Score(score);
+        }
     }
+    let may_run = |unit, node| totals.get(&(unit, node)).is_none_or(|&total| total >= Score::ZERO);
     let mut all = Vec::new();
     for item in items {
         let Shape::Copies(copies) = &item.shape else { continue };
@@ -73,7 +76,7 @@ pub fn preferences(cluster: &Cluster, items: &[Item], earlier: &[Preference]) ->
         for instance in copies.instances.iter().filter(|instance| instance.seat == instance.actor) {
             let Some(attributes) = promotion.attributes.get(&instance.actor) else { continue };
             let on_node = |node: NodeIdx| {
-                let counted = attributes.iter().filter(|a| !bans.contains(&(a.unit, node)));
+                let counted = attributes.iter().filter(|a| may_run(a.unit, node));
                 let found =
                     counted.filter_map(|a| a.read(cluster, node).filter(|_| a.applies(cluster, node)));
                 let sum = found.fold(0, i32::saturating_add).min(INFINITY);

@@ -1,8 +1,8 @@
 //! What follows from the state of the cluster: health, stickiness, failures, locks, and limits of the role.
 
 use super::{Effect, NodeScores, Preference, Source, banned, location};
-use crate::Cluster;
-use crate::config::{INFINITY, MultipleActive, NoQuorum, OnFail, ResourceIdx, Role};
+use crate::config::{INFINITY, MultipleActive, NoQuorum, NodeIdx, OnFail, ResourceIdx, Role};
+use crate::{Cluster, Input, digest};
 
 /// The health of a node is a location for every resource (Pacemaker Explained, "Node Health Strategy").
 pub fn health(cluster: &Cluster) -> Vec<Preference> {
@@ -38,7 +38,7 @@ pub fn stickiness(cluster: &Cluster) -> impl Iterator<Item = Preference> {
 }
 
 /// Pacemaker Explained, "Failure Response".
-pub fn failures(cluster: &Cluster) -> Vec<Preference> {
+pub fn failures(input: &Input, cluster: &Cluster) -> Vec<Preference> {
     let Cluster { config, observed, .. } = cluster;
     let everywhere = banned(config.node_indices());
     let mut all = Vec::new();
@@ -56,7 +56,10 @@ pub fn failures(cluster: &Cluster) -> Vec<Preference> {
         // The instances of an anonymous clone are interchangeable, so a node is closed to all of them.
         let whole = config.clone_of(unit).filter(|_| !resource.unique).map_or(unit, |(clone, _)| clone);
         for count in state.fail_counts.iter().filter(|_| threshold > 0 && !state.failure_ignored) {
-            if count.effective >= threshold && reached.insert((whole, count.node)) {
+            if count.effective >= threshold
+                && !is_forgiven(input, cluster, whole, count.node)
+                && reached.insert((whole, count.node))
+            {
                 ban(whole, banned([count.node]), Source::Threshold { count: count.effective, threshold });
             }
         }
@@ -68,6 +71,16 @@ pub fn failures(cluster: &Cluster) -> Vec<Preference> {
         }
     }
     all
+}
+
+/// The fail count is about to be cleared, because the parameters have changed since the failure.
+fn is_forgiven(input: &Input, cluster: &Cluster, rsc: ResourceIdx, node: NodeIdx) -> bool {
+    let context = digest::Context::before_placement(input, cluster);
+    cluster.config.units_of(rsc).any(|unit| {
+        let mut records =
+            cluster.observed[unit].history(node).into_iter().flat_map(|h| cluster.observed.records(h));
+        records.any(|record| digest::failure_is_obsolete(context, unit, node, record))
+    })
 }
 
 /// Pacemaker Explained, "Cluster Options": `shutdown-lock`.

@@ -82,6 +82,10 @@ impl Board<'_> {
             if chosen == Some(current) {
                 return true;
             }
+            // A group that has no node now gets no second try; an idle instance takes what was set aside.
+            if chosen.is_none() && parts.len() > 1 {
+                return false;
+            }
             for (&part, row) in parts.iter().zip(&rows) {
                 self.unassign(part);
                 self.rows[part].copy_from_slice(row);
