@@ -4,7 +4,7 @@ use crate::lines::Line;
 use crate::xml::add;
 use rhapsody_cib::{Cib, Score};
 use rhapsody_scheduler::config::{Config, ResourceIdx, Role};
-use rhapsody_scheduler::lower::{self, Affinity, AffinityIdx, Facts, Source};
+use rhapsody_scheduler::lower::{self, Affinity, AffinityIdx, Effect, Facts, Source};
 use rhapsody_scheduler::{Cluster, Input};
 use rhapsody_xml::{Document, Element};
 
@@ -195,8 +195,12 @@ impl Listing<'_> {
 
     fn places(&self, rsc: ResourceIdx) -> Vec<Place> {
         let mut places = Vec::new();
-        for preference in
-            self.facts.preferences.iter().rev().filter(|p| p.resource == rsc && p.stated_for == rsc)
+        for preference in self
+            .facts
+            .preferences
+            .iter()
+            .rev()
+            .filter(|p| p.stated_for == rsc && (p.resource == rsc || p.effect == Effect::Promote))
         {
             let Source::Location { id, rule } = &preference.source else { continue };
             places.extend(preference.scores.iter().map(|&(node, score)| Place {

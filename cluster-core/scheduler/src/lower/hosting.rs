@@ -2,6 +2,7 @@
 
 use super::shapes::implied;
 use super::{Affinity, Effect, NodeScores, Preference, Source, banned};
+use crate::Cluster;
 use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx};
 
 /// How much the connection to a replica prefers the host of its container. It works from any cluster node.
@@ -42,7 +43,9 @@ pub fn candidates(config: &Config) -> Vec<Preference> {
     all
 }
 
-pub fn bans(config: &Config) -> Vec<Preference> {
+/// Like all that follows from hosting, they hold only for what the cluster manages.
+pub fn bans(cluster: &Cluster) -> Vec<Preference> {
+    let config = &cluster.config;
     let remote = banned(config.node_indices().filter(|&node| config[node].is_remote()));
     let connected = banned(config.node_indices().filter(|&node| config[node].connection.is_some()));
     if remote.is_empty() {
@@ -50,7 +53,7 @@ pub fn bans(config: &Config) -> Vec<Preference> {
     }
     let reserved = banned(config.node_indices().filter(|&node| config[node].reserved_for.is_some()));
     let mut all = Vec::new();
-    for rsc in config.resource_indices() {
+    for rsc in config.resource_indices().filter(|&rsc| cluster.observed[rsc].managed) {
         let resource = &config[rsc];
         let in_bundle = config.bundle_of(rsc).is_some();
         let mut ban = |scores: &NodeScores, source| {
@@ -72,8 +75,10 @@ pub fn bans(config: &Config) -> Vec<Preference> {
 }
 
 /// What runs inside a container is where that is, unless the container is a node itself.
-pub fn affinities(config: &Config) -> impl Iterator<Item = Affinity> {
-    config.units().filter(|&unit| launched_in_guest(config, unit).is_none()).filter_map(|unit| {
+pub fn affinities(cluster: &Cluster) -> impl Iterator<Item = Affinity> {
+    let config = &cluster.config;
+    let managed = config.units().filter(|&unit| cluster.observed[unit].managed);
+    managed.filter(|&unit| launched_in_guest(config, unit).is_none()).filter_map(|unit| {
         let container = config[unit].container?;
         Some(match config.bundle_of(unit) {
             None => implied(unit, container, Source::Container(container)),

@@ -33,11 +33,11 @@ pub fn placement_facts(input: &Input, cluster: &Cluster) -> Facts {
     preferences.extend(state::locks(cluster));
     preferences.extend(ticket::bans(cluster));
     preferences.extend(discovery::bans(config, &discovery));
-    preferences.extend(hosting::bans(config));
+    preferences.extend(hosting::bans(cluster));
 
     let mut affinities = colocation::read(input, cluster, &mut issues);
     affinities.extend(shapes::affinities(config));
-    affinities.extend(hosting::affinities(config));
+    affinities.extend(hosting::affinities(cluster));
 
     let mut items: Vec<Item> = config.resource_indices().map(|rsc| shapes::item(cluster, rsc)).collect();
     preferences.extend(promotion::preferences(cluster, &items, &preferences));

@@ -80,7 +80,7 @@ pub fn preferences(cluster: &Cluster, items: &[Item], earlier: &[Preference]) ->
                 let found =
                     counted.filter_map(|a| a.read(cluster, node).filter(|_| a.applies(cluster, node)));
                 let sum = found.fold(0, i32::saturating_add).min(INFINITY);
-                (sum > 0 && cluster.can_host(node)).then_some((node, sum))
+                (sum > 0 && (cluster.can_host(node) || config[node].is_remote())).then_some((node, sum))
             };
             let scores = config.node_indices().filter_map(on_node).collect();
             all.push(Preference::new(instance.seat, scores, Effect::Adjust, Source::PromotionScore));

@@ -96,7 +96,7 @@ impl Board<'_> {
         }
         if let Some(remote) = self.config[unit].connects {
             // What runs in a bundle is stopped for want of the connection, and not for want of a node.
-            let stays = self.config[remote].reserved_for.is_some() && self.cluster.observed[remote].online;
+            let stays = self.config[remote].reserved_for.is_some();
             self.usable[remote.index()] =
                 (node.is_some() || stays) && self.cluster.can_host_once_online(remote);
         }

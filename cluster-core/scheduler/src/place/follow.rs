@@ -94,7 +94,10 @@ impl Board<'_> {
 
     /// A role means nothing for a clone that is not promotable.
     pub(super) fn primary_role(&self, affinity: &Affinity) -> Option<Role> {
-        let has_roles = self.facts.copies(affinity.primary).is_none_or(|copies| copies.promotion.is_some());
+        let has_roles = self
+            .facts
+            .copies(affinity.primary)
+            .is_none_or(|copies| copies.promotion.is_some() || copies.always_paired);
         affinity.primary_role.filter(|_| has_roles)
     }
 

@@ -112,7 +112,7 @@ impl Board<'_> {
                 self.blend(row, &wishes, affinity, factor, &mut trial);
                 if floor == Floor::None || self.has_candidate(&trial) {
                     for (cell, &sum) in row.iter_mut().zip(&trial) {
-                        *cell = if floor == Floor::EveryNode && sum < 0 && *cell >= 0 {
+                        *cell = if floor == Floor::EveryNode && (sum < 0 || *cell < 0) {
                             (*cell).min(1)
                         } else {
                             sum
@@ -170,7 +170,7 @@ impl Board<'_> {
                 Some(best) => best[affinity.site(NodeIdx(node as u32)).index()],
                 None => usable(node),
             };
-            let draws = is_cornered && stickiness < -wish && (by_site.is_some() || self.usable[node]);
+            let draws = is_cornered && stickiness < -wish;
             if cell == ABSENT || (factor < 0.0 && wish < 0 && !draws) {
                 return cell;
             }

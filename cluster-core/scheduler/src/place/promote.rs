@@ -65,11 +65,15 @@ impl Board<'_> {
             };
             promoted.extend(chosen);
             self.report_promotion(actor, candidate.node, candidate.score);
+            let may_rise = |unit: ResourceIdx| {
+                (observed[unit].managed || observed[unit].role == Role::Promoted)
+                    && self.facts.item(unit).ceiling.is_none()
+            };
+            let rises = chosen.is_some() && self.config.units_of(actor).all(may_rise);
             for unit in self.config.units_of(actor) {
                 let Some(placed) = &mut self.placed[unit.index()] else { continue };
                 placed.promotion_score = Some(candidate.score);
-                let may_rise = observed[unit].managed && self.facts.item(unit).ceiling.is_none();
-                if chosen.is_some() && placed.node.is_some() && may_rise {
+                if rises && placed.node.is_some() {
                     placed.role = Role::Promoted;
                 }
             }
