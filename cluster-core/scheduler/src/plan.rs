@@ -1,6 +1,6 @@
 //! From a placement to the actions that reach it: steps, their precedences, and what is left of them.
 
-use crate::config::{Config, NodeIdx, ResourceIdx, Values};
+use crate::config::{Config, NoQuorum, NodeIdx, ResourceIdx, Values};
 use crate::graph::Graph;
 use crate::lower::Facts;
 use crate::observe::Observed;
@@ -84,6 +84,15 @@ impl<'a> Scene<'a> {
     /// Was the node ever considered for the resource, be it with a score that forbids it?
     pub fn is_candidate(self, rsc: ResourceIdx, node: NodeIdx) -> bool {
         self.placement.score(rsc, node).is_some()
+    }
+
+    /// Does nothing hold the unit's start back, neither quorum nor fencing?
+    pub fn starts_unconditionally(self, unit: ResourceIdx) -> bool {
+        let resource = &self.config[unit];
+        let ignores_quorum =
+            self.config.settings.no_quorum == NoQuorum::Ignore && resource.meta("requires").is_none();
+        let is_plain = !resource.is_fence_device() && resource.connects.is_none();
+        !resource.needs_quorum() || (ignores_quorum && is_plain && !resource.needs_fencing())
     }
 
     pub fn attributes(self, node: Option<NodeIdx>) -> Option<&'a Values> {

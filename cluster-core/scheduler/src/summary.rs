@@ -162,7 +162,11 @@ impl Unit<'_> {
         ResourceChange {
             change,
             id: scene.config[unit].id.clone(),
-            role: scene.observed[unit].role,
+            // After a failed migration it may be on a node without having a role there.
+            role: match scene.observed[unit].role {
+                Role::Stopped if from.is_some() => Role::Started,
+                role => role,
+            },
             next_role: scene.placement[unit].role,
             from: from.map(name),
             to: to.map(name),
@@ -209,7 +213,9 @@ impl Unit<'_> {
         match (self.plan.steps[step].obstacle, self.plan.steps[step].need) {
             (Some(Obstacle::NoQuorum), _) => Some("no quorum".to_owned()),
             (Some(Obstacle::QuorumFreeze), _) => Some("quorum freeze".to_owned()),
-            (_, Need::Redefined) => Some("resource definition change".to_owned()),
+            (_, Need::Redefined) if !self.scene.starts_unconditionally(self.unit) => {
+                Some("resource definition change".to_owned())
+            }
             _ => {
                 if let Some(with @ Cause::Colocation { prevails: true, .. }) = cause(Fact::Blocked(step)) {
                     return Some(self.describe("", with));

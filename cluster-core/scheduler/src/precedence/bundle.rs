@@ -3,7 +3,7 @@
 use super::Fact::{Blocked, Required};
 use super::collection::{bounds, in_phases};
 use super::{Kind, Precedences};
-use crate::config::{Bundle, ResourceIdx};
+use crate::config::{Bundle, Replica, ResourceIdx};
 use crate::plan::Scene;
 use crate::steps::{Obstacle, StepIdx, Steps, Task, Verb};
 
@@ -21,7 +21,16 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
         out.link_all([begin], Kind::Sequence, begins());
         out.link_all(ends(), Kind::Sequence, [end]);
         // What follows inside from a change of a container does not begin anything anew.
-        let instances = bundle.replicas.iter().filter_map(|replica| replica.instance);
+        let is_given_up = |replica: &&Replica| {
+            verb == Verb::Start
+                && scene.target(replica.container).is_none()
+                && replica.instance.is_some_and(|instance| scene.is_active(instance))
+        };
+        let instances = bundle
+            .replicas
+            .iter()
+            .filter(|replica| !is_given_up(replica))
+            .filter_map(|replica| replica.instance);
         let own = instances
             .flat_map(|instance| steps.begin(instance, verb))
             .filter(|&step| steps[step].need.is_required());

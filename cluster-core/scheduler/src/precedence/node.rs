@@ -13,6 +13,7 @@ pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
     for &(node, fence) in &fences {
         after_fencing(scene, steps, node, fence, out);
     }
+    migrations_await_capacity(scene, steps, out);
     among_nodes(scene, steps, &fences, &with(Task::Shutdown).collect::<Vec<_>>(), out);
     if [Task::Unfence, Task::Shutdown, Task::Vacated].into_iter().any(|task| with(task).next().is_some()) {
         for (at, step) in steps.iter() {
@@ -20,6 +21,16 @@ pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
                 on_node(scene, steps, at, unit, node, out);
             }
         }
+    }
+}
+
+/// Two units that change places cannot both wait for the other to leave: the less important one goes ahead.
+fn migrations_await_capacity(scene: Scene, steps: &Steps, out: &mut Precedences) {
+    let units = scene.config.top.iter().rev().flat_map(|&top| scene.config.units_of(top));
+    for unit in units.filter(|unit| steps.takes_capacity[unit.index()]) {
+        let vacated = scene.target(unit).and_then(|node| steps.of_node(node, Task::Vacated));
+        let waits = vacated.zip(steps.find(unit, Task::MigrateTo));
+        out.weak_waits.extend(waits.map(|(before, after)| Precedence { before, after }));
     }
 }
 
@@ -31,14 +42,15 @@ fn after_fencing(scene: Scene, steps: &Steps, node: NodeIdx, fence: StepIdx, out
         // Even what needs no fencing must not start while it may be active on the node unnoticed.
         let is_instance = resource.parent.is_some_and(|parent| config[parent].as_clone().is_some());
         let is_known = || if is_instance { scene.is_known_on(unit, node) } else { state.is_known_on(node) };
-        let may_be_there = || resource.needs_quorum() && scene.is_candidate(unit, node) && !is_known();
+        let may_be_there =
+            || !scene.starts_unconditionally(unit) && scene.is_candidate(unit, node) && !is_known();
         if resource.needs_fencing() {
             let raises = steps.begin(unit, Verb::Start).chain(steps.begin(unit, Verb::Promote));
             out.link_all([fence], Kind::Sequence, raises.chain(steps.find(unit, Task::MigrateTo)));
         } else if may_be_there() {
             out.link_all([fence], Kind::Sequence, steps.start(unit));
         }
-        if !state.active.contains(&node) {
+        if !state.active.contains(&node) && !state.dangling.contains(&node) {
             continue;
         }
         let is_bundled = config[node].reserved_for.is_some();
@@ -119,11 +131,6 @@ fn on_node(
         Task::Change(Verb::Start) => {
             out.link_all(unfence(), Kind::Triggers, [at]);
             out.link_all(vacated(node), Kind::Sequence, [at]);
-        }
-        Task::MigrateTo => {
-            // Two units that change places cannot both wait for the other to leave.
-            let before = scene.target(unit).and_then(vacated);
-            out.weak_waits.extend(before.map(|before| Precedence { before, after: at }));
         }
         Task::Change(Verb::Stop) => {
             if resource.requires == Requires::Unfencing && !resource.is_fence_device() {

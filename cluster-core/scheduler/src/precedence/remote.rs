@@ -47,7 +47,8 @@ fn instead_of_probes(scene: Scene, steps: &Steps, node: NodeIdx, out: &mut Prece
         probes.any(|probe| steps[probe].node == Some(node))
     };
     for &top in scene.config.top.iter().filter(|&&top| top != scene.config.outermost(container)) {
-        if scene.config.units_of(top).any(is_unknown) && !is_probed_there(top) {
+        let goes_there = scene.config[top].as_clone().is_none() && scene.target(top) == Some(node);
+        if !goes_there && scene.config.units_of(top).any(is_unknown) && !is_probed_there(top) {
             out.link_all(tells.clone(), Kind::Sequence, steps.begin(top, Verb::Start));
         }
     }

@@ -13,7 +13,12 @@ pub(super) fn lower(scene: Scene, steps: &Steps, unit: ResourceIdx, out: &mut Pr
     probes(scene, steps, unit, start, out);
     upkeep(scene, steps, unit, start, out);
     if let Some(container) = scene.config[unit].container {
-        out.link_all(steps.start(container), Kind::Mandatory, [start]);
+        // After its container in a group, it is the group's order that makes it follow.
+        let parent =
+            scene.config[unit].parent.filter(|&parent| Some(parent) == scene.config[container].parent);
+        let follows = container < unit
+            && parent.and_then(|rsc| scene.config[rsc].as_group()).is_some_and(|group| group.ordered);
+        out.link_all(steps.start(container), if follows { Kind::Sequence } else { Kind::Mandatory }, [start]);
         out.link_all(steps.stops(unit), Kind::Demands, steps.stops(container));
         out.link_all(steps.stops(unit), Kind::Sequence, steps.find(container, Task::MigrateTo));
         if scene.config[unit].connects.is_some() {
@@ -28,7 +33,9 @@ pub(super) fn lower(scene: Scene, steps: &Steps, unit: ResourceIdx, out: &mut Pr
 fn restart(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
     let demotes = steps.doing(unit, Task::Change(Verb::Demote));
     let promote = steps.find(unit, Task::Change(Verb::Promote));
-    let restarts = steps[start].node.is_some() && steps.find(unit, Task::MigrateFrom).is_none();
+    let restarts = steps[start].node.is_some()
+        && steps[start].obstacle != Some(Obstacle::Frozen)
+        && steps.find(unit, Task::MigrateFrom).is_none();
     for stop in steps.stops(unit) {
         out.link(stop, Kind::Sequence, start);
         out.imply([Required(stop), Blocked(stop)], Blocked(start));

@@ -65,6 +65,15 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
         for history in state.histories.iter().filter(|history| is_reviewed(scene, history.node)) {
             remedies(scene, unit, history).into_iter().for_each(|remedy| note(unit, history.node, remedy));
         }
+        if scene.config[unit].is_removed() && !is_deleted(scene, unit) && !scene.is_active(unit) {
+            // An idle history for which no instance was free is that of them all.
+            let first = scene.config.resource_or_instance(&scene.config[unit].name).unwrap_or(unit);
+            let stale = state
+                .histories
+                .iter()
+                .filter(|history| is_reviewed(scene, history.node) && has_other_agent(scene, first, history));
+            stale.for_each(|history| note(first, history.node, Remedy::Do(Task::Delete)));
+        }
         if is_deleted(scene, unit) && state.histories.iter().any(|history| is_reviewed(scene, history.node)) {
             let counts = state
                 .fail_counts

@@ -142,7 +142,7 @@ pub(super) fn steps(
 }
 
 /// A remote node that is offline may be reached later in the transition; its connection's start decides.
-fn can_act_on(scene: Scene, node: NodeIdx) -> bool {
+pub(super) fn can_act_on(scene: Scene, node: NodeIdx) -> bool {
     let state = &scene.observed[node];
     let host_is_lost =
         |container: ResourceIdx| scene.observed[container].active.iter().any(|&host| !scene.is_up(host));

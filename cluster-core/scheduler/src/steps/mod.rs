@@ -51,7 +51,7 @@ pub fn derive(scene: Scene, orders: &Orders) -> Steps {
         if config[rsc].is_unit() {
             let findings = &findings[rsc.index()];
             all.extend(lifecycle::steps(scene, rsc, findings, &fencings));
-            all.extend(monitors::steps(scene, rsc, findings));
+            all.extend(monitors::steps(scene, rsc, findings, &fencings));
             all.extend(findings.iter().filter_map(|finding| finding.step(rsc, &fencings)));
             all.extend(probes::steps(scene, rsc, &probes[rsc.index()], &fencings));
         } else {

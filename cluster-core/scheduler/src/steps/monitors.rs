@@ -2,12 +2,18 @@
 //! (Pacemaker Explained, "Monitoring Resources for Failure" and "Monitoring Promotable Clone Resources").
 
 use super::drift::{Finding, Remedy};
-use super::{Need, Obstacle, Recurring, Step, Task};
+use super::lifecycle::can_act_on;
+use super::{Fencing, Need, Obstacle, Recurring, Step, Task};
 use crate::config::{self, NodeIdx, Operation, ResourceIdx, Role};
 use crate::observe::{History, Record, Verdict};
 use crate::plan::Scene;
 
-pub(super) fn steps(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Vec<Step> {
+pub(super) fn steps(
+    scene: Scene,
+    unit: ResourceIdx,
+    findings: &[Finding],
+    fencings: &[Option<Fencing>],
+) -> Vec<Step> {
     let (resource, state, placed) = (&scene.config[unit], &scene.observed[unit], &scene.placement[unit]);
     let mut steps = Vec::new();
     if state.blocked || state.maintenance {
@@ -33,7 +39,8 @@ pub(super) fn steps(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Ve
                 steps.push(Step { obstacle: is_lost.then_some(Obstacle::Unreachable), ..begin(node) });
             } else if runs_on(node) && !(is_outdated(node) && (state.role == placed.role || is_redefined)) {
                 let cancel = Task::Cancel(Recurring::Configured(at as u32));
-                steps.push(Step::of(unit, cancel, Some(node), Need::Required));
+                let is_gone = fencings[node.index()].is_some() || !can_act_on(scene, node);
+                steps.extend((!is_gone).then(|| Step::of(unit, cancel, Some(node), Need::Required)));
             }
         }
         if operation.role == Some(Role::Stopped) && resource.unique {
