@@ -1,7 +1,7 @@
 //! The parameters that an agent gets, and their digests, by which a history shows whether they have changed.
 
 use crate::config::{Config, NodeIdx, ResourceIdx, Task, Values};
-use crate::observe::{Observed, Record, Verdict};
+use crate::observe::{Observed, Record};
 use crate::place::Placement;
 use crate::plan::Scene;
 use crate::{Cluster, Input};
@@ -61,10 +61,10 @@ pub fn failure_is_obsolete<'a>(
     record: &Record,
 ) -> bool {
     let context = context.into();
-    if !record.is_last_failure
-        || record.result == Verdict::Done
-        || !matches!(record.task, Task::Start | Task::Monitor)
-    {
+    if !record.is_last_failure || !matches!(record.task, Task::Start | Task::Monitor) {
+        return false;
+    }
+    if context.config[unit].is_removed() || context.config.bundle_of(unit).is_some() {
         return false;
     }
     let is_gone = record.interval_ms > 0

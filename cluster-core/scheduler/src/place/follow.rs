@@ -109,11 +109,11 @@ impl Board<'_> {
     /// Where the primary is. `None` if that is not decided, or the affinity cannot apply.
     pub(super) fn anchors(&self, affinity: &Affinity) -> Option<Vec<Anchor>> {
         let role = self.primary_role(affinity);
-        let Some(copies) = self.facts.copies(affinity.primary) else {
+        if self.facts.copies(affinity.primary).is_none() {
             return if role.is_some() { None } else { self.anchors_of(affinity.primary, affinity) };
-        };
+        }
         let mut anchors = Vec::new();
-        for instance in &copies.instances {
+        for instance in self.rankings.get(&affinity.primary)? {
             let placed = self.placed[self.head(instance.actor).index()];
             if role.is_some() && Some(placed?.role) != role {
                 continue;

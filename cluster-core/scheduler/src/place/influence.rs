@@ -53,7 +53,7 @@ impl Board<'_> {
         let mut budget = if is_settled { Budget::shallow() } else { Budget::full() };
         for &index in &self.facts.item(unit).dependents {
             let affinity = self.facts.affinity(index);
-            if affinity.is_mandatory() == mandatory && self.has_say(affinity, unit) {
+            if affinity.is_mandatory() == mandatory && self.has_say(affinity) {
                 self.weigh(&mut row, affinity, Floor::OneNode, &mut budget);
                 self.set_row(unit, &row, &affinity.source);
             }
@@ -61,33 +61,28 @@ impl Board<'_> {
     }
 
     /// Adds the scores of the primaries, to rank a resource before it follows them.
-    pub(super) fn weigh_primaries(&self, row: &mut [i32], rsc: ResourceIdx, floor: Floor) {
+    pub(super) fn weigh_primaries(
+        &self,
+        row: &mut [i32],
+        rsc: ResourceIdx,
+        floor: Floor,
+        budget: &mut Budget,
+    ) {
         for affinity in self.facts.item(rsc).primaries.iter().map(|&index| self.facts.affinity(index)) {
-            let wishes = &self.rows[self.head(affinity.primary)];
-            let mut trial = Vec::new();
-            self.blend(row, wishes, affinity, affinity.score as f32 / INFINITY as f32, &mut trial);
-            if floor == Floor::None || self.has_candidate(&trial) {
-                row.copy_from_slice(&trial);
-            }
+            self.weigh(row, &Affinity { dependent: affinity.primary, ..affinity.clone() }, floor, budget);
         }
     }
 
-    /// May the dependent influence `primary`, which is the primary of the affinity or a part of it?
-    pub(super) fn has_say(&self, affinity: &Affinity, primary: ResourceIdx) -> bool {
-        let is_active = !self.cluster.observed[primary].active.is_empty();
-        // Nor does the connection to a replica care where the container is.
-        if matches!(affinity.source, Source::Bundle(_)) && !affinity.binds() {
+    /// May the dependent influence its primary?
+    pub(super) fn has_say(&self, affinity: &Affinity) -> bool {
+        let (dependent, observed) = (&self.config[affinity.dependent], &self.cluster.observed);
+        // The connection to a replica works from anywhere, and one that can migrate follows for free.
+        if dependent.connects.is_some() && matches!(affinity.source, Source::Bundle(_)) {
             return false;
         }
-        // A connection that can migrate follows its container for free.
-        let dependent = &self.config[affinity.dependent];
         let is_free =
-            dependent.connects.is_some() && dependent.allow_migrate && !self.is_failed(affinity.dependent);
-        !is_active || (affinity.influence && !is_free)
-    }
-
-    fn is_failed(&self, rsc: ResourceIdx) -> bool {
-        self.cluster.observed[rsc].failed
+            dependent.connects.is_some() && dependent.allow_migrate && !observed[affinity.dependent].failed;
+        observed[affinity.primary].active.is_empty() || (affinity.influence && !is_free)
     }
 
     /// Adds the wishes of one dependent, and of those behind it, to a row.
@@ -124,7 +119,7 @@ impl Board<'_> {
             }
             while let Some(frame) = stack.last_mut() {
                 let mut rest = frame.rest.by_ref().map(|&index| self.facts.affinity(index));
-                if let Some(affinity) = rest.find(|affinity| self.has_say(affinity, affinity.primary)) {
+                if let Some(affinity) = rest.find(|affinity| self.has_say(affinity)) {
                     next = Some((affinity, frame.factor));
                     break;
                 }

@@ -21,12 +21,13 @@ pub use placement::{Adjustment, Placed, Placement};
 pub use report::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
 
 use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx};
-use crate::lower::{Facts, Source};
+use crate::lower::{Facts, Instance, Source};
 use crate::{Cluster, Input, Options};
 use agenda::Task;
 use capacity::Capacities;
 use report::Report;
 use rows::Rows;
+use rustc_hash::FxHashMap;
 
 pub fn place(input: &Input, cluster: &Cluster, facts: &Facts, options: &Options) -> Placement {
     place_watching(input, cluster, facts, options, &[])
@@ -48,6 +49,7 @@ pub fn place_watching(
         rows: Rows::new(config.resources.len(), config.nodes.len(), &facts.preferences),
         placed: vec![None; config.resources.len()],
         order: Vec::new(),
+        rankings: FxHashMap::default(),
         usable: config.node_indices().map(|node| cluster.can_host(node)).collect(),
         load: vec![0; config.nodes.len()],
         capacities: Capacities::read(input, cluster, options),
@@ -77,6 +79,8 @@ struct Board<'a> {
     /// `None` until the unit is decided.
     placed: Vec<Option<Placed>>,
     order: Vec<ResourceIdx>,
+    /// The instances of each clone or bundle that is placed, the best first.
+    rankings: FxHashMap<ResourceIdx, Vec<Instance>>,
     /// For each node: can it take resources?
     usable: Vec<bool>,
     /// For each node: how many units it has got.

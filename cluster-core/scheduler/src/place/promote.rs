@@ -25,11 +25,9 @@ impl Board<'_> {
         let Some(promotion) = &copies.promotion else { return };
         let locations: Vec<&Preference> =
             self.facts.preferences.iter().filter(|p| p.effect == Effect::Promote).collect();
-        let mut candidates: Vec<Candidate> = copies
-            .instances
-            .iter()
-            .map(|&instance| self.candidate(owner, promotion, &locations, instance))
-            .collect();
+        let Some(ranking) = self.rankings.get(&owner) else { return };
+        let mut candidates: Vec<Candidate> =
+            ranking.iter().map(|&instance| self.candidate(owner, promotion, &locations, instance)).collect();
 
         // What speaks for a node speaks for each instance on it that may be promoted at all.
         let mut row = self.rows[promotion.clone].to_vec();
@@ -47,11 +45,10 @@ impl Board<'_> {
         }
 
         let observed = &self.cluster.observed;
-        candidates.sort_by_cached_key(|candidate| {
-            let actor = candidate.instance.actor;
-            let placed_at = self.order.iter().rev().position(|&unit| unit == self.head(actor));
-            (Reverse(candidate.score), Reverse(observed[actor].role), Reverse(placed_at))
-        });
+        candidates
+            .sort_by_key(|candidate| Reverse((candidate.score, observed[candidate.instance.actor].role)));
+        self.rankings.insert(owner, candidates.iter().map(|candidate| candidate.instance).collect());
+        self.rows[promotion.clone].copy_from_slice(&row);
         let mut promoted: Vec<NodeIdx> = Vec::new();
         for candidate in &candidates {
             let actor = candidate.instance.actor;
@@ -169,7 +166,7 @@ impl Board<'_> {
 
         let mut budget = Budget::full();
         for affinity in self.facts.item(owner).dependents.iter().map(|&index| self.facts.affinity(index)) {
-            if affinity.primary_role == Some(Role::Promoted) && self.has_say(affinity, owner) {
+            if affinity.primary_role == Some(Role::Promoted) && self.has_say(affinity) {
                 self.weigh(&mut by_host, affinity, Floor::EveryNode, &mut budget);
             }
         }

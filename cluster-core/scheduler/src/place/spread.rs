@@ -7,7 +7,7 @@ use super::influence::{Budget, Floor};
 use super::rows::ABSENT;
 use super::{Board, Placed, agenda};
 use crate::config::{NodeIdx, ResourceIdx};
-use crate::lower::{Copies, Source};
+use crate::lower::{Copies, Instance, Source};
 use std::cmp::Reverse;
 
 /// How many instances each node has got.
@@ -33,7 +33,8 @@ impl Board<'_> {
         self.rows[owner].copy_from_slice(&row);
         self.report_collection(owner);
 
-        let seats = self.seats_in_order(owner, copies);
+        let ranking = self.rank(owner, copies);
+        let seats: Vec<ResourceIdx> = ranking.iter().map(|instance| instance.seat).collect();
         let mut tally = Tally { owner, copies, on_node: vec![0; row.len()], total: 0 };
         let open_nodes =
             self.config.node_indices().filter(|&n| self.usable[n.index()] && row[n.index()] != ABSENT);
@@ -59,12 +60,13 @@ impl Board<'_> {
                 tally.count(node);
             }
         }
+        self.rankings.insert(owner, ranking);
     }
 
     fn weigh_all(&self, row: &mut [i32], owner: ResourceIdx, floor: Floor) {
         let mut budget = Budget::full();
         for affinity in self.facts.item(owner).dependents.iter().map(|&index| self.facts.affinity(index)) {
-            if self.has_say(affinity, owner) {
+            if self.has_say(affinity) {
                 self.weigh(row, affinity, floor, &mut budget);
             }
         }
@@ -137,9 +139,10 @@ impl Board<'_> {
     }
 
     /// Those with the best reason to keep their node come first.
-    pub(super) fn seats_in_order(&self, owner: ResourceIdx, copies: &Copies) -> Vec<ResourceIdx> {
-        let mut seats: Vec<ResourceIdx> = copies.instances.iter().map(|instance| instance.seat).collect();
-        seats.sort_by_cached_key(|&seat| {
+    fn rank(&self, owner: ResourceIdx, copies: &Copies) -> Vec<Instance> {
+        let attachment = self.attachment(owner);
+        let mut instances = copies.instances.clone();
+        instances.sort_by_cached_key(|&Instance { seat, .. }| {
             let current = self.current_node(seat);
             let must_leave = current.is_some_and(|node| self.rows[seat][node.index()] < 0);
             let usable = current.filter(|node| self.usable[node.index()]);
@@ -150,22 +153,17 @@ impl Board<'_> {
                 current.is_none(),
                 usable.is_none(),
                 usable.is_some() && self.has_failed(seat),
-                Reverse(usable.map(|node| self.attachment(owner, node))),
+                Reverse(usable.map(|node| attachment[node.index()])),
             )
         });
-        seats
+        instances
     }
 
-    /// How much the resources that are colocated with the clone like a node.
-    fn attachment(&self, owner: ResourceIdx, node: NodeIdx) -> i32 {
-        let item = self.facts.item(owner);
-        if item.primaries.is_empty() && item.dependents.is_empty() {
-            return 0;
-        }
-        let mut row = vec![ABSENT; self.config.nodes.len()];
-        row[node.index()] = 0;
-        self.weigh_primaries(&mut row, owner, Floor::None);
+    /// How much the resources that are colocated with the clone like each node.
+    fn attachment(&self, owner: ResourceIdx) -> Vec<i32> {
+        let mut row = vec![0; self.config.nodes.len()];
+        self.weigh_primaries(&mut row, owner, Floor::None, &mut Budget::full());
         self.weigh_all(&mut row, owner, Floor::None);
-        row[node.index()]
+        row
     }
 }

@@ -78,23 +78,25 @@ pub(super) fn lower_group(
     out.link(start, Kind::Enables, running);
     out.link(stopped, Kind::Sequence, start);
     let all = |verb| members.iter().flat_map(move |&member| steps.end(member, verb));
-    if scene.config[rsc].parent.is_none() {
-        let active = members
-            .iter()
-            .filter(|&&member| scene.is_active(member))
-            .filter_map(|&member| steps.start(member));
-        let given_up = active.filter(|&member| steps[member].obstacle == Some(Obstacle::Unwanted));
-        out.imply_any(given_up.map(Required), Required(start));
-    }
-    let leading = &members[..if group.ordered { members.len().min(1) } else { members.len() }];
-    if leading.iter().all(|&member| scene.target(member).is_none()) {
-        out.imply([], Blocked(start));
+    // A group that only sheds later members passes its start (group11), unless an order decides on that.
+    let stays_up =
+        members.first().is_some_and(|&first| scene.observed[first].managed && scene.target(first).is_some());
+    let shed = members.iter().filter(|&&member| scene.is_active(member) && scene.target(member).is_none());
+    let shed: Vec<StepIdx> = shed.filter_map(|&member| steps.start(member)).collect();
+    if stays_up
+        && !shed.is_empty()
+        && scene.config[rsc].parent.is_none()
+        && out.ripples.iter().all(|ripple| ripple.effect != rsc)
+    {
+        out.imply_any(shed.into_iter().map(Required), Required(start));
     }
     out.imply_any(all(Verb::Start).map(Blocked), Blocked(running));
     out.imply_any(all(Verb::Stop).map(Blocked), Blocked(stopped));
     if let Some((promote, promoted)) = bounds(steps, rsc, Verb::Promote) {
         out.link_all(steps.begin(rsc, Verb::Demote), Kind::Sequence, [promote]);
-        out.imply(all(Verb::Promote).map(Blocked), Blocked(promote));
+        if scene.is_active(rsc) {
+            out.imply(all(Verb::Promote).map(Blocked), Blocked(promote));
+        }
         out.imply_any(all(Verb::Promote).map(Blocked), Blocked(promoted));
     }
     if group.ordered {
@@ -132,6 +134,9 @@ fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut P
                 out.after_probes_of(later, steps.start(earlier));
             }
         }
+        for own in steps.stops(later).filter(|&own| steps[own].need == Need::Never) {
+            out.imply([Required(own)], Blocked(own));
+        }
         let Some(below) = last_active.filter(|&below| below == earlier || scene.is_active(later)) else {
             continue;
         };
@@ -145,9 +150,6 @@ fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut P
         );
         for (own, next) in steps.stops(later).flat_map(|own| steps.stops(below).map(move |next| (own, next)))
         {
-            if steps[own].need == Need::Never {
-                out.imply([Required(own)], Blocked(own));
-            }
             out.couple(own, Kind::Enables, next);
         }
     }

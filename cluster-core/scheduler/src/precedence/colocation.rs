@@ -27,9 +27,11 @@ fn only_with_primary(scene: Scene, steps: &Steps, affinity: &Affinity, out: &mut
         Some(replicas) => replicas.iter().map(|replica| replica.container).collect(),
         None => config.units_of(affinity.primary).collect(),
     };
-    // Placement has seen to that, except for the inside of a bundle, which keeps its nodes.
+    // Placement has seen to that, except in a cycle and for the inside of a bundle, which keeps its nodes.
     let in_bundle = config.bundle_of(affinity.dependent).is_some();
-    if !in_bundle && units.iter().all(|&unit| scene.target(unit).is_none()) {
+    let is_placed = |unit: ResourceIdx| scene.observed[unit].managed && scene.target(unit).is_some();
+    let goes_ahead = affinity.dependent_role.is_none() && config.units_of(affinity.dependent).any(is_placed);
+    if !in_bundle && !goes_ahead && units.iter().all(|&unit| scene.target(unit).is_none()) {
         return;
     }
     let with = replicas.and(units.first().copied()).unwrap_or(affinity.primary);

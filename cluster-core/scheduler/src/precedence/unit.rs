@@ -111,6 +111,8 @@ fn upkeep(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &
                 out.link_all(here(Task::Probe), Kind::Enables, [at]);
                 out.link_all(here(Task::Change(Verb::Stop)), Kind::Mandatory, [at]);
             }
+            // It goes on running, whatever becomes of those that it depends on.
+            Task::Monitor(_) if !scene.observed[unit].managed => {}
             Task::Monitor(_) => {
                 out.link(start, Kind::Mandatory, at);
                 out.link_all(promote, Kind::Enables, [at]);

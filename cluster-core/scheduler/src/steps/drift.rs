@@ -58,7 +58,7 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
         let state = &scene.observed[unit];
         for history in state.histories.iter().filter(|history| scene.is_up(history.node)) {
             let mut records = scene.observed.records(history).iter();
-            if records.any(|record| failure_is_obsolete(scene, unit, history.node, record)) {
+            if records.any(|record| digest::failure_is_obsolete(scene, unit, history.node, record)) {
                 note(unit, history.node, Remedy::Do(Task::ClearFailures));
             }
         }
@@ -130,25 +130,6 @@ fn has_other_agent(scene: Scene, unit: ResourceIdx, history: &History) -> bool {
             || recorded("class") != Some(&agent.class)
             || recorded("provider") != agent.provider.as_deref()
     })
-}
-
-/// A start or monitor that failed with other parameters than it has now, or is gone, is forgiven.
-fn failure_is_obsolete(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> bool {
-    if !record.is_last_failure || !matches!(record.task, config::Task::Start | config::Task::Monitor) {
-        return false;
-    }
-    if scene.config[unit].is_removed() || scene.config.bundle_of(unit).is_some() {
-        return false;
-    }
-    let changed = || {
-        scene.input.doc.has_attr(record.element, "op-digest")
-            && digest::compare(scene, unit, node, record) != Change::None
-    };
-    if record.interval_ms > 0 && scene.config.operation(unit, "monitor", record.interval_ms.into()).is_none()
-    {
-        return scene.observed[unit].fail_count(node).is_some_and(|count| count.effective > 0) || changed();
-    }
-    changed()
 }
 
 fn remedy(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> Option<Remedy> {

@@ -17,6 +17,7 @@ pub use step::{Mark, Need, Obstacle, Recurring, Step, StepIdx, Task, Verb, When}
 pub use unfencing::{Unfencing, needs_unfencing};
 
 use crate::config::{Kind, NodeIdx, PlacementStrategy, ResourceIdx};
+use crate::lower::Effect;
 use crate::plan::Scene;
 use crate::precedence::Orders;
 use smol_str::SmolStr;
@@ -61,20 +62,28 @@ pub fn derive(scene: Scene, orders: &Orders) -> Steps {
     }
 
     let takes_capacity: Vec<bool> = config.resource_indices().map(|rsc| takes_capacity(scene, rsc)).collect();
+    let mut offers_capacity = vec![false; config.nodes.len()];
+    for preference in scene
+        .facts
+        .preferences
+        .iter()
+        .filter(|p| p.effect == Effect::Admit && takes_capacity[p.resource.index()])
+    {
+        preference.scores.iter().for_each(|(node, _)| offers_capacity[node.index()] = true);
+    }
     let mut by_node = Vec::with_capacity(config.nodes.len());
     for node in config.node_indices() {
         let from = all.len() as u32;
         let state = &scene.observed[node];
         let fencing = &fencings[node.index()];
         let leaves = state.online && state.shutdown && fencing.is_none() && !config[node].is_remote();
-        let may_take_capacity = |unit: ResourceIdx| {
-            takes_capacity[unit.index()] && (scene.is_candidate(unit, node) || state.active.contains(&unit))
-        };
+        let may_be_vacated =
+            offers_capacity[node.index()] || state.active.iter().any(|unit| takes_capacity[unit.index()]);
         let tasks = [
             (Task::Fence, fencing.is_some()),
             (Task::Unfence, unfencings[node.index()].is_some()),
             (Task::Shutdown, leaves),
-            (Task::Vacated, config.units().any(may_take_capacity)),
+            (Task::Vacated, may_be_vacated),
         ];
         all.extend(tasks.into_iter().filter(|(_, is_due)| *is_due).map(|(task, _)| Step {
             node: Some(node),
