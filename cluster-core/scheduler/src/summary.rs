@@ -100,16 +100,11 @@ impl Unit<'_> {
             return match (to, promote) {
                 (None, _) => Vec::new(),
                 _ if self.lacks_partner(start) => Vec::new(),
-                (_, Some(promote)) => {
-                    let reason = self
-                        .reason(promote)
-                        .or_else(|| self.reason(start).filter(|_| self.is_blocked(promote)));
-                    vec![self.entry("Promote", promote, reason, None, to)]
-                }
+                (_, Some(promote)) => one("Promote", promote, None, to),
                 _ => one("Start", start, None, to),
             };
         }
-        if required(Task::Change(Verb::Stop)).is_none() && state.role != Role::Stopped {
+        if required(Task::Change(Verb::Stop)).is_none() {
             return match (demote, promote, running(Task::Reload)) {
                 (_, _, Some(reload)) => one("Reload", reload, from, to),
                 (Some(_), Some(promote), _) => one("Re-promote", promote, from, to),
@@ -162,11 +157,7 @@ impl Unit<'_> {
         ResourceChange {
             change,
             id: scene.config[unit].id.clone(),
-            // After a failed migration it may be on a node without having a role there.
-            role: match scene.observed[unit].role {
-                Role::Stopped if from.is_some() => Role::Started,
-                role => role,
-            },
+            role: scene.observed[unit].role,
             next_role: scene.placement[unit].role,
             from: from.map(name),
             to: to.map(name),
@@ -186,8 +177,29 @@ impl Unit<'_> {
         if self.lacks_partner(start) {
             return None;
         }
+        if self.stops_for_previous_member(start) {
+            return self.reason(stop);
+        }
         let (first, second) = if self.is_blocked(stop) { (stop, start) } else { (start, stop) };
         self.reason_not_to_migrate().or_else(|| self.reason(first)).or_else(|| self.reason(second))
+    }
+
+    /// A member of a group goes down both because the one before it stops, and because that one cannot start.
+    /// Along the group the summary names the two by turns (cloned-group-stop).
+    fn stops_for_previous_member(self, start: StepIdx) -> bool {
+        let (steps, config) = (&self.plan.steps, self.scene.config);
+        let cause = |step| match self.plan.resolution.cause(Fact::Required(step)) {
+            Some(Cause::Step(before)) => Some(before),
+            _ => None,
+        };
+        let parent = |step: StepIdx| steps[step].resource.and_then(|rsc| config[rsc].parent);
+        let Some(group) = parent(start).filter(|&group| config[group].as_group().is_some()) else {
+            return false;
+        };
+        let chain =
+            std::iter::successors(cause(start), |&step| cause(step).filter(|_| parent(step) == Some(group)));
+        let length = chain.take(config[group].children.len()).count();
+        length > 0 && length % 2 == 0
     }
 
     /// Is it an interleaved instance without a partner on its node, or with one that lacks its own?

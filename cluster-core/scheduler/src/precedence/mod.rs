@@ -75,7 +75,7 @@ pub enum Cause {
 pub struct Ripple {
     pub cause: ResourceIdx,
     pub effect: ResourceIdx,
-    /// Not so between interleaved clones: their instances have ripples of their own.
+    /// Otherwise it only passes through: the instances of an interleaved clone have ripples of their own.
     pub reaches_members: bool,
 }
 

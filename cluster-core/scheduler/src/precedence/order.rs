@@ -99,11 +99,28 @@ fn inside(scene: Scene, steps: &Steps, change: Change) -> impl Iterator<Item = S
     scene.config.subtree(change.resource).flat_map(move |rsc| steps.begin(rsc, change.verb))
 }
 
+/// The same without the members of a group that follow an active one: they go with that one anyway, and
+/// name it as their reason.
+fn leading(scene: Scene, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
+    let config = scene.config;
+    let follows = move |rsc: ResourceIdx| {
+        let group = config[rsc].parent.map(|parent| &config[parent]);
+        let ordered = group.filter(|group| group.as_group().is_some_and(|group| group.ordered));
+        // The members of a group are numbered in a row.
+        ordered.is_some_and(|group| group.children[0] != rsc && scene.is_active(ResourceIdx(rsc.0 - 1)))
+    };
+    let kept =
+        move |&rsc: &ResourceIdx| rsc == change.resource || change.verb != Verb::Start || !follows(rsc);
+    config.subtree(change.resource).filter(kept).flat_map(move |rsc| steps.begin(rsc, change.verb))
+}
+
 /// Nothing of `then` happens if `end` cannot.
 fn gate(scene: Scene, steps: &Steps, end: StepIdx, strength: Strength, then: Change, out: &mut Precedences) {
+    if strength != Strength::OneWay {
+        return leading(scene, steps, then).for_each(|step| out.couple(end, Kind::Enables, step));
+    }
     for step in inside(scene, steps, then) {
-        let is_due =
-            (strength == Strength::OneWay && steps[step].need != Need::Seamless).then_some(Required(step));
+        let is_due = (steps[step].need != Need::Seamless).then_some(Required(step));
         out.because(Cause::Step(end), [Blocked(end)].into_iter().chain(is_due), Blocked(step));
     }
 }
@@ -112,7 +129,11 @@ fn gate(scene: Scene, steps: &Steps, end: StepIdx, strength: Strength, then: Cha
 fn trigger(scene: Scene, steps: &Steps, first: Change, end: StepIdx, then: Change, out: &mut Precedences) {
     let config = scene.config;
     if (first.verb, then.verb) == (Verb::Start, Verb::Start) {
-        out.ripple(first.resource, then.resource);
+        let (cause, effect) = (first.resource, then.resource);
+        let is_next_member = config[effect].parent.is_some() && config[effect].parent == config[cause].parent;
+        let is_interleaved = config[effect].as_clone().is_some_and(|clone| clone.interleave);
+        let reaches_members = is_next_member || (scene.target(effect).is_some() && !is_interleaved);
+        out.ripples.push(Ripple { cause, effect, reaches_members });
     }
     // A single resource depends only on the instance beside it (ordering/instance-elsewhere-stops).
     let node = scene.target(then.resource).filter(|_| !has_instances(scene, then.resource));
@@ -124,23 +145,14 @@ fn trigger(scene: Scene, steps: &Steps, first: Change, end: StepIdx, then: Chang
             local.flat_map(|instance| steps.end(instance, first.verb)).map(Required).collect()
         }
     };
-    for rsc in config.subtree(then.resource) {
-        // The later members of a group follow the first anyway, and name that as their reason.
-        let follows = |parent: ResourceIdx| {
-            config[parent].as_group().is_some_and(|group| group.ordered) && config[parent].children[0] != rsc
-        };
-        if rsc != then.resource && then.verb == Verb::Start && config[rsc].parent.is_some_and(follows) {
-            continue;
-        }
-        for step in steps.begin(rsc, then.verb) {
-            out.add(premises.iter().copied(), Some(1), Required(step), Some(Cause::Step(end)));
-        }
+    for step in leading(scene, steps, then) {
+        out.add(premises.iter().copied(), Some(1), Required(step), Some(Cause::Step(end)));
     }
 }
 
 /// The dependent (`first`) goes down before what it depends on (`then`) does.
 fn demand(scene: Scene, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
-    if first.verb.raises() {
+    if first.verb.raises() || !scene.is_active(first.resource) {
         return;
     }
     // That one instance of a clone goes down asks nothing: the others still serve.
@@ -181,6 +193,9 @@ pub(super) fn around_migrations(
         }
         (Verb::Stop, Verb::Stop) => {
             let Some(departure) = departure else { return };
+            if steps.start(first.resource).is_some() {
+                out.after_probes_of(first.resource, [departure]);
+            }
             let ends = steps.end(first.resource, Verb::Stop);
             if arrival(first).is_some() {
                 out.weak_waits.extend(ends.map(|before| Precedence { before, after: departure }));

@@ -54,7 +54,7 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
         _ if copies > 1 && is_there && resource.multiple_active == MultipleActive::StopUnexpected => {
             Route::Prune
         }
-        _ if state.must_stop || state.role == Role::Stopped => Route::Restart,
+        _ if state.must_stop => Route::Restart,
         _ if redefined => Route::Redefine,
         _ if copies > 1 || !is_there || has(Remedy::Replace) => Route::Restart,
         _ => Route::Stay,
@@ -106,7 +106,7 @@ pub(super) fn steps(
     };
     let is_left = |&node: &NodeIdx| match route {
         Route::Prune | Route::FinishMigration => Some(node) != placed.node,
-        _ => state.role != Role::Stopped,
+        _ => true,
     };
 
     let mut steps = Vec::new();
