@@ -138,8 +138,8 @@ fn the_drawing_says_what_is_done_and_what_cannot_be() {
     let request = Request { dot: true, injections, now: 1_790_000_000, ..Request::default() };
     let dot = simulate(&cluster(), &request, &mut ()).unwrap().dot.unwrap();
     let expected = " digraph \"g\" {\n\
-        \"vip_monitor_10000 n2\" [ style=bold color=\"green\" fontcolor=\"black\"]\n\
         \"vip_start_0 n2\" [ style=bold color=\"green\" fontcolor=\"black\"]\n\
+        \"vip_monitor_10000 n2\" [ style=bold color=\"green\" fontcolor=\"black\"]\n\
         \"vip_start_0 n2\" -> \"vip_monitor_10000 n2\" [ style = bold]\n}\n";
     assert_eq!(dot, expected);
 }

@@ -88,7 +88,7 @@ pub(super) fn credit(
             if let Some(FailCount { effective: 1.., last_failure: Some(last), .. }) = count
                 && let seconds @ 1.. = timeout_s(unit)
             {
-                observed.recheck_not_after(Some(last.saturating_add(seconds + 1)));
+                observed.recheck_not_after(Some(last.saturating_add(seconds).max(now + 1)));
             }
             // What fails inside a container is a failure of the container, except in a bundle.
             let contents = config[unit].contents.iter().filter(|_| config.bundle_of(unit).is_none());

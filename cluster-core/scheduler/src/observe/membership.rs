@@ -190,7 +190,7 @@ impl<'a> Report<'a> {
         match self {
             Report { shutdown: true, .. } => Membership::of(self.running),
             Report { member: None, .. } => unclean("peer has not been seen by the cluster"),
-            Report { join: "banned", .. } => unclean("peer failed Pacemaker membership criteria"),
+            Report { join: "banned" | "nack", .. } => unclean("peer failed Pacemaker membership criteria"),
             _ if !is_wanted && is_overdue => unclean("peer pending timed out on joining the process group"),
             _ if !is_wanted && (member || self.running) => Membership::Joining { online: member },
             _ if !is_wanted => Membership::Offline,

@@ -50,12 +50,17 @@ impl Peer {
 
     /// Has the peer found out the unit's state since the migration? Then its own history tells it.
     fn has_moved_on(&self, own_half: Option<&Record>, other_half: &Record) -> bool {
-        self.records.iter().any(|record| {
-            tells_state(record)
-                && own_half.map_or(other_half.time > 0 && record.time > other_half.time, |half| {
-                    is_later(record, half)
-                })
+        self.records.iter().filter(|record| tells_state(record)).any(|record| match own_half {
+            Some(half) => is_later(record, half),
+            // Call ids of two nodes are a poor guide, but the only one.
+            None if record.time == 0 || other_half.time == 0 => is_later(record, other_half),
+            None => record.time > other_half.time,
         })
+    }
+
+    fn has_started(&self) -> bool {
+        let last = self.records.iter().rfind(|record| tells_state(record));
+        last.is_some_and(|record| record.task == Task::Start)
     }
 
     /// Without a result in its history the peer is going to be probed.
@@ -126,6 +131,6 @@ pub(super) fn failed(subject: Subject, record: &Record, elsewhere: &mut Elsewher
     let other = if record.task == Task::MigrateTo { Task::MigrateFrom } else { Task::MigrateTo };
     if peer.is_known() && !peer.has_moved_on(peer.half(subject, other), record) {
         elsewhere.active_on = peer.is_online.then_some(peer.node);
-        elsewhere.is_suspect = peer.is_online;
+        elsewhere.is_suspect = peer.is_online && !peer.has_started();
     }
 }
