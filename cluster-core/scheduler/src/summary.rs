@@ -114,24 +114,16 @@ impl Unit<'_> {
             };
         }
         if self.is_blocked(start) {
-            let stops = plan.steps.stops(unit).filter(|&stop| {
-                plan.steps[stop].need != Need::Seamless
-                    || !state.dangling.iter().any(|&node| Some(node) == plan.steps[stop].node)
-            });
+            let is_active_there =
+                |&stop: &StepIdx| plan.steps[stop].node.is_some_and(|node| state.active.contains(&node));
+            let stops = plan.steps.stops(unit).filter(is_active_there);
             let entry = |stop| {
                 self.entry("Stop", stop, self.reason_to_stop(stop, start), plan.steps[stop].node, None)
             };
             return stops.map(entry).collect();
         }
-        let from = if state.active.len() > 1
-            && state.migration.is_none()
-            && to.is_some_and(|to| state.active.contains(&to))
-            && plan.steps[start].implied
-        {
-            to
-        } else {
-            from
-        };
+        // With `multiple-active=stop_unexpected` the copy that stays is the one to speak of.
+        let from = if plan.steps[start].implied { to } else { from };
         let change = match () {
             () if state.failed => "Recover",
             () if from != to => "Move",

@@ -24,9 +24,9 @@ pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
     }
 }
 
-/// Two units that change places cannot both wait for the other to leave: the less important one goes ahead.
+/// Two units that change places cannot both wait for the other to leave: the one placed last goes ahead.
 fn migrations_await_capacity(scene: Scene, steps: &Steps, out: &mut Precedences) {
-    let units = scene.config.top.iter().rev().flat_map(|&top| scene.config.units_of(top));
+    let units = scene.placement.order.iter().rev().copied();
     for unit in units.filter(|unit| steps.takes_capacity[unit.index()]) {
         let vacated = scene.target(unit).and_then(|node| steps.of_node(node, Task::Vacated));
         let waits = vacated.zip(steps.find(unit, Task::MigrateTo));

@@ -26,7 +26,7 @@ pub(super) fn decide(
 ) -> Vec<Option<Unfencing>> {
     let config = scene.config;
     let mut devices: Vec<ResourceIdx> =
-        config.units().filter(|&unit| config[unit].is_fence_device()).collect();
+        config.units().filter(|&unit| config[unit].provides_unfencing()).collect();
     if !config.settings.fencing || !config.unfencing {
         return vec![None; config.nodes.len()];
     }
