@@ -217,7 +217,10 @@ impl Unit<'_> {
         match (self.plan.steps[step].obstacle, self.plan.steps[step].need) {
             (Some(Obstacle::NoQuorum), _) => Some("no quorum".to_owned()),
             (Some(Obstacle::QuorumFreeze), _) => Some("quorum freeze".to_owned()),
-            (_, Need::Redefined) if !self.scene.starts_unconditionally(self.unit) => {
+            (_, Need::Redefined)
+                if !self.scene.starts_unconditionally(self.unit)
+                    && !self.scene.observed[self.unit].failed =>
+            {
                 Some("resource definition change".to_owned())
             }
             _ => {

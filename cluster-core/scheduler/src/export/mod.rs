@@ -8,7 +8,8 @@ mod routing;
 
 pub use names::{key, task_name};
 
-use crate::config::{INFINITY, NodeIdx, ResourceIdx};
+use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
+use crate::lower::Affinity;
 use crate::plan::{Plan, Scene};
 use crate::steps::{Mark, Step, StepIdx, Task, Verb, When, guests_on};
 use attributes::Attributes;
@@ -158,7 +159,32 @@ impl<'a> Exporter<'a> {
             Task::Milestone(_, Mark::Notify(When::Post) | Mark::Notified(When::Post))
             | Task::Notify(_, When::Post)
             | Task::FencingNotice(_) => INFINITY,
-            _ => resource.priority.max(0),
+            _ => step
+                .resource
+                .map_or(0, |rsc| resource.priority.saturating_add(self.urge(rsc)))
+                .clamp(0, INFINITY),
         }
+    }
+
+    /// The first member of a promotable group also has the scores of the colocations that draw its
+    /// promotion to its node (promotion/cloned-group-with-primitive).
+    fn urge(&self, unit: ResourceIdx) -> i32 {
+        let Scene { config, facts, placement, .. } = self.scene;
+        let leads =
+            |group: ResourceIdx| config[group].as_group().is_some() && config[group].children[0] == unit;
+        if !config[unit].parent.is_some_and(leads) || !config.is_promotable(unit) {
+            return 0;
+        }
+        let is_met = |affinity: &&Affinity| {
+            let mut primaries = config.units_of(affinity.primary).map(|primary| placement[primary]);
+            primaries.any(|primary| {
+                primary.node.is_some()
+                    && primary.node == placement[unit].node
+                    && affinity.primary_role.is_none_or(|role| role == primary.role)
+            })
+        };
+        let own = facts.affinities.iter().filter(|affinity| affinity.dependent == config.outermost(unit));
+        let promoting = own.filter(|affinity| affinity.dependent_role == Some(Role::Promoted));
+        promoting.filter(is_met).fold(0, |sum, affinity| sum.saturating_add(affinity.score))
     }
 }

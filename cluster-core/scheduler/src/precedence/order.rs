@@ -132,7 +132,8 @@ fn trigger(scene: Scene, steps: &Steps, first: Change, end: StepIdx, then: Chang
         let (cause, effect) = (first.resource, then.resource);
         let is_next_member = config[effect].parent.is_some() && config[effect].parent == config[cause].parent;
         let is_interleaved = config[effect].as_clone().is_some_and(|clone| clone.interleave);
-        let reaches_members = is_next_member || (scene.target(effect).is_some() && !is_interleaved);
+        let matters = scene.target(effect).is_some() || scene.is_active(cause);
+        let reaches_members = is_next_member || (matters && !is_interleaved);
         out.ripples.push(Ripple { cause, effect, reaches_members });
     }
     // A single resource depends only on the instance beside it (ordering/instance-elsewhere-stops).

@@ -17,7 +17,7 @@ pub(super) struct Finding {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Remedy {
     Restart,
-    /// It is active under another agent than is configured now, or cannot be reloaded as it is still starting.
+    /// It runs under another agent than is configured, or cannot be reloaded while it starts.
     Replace,
     /// Begin a recurring operation anew.
     Rerun {
@@ -141,6 +141,10 @@ fn remedy(scene: Scene, unit: ResourceIdx, node: NodeIdx, record: &Record) -> Op
         let is_configured = scene.config.operation(unit, name, interval_ms.into()).is_some();
         let is_paused = state.maintenance || scene.observed[node].maintenance;
         if is_paused || (!is_configured && scene.config.settings.cancel_removed_actions) {
+            // Its stop for good ends the operation too.
+            if state.managed && scene.target(unit).is_none() {
+                return None;
+            }
             let is_repeated = record.is_last_failure && has_own_entry(scene, unit, node, record);
             let cancel = Task::Cancel(Recurring::Recorded { entry: record.element, interval_ms });
             return (!is_repeated && record.result != Verdict::Cancelled).then_some(Remedy::Do(cancel));

@@ -44,8 +44,7 @@ pub(super) fn decide(
             state.attr(attribute).is_some_and(|list| list.split(',').any(|recorded| recorded == entry))
         };
         let is_current = |[all, public]: &[String; 2]| {
-            is_recorded("#digests-all", all)
-                || (scene.input.sanitized && is_recorded("#digests-secure", public))
+            is_recorded("#digests-all", all) || is_recorded("#digests-secure", public)
         };
         let reason = match state.attr("#node-unfenced") {
             None | Some("0") => Some(first_user(scene, node, probes)?),
