@@ -86,13 +86,6 @@ fn findings(cib: &Cib) -> Findings {
     let outcome =
         rhapsody_scheduler::schedule(&cib.upgraded(), &Options { now: super::now(), ..Options::default() });
     let (config, observed) = (&outcome.model.config, &outcome.model.observed);
-    if config.settings.fencing && !config.can_fence() {
-        found.errors.push(
-            "Resource start-up disabled since no fencing resources have been defined. Either configure some or \
-             disable fencing with the fencing-enabled option."
-                .to_owned(),
-        );
-    }
     for issue in &outcome.issues {
         let list = if issue.is_error { &mut found.errors } else { &mut found.warnings };
         list.push(issue.text.clone());

@@ -78,7 +78,7 @@ impl<'a> Reader<'a> {
             .map(|name| self.templates.get(name).copied().ok_or(format!("there is no template '{name}'")))
             .transpose()?;
         let agent = Agent::of(doc, template.unwrap_or(element)).ok_or("it has no class or no type")?;
-        let meta = self.explicit_meta([element].into_iter().chain(template), Some(&agent), parent.meta);
+        let meta = self.explicit_meta(template.into_iter().chain([element]), Some(&agent), parent.meta);
         let is_connection = agent.is_remote_connection();
         let mut definition = self.define(id, Kind::Primitive(agent), meta, parent.clone_is_unique);
         definition.element = Some(element);
@@ -177,7 +177,7 @@ impl<'a> Reader<'a> {
         classes.all(|class| matches!(class, "ocf" | "stonith" | "nagios"))
     }
 
-    /// The meta-attributes of the owners, the first one winning, then the inherited ones.
+    /// The meta-attributes of the owners, then the inherited ones. Of sets with equal scores the last one wins.
     pub fn explicit_meta(
         &self,
         owners: impl IntoIterator<Item = Element>,
@@ -185,9 +185,7 @@ impl<'a> Reader<'a> {
         inherited: &Values,
     ) -> Values {
         let mut meta = Values::default();
-        for owner in owners {
-            self.add_meta(owner, agent, &mut meta);
-        }
+        self.add_meta(owners, agent, &mut meta);
         for (name, value) in inherited {
             meta.entry(name.clone()).or_insert_with(|| value.clone());
         }
@@ -196,15 +194,16 @@ impl<'a> Reader<'a> {
 
     fn with_defaults(&self, mut meta: Values, agent: Option<&Agent>) -> Values {
         if let Some(defaults) = self.input.section("rsc_defaults") {
-            self.add_meta(defaults, agent, &mut meta);
+            self.add_meta([defaults], agent, &mut meta);
         }
         meta
     }
 
-    fn add_meta(&self, owner: Element, agent: Option<&Agent>, meta: &mut Values) {
+    fn add_meta(&self, owners: impl IntoIterator<Item = Element>, agent: Option<&Agent>, meta: &mut Values) {
         let doc = self.input.doc;
         let context = RuleContext { agent: agent.map(Agent::for_rules), ..self.input.rule_context() };
-        let sets: Vec<Element> = doc.children_named(owner, "meta_attributes").collect();
+        let sets: Vec<Element> =
+            owners.into_iter().flat_map(|owner| doc.children_named(owner, "meta_attributes")).collect();
         nvpair::resolve_blocks(doc, &sets, &context, None, meta);
     }
 
@@ -261,16 +260,16 @@ impl<'a> Reader<'a> {
 
     fn target_role(&mut self, id: &str, meta: &Values, promotable: bool) -> Option<Role> {
         let text = meta.get("target-role").filter(|text| !text.eq_ignore_ascii_case("default"))?;
-        let why = match Role::parse(text) {
+        let (issue, why): (fn(&str, String) -> Issue, _) = match Role::parse(text) {
             Some(Role::Stopped) => return Some(Role::Stopped),
             Some(Role::Started) => return None,
             Some(Role::Unpromoted) if promotable => return Some(Role::Unpromoted),
             // Which instances are promoted is still up to their scores.
             Some(Role::Promoted) if promotable => return None,
-            Some(Role::Unpromoted | Role::Promoted) => "is only for promotable clones",
-            Some(Role::Unknown) | None => "is not a role",
+            Some(Role::Unpromoted | Role::Promoted) => (Issue::warning, "is only for promotable clones"),
+            Some(Role::Unknown) | None => (Issue::error, "is not a role"),
         };
-        self.issues.push(Issue::error(id, format!("The target-role of '{id}' is ignored: '{text}' {why}")));
+        self.issues.push(issue(id, format!("The target-role of '{id}' is ignored: '{text}' {why}")));
         None
     }
 

@@ -51,6 +51,13 @@ impl Config {
         config.number_nodes();
         config.read_tags_and_templates(input);
         config.has_fence_device = config.resources.iter().any(|rsc| rsc.is_fence_device());
+        if settings.fencing && !config.can_fence() {
+            // Programs search for these words.
+            let text = "Resource start-up disabled since no fencing resources have been defined. Either configure some or \
+                disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need fencing \
+                to ensure data integrity.";
+            reader.issues.push(Issue { id: None, is_error: true, text: text.to_owned() });
+        }
         config.ticket_dependencies = ticket::read(input, &config, &mut reader.issues);
         config.issues = reader.issues;
         config

@@ -143,7 +143,7 @@ pub(super) fn read(
 
 fn read_one(doc: &Document, element: Element, fencing: bool, issues: &mut Vec<Issue>) -> Option<Operation> {
     let id = doc.attr(element, "id").unwrap_or_default();
-    let mut complain = |what: String| issues.push(Issue::error(id, format!("Operation '{id}' {what}")));
+    let mut complain = |what: String| issues.push(Issue::warning(id, format!("Operation '{id}' {what}")));
     let Some(name) = doc.attr(element, "name") else {
         complain("is ignored: it has no name".to_owned());
         return None;
@@ -160,7 +160,7 @@ fn read_one(doc: &Document, element: Element, fencing: bool, issues: &mut Vec<Is
             Some(_) => {}
         }
     }
-    let enabled = doc.attr(element, "enabled").and_then(boolean::parse).unwrap_or(true);
+    let enabled = setting(doc, element, "enabled").and_then(boolean::parse).unwrap_or(true);
     Some(Operation {
         element: Some(element),
         name: name.into(),
@@ -169,6 +169,11 @@ fn read_one(doc: &Document, element: Element, fencing: bool, issues: &mut Vec<Is
         enabled,
         implicit_timeout_ms: None,
     })
+}
+
+/// An attribute of an `<op>`, which may also be written as a meta-attribute.
+fn setting<'a>(doc: &'a Document, op: Element, name: &str) -> Option<&'a str> {
+    doc.attr(op, name).or_else(|| nvpair::value(doc, op, "meta_attributes", name))
 }
 
 impl Config {
@@ -193,6 +198,8 @@ impl Config {
     ) -> Values {
         let doc = input.doc;
         let context = self.operation_context(input, rsc, name, interval_ms, node);
+        // Rules in meta-attributes cannot depend on the node.
+        let context = RuleContext { node: None, ..context };
         let defaults = input.section("op_defaults");
         let mut meta =
             defaults.map(|e| nvpair::resolve(doc, e, "meta_attributes", &context)).unwrap_or_default();
@@ -201,7 +208,11 @@ impl Config {
         if is_probe && let Some(timeout) = self.timeout_of_most_frequent_monitor(doc, rsc) {
             meta.insert("timeout".into(), timeout);
         }
-        if let Some(op) = self.operation(rsc, name, interval_ms) {
+        // A start or stop happens even if its `<op>` is disabled, and still needs its timeout.
+        let disabled = || {
+            self[rsc].operations.iter().find(|op| interval_ms == 0 && op.interval_ms == 0 && op.name == name)
+        };
+        if let Some(op) = self.operation(rsc, name, interval_ms).or_else(disabled) {
             meta.insert("name".into(), op.name.clone());
             meta.extend(op.implicit_timeout_ms.map(|ms| ("timeout".into(), format!("{ms}ms").into())));
             if let Some(element) = op.element {
@@ -220,7 +231,7 @@ impl Config {
         if interval_ms > 0 {
             meta.insert("interval".into(), interval_ms.to_smolstr());
         }
-        let timeout_ms = meta.get("timeout").and_then(|text| duration::parse_ms(text));
+        let timeout_ms = meta.get("timeout").and_then(|text| duration::parse_ms(text)).filter(|&ms| ms > 0);
         meta.insert("timeout".into(), timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS).to_smolstr());
         if let Some(delay_ms) = start_delay_ms(input, &meta, interval_ms) {
             meta.insert("start-delay".into(), delay_ms.to_smolstr());
@@ -292,7 +303,7 @@ impl Config {
         let monitors = self[rsc].operations.iter().filter(|op| op.is_recurring_monitor());
         let monitor = monitors.min_by_key(|op| op.interval_ms)?;
         match monitor.element {
-            Some(element) => doc.attr(element, "timeout").map(SmolStr::new),
+            Some(element) => setting(doc, element, "timeout").map(SmolStr::new),
             None => monitor.implicit_timeout_ms.map(|ms| format!("{ms}ms").into()),
         }
     }

@@ -51,8 +51,10 @@ impl Config {
         values: &mut Values,
     ) {
         let context = RuleContext { node, ..input.rule_context() };
-        for owner in self.sources(rsc) {
-            let sets: Vec<Element> = input.doc.children_named(owner, kind).collect();
+        for at in self.lineage(rsc) {
+            // The sets of a template compete by score with the primitive's own, which win a tie by coming later.
+            let owners = [self[at].template, self[at].element].into_iter().flatten();
+            let sets: Vec<Element> = owners.flat_map(|owner| input.doc.children_named(owner, kind)).collect();
             nvpair::resolve_blocks(input.doc, &sets, &context, None, values);
         }
     }

@@ -186,7 +186,7 @@ fn no_quorum(input: &Input, read: &mut Properties, fencing: bool) -> NoQuorum {
     match read.choice(&["no-quorum-policy"], NO_QUORUM_POLICIES) {
         NoQuorum::Fence if !fencing => {
             let text = "no-quorum-policy counts as 'stop': nodes cannot be fenced while fencing is disabled";
-            read.issues.push(Issue::error("no-quorum-policy", text.to_owned()));
+            read.issues.push(Issue::warning("no-quorum-policy", text.to_owned()));
             NoQuorum::Stop
         }
         NoQuorum::Fence if !says("have-quorum") && !says("no-quorum-panic") => NoQuorum::Stop,
@@ -207,7 +207,7 @@ impl Properties<'_> {
         if value.is_none() {
             let text =
                 format!("Cluster option '{name}' has its default value because '{text}' is not valid for it");
-            self.issues.push(Issue::error(name, text));
+            self.issues.push(Issue::warning(name, text));
         }
         value
     }

@@ -93,6 +93,12 @@ fn operations_have_their_defaults() {
 }
 
 #[test]
+fn fencing_needs_a_device() {
+    assert!(read("", "").issues[0].text.starts_with("Resource start-up disabled"));
+    assert_eq!(read("<primitive id='f' class='stonith' type='fence_dummy'/>", "").issues, []);
+}
+
+#[test]
 fn what_is_wrong_is_named() {
     let with_meta = |text| format!("<primitive id='bad' DUMMY>{}</primitive>", meta(text));
     let cases = [
@@ -114,7 +120,8 @@ fn what_is_wrong_is_named() {
         (String::new(), "<constraints><rsc_ticket id='bad' ticket='t' rsc='a'/></constraints>", "no resource 'a'"),
     ];
     for (resources, more, expected) in cases {
-        let issues = read(&resources, more).issues;
+        let mut issues = read(&resources, more).issues;
+        issues.retain(|issue| issue.id.is_some());
         let [issue] = issues.as_slice() else { panic!("{resources}: {issues:?}") };
         assert_eq!(issue.id.as_deref(), Some("bad"));
         assert!(issue.text.contains("'bad'") && issue.text.contains(expected), "{}", issue.text);

@@ -57,7 +57,7 @@ fn dependencies(
     let policy = match doc.attr(element, "loss-policy") {
         Some("fence") if !config.settings.fencing => {
             let text = format!("The loss-policy of '{id}' counts as 'stop' because fencing is disabled");
-            issues.push(Issue::error(id, text));
+            issues.push(Issue::warning(id, text));
             Some(LossPolicy::Stop)
         }
         Some("fence") => Some(LossPolicy::Fence),
