@@ -85,22 +85,16 @@ fn findings(cib: &Cib) -> Findings {
     found.errors.extend(cib.errors().iter().map(ToString::to_string));
     let outcome =
         rhapsody_scheduler::schedule(&cib.upgraded(), &Options { now: super::now(), ..Options::default() });
-    let options = &outcome.model.options;
-    if options.fencing && !outcome.model.has_fence_device && !options.have_watchdog {
-        found.errors.push(
-            "No resource will start: fencing is enabled, but there is no fence device. Add one, or set \
-             fencing-enabled=false."
-                .to_owned(),
-        );
-    }
+    let (config, observed) = (&outcome.model.config, &outcome.model.observed);
     for issue in &outcome.issues {
         let list = if issue.is_error { &mut found.errors } else { &mut found.warnings };
         list.push(issue.text.clone());
     }
-    let can_fence =
-        options.fencing && outcome.model.quorate && (outcome.model.has_fence_device || options.have_watchdog);
-    let lost = outcome.model.nodes.iter().filter(|node| node.unclean && !can_fence);
-    found.warnings.extend(lost.map(|node| format!("Node {} is unclean but cannot be fenced", node.name)));
+    let can_fence = config.can_fence() && observed.quorate;
+    let lost = config.node_indices().filter(|&node| observed[node].is_unclean() && !can_fence);
+    found
+        .warnings
+        .extend(lost.map(|node| format!("Node {} is unclean but cannot be fenced", config[node].name)));
     for e in cib.resources().into_iter().flat_map(|all| cib.descendants(all)) {
         match cib.name(e) {
             "primitive" => found.errors.extend(same_operations(cib, e)),

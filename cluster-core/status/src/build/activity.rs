@@ -1,122 +1,99 @@
-//! What is active, and how a clone tells of its instances.
+//! What counts as active in a status, and how the instances of a clone are listed.
 
 use crate::types::Told;
 use crate::words;
-use rhapsody_scheduler::model::{Cluster, Flags, NodeIdx, ResourceIdx, Role};
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{NodeIdx, ResourceIdx, Role};
+use rhapsody_scheduler::observe::{Verdict, rc};
 
-/// A primitive that runs somewhere; a collection of which every part (or, without `all`, any) does.
-/// What ran on a node that is down for sure does not run, unless the cluster leaves it alone.
-pub fn is_active(cluster: &Cluster, at: ResourceIdx, all: bool) -> bool {
-    let rsc = &cluster[at];
-    if rsc.is_primitive() {
-        let runs = |n: NodeIdx| cluster[n].unclean || cluster[n].online || !rsc.is_managed();
-        return rsc.active.iter().any(|&n| runs(n));
-    }
-    let parts = parts(cluster, at);
-    let mut active = parts.iter().map(|&part| is_active(cluster, part, all));
-    if all { !parts.is_empty() && active.all(|a| a) } else { active.any(|a| a) }
+/// Are all of its primitives active, or (without `all`) is one?
+pub fn is_active(cluster: &Cluster, rsc: ResourceIdx, all: bool) -> bool {
+    let Cluster { config, observed, .. } = cluster;
+    let runs = |unit: ResourceIdx| {
+        let state = &observed[unit];
+        // What was left on a node that went down cleanly is gone, unless the cluster has no say over it.
+        state
+            .active
+            .iter()
+            .any(|&node| !state.managed || observed[node].online || observed[node].is_unclean())
+    };
+    let mut units = config.units_of(rsc);
+    if all { units.all(runs) } else { units.any(runs) }
 }
 
-fn parts(cluster: &Cluster, at: ResourceIdx) -> Vec<ResourceIdx> {
-    match &cluster[at].bundle {
-        Some(bundle) => {
-            let of =
-                |r: &rhapsody_scheduler::model::Replica| [r.ip, r.child, Some(r.container), r.connection];
-            bundle.replicas.iter().flat_map(of).flatten().collect()
-        }
-        None => cluster[at].children.clone(),
-    }
-}
-
-/// Does any (or, with `all`, every) part have the flag?
-fn has_flag(cluster: &Cluster, at: ResourceIdx, flag: Flags, all: bool) -> bool {
-    let own = cluster[at].is(flag);
-    let mut parts = cluster[at].children.iter().map(|&part| has_flag(cluster, part, flag, all));
-    if all { own && parts.all(|has| has) } else { own || parts.any(|has| has) }
-}
-
-/// The nodes where something of it is active.
-pub fn places(cluster: &Cluster, at: ResourceIdx) -> Vec<NodeIdx> {
-    if cluster[at].is_primitive() {
-        return cluster[at].active.clone();
-    }
-    let mut all = Vec::new();
-    for node in cluster[at].children.iter().flat_map(|&part| places(cluster, part)) {
-        if !all.contains(&node) {
-            all.push(node);
-        }
-    }
-    all
-}
-
-fn highest_role(cluster: &Cluster, at: ResourceIdx) -> Role {
-    let of_parts = cluster[at].children.iter().map(|&part| highest_role(cluster, part)).max();
-    of_parts.unwrap_or(cluster[at].role)
-}
-
-/// An instance that is as it should be is told by its node alone.
-pub fn told(cluster: &Cluster, clone: ResourceIdx, at: ResourceIdx) -> Told {
-    let any = is_active(cluster, at, false);
-    if cluster[clone].is_unique() {
-        return if any || !cluster[at].is_removed() { Told::InFull } else { Told::Not };
-    }
-    if cluster[at].pending_task.is_some() {
+/// Only an instance that simply runs on a sound node is listed by the name of that node.
+pub fn told(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Told {
+    let Cluster { config, observed, .. } = cluster;
+    let parts = || config.subtree(instance);
+    let is_partly_active = is_active(cluster, instance, false);
+    let is_in_flight = config[instance].is_unit() && observed[instance].pending.is_some();
+    if config[clone].unique && (is_partly_active || !config[clone].is_removed()) || is_in_flight {
         return Told::InFull;
     }
-    if !any {
+    if !is_partly_active {
         return Told::Not;
     }
-    let odd = has_flag(cluster, at, Flags::REMOVED, false)
-        || !has_flag(cluster, at, Flags::MANAGED, true)
-        || has_flag(cluster, at, Flags::FAILED, false);
-    match places(cluster, at).as_slice() {
-        [node]
-            if !odd && is_active(cluster, at, true) && (cluster[*node].online || !cluster[*node].unclean) =>
-        {
-            let promoted = highest_role(cluster, at) > Role::Unpromoted;
-            Told::On { node: cluster[*node].name.to_string(), promoted }
+    let is_remarkable = |part: ResourceIdx| {
+        let state = &observed[part];
+        config[part].is_removed() || !state.managed || state.failed
+    };
+    match observed[instance].active.as_slice() {
+        &[node] if is_active(cluster, instance, true) && !parts().any(is_remarkable) => {
+            if !observed[node].online && observed[node].is_unclean() {
+                return Told::InFull;
+            }
+            Told::On {
+                node: config[node].name.to_string(),
+                promoted: observed[instance].role == Role::Promoted,
+            }
         }
         _ => Told::InFull,
     }
 }
 
-/// Nodes where a clone might have an instance and has none, with what keeps it from there.
-pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<String>)> {
-    let rsc = &cluster[clone];
-    let mut nodes: Vec<NodeIdx> = rsc.allowed.iter().map(|(node, _)| node).collect();
-    if nodes.is_empty() {
-        nodes.clone_from(&rsc.known_on);
-    }
-    let busy = places(cluster, clone);
-    let target = || rsc.target_role().or_else(|| cluster[*rsc.children.first()?].target_role());
-    let why = |node: NodeIdx| {
-        let probe = rsc.children.first().and_then(|&part| failed_probe_below(cluster, part, node));
-        probe.or_else(|| (target() == Some(Role::Stopped)).then_some("disabled")).map(str::to_owned)
+fn candidates(cluster: &Cluster, clone: ResourceIdx) -> impl Iterator<Item = NodeIdx> {
+    let Cluster { config, observed, .. } = cluster;
+    // In an opt-in cluster the constraints would tell; the nodes that know the clone come near enough.
+    let is_candidate = move |node: NodeIdx| {
+        let is_known = || config.units_of(clone).any(|unit| observed[unit].is_known_on(node));
+        let entry = &config[node];
+        let is_listed = entry.element.is_some() || (!entry.is_removed && entry.reserved_for.is_none());
+        is_listed && (config.settings.symmetric || is_known())
     };
-    let free = nodes.into_iter().filter(|node| !busy.contains(node));
-    free.map(|node| (cluster[node].name.to_string(), why(node))).collect()
+    config.node_indices().filter(move |&node| is_candidate(node))
 }
 
-pub fn failed_probe_below(cluster: &Cluster, at: ResourceIdx, node: NodeIdx) -> Option<&str> {
-    if cluster[at].is_primitive() {
-        return failed_probe(cluster, at, Some(node));
-    }
-    cluster[at].children.iter().find_map(|&part| failed_probe_below(cluster, part, node))
+/// The nodes where an instance could be, each with the result of a failed probe there.
+pub fn allowed_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<String>)> {
+    let probe = |node| failed_probe(cluster, clone, Some(node)).map(str::to_owned);
+    candidates(cluster, clone).map(|node| (cluster.config[node].name.to_string(), probe(node))).collect()
 }
 
-/// Why a probe could not tell whether the resource runs.
-pub fn failed_probe(cluster: &Cluster, at: ResourceIdx, node: Option<NodeIdx>) -> Option<&str> {
-    let rsc = &cluster[at];
-    cluster.failed_ops.iter().find_map(|failed| {
-        let probe = failed.task == "monitor" && failed.interval_ms == 0;
-        if !probe || !(matches!(failed.rc, 2 | 5) || failed.op_status == 7) {
-            return None;
-        }
-        let other = &cluster[failed.resource];
-        // The history of an anonymous clone knows no instance numbers.
-        let same = failed.resource == at
-            || (!rsc.is_unique() && other.definition.id == rsc.definition.id && other.parent.is_some());
-        let text = if failed.exit_reason.is_empty() { words::exit(failed.rc) } else { &failed.exit_reason };
-        (same && node.is_none_or(|node| node == failed.node)).then_some(text)
+/// The nodes where an instance could be and none is, each with the reason if there is one.
+pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<String>)> {
+    let Cluster { config, observed, .. } = cluster;
+    let first = config[clone].children.first().copied();
+    let target_role = [clone].into_iter().chain(first).find_map(|rsc| config[rsc].meta("target-role"));
+    let is_disabled = target_role.and_then(Role::parse) == Some(Role::Stopped);
+    let idle = candidates(cluster, clone).filter(|node| !observed[clone].active.contains(node));
+    idle.map(|node| {
+        let why = failed_probe(cluster, clone, Some(node)).or(is_disabled.then_some("disabled"));
+        (config[node].name.to_string(), why.map(str::to_owned))
     })
+    .collect()
+}
+
+/// What a probe said that found the resource unable to run: on this node, or on any.
+pub fn failed_probe(cluster: &Cluster, rsc: ResourceIdx, node: Option<NodeIdx>) -> Option<&'static str> {
+    let Cluster { config, observed, .. } = cluster;
+    // The history of an anonymous instance that is not active may have been credited to any other.
+    let clone = config.clone_of(rsc).map(|(clone, _)| clone).filter(|&clone| !config[clone].unique);
+    let units = config
+        .units_of(clone.unwrap_or(rsc))
+        .filter(|&unit| !config[rsc].is_unit() || config[unit].name == config[rsc].name);
+    let histories = units.flat_map(|unit| &observed[unit].histories);
+    let histories = histories.filter(|history| node.is_none_or(|node| node == history.node));
+    let probe =
+        histories.flat_map(|history| observed.records(history)).find(|r| r.result == Verdict::Unavailable)?;
+    Some(words::exit(if probe.rc == rc::INVALID_PARAMETER { probe.rc } else { rc::NOT_INSTALLED }))
 }

@@ -1,199 +1,153 @@
-//! The recorded operations, and those among them that failed.
+//! The recorded operations of each node, and those of them that failed.
 
 use super::resources::printed_id;
 use crate::types::{Failure, NodeHistory, OperationHistory, ResourceHistory, Status};
 use crate::words;
 use rhapsody_cib::{Cib, Element};
-use rhapsody_scheduler::model::{Cluster, FailedOp, INFINITY, Node};
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{ResourceIdx, Task};
+use rhapsody_scheduler::observe::{History, Record, Verdict, rc, records_of};
+use std::collections::HashMap;
 
-/// The recorded history of each resource on each node that is online, or will be fenced if it must.
-pub fn histories<'a>(cib: &'a Cib, status: &'a Status) -> Vec<(&'a str, Element)> {
-    let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
-    let mut all = Vec::new();
-    for state in states {
-        let (id, name) = (cib.attr(state, "id"), cib.attr(state, "uname"));
-        let is_told = |n: &&crate::types::Node| n.online || status.summary.stonith_enabled;
-        let is_it = |n: &&crate::types::Node| id == Some(n.id.as_str()) || name == Some(&n.name);
-        if let Some(node) = status.nodes.iter().find(is_it).filter(is_told) {
-            all.extend(of_state(cib, state).map(|history| (node.name.as_str(), history)));
-        }
-    }
-    all
+/// The `<lrm_resource>` elements, each with the name of its node. Those of offline nodes count only with fencing.
+pub fn histories<'a>(cib: &'a Cib, status: &Status) -> Vec<(&'a str, Element)> {
+    let counts = |name: &&str| {
+        status.nodes.iter().any(|node| node.name == *name && (node.online || status.summary.stonith_enabled))
+    };
+    let named = node_states(cib).filter_map(|state| Some((cib.attr(state, "uname").filter(counts)?, state)));
+    named.flat_map(|(name, state)| histories_in(cib, state).map(move |history| (name, history))).collect()
 }
 
-fn of_state(cib: &Cib, state: Element) -> impl Iterator<Item = Element> {
-    let all = cib.child(state, "lrm").and_then(|lrm| cib.child(lrm, "lrm_resources"));
-    all.into_iter().flat_map(|all| cib.children_named(all, "lrm_resource"))
-}
-
-/// Operations in the order in which they were called. With `active`, only what was done since the
-/// resource came up, and nothing if it has been stopped.
+/// The operations of a history, oldest first. With `active`, only those since the resource was started,
+/// and none if it has been stopped since.
 pub fn operations_since(cib: &Cib, history: Element, active: bool) -> Vec<Element> {
-    let mut all: Vec<Element> = cib.children_named(history, "lrm_rsc_op").collect();
-    all.sort_by_key(|op| match number(cib, *op, "call-id").unwrap_or(-1) {
-        ..0 => i64::MAX,
-        call => call,
-    });
-    if !active {
-        return all;
-    }
-    let last = |fits: &dyn Fn(&str, i64) -> bool| {
-        let is_it = |op: &Element| {
-            fits(cib.attr(*op, "operation").unwrap_or_default(), number(cib, *op, "op-status").unwrap_or(-1))
-        };
-        all.iter().rposition(is_it)
+    let records = records_of(cib, history);
+    let first = if active { start_of_activity(&records) } else { 0 };
+    records[first..].iter().map(|record| record.element).collect()
+}
+
+fn start_of_activity(records: &[Record]) -> usize {
+    let last = |tasks: &[Task]| records.iter().rposition(|record| tasks.contains(&record.task));
+    let stop = last(&[Task::Stop]);
+    // The history may no longer have the start, or the resource was found running.
+    let found = || {
+        let is_running =
+            |record: &Record| record.task == Task::Monitor && matches!(record.rc, rc::OK | rc::PROMOTED);
+        (stop.unwrap_or(0)..records.len()).find(|&at| is_running(&records[at]))
     };
-    // Whatever the agent said of it: it was carried out.
-    let stopped = last(&|task, status| task == "stop" && status == 0);
-    // A start may have been forgotten: then what only a running resource does tells of it.
-    let first_after_stop = || {
-        let runs = |op: &Element| {
-            cib.attr(*op, "operation") == Some("monitor")
-                && matches!(number(cib, *op, "rc-code"), Some(0 | 8))
-        };
-        let from = stopped.map_or(0, |at| at + 1);
-        all.iter().skip(from).position(runs).map(|at| at + from)
+    let start = last(&[Task::Start, Task::MigrateFrom])
+        .or_else(|| last(&[Task::Promote, Task::Demote]))
+        .or_else(found)
+        .unwrap_or(0);
+    if stop >= Some(start) { records.len() } else { start }
+}
+
+fn node_states(cib: &Cib) -> impl Iterator<Item = Element> {
+    cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"))
+}
+
+fn histories_in(cib: &Cib, node_state: Element) -> impl Iterator<Item = Element> {
+    let list = cib.child(node_state, "lrm").and_then(|lrm| cib.child(lrm, "lrm_resources"));
+    list.into_iter().flat_map(|list| cib.children_named(list, "lrm_resource"))
+}
+
+/// For each node that is online, in the order of the status section: its name and its histories.
+fn by_node<'a>(cib: &Cib, cluster: &'a Cluster) -> Vec<(&'a str, Vec<(ResourceIdx, &'a History)>)> {
+    let Cluster { config, observed, .. } = cluster;
+    let all =
+        config.units().flat_map(|unit| observed[unit].histories.iter().map(move |history| (unit, history)));
+    let by_element: HashMap<Element, _> = all.map(|entry| (entry.1.element, entry)).collect();
+    let of_node = |state: Element| {
+        let node = config.node_indices().find(|&node| observed[node].element == Some(state))?;
+        let histories = histories_in(cib, state).filter_map(|element| by_element.get(&element).copied());
+        observed[node].online.then(|| (config[node].name.as_str(), histories.collect()))
     };
-    let started = last(&|task, _| matches!(task, "start" | "migrate_from"))
-        .or_else(|| last(&|task, _| matches!(task, "promote" | "demote")))
-        .or_else(first_after_stop);
-    match (started, stopped) {
-        (started, Some(stopped)) if started.is_none_or(|started| started < stopped) => Vec::new(),
-        (started, _) => all.split_off(started.unwrap_or(0)),
-    }
+    node_states(cib).filter_map(of_node).collect()
 }
 
 pub fn node_history(cib: &Cib, cluster: &Cluster) -> Vec<NodeHistory> {
-    let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
-    let mut all = Vec::new();
-    for state in states {
-        let id = cib.attr(state, "id").unwrap_or_default();
-        let name = cib.attr(state, "uname").unwrap_or_default();
-        let Some(node) = cluster.node_by_id_or_name(id, name).map(|at| &cluster[at]) else { continue };
-        if !node.online {
-            continue;
+    let Cluster { config, observed, .. } = cluster;
+    let resource = |(unit, history): (ResourceIdx, &History)| {
+        let count = observed[unit].fail_count(history.node);
+        let records = observed.records(history).iter();
+        let shown = records.filter(|r| r.task != Task::Notify && !(r.is_probe() && r.rc == rc::NOT_RUNNING));
+        ResourceHistory {
+            id: printed_id(&config[unit]).to_owned(),
+            orphan: false,
+            migration_threshold: config[unit].migration_threshold,
+            fail_count: count.map_or(0, |count| count.recorded),
+            last_failure: count.and_then(|count| count.last_failure),
+            operations: shown.map(|record| operation(cib, record)).collect(),
         }
-        let resources = of_state(cib, state).filter_map(|rsc| resource_history(cib, cluster, node, rsc));
-        all.push(NodeHistory { node: node.name.to_string(), resources: resources.collect() });
-    }
-    all
+    };
+    let nodes = by_node(cib, cluster).into_iter().map(|(node, histories)| NodeHistory {
+        node: node.to_owned(),
+        resources: histories.into_iter().map(resource).collect(),
+    });
+    nodes.collect()
 }
 
-fn resource_history(cib: &Cib, cluster: &Cluster, node: &Node, rsc: Element) -> Option<ResourceHistory> {
-    let id = cib.attr(rsc, "id")?;
-    let operations = operations_since(cib, rsc, false).into_iter().filter(|op| is_worth_telling(cib, *op));
-    let known = cluster.resource(id).or_else(|| find_by_history(cluster, id));
-    let (fail_count, last_failure) = failures_of(node, id);
-    Some(ResourceHistory {
-        id: known.map_or(id, |at| printed_id(&cluster[at])).to_owned(),
-        orphan: known.is_none(),
-        migration_threshold: known.map_or(INFINITY, |at| cluster[at].migration_threshold),
-        fail_count,
-        last_failure,
-        operations: operations.map(|op| operation(cib, op)).collect(),
-    })
+/// As the agent gave it: the scheduler reads "degraded" as success.
+fn exit_code(cib: &Cib, record: &Record) -> i32 {
+    cib.attr(record.element, "rc-code").and_then(|text| text.parse().ok()).unwrap_or(record.rc)
 }
 
-/// The history of an anonymous clone knows no instance numbers.
-fn find_by_history(cluster: &Cluster, id: &str) -> Option<rhapsody_scheduler::model::ResourceIdx> {
-    let base = id.split_once(':').map_or(id, |(base, _)| base);
-    cluster.all_resources().find(|&at| {
-        let rsc = &cluster[at];
-        rsc.is_primitive() && (rsc.history_name() == id || rsc.history_name() == base)
-    })
-}
-
-/// A probe that found what it should, and notifications, tell nobody anything.
-fn is_worth_telling(cib: &Cib, op: Element) -> bool {
-    let task = cib.attr(op, "operation").unwrap_or_default();
-    let interval = interval_ms(cib, op);
-    let rc = number(cib, op, "rc-code").unwrap_or(-1);
-    task != "notify" && !(task == "monitor" && interval == 0 && rc == 7)
-}
-
-fn operation(cib: &Cib, op: Element) -> OperationHistory {
-    let task = cib.attr(op, "operation").unwrap_or_default();
-    let interval = interval_ms(cib, op);
-    let rc = number(cib, op, "rc-code").unwrap_or(-1) as i32;
-    let text = |name: &str| cib.attr(op, name).map(str::to_owned);
+fn operation(cib: &Cib, record: &Record) -> OperationHistory {
+    let attr = |name| cib.attr(record.element, name).map(str::to_owned);
+    let rc = exit_code(cib, record);
     OperationHistory {
-        call: text("call-id").unwrap_or_default(),
-        task: if task == "monitor" && interval == 0 { "probe".to_owned() } else { task.to_owned() },
+        call: attr("call-id").unwrap_or_default(),
+        task: if record.is_probe() { "probe" } else { record.name(cib) }.to_owned(),
         rc,
         rc_text: words::exit(rc),
-        interval_ms: interval,
-        last_rc_change: number(cib, op, "last-rc-change").filter(|t| *t > 0),
-        exec_time: text("exec-time"),
-        queue_time: text("queue-time"),
+        interval_ms: record.interval_ms.into(),
+        last_rc_change: (record.time > 0).then_some(record.time),
+        exec_time: attr("exec-time"),
+        queue_time: attr("queue-time"),
     }
-}
-
-/// Fail count over all operations, and when the newest failure was.
-pub fn failures_of(node: &Node, resource: &str) -> (i32, Option<i64>) {
-    let mut count = 0i32;
-    let mut last = None;
-    for (name, value) in &node.attributes {
-        let of = |prefix: &str| {
-            let rest = name.strip_prefix(prefix)?;
-            let rest = rest.strip_prefix(resource)?;
-            let instance = rest.strip_prefix(':').map(|r| r.trim_start_matches(|c: char| c.is_ascii_digit()));
-            let rest = instance.unwrap_or(rest);
-            rest.starts_with('#').then_some(())
-        };
-        if of("fail-count-").is_some() {
-            let n = match value.trim() {
-                "INFINITY" | "+INFINITY" => INFINITY,
-                text => text.parse().unwrap_or(0),
-            };
-            count = count.saturating_add(n).min(INFINITY);
-        } else if of("last-failure-").is_some()
-            && let Ok(at) = value.trim().parse::<i64>()
-        {
-            last = last.max(Some(at));
-        }
-    }
-    (count, last.filter(|t| *t > 0))
 }
 
 pub fn failures(cib: &Cib, cluster: &Cluster) -> Vec<Failure> {
-    cluster
-        .failed_ops
-        .iter()
-        .filter(|failed| !is_masked(failed))
-        .map(|failed| {
-            let op = failed.element;
-            let text = |name: &str| cib.attr(op, name).unwrap_or_default().to_owned();
-            let id = text("id");
-            Failure {
-                op_key: cib.attr(op, "operation_key").map(str::to_owned),
-                id,
-                node: cluster[failed.node].name.to_string(),
-                rc: failed.rc,
-                rc_text: words::exit(failed.rc),
-                exit_reason: failed.exit_reason.clone(),
-                has_reason: cib.attr(op, "exit-reason").is_some(),
-                call: text("call-id"),
-                status: words::execution(failed.op_status),
-                status_code: failed.op_status,
-                last_rc_change: failed.last_rc_change.filter(|t| *t > 0),
-                queued: text("queue-time"),
-                exec: text("exec-time"),
-                interval_ms: failed.interval_ms,
-                task: failed.task.to_string(),
+    let mut failures = Vec::new();
+    for (node, histories) in by_node(cib, cluster) {
+        for (_, history) in histories {
+            let first = failures.len();
+            for record in cluster.observed.records(history) {
+                let is_degraded = record.result == Verdict::Done && exit_code(cib, record) != record.rc;
+                let is_failure = record.result == Verdict::Failed && !record.finds_agent_unusable(cib);
+                if record.task == Task::Notify || !(is_failure || is_degraded) {
+                    continue;
+                }
+                // The last failure is recorded twice.
+                let failure = failure(cib, node, record);
+                let key = |failure: &Failure| failure.op_key.clone().unwrap_or_else(|| failure.id.clone());
+                if failures[first..].iter().all(|known| key(known) != key(&failure)) {
+                    failures.push(failure);
+                }
             }
-        })
-        .collect()
+        }
+    }
+    failures
 }
 
-/// A probe that finds nothing installed there has found that the resource does not run there.
-pub fn is_masked(failed: &FailedOp) -> bool {
-    failed.task == "monitor" && failed.interval_ms == 0 && matches!(failed.rc, 2 | 5)
-}
-
-fn interval_ms(cib: &Cib, op: Element) -> u64 {
-    number(cib, op, "interval").and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0)
-}
-
-fn number(cib: &Cib, op: Element, name: &str) -> Option<i64> {
-    cib.attr(op, name)?.trim().parse().ok()
+fn failure(cib: &Cib, node: &str, record: &Record) -> Failure {
+    let attr = |name| cib.attr(record.element, name).map(str::to_owned);
+    let (rc, status_code) = (exit_code(cib, record), record.execution(cib));
+    Failure {
+        op_key: attr("operation_key"),
+        id: attr("id").unwrap_or_default(),
+        node: node.to_owned(),
+        rc,
+        rc_text: words::exit(rc),
+        exit_reason: attr("exit-reason").unwrap_or_default(),
+        has_reason: cib.has_attr(record.element, "exit-reason"),
+        call: attr("call-id").unwrap_or_default(),
+        status: words::execution(status_code),
+        status_code,
+        last_rc_change: (record.time > 0).then_some(record.time),
+        queued: attr("queue-time").unwrap_or_default(),
+        exec: attr("exec-time").unwrap_or_default(),
+        interval_ms: record.interval_ms.into(),
+        task: record.name(cib).to_owned(),
+    }
 }

@@ -1,0 +1,103 @@
+//! Which kinds of nodes can host which resources: remote nodes, guests and the nodes of bundles.
+
+use super::shapes::implied;
+use super::{Affinity, Effect, NodeScores, Preference, Source, banned};
+use crate::Cluster;
+use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx};
+
+/// How much the connection to a replica prefers the host of its container. It works from any cluster node.
+const CONNECTION_AT_CONTAINER: i32 = 10_000;
+
+/// The nodes that resources may use without any constraint.
+pub fn candidates(config: &Config) -> Vec<Preference> {
+    let is_gone = |node: NodeIdx| {
+        config[node].element.is_none() && config[node].connection.is_some_and(|rsc| config[rsc].is_removed())
+    };
+    let general = config.node_indices().filter(|&node| config[node].reserved_for.is_none() && !is_gone(node));
+    let general: NodeScores = general.map(|node| (node, config[node].score)).collect();
+    let mut all = Vec::new();
+    for rsc in config.resource_indices() {
+        let in_bundle = config.bundle_of(rsc).is_some();
+        let is_inner = in_bundle && config.clone_of(rsc).is_some();
+        if !is_inner && (config.settings.symmetric || (in_bundle && config[rsc].connects.is_some())) {
+            all.push(Preference::new(rsc, general.clone(), Effect::Admit, Source::Symmetry));
+        }
+    }
+    for node in config.node_indices() {
+        let Some(instance) = config[node].reserved_for else { continue };
+        let source = Source::Bundle(config.outermost(instance));
+        let there = |rsc, score| Preference::new(rsc, [(node, score)].into(), Effect::Admit, source.clone());
+        all.push(there(instance, INFINITY));
+        all.extend(config[instance].parent.map(|clone| there(clone, 0)));
+        // A node that is listed in the configuration shows in the scores of what is defined before it.
+        if let Some(container) =
+            config[node].container.filter(|_| config.settings.symmetric && config[node].element.is_some())
+        {
+            let scores = banned([node]);
+            let earlier = config.resource_indices().take_while(|&rsc| rsc <= container);
+            all.extend(
+                earlier.map(|rsc| Preference::new(rsc, scores.clone(), Effect::Admit, Source::BundleNode)),
+            );
+        }
+    }
+    all
+}
+
+/// Like all that follows from hosting, they hold only for what the cluster manages.
+pub fn bans(cluster: &Cluster) -> Vec<Preference> {
+    let config = &cluster.config;
+    let remote = banned(config.node_indices().filter(|&node| config[node].is_remote()));
+    let connected = banned(config.node_indices().filter(|&node| config[node].connection.is_some()));
+    if remote.is_empty() {
+        return Vec::new();
+    }
+    let reserved = banned(config.node_indices().filter(|&node| config[node].reserved_for.is_some()));
+    let mut all = Vec::new();
+    for rsc in config.resource_indices().filter(|&rsc| cluster.observed[rsc].managed) {
+        let resource = &config[rsc];
+        let in_bundle = config.bundle_of(rsc).is_some();
+        let mut ban = |scores: &NodeScores, source| {
+            all.push(Preference::new(rsc, scores.clone(), Effect::Adjust, source));
+        };
+        let holds_guest = !in_bundle && guest_in(config, rsc).is_some();
+        if resource.connects.is_some() || holds_guest {
+            ban(&remote, Source::RemoteNode);
+        } else if resource.is_fence_device() {
+            ban(&connected, Source::RemoteNode);
+        } else if !(reserved.is_empty() || in_bundle && config.clone_of(rsc).is_some()) {
+            ban(&reserved, Source::BundleNode);
+        }
+        if let Some((container, guest)) = launched_in_guest(config, rsc) {
+            ban(&banned(config.node_indices().filter(|&node| node != guest)), Source::Container(container));
+        }
+    }
+    all
+}
+
+/// What runs inside a container is where that is, unless the container is a node itself.
+pub fn affinities(cluster: &Cluster) -> impl Iterator<Item = Affinity> {
+    let config = &cluster.config;
+    let managed = config.units().filter(|&unit| cluster.observed[unit].managed);
+    managed.filter(|&unit| launched_in_guest(config, unit).is_none()).filter_map(|unit| {
+        let container = config[unit].container?;
+        Some(match config.bundle_of(unit) {
+            None => implied(unit, container, Source::Container(container)),
+            Some((bundle, _)) => {
+                config[unit].connects?;
+                Affinity {
+                    score: CONNECTION_AT_CONTAINER,
+                    ..implied(unit, container, Source::Bundle(bundle))
+                }
+            }
+        })
+    })
+}
+
+fn guest_in(config: &Config, container: ResourceIdx) -> Option<NodeIdx> {
+    config[container].contents.iter().find_map(|&inside| config[inside].connects)
+}
+
+fn launched_in_guest(config: &Config, rsc: ResourceIdx) -> Option<(ResourceIdx, NodeIdx)> {
+    let container = config[rsc].container.filter(|_| config[rsc].connects.is_none())?;
+    Some((container, guest_in(config, container)?))
+}
