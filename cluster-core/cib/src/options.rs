@@ -5,7 +5,7 @@
 
 use crate::rules::{self, RuleContext};
 use crate::{Cib, Score, boolean, duration, nvpair};
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use std::cell::Cell;
 
 const BOOTSTRAP: &str = "cib-bootstrap-options";
@@ -22,7 +22,7 @@ pub enum NoQuorumPolicy {
 
 /// A view of a CIB; it is cheap to make. Properties with two names may be asked for by either.
 pub struct ClusterOptions<'a> {
-    cib: &'a Cib,
+    cib: &'a Document,
     /// The sets in effect, by precedence.
     sets: Vec<Element>,
     next_change: Option<i64>,
@@ -39,6 +39,13 @@ impl<'a> ClusterOptions<'a> {
             sets.retain(|set| rules::any_passes(cib, *set, &context));
         }
         ClusterOptions { cib, sets, next_change: next_change.get() }
+    }
+
+    /// For a caller that has its own context of rules, which also learns of the next change.
+    pub fn of_sets(cib: &'a Document, sets: &[Element], context: &RuleContext) -> ClusterOptions<'a> {
+        let mut sets = nvpair::by_precedence(cib, sets, Some(BOOTSTRAP));
+        sets.retain(|set| rules::any_passes(cib, *set, context));
+        ClusterOptions { cib, sets, next_change: context.next_change.and_then(Cell::get) }
     }
 
     /// Every value that the property with exactly this name can have at some time, by precedence.
@@ -124,7 +131,7 @@ fn sets(cib: &Cib) -> Vec<Element> {
     nvpair::by_precedence(cib, &all.collect::<Vec<_>>(), Some(BOOTSTRAP))
 }
 
-fn value_in<'a>(cib: &'a Cib, set: Element, wanted: &str) -> Option<&'a str> {
+fn value_in<'a>(cib: &'a Document, set: Element, wanted: &str) -> Option<&'a str> {
     let mut found = None;
     nvpair::values_of(cib, set, &mut |name, value| {
         if found.is_none() && name == wanted {

@@ -53,9 +53,8 @@ impl Config {
         config.has_fence_device = config.resources.iter().any(|rsc| rsc.is_fence_device());
         if settings.fencing && !config.can_fence() {
             // Programs search for these words.
-            let text = "Resource start-up disabled since no fencing resources have been defined. Either configure some or \
-                disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need fencing \
-                to ensure data integrity.";
+            let text = "No resource will start: fencing is enabled, but there is no fence device. Add one, or set \
+                fencing-enabled=false.";
             reader.issues.push(Issue { id: None, is_error: true, text: text.to_owned() });
         }
         config.ticket_dependencies = ticket::read(input, &config, &mut reader.issues);

@@ -2,7 +2,7 @@
 
 use super::{INFINITY, Values};
 use crate::{Input, Issue};
-use rhapsody_cib::{Score, boolean, duration, number, nvpair};
+use rhapsody_cib::{ClusterOptions, Score, boolean, duration, number};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum NoQuorum {
@@ -35,7 +35,7 @@ pub enum HealthStrategy {
 
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
-    /// Every property as it is written, for those that have no field.
+    /// The text of the properties in [`AS_WRITTEN`].
     pub properties: Values,
     /// False in a Rhapsody cluster, which has no client for Pacemaker Remote. Connections are then ordinary
     /// resources without a node behind them, so that no node that cannot be reached holds up the rest.
@@ -93,70 +93,68 @@ impl Settings {
         let doc = input.doc;
         let sets: Vec<_> =
             input.entries("crm_config").filter(|&e| doc.name(e) == "cluster_property_set").collect();
-        let mut properties = Values::default();
-        nvpair::resolve_blocks(
-            doc,
-            &sets,
-            &input.rule_context(),
-            Some("cib-bootstrap-options"),
-            &mut properties,
-        );
-        let mut read = Properties { values: &properties, issues };
+        let options = ClusterOptions::of_sets(doc, &sets, &input.rule_context());
+        let written = |name: &str| Some((name.into(), options.configured(name)?.into()));
+        let properties = AS_WRITTEN.into_iter().filter_map(written).collect();
+        let mut read = Properties { options: &options, issues };
 
-        let fencing = read.flag(&["fencing-enabled", "stonith-enabled"], true);
-        let health = read.choice(&["node-health-strategy"], HEALTH_STRATEGIES);
+        let fencing = read.flag("fencing-enabled");
+        let health = read.choice("node-health-strategy", HEALTH_STRATEGIES);
         let (red, yellow, green) = match health {
             HealthStrategy::None => (0, 0, 0),
             HealthStrategy::MigrateOnRed => (-INFINITY, 0, 0),
             HealthStrategy::OnlyGreen => (-INFINITY, -INFINITY, 0),
             HealthStrategy::Progressive | HealthStrategy::Custom => (
-                read.score("node-health-red", -INFINITY),
-                read.score("node-health-yellow", 0),
-                read.score("node-health-green", 0),
+                read.score("node-health-red"),
+                read.score("node-health-yellow"),
+                read.score("node-health-green"),
             ),
         };
         let seconds = |ms: u64| (ms / 1000) as i64;
-        let settings = Settings {
-            properties: Values::default(),
-            remote_nodes: !properties.get("dc-version").is_some_and(|version| version.ends_with("-rhapsody")),
-            symmetric: read.flag(&["symmetric-cluster"], true),
-            maintenance: read.flag(&["maintenance-mode"], false),
-            stop_all: read.flag(&["stop-all-resources"], false),
+        Settings {
+            properties,
+            remote_nodes: !options
+                .configured("dc-version")
+                .is_some_and(|version| version.ends_with("-rhapsody")),
+            symmetric: read.flag("symmetric-cluster"),
+            maintenance: read.flag("maintenance-mode"),
+            stop_all: read.flag("stop-all-resources"),
             no_quorum: no_quorum(input, &mut read, fencing),
-            placement: read.choice(&["placement-strategy"], PLACEMENT_STRATEGIES),
+            placement: read.choice("placement-strategy", PLACEMENT_STRATEGIES),
             health,
             red,
             yellow,
             green,
             health_base: if health == HealthStrategy::Progressive {
-                read.score("node-health-base", 0)
+                read.score("node-health-base")
             } else {
                 0
             },
             fencing,
-            fencing_action: read.choice(&["fencing-action", "stonith-action"], FENCING_ACTIONS),
-            fencing_timeout_ms: read.duration_ms(&["fencing-timeout", "stonith-timeout"], 60_000),
-            concurrent_fencing: read.flag(&["concurrent-fencing"], true),
-            startup_fencing: read.flag(&["startup-fencing"], true),
-            have_watchdog: read.flag(&["have-watchdog"], false),
-            priority_fencing_delay_ms: read.duration_ms(&["priority-fencing-delay"], 0),
-            fence_remote_without_quorum: read.flag(&["fence-remote-without-quorum"], false),
-            node_pending_timeout_s: seconds(read.duration_ms(&["node-pending-timeout"], 0)),
-            startup_probes: read.flag(&["enable-startup-probes"], true),
-            start_failure_is_fatal: read.flag(&["start-failure-is-fatal"], true),
-            stop_removed_resources: read.flag(&["stop-removed-resources", "stop-orphan-resources"], true),
-            cancel_removed_actions: read.flag(&["cancel-removed-actions", "stop-orphan-actions"], true),
-            shutdown_lock: read.flag(&["shutdown-lock"], false),
-            shutdown_lock_limit_s: seconds(read.duration_ms(&["shutdown-lock-limit"], 0)),
-            cluster_delay_ms: read.duration_ms(&["cluster-delay"], 60_000),
+            fencing_action: read.choice("fencing-action", FENCING_ACTIONS),
+            fencing_timeout_ms: read.duration_ms("fencing-timeout"),
+            concurrent_fencing: read.flag("concurrent-fencing"),
+            startup_fencing: read.flag("startup-fencing"),
+            have_watchdog: read.flag("have-watchdog"),
+            priority_fencing_delay_ms: read.duration_ms("priority-fencing-delay"),
+            fence_remote_without_quorum: read.flag("fence-remote-without-quorum"),
+            node_pending_timeout_s: seconds(read.duration_ms("node-pending-timeout")),
+            startup_probes: read.flag("enable-startup-probes"),
+            start_failure_is_fatal: read.flag("start-failure-is-fatal"),
+            stop_removed_resources: read.flag("stop-removed-resources"),
+            cancel_removed_actions: read.flag("cancel-removed-actions"),
+            shutdown_lock: read.flag("shutdown-lock"),
+            shutdown_lock_limit_s: seconds(read.duration_ms("shutdown-lock-limit")),
+            cluster_delay_ms: read.duration_ms("cluster-delay"),
             batch_limit: read.limit("batch-limit").unwrap_or(0),
             migration_limit: read.limit("migration-limit"),
-        };
-        Settings { properties, ..settings }
+        }
     }
 }
 
-// In each of these tables the first entry is the default.
+/// Properties whose text goes into node attributes or into the graph.
+const AS_WRITTEN: [&str; 3] = ["cluster-name", "cluster-delay", "fencing-timeout"];
+
 const HEALTH_STRATEGIES: &[(&str, HealthStrategy)] = &[
     ("none", HealthStrategy::None),
     ("migrate-on-red", HealthStrategy::MigrateOnRed),
@@ -183,7 +181,7 @@ const NO_QUORUM_POLICIES: &[(&str, NoQuorum)] = &[
 /// A partition fences itself only if it can, and only if it has had quorum: else no cluster would ever form.
 fn no_quorum(input: &Input, read: &mut Properties, fencing: bool) -> NoQuorum {
     let says = |name| input.doc.attr(input.doc.root(), name).is_some_and(boolean::is_true);
-    match read.choice(&["no-quorum-policy"], NO_QUORUM_POLICIES) {
+    match read.choice("no-quorum-policy", NO_QUORUM_POLICIES) {
         NoQuorum::Fence if !fencing => {
             let text = "no-quorum-policy counts as 'stop': nodes cannot be fenced while fencing is disabled";
             read.issues.push(Issue::warning("no-quorum-policy", text.to_owned()));
@@ -194,44 +192,42 @@ fn no_quorum(input: &Input, read: &mut Properties, fencing: bool) -> NoQuorum {
     }
 }
 
-/// Reads typed values. An option may have several names, the newest first.
+/// Reads through [`ClusterOptions`], which has the names and defaults, and reports invalid values.
 struct Properties<'a> {
-    values: &'a Values,
+    options: &'a ClusterOptions<'a>,
     issues: &'a mut Vec<Issue>,
 }
 
 impl Properties<'_> {
-    fn parsed<T>(&mut self, names: &[&str], parse: impl Fn(&str) -> Option<T>) -> Option<T> {
-        let (name, text) = names.iter().find_map(|name| self.values.get_key_value(*name))?;
-        let value = parse(text);
-        if value.is_none() {
+    fn parsed<T>(&mut self, name: &str, parse: impl Fn(&str) -> Option<T>) -> Option<T> {
+        if let Some(text) = self.options.configured(name).filter(|text| parse(text).is_none()) {
             let text =
                 format!("Cluster option '{name}' has its default value because '{text}' is not valid for it");
             self.issues.push(Issue::warning(name, text));
         }
-        value
+        self.options.parsed(name, parse)
     }
 
-    fn flag(&mut self, names: &[&str], default: bool) -> bool {
-        self.parsed(names, boolean::parse).unwrap_or(default)
+    fn flag(&mut self, name: &str) -> bool {
+        self.parsed(name, boolean::parse).unwrap_or_default()
     }
 
-    fn duration_ms(&mut self, names: &[&str], default: u64) -> u64 {
-        self.parsed(names, duration::parse_ms).unwrap_or(default)
+    fn duration_ms(&mut self, name: &str) -> u64 {
+        self.parsed(name, duration::parse_ms).unwrap_or_default()
     }
 
-    fn score(&mut self, name: &str, default: i32) -> i32 {
-        self.parsed(&[name], Score::read).map_or(default, |score| score.0)
+    fn score(&mut self, name: &str) -> i32 {
+        self.parsed(name, Score::read).unwrap_or_default().0
     }
 
     /// A negative number is no limit.
     fn limit(&mut self, name: &str) -> Option<u32> {
-        self.parsed(&[name], number::integer).and_then(|limit| limit.try_into().ok())
+        self.parsed(name, number::integer).and_then(|limit| limit.try_into().ok())
     }
 
-    fn choice<T: Copy>(&mut self, names: &[&str], choices: &[(&str, T)]) -> T {
+    fn choice<T: Copy>(&mut self, name: &str, choices: &[(&str, T)]) -> T {
         let chosen =
-            self.parsed(names, |text| choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)));
+            self.parsed(name, |text| choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)));
         chosen.unwrap_or(&choices[0]).1
     }
 }

@@ -94,7 +94,7 @@ fn operations_have_their_defaults() {
 
 #[test]
 fn fencing_needs_a_device() {
-    assert!(read("", "").issues[0].text.starts_with("Resource start-up disabled"));
+    assert!(read("", "").issues[0].text.starts_with("No resource will start"));
     assert_eq!(read("<primitive id='f' class='stonith' type='fence_dummy'/>", "").issues, []);
 }
 

@@ -8,9 +8,9 @@ use rustc_hash::FxHashMap;
 pub fn write(settings: &Settings, transition: &Transition) -> String {
     let mut doc = Document::new("transition_graph");
     let root = doc.root();
-    let as_written = |names: &[&str]| names.iter().find_map(|name| settings.property(name)).unwrap_or("60s");
-    doc.set_attr(root, "cluster-delay", as_written(&["cluster-delay"]));
-    doc.set_attr(root, "fencing-timeout", as_written(&["fencing-timeout", "stonith-timeout"]));
+    let as_written = |name| settings.property(name).unwrap_or("60s");
+    doc.set_attr(root, "cluster-delay", as_written("cluster-delay"));
+    doc.set_attr(root, "fencing-timeout", as_written("fencing-timeout"));
     doc.set_attr(root, "failed-stop-offset", "INFINITY");
     doc.set_attr(root, "failed-start-offset", if settings.start_failure_is_fatal { "INFINITY" } else { "1" });
     doc.set_attr(root, "batch-limit", &settings.batch_limit.to_string());
