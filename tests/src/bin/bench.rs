@@ -3,7 +3,7 @@
 //!
 //! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|machines|reboots] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
-//! are measured where they lie in FOLDER.
+//! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`.
 
 #[path = "bench/clusters.rs"]
 mod clusters;
@@ -34,6 +34,11 @@ fn main() {
     let only = option("--only");
     let wanted = |part: &str| only.as_deref().is_none_or(|o| o == part);
     let mut table = Table::default();
+    if let Some(older) = option("--older") {
+        scheduler::measure_beside_older(&mut table, runs, older.as_ref());
+        println!("{table}");
+        return;
+    }
     if wanted("files") {
         words::measure(&mut table, runs * 10);
         crm::measure(&mut table, runs * 10);

@@ -46,23 +46,25 @@ pub const OPTIONS: &[Opt] = &[
 
 pub const USAGE: &str = "Usage: rhapsody simulate [SOURCE] [OPTIONS]
 
-The CIB (the live cluster's where nothing is said):
+Show what the scheduler would do.
+
+The CIB (default: the live cluster's):
     -L, --live-check           the running cluster
     -x, --xml-file=FILE        a file, plain or compressed (pe-input-1.bz2); '-' is standard input
     -p, --xml-pipe             standard input
 
 What to do:
     -R, --run                  show what the cluster would do
-    -S, --simulate             and carry it out on paper, and show the status after it
+    -S, --simulate             also simulate the transition, and show the status after it
     -X, --in-place             as --simulate, and write the result into the file
     -A, --show-attrs           show node attributes
     -c, --show-failcounts      show fail counts
     -s, --show-scores          show scores
     -U, --show-utilization     show what nodes offer and resources take
-    -P, --profile=DIR          tell how long planning takes for each *.xml of a folder
-    -N, --repeat=N             with --profile: plan each N times
+    -P, --profile=DIR          time the scheduler on each *.xml of a directory
+    -N, --repeat=N             with --profile: schedule each N times
     -Q, --quiet                only what was asked for
-    -V, --verbose              say what of the configuration cannot be used
+    -V, --verbose              report the parts of the configuration that are ignored
 
 What happens before (NODE, TICKET and OPERATION as often as wanted):
     -u, --node-up=NODE         a node comes online
@@ -77,12 +79,16 @@ What happens before (NODE, TICKET and OPERATION as often as wanted):
     -b, --ticket-standby=TICKET  -e, --ticket-activate=TICKET
 
 What to keep:
-    -I, --save-input=FILE      the CIB as it was planned for
+    -I, --save-input=FILE      the CIB that the scheduler was given
     -O, --save-output=FILE     the CIB after the transition (with --simulate)
     -G, --save-graph=FILE      the transition graph as XML
     -D, --save-dotfile=FILE    the transition graph for Graphviz
-    -a, --all-actions          draw what need not be done, too
-    --output-as=text|xml       --output-to=FILE";
+    -a, --all-actions          also draw optional actions
+    --output-as=text|xml       --output-to=FILE
+
+Examples:
+    rhapsody simulate --run --node-fail n1
+    rhapsody simulate --xml-file cib.xml --show-scores";
 
 /// Where the CIB is.
 #[derive(Debug, PartialEq, Eq)]

@@ -94,6 +94,34 @@ pub fn measure(table: &mut Table, runs: usize, shared: Option<&str>) {
     cases(table, &ours, peer.as_deref(), shared.map(Path::new));
 }
 
+/// `simulate -R` at two sizes, by turns with an older `rhapsody` and with crm_simulate.
+pub fn measure_beside_older(table: &mut Table, runs: usize, older: &Path) {
+    let ours = bin_dir().join("rhapsody");
+    let file = std::env::temp_dir().join(format!("rhapsody-bench-{}.xml", std::process::id()));
+    let path = file.to_string_lossy().into_owned();
+    let words = ["simulate", "-R", "-x", &path];
+    let ms = |runs: &[Run]| runs.iter().map(|run| run.ms).collect::<Vec<f64>>();
+    let mib = |runs: &[Run]| runs.iter().map(|run| run.peak_mib).filter(|mib| *mib > 0.0).collect();
+    for (size, probed) in [SIZES[2], SIZES[4]].into_iter().flat_map(|size| [(size, false), (size, true)]) {
+        std::fs::write(&file, cib(size, probed)).expect("the temporary folder can be written");
+        let what = format!("{} {}x{}", if probed { "probed" } else { "fresh" }, size.nodes, size.primitives);
+        let (mut mine, mut before) = (Vec::new(), Vec::new());
+        for _ in 0..runs {
+            mine.extend(run(&ours, &words));
+            before.extend(run(older, &words));
+        }
+        table.add(&format!("{what}, beside the older"), "ms", "ratio 1", ms(&mine), ms(&before));
+        table.add(&format!("{what}, beside the older: peak memory"), "MiB", "ratio 1", mib(&mine), mib(&before));
+        if let Some(peer) = run(Path::new("crm_simulate"), &words[1..]) {
+            table.add(&format!("{what}, beside crm_simulate"), "ms", "", ms(&mine), vec![peer.ms]);
+            if peer.stopped {
+                table.peer_was_stopped();
+            }
+        }
+    }
+    let _ = std::fs::remove_file(file);
+}
+
 /// All sizes of one kind of input, and how the time grows with them.
 fn series(table: &mut Table, runs: usize, ours: &Path, peer: Option<&Path>, flag: &str, probed: bool) {
     let file = std::env::temp_dir().join(format!("rhapsody-bench-{}.xml", std::process::id()));
