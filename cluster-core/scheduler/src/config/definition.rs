@@ -163,7 +163,7 @@ impl<'a> Reader<'a> {
         if instances > MAX_INSTANCES {
             let text =
                 format!("'{id}' has {MAX_INSTANCES} instances, the most there can be, and not {instances}");
-            self.issues.push(Issue::warning(id, text));
+            self.issues.push(Issue::error(id, text));
         }
         instances.min(MAX_INSTANCES)
     }

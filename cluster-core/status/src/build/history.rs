@@ -22,13 +22,13 @@ pub fn histories<'a>(cib: &'a Cib, status: &Status) -> Vec<(&'a str, Element)> {
 /// and none if it has been stopped since.
 pub fn operations_since(cib: &Cib, history: Element, active: bool) -> Vec<Element> {
     let records = records_of(cib, history);
-    let first = if active { start_of_activity(&records) } else { 0 };
+    let first = if active { start_of_activity(cib, &records) } else { 0 };
     records[first..].iter().map(|record| record.element).collect()
 }
 
-fn start_of_activity(records: &[Record]) -> usize {
+fn start_of_activity(cib: &Cib, records: &[Record]) -> usize {
     let last = |tasks: &[Task]| records.iter().rposition(|record| tasks.contains(&record.task));
-    let stop = last(&[Task::Stop]);
+    let stop = records.iter().rposition(|record| record.task == Task::Stop && record.execution(cib) == 0);
     // The history may no longer have the start, or the resource was found running.
     let found = || {
         let is_running =
