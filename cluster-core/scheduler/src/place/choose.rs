@@ -50,7 +50,9 @@ impl Board<'_> {
         let best = self.best_node(row, current, is_candidate)?;
         let is_as_good = |&node: &NodeIdx| is_candidate(node) && row[node.index()] == row[best.index()];
         // Without any score above zero, spreading the load is worth a move.
-        let stays = current.filter(|_| row[best.index()] > 0);
+        // The instances of a unique clone are spread at any score (rebalance-unique-clones).
+        let is_spread = self.config[unit].instance.is_some() && self.config[unit].unique;
+        let stays = current.filter(|_| row[best.index()] > 0 && !is_spread);
         favourite.filter(is_as_good).or(stays.filter(is_as_good)).or(Some(best))
     }
 

@@ -39,6 +39,11 @@ impl Budget {
         Budget { steps: u32::MAX, detours: DETOURS_MAX }
     }
 
+    /// Nothing behind the resource that is named.
+    pub fn direct() -> Budget {
+        Budget { steps: 0, detours: 0 }
+    }
+
     /// For a rough idea, where it is asked of every resource.
     pub fn shallow() -> Budget {
         Budget { steps: SETTLED_STEPS_MAX, ..Budget::full() }

@@ -33,8 +33,8 @@ impl Board<'_> {
     fn claim(&self, resource: ResourceIdx, nodes: &[NodeIdx]) -> Claim {
         let head = self.head(resource);
         let mut row = self.rows[head].to_vec();
+        self.weigh_primaries(&mut row, head, Floor::OneNode, &mut Budget::direct());
         let mut budget = Budget::shallow();
-        self.weigh_primaries(&mut row, head, Floor::OneNode, &mut budget);
         for affinity in self.facts.item(head).dependents.iter().map(|&index| self.facts.affinity(index)) {
             if matches!(affinity.source, Source::Group(_)) && self.has_say(affinity) {
                 self.weigh(&mut row, affinity, Floor::OneNode, &mut budget);

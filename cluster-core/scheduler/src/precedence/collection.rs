@@ -94,9 +94,9 @@ pub(super) fn lower_group(
     out.imply_any(all(Verb::Stop).map(Blocked), Blocked(stopped));
     if let Some((promote, promoted)) = bounds(steps, rsc, Verb::Promote) {
         out.link_all(steps.begin(rsc, Verb::Demote), Kind::Sequence, [promote]);
-        if scene.is_active(rsc) {
-            out.imply(all(Verb::Promote).map(Blocked), Blocked(promote));
-        }
+        // It begins whenever its clone does, also if it is not the instance that is promoted.
+        let units = scene.config.units_of(scene.config.outermost(rsc));
+        out.imply(units.flat_map(|unit| steps.end(unit, Verb::Promote)).map(Blocked), Blocked(promote));
         out.imply_any(all(Verb::Promote).map(Blocked), Blocked(promoted));
     }
     if group.ordered {
