@@ -167,3 +167,19 @@ fn what_follows_a_bundle_with_notifications_waits_until_it_runs() {
     let action = |key| outcome.transition.actions.iter().find(|action| action.key == key).unwrap();
     assert!(action("a_start_0").inputs.contains(&action("b_running_0").id));
 }
+
+#[test]
+fn a_live_cluster_plans_again_when_a_failed_probe_expires() {
+    let source = "<cib have-quorum='1' dc-uuid='1' admin_epoch='0' epoch='1' num_updates='0'><configuration>\
+        <crm_config/><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='a' class='ocf' \
+        provider='heartbeat' type='Dummy'><meta_attributes id='m'><nvpair id='t' name='failure-timeout' value='5s'/>\
+        </meta_attributes></primitive></resources><constraints/></configuration><status><node_state id='1' \
+        uname='n1' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='1'><lrm_resources>\
+        <lrm_resource id='a' class='ocf' provider='heartbeat' type='Dummy'><lrm_rsc_op id='a_last_failure_0' \
+        operation='monitor' interval='0' call-id='1' rc-code='6' op-status='0' transition-key='1:1:7:u' \
+        last-rc-change='1000'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>";
+    let cib = Cib::parse(source).unwrap();
+    let recheck =
+        |now| schedule(&cib, &Options { now, live: true, ..Options::default() }).transition.recheck_at;
+    assert_eq!((recheck(1002), recheck(1005)), (Some(1005), None));
+}

@@ -10,6 +10,7 @@ pub use names::{key, task_name};
 
 use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
 use crate::lower::Affinity;
+use crate::observe::Verdict;
 use crate::plan::{Plan, Scene};
 use crate::steps::{Mark, Step, StepIdx, Task, Verb, When, guests_on};
 use attributes::Attributes;
@@ -29,8 +30,32 @@ pub fn transition(scene: Scene, plan: &Plan) -> Transition {
         migration_limit: settings.migration_limit,
         start_failure_is_fatal: settings.start_failure_is_fatal,
         // Last, since the parameters of actions may have rules too.
-        recheck_at: [scene.observed.recheck_at, scene.input.next_rule_change()].into_iter().flatten().min(),
+        recheck_at: [
+            scene.observed.recheck_at,
+            uncounted_failure_expires(scene),
+            scene.input.next_rule_change(),
+        ]
+        .into_iter()
+        .flatten()
+        .min(),
     }
+}
+
+/// A failed probe has no fail count that could expire. Our own cluster plans again when the failure itself does.
+fn uncounted_failure_expires(scene: Scene) -> Option<i64> {
+    let Scene { input, config, observed, .. } = scene;
+    let expiring = config.units().filter(|&unit| input.live && config[unit].failure_timeout_s > 0);
+    let times = expiring.flat_map(|unit| {
+        let uncounted = observed[unit]
+            .histories
+            .iter()
+            .filter(move |history| observed[unit].fail_count(history.node).is_none());
+        let records = uncounted.flat_map(|history| observed.records(history));
+        let failures =
+            records.filter(|record| matches!(record.result, Verdict::Failed | Verdict::Unavailable));
+        failures.map(move |record| record.time.saturating_add(config[unit].failure_timeout_s))
+    });
+    times.filter(|&time| time > input.now).min()
 }
 
 /// Writes out one action at a time: with their parameters, all of them take much memory.
