@@ -197,9 +197,9 @@ impl<'a> Report<'a> {
             Report { expected: false, member: Some(false), running: false, join: "down", .. } => {
                 Membership::Offline
             }
+            Report { terminate: true, .. } => unclean("fencing was requested"),
             Report { member: Some(false), .. } => unclean(LOST),
             Report { running: false, .. } => unclean("peer process is no longer available"),
-            Report { terminate: true, .. } => unclean("fencing was requested"),
             Report { join: "member", .. } => Membership::Online,
             Report { join: "pending" | "down", .. } => Membership::Joining { online: true },
             _ => unclean("peer was in an unknown state"),
