@@ -29,6 +29,13 @@ pub fn candidates(config: &Config) -> Vec<Preference> {
         let there = |rsc, score| Preference::new(rsc, [(node, score)].into(), Effect::Admit, source.clone());
         all.push(there(instance, INFINITY));
         all.extend(config[instance].parent.map(|clone| there(clone, 0)));
+        // Where connections alone are admitted everywhere, they list the nodes of the replicas so far.
+        let connections = config.bundle_of(instance).into_iter().flat_map(|(_, bundle)| &bundle.replicas);
+        let later = connections
+            .skip_while(|replica| replica.node != Some(node))
+            .filter_map(|replica| replica.connection);
+        let later = later.filter(|_| !config.settings.symmetric);
+        all.extend(later.map(|rsc| Preference::new(rsc, banned([node]), Effect::Admit, Source::RemoteNode)));
         // A node that is listed in the configuration shows in the scores of what is defined before it.
         if let Some(container) =
             config[node].container.filter(|_| config.settings.symmetric && config[node].element.is_some())

@@ -11,8 +11,7 @@ pub fn resource(cluster: &Cluster, id: &str) -> Option<ResourceIdx> {
     let config = &cluster.config;
     config.resource(id).or_else(|| {
         let top = config.outermost(config.resource_or_instance(id)?);
-        let is_known =
-            |unit: ResourceIdx| config[unit].name == id && !cluster.observed[unit].histories.is_empty();
+        let is_known = |unit: ResourceIdx| cluster.observed[unit].history_id.as_deref() == Some(id);
         config.units_of(top).any(|unit| !config[unit].unique && is_known(unit)).then_some(top)
     })
 }

@@ -3,7 +3,7 @@
 
 use super::Board;
 use super::rows::{ABSENT, add, ban};
-use crate::config::{NodeIdx, ResourceIdx, Role};
+use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
 use crate::lower::{Affinity, Copies, Instance, Shape};
 
 /// One place of a primary.
@@ -20,7 +20,12 @@ impl Board<'_> {
         let copies = self.facts.copies(affinity.primary);
         let primary_role = self.primary_role(affinity);
         let anchors = match copies {
-            Some(copies) if affinity.primary_role.is_none() && self.is_interleaved(affinity) => {
+            // To keep away from one instance would not be enough where that is mandatory.
+            Some(copies)
+                if affinity.primary_role.is_none()
+                    && self.is_interleaved(affinity)
+                    && affinity.score > -INFINITY =>
+            {
                 self.partner(unit, affinity, copies)
             }
             _ => self.anchors(affinity),

@@ -104,8 +104,18 @@ fn mandatory_orders_hold_in_every_execution() {
                         .into_iter()
                         .filter(|a| a.kind == ActionKind::Resource)
                 };
+                // An instance of a cloned group that starts only in part serves nobody, and nobody waits for it.
+                let is_partial = |&instance: &ResourceIdx| {
+                    let running = format!("{}_running_0", cluster.config[instance].id);
+                    cluster.config[instance].as_group().is_some()
+                        && transition.actions.iter().all(|a| a.key != running)
+                };
+                let partial = cluster.config[earlier.0].children.iter().copied().filter(is_partial);
+                let partial: Vec<&Action> = partial.flat_map(|instance| real((instance, "start"))).collect();
                 for later in real(later) {
-                    let skipped = real(earlier).filter(|earlier| !waits_for(transition, later, earlier));
+                    let skipped = real(earlier).filter(|earlier| {
+                        !partial.contains(earlier) && !waits_for(transition, later, earlier)
+                    });
                     broken.extend(
                         skipped.map(|earlier| format!("{} may run before {}", later.key, earlier.key)),
                     );
