@@ -184,7 +184,11 @@ impl<'a> Attributes<'a> {
                 Some(rc::NOT_RUNNING)
             }
             Task::Probe if state.role == Role::Promoted => Some(rc::PROMOTED),
-            Task::Monitor(_) if step.node != placed.node => Some(rc::NOT_RUNNING),
+            Task::Monitor(at)
+                if self.scene.config[unit].operations[at as usize].role == Some(Role::Stopped) =>
+            {
+                Some(rc::NOT_RUNNING)
+            }
             Task::Monitor(_) if placed.role == Role::Promoted => Some(rc::PROMOTED),
             _ => None,
         }

@@ -65,6 +65,16 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
         for history in state.histories.iter().filter(|history| is_reviewed(scene, history.node)) {
             remedies(scene, unit, history).into_iter().for_each(|remedy| note(unit, history.node, remedy));
         }
+        // What leaves a node that is being emptied must not take outdated parameters along in a migration.
+        let emptied = state
+            .histories
+            .iter()
+            .filter(|history| scene.is_up(history.node) && !is_reviewed(scene, history.node));
+        for history in emptied.filter(|_| scene.input.live && scene.config[unit].allow_migrate) {
+            if remedies(scene, unit, history).contains(&Remedy::Restart) {
+                note(unit, history.node, Remedy::Restart);
+            }
+        }
         if scene.config[unit].is_removed() && !is_deleted(scene, unit) && !scene.is_active(unit) {
             // An idle history for which no instance was free is that of them all.
             let first = scene.config.resource_or_instance(&scene.config[unit].name).unwrap_or(unit);

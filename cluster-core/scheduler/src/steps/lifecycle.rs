@@ -2,7 +2,7 @@
 
 use super::drift::{Finding, Remedy};
 use super::{Fencing, Need, Obstacle, Step, Task, Verb};
-use crate::config::{MultipleActive, NoQuorum, NodeIdx, OnFail, ResourceIdx, Role};
+use crate::config::{self, MultipleActive, NoQuorum, NodeIdx, OnFail, ResourceIdx, Role};
 use crate::plan::Scene;
 
 /// How a unit gets from where it is to where it is placed.
@@ -33,6 +33,8 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
     let Some(target) = scene.target(unit) else { return Route::Restart };
     let has = |remedy| findings.iter().any(|finding| finding.remedy == remedy);
     let redefined = has(Remedy::Restart);
+    // It is too late to stop it instead; its arrival will record the parameters that it really has.
+    let is_arriving = state.pending.is_some_and(|pending| pending.task == config::Task::MigrateFrom);
     let can_migrate = resource.allow_migrate
         && !state.failed
         && !state.must_stop
@@ -41,7 +43,7 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
         && !state.is_starting()
         && state.role != Role::Promoted
         && state.active.iter().all(|&node| scene.is_up(node))
-        && !(redefined && scene.input.live);
+        && !(redefined && scene.input.live && !is_arriving);
     if let Some(migration) = state.migration {
         let goes_on = can_migrate && migration.target == target && state.active.len() == 2;
         return if goes_on { Route::FinishMigration } else { Route::Restart };

@@ -33,7 +33,9 @@ pub(super) fn steps(
             let need = Need::required_if(!runs_on(node) || is_outdated(node));
             Step::of(unit, Task::Monitor(at as u32), Some(node), need)
         };
-        if let Some(node) = placed.node.filter(|&node| !scene.observed[node].maintenance) {
+        // Between the halves of a migration that nobody finishes, it still counts as being on the source.
+        let home = if state.managed { placed.node } else { placed.node.and(scene.current(unit)) };
+        if let Some(node) = home.filter(|&node| !scene.observed[node].maintenance) {
             if operation.role.map_or(placed.role != Role::Promoted, |role| role == placed.role) {
                 let is_lost = !state.managed && !scene.is_up(node);
                 steps.push(Step { obstacle: is_lost.then_some(Obstacle::Unreachable), ..begin(node) });
@@ -45,7 +47,7 @@ pub(super) fn steps(
         }
         if operation.role == Some(Role::Stopped) && resource.unique {
             let is_watched = |&node: &NodeIdx| {
-                Some(node) != placed.node && scene.is_up(node) && !scene.observed[node].maintenance
+                Some(node) != home && scene.is_up(node) && !scene.observed[node].maintenance
             };
             steps.extend(scene.config.node_indices().filter(is_watched).map(begin));
         }
