@@ -2,7 +2,7 @@
 
 use super::drift::{Finding, Remedy};
 use super::{Fencing, Need, Obstacle, Step, Task, Verb};
-use crate::config::{self, MultipleActive, NoQuorum, NodeIdx, OnFail, ResourceIdx, Role};
+use crate::config::{MultipleActive, NoQuorum, NodeIdx, OnFail, ResourceIdx, Role};
 use crate::plan::Scene;
 
 /// How a unit gets from where it is to where it is placed.
@@ -33,8 +33,6 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
     let Some(target) = scene.target(unit) else { return Route::Restart };
     let has = |remedy| findings.iter().any(|finding| finding.remedy == remedy);
     let redefined = has(Remedy::Restart);
-    // It is too late to stop it instead; its arrival will record the parameters that it really has.
-    let is_arriving = state.pending.is_some_and(|pending| pending.task == config::Task::MigrateFrom);
     let can_migrate = resource.allow_migrate
         && !state.failed
         && !state.must_stop
@@ -42,8 +40,7 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
         && state.dangling.is_empty()
         && !state.is_starting()
         && state.role != Role::Promoted
-        && state.active.iter().all(|&node| scene.is_up(node))
-        && !(redefined && scene.input.live && !is_arriving);
+        && state.active.iter().all(|&node| scene.is_up(node));
     if let Some(migration) = state.migration {
         let goes_on = can_migrate && migration.target == target && state.active.len() == 2;
         return if goes_on { Route::FinishMigration } else { Route::Restart };
@@ -52,7 +49,7 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
     let copies = state.active.iter().filter(|&&node| resource.needs_fencing() || scene.is_up(node)).count();
     let is_there = state.active.contains(&target);
     match state.active[..] {
-        [source] if !is_there && can_migrate => Route::Migrate { source },
+        [source] if !is_there && can_migrate && !(redefined && scene.input.live) => Route::Migrate { source },
         _ if copies > 1 && is_there && resource.multiple_active == MultipleActive::StopUnexpected => {
             Route::Prune
         }
