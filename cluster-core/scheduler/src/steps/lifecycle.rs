@@ -40,8 +40,7 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
         && state.dangling.is_empty()
         && !state.is_starting()
         && state.role != Role::Promoted
-        && state.active.iter().all(|&node| scene.is_up(node))
-        && !(redefined && scene.input.live);
+        && state.active.iter().all(|&node| scene.is_up(node));
     if let Some(migration) = state.migration {
         let goes_on = can_migrate && migration.target == target && state.active.len() == 2;
         return if goes_on { Route::FinishMigration } else { Route::Restart };
@@ -50,7 +49,7 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
     let copies = state.active.iter().filter(|&&node| resource.needs_fencing() || scene.is_up(node)).count();
     let is_there = state.active.contains(&target);
     match state.active[..] {
-        [source] if !is_there && can_migrate => Route::Migrate { source },
+        [source] if !is_there && can_migrate && !(redefined && scene.input.live) => Route::Migrate { source },
         _ if copies > 1 && is_there && resource.multiple_active == MultipleActive::StopUnexpected => {
             Route::Prune
         }
