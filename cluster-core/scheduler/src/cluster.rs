@@ -28,8 +28,9 @@ impl Cluster {
         Cluster { now: input.now, config, observed }
     }
 
-    /// Applies the loss policies `fence` and `freeze` and begins shutdown locks. Planning starts from the result.
-    pub fn with_ticket_losses(self) -> Cluster {
+    /// Applies the loss policies `fence` and `freeze`, begins shutdown locks, and unmanages everything if fencing
+    /// is on without a device. Planning starts from the result.
+    pub fn for_planning(self) -> Cluster {
         Cluster { observed: observe::for_planning(&self.config, self.observed, self.now), ..self }
     }
 

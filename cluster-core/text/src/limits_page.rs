@@ -60,8 +60,8 @@ fn limits_page_matches_the_constants() {
         let source = fs::read_to_string(root.join(file)).unwrap_or_default();
         let value = constant(&source, name).unwrap_or_else(|| panic!("{file} has no constant {name}"));
         let limit = match unit {
-            Bytes if value % (1 << 20) == 0 => format!("{} MiB", value >> 20),
-            Bytes if value % (1 << 10) == 0 => format!("{} KiB", value >> 10),
+            Bytes if value.is_multiple_of(1 << 20) => format!("{} MiB", value >> 20),
+            Bytes if value.is_multiple_of(1 << 10) => format!("{} KiB", value >> 10),
             Bytes => format!("{value} bytes"),
             Count(unit) => format!("{value} {unit}"),
         };

@@ -56,7 +56,7 @@ pub struct Part {
 pub fn explain(cib: &rhapsody_cib::Cib, now: i64, id: &str) -> Result<Vec<Reasons>, String> {
     let cib = cib.upgraded();
     let input = Input::new(&cib, now);
-    let cluster = Cluster::read(&input).with_ticket_losses();
+    let cluster = Cluster::read(&input).for_planning();
     let units = units_named(&cluster, id);
     if units.is_empty() {
         return Err(format!("resource '{id}' does not exist"));

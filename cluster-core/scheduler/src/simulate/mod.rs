@@ -126,7 +126,7 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
         show_utilization: request.show_utilization,
         ..crate::Options::default()
     };
-    let cluster = cluster.with_ticket_losses();
+    let cluster = cluster.for_planning();
     let facts = lower::placement_facts(&env, &cluster);
     let placement = place::place(&env, &cluster, &facts, &options);
     let scene = Scene::new(&env, &cluster, &facts, &placement);

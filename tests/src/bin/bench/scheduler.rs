@@ -111,7 +111,13 @@ pub fn measure_beside_older(table: &mut Table, runs: usize, older: &Path) {
             before.extend(run(older, &words));
         }
         table.add(&format!("{what}, beside the older"), "ms", "ratio 1", ms(&mine), ms(&before));
-        table.add(&format!("{what}, beside the older: peak memory"), "MiB", "ratio 1", mib(&mine), mib(&before));
+        table.add(
+            &format!("{what}, beside the older: peak memory"),
+            "MiB",
+            "ratio 1",
+            mib(&mine),
+            mib(&before),
+        );
         if let Some(peer) = run(Path::new("crm_simulate"), &words[1..]) {
             table.add(&format!("{what}, beside crm_simulate"), "ms", "", ms(&mine), vec![peer.ms]);
             if peer.stopped {
