@@ -62,10 +62,13 @@ mod tests {
         "PCSD_SSL_OPTIONS",
         "RHAPSODY_",
         "RSC_EXPRESSION",
+        "INVOCATION_ID",
         "JOURNAL_STREAM",
+        "NOTIFY_SOCKET",
         "SBD_",
         "SCREAMING_SNAKE_CASE",
         "SYSTEMCTL_",
+        "SYSTEMD_",
         "XDG_",
     ];
 

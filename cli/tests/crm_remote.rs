@@ -80,7 +80,7 @@ fn other_nodes_are_reached_by_ssh() {
     let (code, _, err) = crm(&["run", "exit 3", "there.invalid"]);
     assert_eq!((code, err.as_str()), (1, "ERROR: there.invalid: ended with exit code 3\n"));
     let (code, _, err) = crm(&["run", "true", "-oProxyCommand=evil"]);
-    assert_eq!((code, err.as_str()), (1, "ERROR: -oProxyCommand=evil is no node of this cluster\n"));
+    assert_eq!((code, err.as_str()), (1, "ERROR: -oProxyCommand=evil is not a node of this cluster\n"));
 
     fs::write(nodes.0.join("it's"), "one\ntwo\n").unwrap();
     let (code, _, err) = crm(&["diff", "it's", "there.invalid"]);

@@ -112,7 +112,7 @@ fn nobody_waits_for_a_fencing_that_maintenance_forbids() {
     let maintenance = r#"<nvpair id="m" name="maintenance-mode" value="true"/>"#;
     let fence = r#"<primitive id="fence" class="stonith" type="fence_xvm"/>"#;
     let text = text(&status(maintenance, &format!("{fence}{VIP}"), "", LOST));
-    assert!(text.contains("Nobody fences n2 as long as maintenance-mode is on"), "{text}");
+    assert!(text.contains("No node fences n2 while maintenance-mode is on"), "{text}");
     assert!(!text.contains("Waiting until fencing"), "{text}");
 }
 
@@ -143,7 +143,7 @@ fn what_the_core_notes_of_a_node_is_told() {
         ("#other-corosync-conf", "1", "corosync.conf on n2 differs from the one in force"),
         ("#missed-configuration", "0.7", "The configuration 0.7 was damaged on n2"),
         ("#disk-refuses", "true", "n2 cannot store the configuration"),
-        ("#away", "true", "The cluster program of n2 is away"),
+        ("#away", "true", "The core of n2 is detached"),
         ("#program", "0.1.1-rhapsody", "Nodes run different versions: 0.1.0 on n1; 0.1.1 on n2"),
     ] {
         let attributes = |id: &str, name: &str, value: &str| {
