@@ -198,7 +198,7 @@ fn a_stopped_node_believes_a_command_that_the_other_is_gone_and_hands_when_told_
     c.ok("n1", "rhapsody cluster stop --all");
     c.ok("n2", "sed -z -i 's/node {[^}]*name: n1[^}]*}//; s/two_node: 1//' /etc/corosync/corosync.conf");
     c.ok("n2", "rhapsody cluster start");
-    c.shows("n2", "rhapsody status", &["no quorum", "corosync.conf on n2 was edited"]);
+    c.shows("n2", "rhapsody status", &["no quorum", "corosync.conf on n2 has manually edited"]);
     c.ok("n2", "rhapsody quorum unblock --force");
     c.see("n2", "it goes on alone", 20, |view| view.quorate);
     c.ok("n2", "! rhapsody status | grep edited");
