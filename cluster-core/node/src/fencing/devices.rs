@@ -206,8 +206,13 @@ impl Device {
         let is_argument = |name: &str| agent.is_same_parameter(name, argument);
         // `dynamic` asks for the target explicitly.
         let is_placeholder = |value: &str| value.is_empty() || same(value, "dynamic");
-        params.retain(|name, value| !(is_argument(name) && is_placeholder(value)));
-        if !self.params.iter().any(|(name, value)| is_argument(name) && !is_placeholder(value)) {
+        // A fixed port that the map gives to another node would switch that one off in place of the target.
+        let map = pairs(self.param("pcmk_host_map").unwrap_or_default());
+        let is_of_another =
+            |value: &str| value != self.port(node) && map.iter().any(|(_, port)| port == value);
+        let gives_way = |value: &str| is_placeholder(value) || is_of_another(value);
+        params.retain(|name, value| !(is_argument(name) && gives_way(value)));
+        if !self.params.iter().any(|(name, value)| is_argument(name) && !gives_way(value)) {
             params.insert(argument.to_owned(), self.port(node));
         }
     }
@@ -352,12 +357,14 @@ mod tests {
     }
 
     #[test]
-    fn a_configured_plug_is_never_overridden() {
+    fn a_configured_plug_is_kept_unless_it_is_mapped_to_another_node() {
         let agent = Agent { aliases: vec![("ipaddr".into(), "ip".into())], ..agent() };
         let (map, argument) = (("pcmk_host_map", "n2:7"), |name| ("pcmk_host_argument", name));
         for (params, want) in [
             (&[("plug", "guest-b")][..], "nodename=n2 plug=guest-b"),
             (&[("plug", "guest-b"), map][..], "nodename=n2 plug=guest-b"),
+            (&[("plug", "a"), ("pcmk_host_map", "n1:a;n2:b")][..], "nodename=n2 port=b"),
+            (&[("plug", "b"), ("pcmk_host_map", "n1:a;n2:b")][..], "nodename=n2 plug=b"),
             (&[("plug", "guest-b"), argument("port")][..], "nodename=n2 plug=guest-b"),
             (&[("port", "guest-b"), argument("plug")][..], "nodename=n2 port=guest-b"),
             (&[("ip", "bmc"), argument("ipaddr")][..], "ip=bmc nodename=n2"),
