@@ -1,6 +1,7 @@
 //! Putting objects into the configuration: new ones, and new versions of old ones.
 
 use super::{Object, Work, find, ids, name_of, references};
+use crate::language::line::OBSCURED;
 use crate::language::{CHILD, Fragment, Kind, is_child};
 use crate::say;
 use rhapsody_cib::Cib;
@@ -40,6 +41,7 @@ impl Work {
     pub fn define(&mut self, mut fragment: Fragment) -> Result<(), String> {
         let kind = fragment.kind;
         prepare(&mut fragment);
+        self.restore_secrets(&mut fragment)?;
         let name = name_in(&fragment);
         if kind != Kind::Node && kind != Kind::Topology && invalid_character(&name).is_some() {
             return Err(format!(
@@ -76,6 +78,27 @@ impl Work {
             }
             None => self.insert(fragment, &name),
         }
+    }
+
+    /// `configure show` masks secrets. Loading that text must keep them, not store the mask.
+    fn restore_secrets(&self, fragment: &mut Fragment) -> Result<(), String> {
+        let doc = &fragment.doc;
+        let masked: Vec<Element> =
+            doc.descendants(doc.root()).filter(|e| doc.attr(*e, "value") == Some(OBSCURED)).collect();
+        for pair in masked {
+            let (id, doc) = (name_in(fragment), &fragment.doc);
+            let name = doc.attr(pair, "name").unwrap_or_default();
+            let old =
+                find(&self.cib, &id).into_iter().flat_map(|object| self.cib.descendants(object.element));
+            let old =
+                old.filter(|e| self.cib.name(*e) == "nvpair" && self.cib.attr(*e, "name") == Some(name));
+            let mut values = old.filter_map(|e| self.cib.attr(e, "value"));
+            let Some(value) = values.next().filter(|first| values.all(|other| other == *first)) else {
+                return Err(format!("{id}: '{name}' is masked as {OBSCURED}; write its real value"));
+            };
+            fragment.doc.set_attr(pair, "value", value);
+        }
+        Ok(())
     }
 
     fn missing_members(&self, fragment: &Fragment, name: &str) -> Vec<String> {
@@ -200,6 +223,7 @@ impl Work {
     pub fn update(&mut self, mut fragments: Vec<Fragment>, whole: bool) -> Result<(), String> {
         for fragment in &mut fragments {
             prepare(fragment);
+            self.restore_secrets(fragment)?;
         }
         let mut names = FxHashSet::default();
         for fragment in &fragments {
