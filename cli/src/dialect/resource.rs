@@ -72,7 +72,7 @@ pub fn create_master(line: &mut Line) -> Option<Change> {
         if in_operations {
             line.words.push(word);
         } else if word != "meta" {
-            clone_meta.push(promotable_option(word));
+            clone_meta.push(word);
         }
     }
     line.words.extend(["promotable".to_owned(), clone_id]);
@@ -82,14 +82,6 @@ pub fn create_master(line: &mut Line) -> Option<Change> {
         line.add("--future", None);
     }
     Some(("resource create ... master", "resource create ... promotable"))
-}
-
-fn promotable_option(word: String) -> String {
-    match word.split_once('=') {
-        Some(("master-max", value)) => format!("promoted-max={value}"),
-        Some(("master-node-max", value)) => format!("promoted-node-max={value}"),
-        _ => word,
-    }
 }
 
 pub fn create_clone(line: &mut Line) -> Option<Change> {
@@ -119,7 +111,7 @@ pub fn master(line: &mut Line) -> Option<Change> {
     };
     if !options.is_empty() {
         arguments.push("meta".to_owned());
-        arguments.extend(options.into_iter().map(promotable_option));
+        arguments.extend(options);
     }
     line.set("resource promotable", arguments);
     Some(("resource master", "resource promotable"))
