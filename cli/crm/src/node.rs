@@ -95,12 +95,14 @@ fn show(shell: &mut Shell, words: &[String]) -> Done {
             Some(_) => "",
             None => "(offline)",
         };
-        say::line(format!("{name}{}: {kind}{state}", id.unwrap_or_default()));
+        let text = format!("{name}{}: {kind}{state}", id.unwrap_or_default());
+        say::line(rhapsody_text::printable::line(&text).into_owned());
         for pair in cib.descendants(node.element).filter(|e| cib.name(*e) == "nvpair") {
             let list = cib.parent(pair).map(|list| cib.name(list));
             if list == Some("instance_attributes") {
                 let part = |name| cib.attr(pair, name).unwrap_or_default();
-                say::line(format!("\t{}={}", part("name"), part("value")));
+                let text = format!("{}={}", part("name"), part("value"));
+                say::line(format!("\t{}", rhapsody_text::printable::line(&text)));
             }
         }
     }

@@ -302,6 +302,7 @@ fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome
         if !args.has("details") {
             // The times stand below each other.
             let gap = if standby.is_empty() { "          " } else { "" };
+            let id = rhapsody_text::printable::line(id);
             say!("{id}\t{granted}{standby}{}", last.map(|last| format!("{gap} {last}")).unwrap_or_default());
             continue;
         }
@@ -310,7 +311,7 @@ fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome
         let rest = cib.attrs(state).filter(|(name, _)| !["id", "granted", "standby"].contains(name));
         let told = |(name, text): (&str, &str)| match value(name, text) {
             time if time != text => format!("{name}='{time}'"),
-            _ => format!("{name}={text}"),
+            _ => format!("{name}={}", rhapsody_text::printable::line(text)),
         };
         let details: Vec<String> = first.chain(rest).map(told).collect();
         say!("{id}\t{granted}{standby}\t({})", details.join(", "));

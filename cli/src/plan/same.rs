@@ -25,6 +25,10 @@ fn essence(value: Value, depth: usize) -> Value {
                 {
                     options.shift_remove("score");
                 }
+                // The text of the rule has its operator; only some tools also write the default one.
+                if let Some(Value::Object(options)) = fields.get_mut("options") {
+                    options.shift_remove("boolean-op");
+                }
             }
             if fields.contains_key("first_resource_id") {
                 // An order starts by default, and `then` does what `first` does.
@@ -76,6 +80,14 @@ fn is_empty(value: &Value) -> bool {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn a_rule_is_the_same_with_and_without_its_default_operator() {
+        let rule = |text: &str, options| json!({"as_string": text, "expressions": [], "options": options});
+        let plain = rule("a eq 1 and b eq 2", json!({"score": "5"}));
+        assert!(same(&plain, &rule("a eq 1 and b eq 2", json!({"score": "5", "boolean-op": "and"}))));
+        assert!(!same(&plain, &rule("a eq 1 or b eq 2", json!({"score": "5", "boolean-op": "or"}))));
+    }
 
     #[test]
     fn ids_inside_and_the_order_of_pairs_do_not_count() {
