@@ -136,7 +136,26 @@ fn who_is_not_understood_is_refused_and_not_fenced() {
     for goes in [Goes::InOrder, Goes::Detached, Goes::Killed, Goes::WithoutPower] {
         for (seed, nodes) in (1..=6).flat_map(|seed| [(seed, 2), (seed, 3)]) {
             refuse(seed, nodes, goes, Versions(SPEAKS.1 + 1, SPEAKS.1 + 2));
-            refuse(seed, nodes, goes, Versions(0, 0));
+            if matches!(goes, Goes::InOrder | Goes::Detached) {
+                refuse(seed, nodes, goes, Versions(0, 0));
+            }
         }
     }
+}
+
+/// Version 0 neither reports what it runs nor holds back beside a newer cluster, so it cannot be spared.
+#[test]
+fn a_lost_node_that_returns_with_version_0_is_fenced() {
+    let mut plan = quiet(1, 2);
+    plan.act(8_000, "replace", |world| {
+        world.machines[1].speaks = Versions(0, 0);
+        replace_program(world, 1, Goes::Killed);
+    });
+    plan.act(28_000, "restore", |world| {
+        world.machines[1].speaks = SPEAKS;
+        replace_program(world, 1, Goes::Killed);
+    });
+    let report = run(1, plan, true);
+    assert!(report.failure.is_none(), "{:#?}", report.failure);
+    assert!(report.log.iter().any(|line| line.contains("POWER OFF (fenced)")));
 }

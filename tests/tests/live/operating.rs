@@ -129,7 +129,7 @@ fn a_dead_link_is_seen_and_a_dead_node_is_left_to_a_person() {
     c.shows(
         "n1",
         "rhapsody log --node n2",
-        &["Link 1 to n2 carries nothing", "Node n2 is lost.", "stonith2-1", "stonith2-2"],
+        &["Link 1 to n2 is down", "Node n2 is lost.", "stonith2-1", "stonith2-2"],
     );
     c.shows("n1", "crm_mon -1", &["Started n2 (UNCLEAN)", "Pending Fencing Actions"]);
     c.types("n1", "meatclient -c n2", "y\n");

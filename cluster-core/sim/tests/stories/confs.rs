@@ -93,7 +93,7 @@ fn several_with_the_same_unagreed_file_all_go_back() {
         plan.act(16_000, "healed", |world| world.network.heal());
         end_by(&mut plan, 1);
         let report = run(seed, plan, true);
-        must(&report, seen(&report, "version 9 is taken").len() == 2, "each takes it once")
+        must(&report, seen(&report, "version 9 is applied").len() == 2, "each takes it once")
     }
     hold(world, Bug::GoesBackAndForth);
 }
