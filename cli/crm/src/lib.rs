@@ -53,15 +53,20 @@ use shell::{Shell, tell};
 use std::io::IsTerminal;
 use std::path::Path;
 
-const USAGE: &str = "Usage: crm [-F] [-w] [-c <file>] [-f <script>] [-D <output>] [<level>] [<command> ...]
+const USAGE: &str = "Usage: crm [-F] [-w] [-c <file>] [-f <script>] [-D <output>]
+           [<level>] [<command> ...]
+
+Run a command in crmsh's language, or start the interactive shell.
 
   -c, --cib <file>      act on this file, or on a copy made by 'cib new'
   -f, --file <script>   run the commands of a file, - is standard input
-  -F, --force           go on where one would be asked or refused
+  -F, --force           do not ask, and override refusals
   -w, --wait            wait until the cluster has done what was asked
   -D, --display <type>  plain, color or uppercase
   -H, --history <dir>   'history' looks at an unpacked report
   -h, --help            this text; 'crm help' lists all commands
+
+Example: crm configure show
 ";
 
 /// What stands before the command.

@@ -19,7 +19,11 @@ use crate::{init, keep, machine, power, supervise};
 
 /// A cluster on one machine: each node has its own network, processes, files and power switch.
 #[derive(Parser)]
-#[command(name = "rhapsody lab", disable_version_flag = true)]
+#[command(
+    name = "rhapsody lab",
+    disable_version_flag = true,
+    after_help = "Example: rhapsody lab up --nodes 3 --cluster"
+)]
 struct Cli {
     #[command(flatten)]
     which: Which,
@@ -198,7 +202,7 @@ fn run(words: Words, which: &Which) -> Result<u8> {
             let options = Options { bare, systemd, token_ms: token, private, ..Options::new(name, nodes) };
             up(&options, cluster)?;
         }
-        Words::List => list(),
+        Words::List => list(which.name.as_deref()),
         Words::Exec { node, command } => {
             let lab = which.lab()?;
             let error = lab.command(&node)?.args(&command).exec();
@@ -366,8 +370,9 @@ fn form_cluster(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-fn list() {
-    let names = Lab::list();
+fn list(only: Option<&str>) {
+    let mut names = Lab::list();
+    names.retain(|name| only.is_none_or(|only| only == name));
     if names.is_empty() {
         println!("no labs; make one with: rhapsody lab up");
     }

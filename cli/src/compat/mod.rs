@@ -111,8 +111,15 @@ fn by_word(words: &[String]) -> u8 {
         _ => {
             let names: Vec<&str> = TOOLS.iter().map(|(name, _)| *name).collect();
             eprintln!(
-                "Usage: rhapsody tools NAME [ARGUMENTS]\n       rhapsody tools --install DIR [--program PATH]\n\nNames: {}",
-                names.join(" ")
+                "{}\nNames:\n{}",
+                crate::help::text::help(&["tools"]),
+                textwrap::indent(
+                    &textwrap::fill(
+                        &names.join(" "),
+                        textwrap::Options::new(78).word_splitter(textwrap::WordSplitter::NoHyphenation)
+                    ),
+                    "  "
+                )
             );
             Exit::Usage as u8
         }

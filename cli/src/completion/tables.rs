@@ -1,7 +1,7 @@
 //! The tables of commands and options at the end of the bash script. Other programs read them to find out
 //! what this version offers, so their form must not change.
 
-use crate::commands::NOUNS;
+use crate::commands::{self, NOUNS};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
@@ -16,8 +16,11 @@ pub fn bash() -> String {
             for word in words {
                 next.entry(key.clone()).or_default().insert(word);
                 key = format!("{key} {word}");
+                // Also for words that only begin a command: those of the command that they would run.
+                let found = commands::find(&key.split(' ').map(str::to_owned).collect::<Vec<_>>());
+                options.insert(key.clone(), found.iter().flat_map(|verb| verb.options).copied().collect());
             }
-            options.insert(key, verb.options.iter().copied().filter(|name| name.starts_with("--")).collect());
+            options.insert(key, verb.options.iter().copied().collect());
         }
     }
     let mut text = String::from(
@@ -37,5 +40,5 @@ pub fn bash() -> String {
 fn the_tables_list_commands_and_their_options() {
     let text = bash();
     assert!(text.contains("\n_rhapsody_next['host']='auth deauth'\n"), "{text}");
-    assert!(text.contains("\n_rhapsody_options['host auth']='--force --token'\n"), "{text}");
+    assert!(text.contains("\n_rhapsody_options['host auth']='--force --token -p -u'\n"), "{text}");
 }

@@ -60,6 +60,7 @@ pub fn pages() -> Vec<Page> {
         page.commands(noun);
         pages.push(page);
     }
+    pages.extend(others().iter().map(|(name, topic)| program_page(&format!("rhapsody-{name}"), topic)));
     let main = main_page(&pages);
     pages.iter_mut().for_each(|page| page.text.push_str(".SH SEE ALSO\n.BR rhapsody (8)\n"));
     pages.insert(0, main);
@@ -73,8 +74,6 @@ fn main_page(all: &[Page]) -> Page {
     page.terms(&first_words());
     page.text.push_str(".SH OPTIONS\n");
     page.terms(&global_options());
-    page.text.push_str(".SH COMMANDS WITH THEIR OWN OPTIONS\n");
-    others().iter().for_each(|(_, topic)| page.topic(topic));
     page.text.push_str(EXIT_STATUS);
     let others: Vec<String> =
         all.iter().map(|other| format!(".BR {} ({})", roff(&other.name), other.section)).collect();

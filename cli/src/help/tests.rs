@@ -111,7 +111,9 @@ fn there_is_a_manual_page_for_each_noun_and_daemon_and_groff_accepts_it() {
     let pages = man::pages();
     let names: Vec<String> = pages.iter().map(|page| format!("{}.{}", page.name, page.section)).collect();
     let nouns = NOUNS.iter().map(|noun| format!("rhapsody-{}.8", noun.name));
-    for name in nouns.chain(["rhapsody.8", "rhapsody-core.8", "pcsd.toml.5"].map(str::to_owned)) {
+    for name in
+        nouns.chain(["rhapsody.8", "rhapsody-core.8", "rhapsody-lab.8", "pcsd.toml.5"].map(str::to_owned))
+    {
         assert_eq!(names.iter().filter(|known| **known == name).count(), 1, "{name}");
     }
     for page in pages {

@@ -36,7 +36,7 @@ pub fn usage(topic: &Topic) -> String {
 }
 
 fn overview() -> String {
-    let mut text = usage_line("rhapsody [options] <command> ...");
+    let mut text = usage_line("rhapsody [-f FILE] [-h] [options] <command> ...");
     text.push_str("\nConfigure and watch a high-availability cluster.\n");
     section(&mut text, "Commands", &first_words());
     section(&mut text, "Common options", &global_options());
