@@ -132,3 +132,45 @@ fn parts_add_up() {
         }
     }
 }
+
+const GROUP: &str = "<group id='g'><primitive id='m1' class='ocf' provider='p' type='t'/>\
+                     <primitive id='m2' class='ocf' provider='p' type='t'/>\
+                     <primitive id='m3' class='ocf' provider='p' type='t'/></group>";
+
+/// The bans that other resources pass on: whose they are, and their cause.
+fn origins(r: &Reasons, node: &str) -> Vec<(String, Cause)> {
+    let origins = on(r, node).parts.iter().flat_map(|part| &part.origins);
+    origins.map(|origin| (origin.resource.to_string(), origin.part.cause.clone())).collect()
+}
+
+#[test]
+fn a_ban_of_a_group_is_traced_through_members_and_colocations() {
+    let cib = cib(
+        &format!("{GROUP}<primitive id='b' class='ocf' provider='p' type='t'/>"),
+        "<rsc_location id='ban' rsc='g' node='n1' score='-INFINITY'/>\
+         <rsc_colocation id='together' rsc='b' with-rsc='g' score='INFINITY'/>",
+    );
+    for (id, other) in [("m2", "m1"), ("m3", "m2"), ("b", "g")] {
+        let reasons = one(&cib, id);
+        assert_eq!(on(&reasons, "n1").parts[0].other.as_deref(), Some(other));
+        assert_eq!(origins(&reasons, "n1"), [("g".to_owned(), Cause::Location("ban".into()))], "{id}");
+        assert_eq!(origins(&reasons, "n2"), []);
+    }
+}
+
+#[test]
+fn a_ban_of_a_later_member_is_named_for_the_first() {
+    let m1 = one(&cib(GROUP, "<rsc_location id='ban' rsc='m3' node='n1' score='-INFINITY'/>"), "m1");
+    assert_eq!(origins(&m1, "n1"), [("m3".to_owned(), Cause::Location("ban".into()))]);
+}
+
+#[test]
+fn tracing_ends_in_a_cycle_of_colocations() {
+    let cib = cib(
+        GROUP,
+        "<rsc_colocation id='c1' rsc='g' with-rsc='a' score='INFINITY'/>\
+         <rsc_colocation id='c2' rsc='a' with-rsc='g' score='INFINITY'/>",
+    );
+    let failures = Cause::Failures { count: 3, threshold: 3 };
+    assert_eq!(origins(&one(&cib, "m3"), "n2"), [("a".to_owned(), failures)]);
+}

@@ -7,8 +7,9 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
 use rhapsody_cib::Score;
-use rhapsody_scheduler::explain::{NodeReasons, Reasons, explain};
-
+use rhapsody_scheduler::config::Role;
+use rhapsody_scheduler::explain::{NodeReasons, Part, Reasons, explain};
+use rhapsody_scheduler::summary::ResourceChange;
 use serde_json::{Value, json};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -35,7 +36,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         if i > 0 {
             context.line("");
         }
-        for line in lines(reasons).into_iter().chain(super::why_stderr::lines(&cib, &reasons.id, node)) {
+        for line in lines(reasons) {
             context.line(rhapsody_text::printable::line(&line));
         }
     }
@@ -61,54 +62,93 @@ fn lines(r: &Reasons) -> Vec<String> {
     };
     let mut lines = vec![format!("{} ({}): {now}; wanted: {next}", r.id, r.agent)];
     lines.extend(r.conditions.iter().map(|c| format!("  {c}")));
-    if let Some(reason) = &r.role_reason {
-        lines.push(format!("  {} is wanted because of: {reason}", r.next_role));
+    // The conditions have said already why it is disabled or everything is stopped.
+    match r.role_reason.as_deref() {
+        Some("stop-all-resources") => {}
+        Some("target-role") if r.next_role == Role::Stopped => {}
+        Some(option @ ("target-role" | "on-fail" | "no-quorum-policy")) => {
+            lines.push(format!("  {option} limits it to the role {}", r.next_role));
+        }
+        _ if r.lacks_node => lines.push("  no node can run it".to_owned()),
+        _ => {}
     }
+    lines.extend(super::why_stderr::failure_lines(&r.nodes));
     if let Some(score) = r.promotion_score {
         lines.push(format!("  promotion score: {}", score_text(score)));
     }
     lines.push(match &r.change {
         None => "  the transition changes nothing".to_owned(),
-        Some(change) => {
-            let why = change.reason.as_ref().map_or(String::new(), |r| format!(" due to {r}"));
-            let blocked = if change.is_blocked { ", and that is blocked" } else { "" };
-            format!("  the transition: {}{why}{blocked}", change.change.to_ascii_lowercase())
-        }
+        Some(change) => format!("  the transition: {}", change_text(change)),
     });
     r.nodes.iter().for_each(|node| node_lines(node, &mut lines));
     lines
+}
+
+fn change_text(change: &ResourceChange) -> String {
+    let action = change.change.to_ascii_lowercase();
+    let blocked = if change.is_blocked { " is blocked" } else { "" };
+    let Some(reason) = &change.reason else { return format!("{action}{blocked}") };
+    match reason.split(' ').collect::<Vec<_>>()[..] {
+        ["unrunnable", other, task] => {
+            // A collection reports the end of its start as "running".
+            let task = if task == "running" { "start" } else { task };
+            format!("{action}{blocked}, because it needs the {task} of '{other}', which is not possible")
+        }
+        _ => format!("{action}{blocked} due to {reason}"),
+    }
 }
 
 fn node_lines(n: &NodeReasons, lines: &mut Vec<String>) {
     let score = n.score.map_or("not considered".to_owned(), score_text);
     let chosen = if n.is_chosen { " (chosen)" } else { "" };
     lines.push(format!("  * {}: {score}{chosen}", n.node));
-    for part in &n.parts {
-        lines.push(format!("      {:<10} {}", part_text(part.score), part.cause));
-    }
     lines.extend(n.obstacles.iter().map(|o| format!("      {o}")));
+    // That another resource is not on an unavailable node explains nothing.
+    let is_implied = |part: &Part| {
+        !n.obstacles.is_empty() && part.other.is_some() && part.score < 0 && part.origins.is_empty()
+    };
+    let mut told = Vec::new();
+    for part in n.parts.iter().filter(|part| !is_implied(part)) {
+        let origins = part.origins.iter().map(|origin| {
+            format!("      {:<10} '{}' cannot run here: {}", "", origin.resource, origin.part.text)
+        });
+        // One failed start can ban twice: by its exit status and by the fail count.
+        for line in [format!("      {:<10} {}", part_text(part.score), part.text)].into_iter().chain(origins)
+        {
+            if !told.contains(&line) {
+                told.push(line);
+            }
+        }
+    }
+    lines.extend(told);
+}
+
+fn part_json(part: &Part) -> Value {
+    let mut value = json!({
+        "score": score_text(part.score),
+        "kind": part.cause.kind(),
+        "id": part.cause.id(),
+        "text": part.text,
+    });
+    if let Some(other) = &part.other {
+        let origins = part.origins.iter().map(
+            |origin| json!({"resource": origin.resource.as_str(), "contribution": part_json(&origin.part)}),
+        );
+        value["other_resource"] = json!(other.as_str());
+        value["origins"] = origins.collect();
+    }
+    value
 }
 
 fn as_json(r: &Reasons) -> Value {
     let node = |n: &NodeReasons| {
-        let parts: Vec<Value> = n
-            .parts
-            .iter()
-            .map(|p| {
-                json!({
-                    "score": score_text(p.score),
-                    "kind": p.cause.kind(),
-                    "id": p.cause.id(),
-                    "text": p.cause.to_string(),
-                })
-            })
-            .collect();
         json!({
             "node": n.node.as_str(),
             "score": n.score.map(score_text),
             "chosen": n.is_chosen,
-            "contributions": parts,
+            "contributions": n.parts.iter().map(part_json).collect::<Vec<_>>(),
             "obstacles": n.obstacles,
+            "failures": n.failures.iter().map(super::why_stderr::failure_json).collect::<Vec<_>>(),
         })
     };
     let change = r.change.as_ref().map(|c| {

@@ -1,7 +1,8 @@
-//! The part of `resource why` that shows what the resource's agent wrote to stderr when it failed.
+//! The part of `resource why` that shows failed operations, with what their agents wrote to stderr.
 
 use rhapsody_cib::Cib;
-use rhapsody_status::AgentStderr;
+use rhapsody_scheduler::explain::{FailedOperation, NodeReasons};
+use rhapsody_status::{AgentStderr, words};
 use serde_json::{Value, json};
 
 /// The failures of a resource or clone instance, on one node or on all.
@@ -10,18 +11,52 @@ fn failures(cib: &Cib, id: &str, node: Option<&String>) -> Vec<AgentStderr> {
     let primitive = id.split_once(':').map_or(id, |(primitive, _)| primitive);
     let mut all = AgentStderr::all(cib);
     all.retain(|it| {
-        [id, primitive].contains(&it.resource.as_str()) && node.is_none_or(|node| *node == it.node)
+        !it.lines.is_empty()
+            && [id, primitive].contains(&it.resource.as_str())
+            && node.is_none_or(|node| *node == it.node)
     });
     all
 }
 
-pub fn lines(cib: &Cib, id: &str, node: Option<&String>) -> Vec<String> {
+/// Each failure once, with all the nodes on which it happened in the same way.
+pub fn failure_lines(nodes: &[NodeReasons]) -> Vec<String> {
+    let mut alike: Vec<(FailedOperation, Vec<&str>)> = Vec::new();
+    for failure in nodes.iter().flat_map(|node| &node.failures) {
+        let anywhere = FailedOperation { node: "".into(), ..failure.clone() };
+        match alike.iter_mut().find(|(known, _)| *known == anywhere) {
+            Some((_, nodes)) if nodes.contains(&failure.node.as_str()) => {}
+            Some((_, nodes)) => nodes.push(&failure.node),
+            None => alike.push((anywhere, vec![&failure.node])),
+        }
+    }
     let mut lines = Vec::new();
-    for failure in failures(cib, id, node) {
-        lines.push(format!("  stderr of the failed {} on {}:", failure.operation, failure.node));
-        lines.extend(failure.lines.iter().map(|line| format!("      {line}")));
+    for (failure, nodes) in alike {
+        let FailedOperation { resource, operation, rc, execution, exit_reason, stderr, .. } = failure;
+        // The exit status is the agent's only if it ran to its end.
+        let result = match execution {
+            0 => format!("exit status {rc} ({})", words::exit(rc)),
+            _ => words::execution(execution).to_lowercase(),
+        };
+        lines.push(format!("  the {operation} of '{resource}' failed on {}: {result}", nodes.join(", ")));
+        if !exit_reason.is_empty() {
+            lines.push(format!("      exit reason: {exit_reason}"));
+        }
+        lines.extend(stderr.iter().map(|line| format!("      stderr: {line}")));
     }
     lines
+}
+
+pub fn failure_json(failure: &FailedOperation) -> Value {
+    json!({
+        "resource": failure.resource.as_str(),
+        "node": failure.node.as_str(),
+        "operation": failure.operation.as_str(),
+        "exit_status": failure.rc,
+        "exit_status_text": words::exit(failure.rc),
+        "execution": words::execution(failure.execution),
+        "exit_reason": failure.exit_reason,
+        "stderr": failure.stderr,
+    })
 }
 
 /// Adds `agent_stderr` to each explanation whose resource has any.
@@ -47,11 +82,8 @@ mod tests {
              <lrm_rsc_op id='a_last_failure_0' {op}/></lrm_resource></status></cib>"
         ))
         .unwrap();
-        assert_eq!(
-            lines(&cib, "a:0", None),
-            ["  stderr of the failed start on n1:", "      one", "      two"]
-        );
-        assert!(lines(&cib, "b", None).is_empty() && lines(&cib, "a", Some(&"n2".to_owned())).is_empty());
+        assert_eq!(failures(&cib, "a:0", None).len(), 1);
+        assert!(failures(&cib, "a", Some(&"n2".to_owned())).is_empty());
         let value = with_json(json!([{"id": "a"}, {"id": "b"}]), &cib, None);
         assert_eq!(
             (&value[0]["agent_stderr"][0]["lines"], &value[1]),

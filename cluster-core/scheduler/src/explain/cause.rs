@@ -5,10 +5,10 @@ use crate::lower::Source;
 use smol_str::{SmolStr, format_smolstr};
 use std::fmt;
 
-/// `Display` is its text.
+/// `Display` is its text where nothing more is known; [`super::Part::text`] has the details.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Cause {
-    /// What the history of the resource on the node says.
+    /// A failed operation that trying again would not cure.
     History,
     Location(SmolStr),
     /// A rule of the cluster, such as that a guest does not run on itself.
@@ -100,20 +100,20 @@ impl Cause {
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Cause::History => f.write_str("state of the node, history of the resource there"),
+            Cause::History => f.write_str("a failed operation keeps it from this node"),
             Cause::Location(id) => write!(f, "location constraint '{id}'"),
             Cause::Internal(what) => write!(f, "{what}"),
             Cause::Health => f.write_str("health of the node"),
             Cause::Stickiness => f.write_str("resource-stickiness, as it is active there"),
+            Cause::Failures { count: INFINITY.., .. } => f.write_str("a start or stop failed here"),
             Cause::Failures { count, threshold } => {
-                let text = |n: i32| if n >= INFINITY { "INFINITY".to_owned() } else { n.to_string() };
-                write!(f, "failed {} times, migration-threshold is {}", text(*count), text(*threshold))
+                write!(f, "its fail count here is {count}, and migration-threshold is {threshold}")
             }
             Cause::ExclusiveDiscovery => f.write_str("resource-discovery is exclusive to other nodes"),
             Cause::ShutdownLock => f.write_str("locked to the node that is shut down (shutdown-lock)"),
             Cause::Ticket(ticket) => write!(f, "ticket '{ticket}' is not granted"),
             Cause::Colocation(id) => write!(f, "colocation constraint '{id}'"),
-            Cause::Stopped => f.write_str("it shall not run"),
+            Cause::Stopped => f.write_str("it is to be stopped"),
             Cause::InstanceLimit => f.write_str("no more instances there, or the clone may not run there"),
             Cause::Utilization => f.write_str("not enough room (utilization)"),
             Cause::PromotionScore => f.write_str("promotion score"),

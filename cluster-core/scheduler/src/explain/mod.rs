@@ -1,15 +1,22 @@
 //! Why a resource is where it is: the facts that made its scores, and what keeps it from running.
 
 mod cause;
+mod failure;
+mod related;
 
 pub use cause::Cause;
+pub use failure::FailedOperation;
 
 use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
-use crate::lower::{self, Effect, Facts, Source};
+use crate::lower::{self, Effect, Facts, Preference, Source};
+use crate::observe::BanCause;
 use crate::place::{self, Placement};
 use crate::summary::{self, Change, ResourceChange};
 use crate::{Cluster, Input, Options, plan};
+use related::Side;
 use rhapsody_cib::Score;
+use rhapsody_xml::Document;
+use rustc_hash::FxHashMap;
 use smol_str::SmolStr;
 
 /// One primitive, or one instance of one, of what was asked about.
@@ -27,6 +34,8 @@ pub struct Reasons {
     pub conditions: Vec<String>,
     /// Why it shall have the next role, where something said so.
     pub role_reason: Option<String>,
+    /// Every node is banned or unavailable.
+    pub lacks_node: bool,
     /// What the transition does with it, if anything.
     pub change: Option<ResourceChange>,
     pub nodes: Vec<NodeReasons>,
@@ -42,6 +51,8 @@ pub struct NodeReasons {
     pub parts: Vec<Part>,
     /// Why nothing can run there at all.
     pub obstacles: Vec<&'static str>,
+    /// Its own failures there, and those that the parts refer to.
+    pub failures: Vec<FailedOperation>,
 }
 
 /// Something that was added to a score.
@@ -50,6 +61,19 @@ pub struct Part {
     /// Plus or minus [`INFINITY`] is "always" or "never".
     pub score: i32,
     pub cause: Cause,
+    pub text: String,
+    /// The resource that it follows, or that follows it.
+    pub other: Option<SmolStr>,
+    /// What keeps that resource from the node.
+    pub origins: Vec<Origin>,
+    pub failure: Option<FailedOperation>,
+}
+
+/// A ban of another resource that groups and colocations pass on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Origin {
+    pub resource: SmolStr,
+    pub part: Part,
 }
 
 /// Explains a resource (a primitive, a group, a clone, an instance) in the transition for a CIB.
@@ -62,11 +86,14 @@ pub fn explain(cib: &rhapsody_cib::Cib, now: i64, id: &str) -> Result<Vec<Reason
         return Err(format!("resource '{id}' does not exist"));
     }
     let facts = lower::placement_facts(&input, &cluster);
+    let watched = Side::Primary.reach(&cluster.config, &facts, units.clone());
     let placement =
-        place::place_watching(&input, &cluster, &facts, &Options { now, ..Options::default() }, &units);
+        place::place_watching(&input, &cluster, &facts, &Options { now, ..Options::default() }, &watched);
     let scene = plan::Scene::new(&input, &cluster, &facts, &placement);
     let changes = summary::changes(scene, &plan::plan(scene));
-    let decision = Decision { cluster: &cluster, facts: &facts, placement: &placement };
+    let terms = terms(&facts, &placement);
+    let decision =
+        Decision { doc: input.doc, cluster: &cluster, facts: &facts, placement: &placement, terms };
     Ok(units.into_iter().map(|unit| decision.reasons(unit, &changes)).collect())
 }
 
@@ -80,13 +107,52 @@ fn units_named(cluster: &Cluster, id: &str) -> Vec<ResourceIdx> {
     named.into_iter().flat_map(|rsc| config.units_of(rsc)).collect()
 }
 
+/// One addition to the score of a resource on a node.
+#[derive(Clone, Copy)]
+struct Term<'a> {
+    score: i32,
+    source: &'a Source,
+    /// The resource that the source names. `None` for what arose during placement.
+    stated_for: Option<ResourceIdx>,
+}
+
+type Terms<'a> = FxHashMap<(ResourceIdx, NodeIdx), Vec<Term<'a>>>;
+
+fn terms<'a>(facts: &'a Facts, placement: &'a Placement) -> Terms<'a> {
+    let mut terms = Terms::default();
+    let preferences = facts.preferences.iter().filter(|preference| preference.effect != Effect::Promote);
+    for Preference { resource, stated_for, scores, source, .. } in preferences {
+        for &(node, score) in scores.iter().filter(|(_, score)| *score != 0) {
+            let term = Term { score, source, stated_for: Some(*stated_for) };
+            terms.entry((*resource, node)).or_default().push(term);
+        }
+    }
+    for adjustment in &placement.adjustments {
+        let term = Term { score: adjustment.score, source: &adjustment.source, stated_for: None };
+        terms.entry((adjustment.unit, adjustment.node)).or_default().push(term);
+    }
+    terms
+}
+
 struct Decision<'a> {
+    doc: &'a Document,
     cluster: &'a Cluster,
     facts: &'a Facts,
     placement: &'a Placement,
+    terms: Terms<'a>,
 }
 
-impl Decision<'_> {
+impl<'a> Decision<'a> {
+    /// The id that commands take: anonymous instances have no number.
+    fn name(&self, rsc: ResourceIdx) -> SmolStr {
+        let resource = &self.cluster.config[rsc];
+        if resource.unique { resource.id.clone() } else { resource.name.clone() }
+    }
+
+    fn terms(&self, unit: ResourceIdx, node: NodeIdx) -> impl Iterator<Item = Term<'a>> {
+        self.terms.get(&(unit, node)).into_iter().flatten().copied()
+    }
+
     fn reasons(&self, unit: ResourceIdx, changes: &[Change]) -> Reasons {
         let Cluster { config, observed, .. } = self.cluster;
         let placed = self.placement[unit];
@@ -94,6 +160,9 @@ impl Decision<'_> {
         let of_unit = |change: &Change| match change {
             Change::Resource(change) if change.id == config[unit].id => Some(change.clone()),
             _ => None,
+        };
+        let is_open = |node| {
+            self.placement.is_usable(node) && self.placement.score(unit, node).is_some_and(|score| score >= 0)
         };
         Reasons {
             id: config[unit].id.clone(),
@@ -105,6 +174,7 @@ impl Decision<'_> {
             promotion_score: placed.promotion_score,
             conditions: self.conditions(unit),
             role_reason: self.role_reason(unit).map(str::to_owned),
+            lacks_node: placed.node.is_none() && !config.node_indices().any(is_open),
             change: changes.iter().find_map(of_unit),
             nodes: config.node_indices().map(|node| self.on_node(unit, node)).collect(),
         }
@@ -158,11 +228,20 @@ impl Decision<'_> {
             (state.maintenance, "the node is in maintenance"),
             (state.shutdown && state.online, "the node is shutting down"),
         ];
+        let parts = self.parts(unit, node);
+        let with_origins = parts.iter().chain(parts.iter().flat_map(|part| &part.origins).map(|it| &it.part));
+        let mut failures = Vec::new();
+        for failure in self.failures(unit, node).iter().chain(with_origins.flat_map(|part| &part.failure)) {
+            if !failures.contains(failure) {
+                failures.push(failure.clone());
+            }
+        }
         NodeReasons {
             node: self.cluster.config[node].name.clone(),
             score: self.placement.score(unit, node).map(|score| score.clamp(-INFINITY, INFINITY)),
             is_chosen: self.placement[unit].node == Some(node),
-            parts: self.parts(unit, node),
+            parts,
+            failures,
             obstacles: that_hold(obstacles).collect(),
         }
     }
@@ -172,23 +251,64 @@ impl Decision<'_> {
         if self.placement.score(unit, node).is_none() {
             return Vec::new();
         }
-        let preferences =
-            self.facts.preferences.iter().filter(|p| p.resource == unit && p.effect != Effect::Promote);
-        let stated = preferences.flat_map(|preference| {
-            let there = preference.scores.iter().filter(|&&(at, _)| at == node);
-            there.map(|&(_, score)| (score, &preference.source))
-        });
-        let adjustments = self.placement.adjustments.iter().filter(|a| (a.unit, a.node) == (unit, node));
-        let mut parts: Vec<Part> = Vec::new();
-        for (score, source) in stated.chain(adjustments.map(|a| (a.score, &a.source))) {
-            let cause = Cause::of(&self.cluster.config, source);
-            match parts.iter_mut().find(|part| part.cause == cause) {
-                Some(part) => part.score = (Score(part.score) + Score(score)).0,
-                None => parts.push(Part { score, cause }),
+        let mut sums: Vec<(Cause, Term)> = Vec::new();
+        for term in self.terms(unit, node) {
+            let cause = Cause::of(&self.cluster.config, term.source);
+            match sums.iter_mut().find(|(known, _)| *known == cause) {
+                Some((_, sum)) => sum.score = (Score(sum.score) + Score(term.score)).0,
+                None => sums.push((cause, term)),
             }
         }
-        parts.retain(|part| part.score != 0);
-        parts
+        let traced = |term: &Term| {
+            let relation = self.relation(unit, node, term.source).filter(|_| term.score <= -INFINITY);
+            let origins = relation.map(|relation| self.origins(relation, node)).unwrap_or_default();
+            Part { origins, ..self.part(unit, node, term) }
+        };
+        sums.iter().map(|(_, term)| term).filter(|term| term.score != 0).map(traced).collect()
+    }
+
+    fn part(&self, rsc: ResourceIdx, node: NodeIdx, term: &Term) -> Part {
+        let cause = Cause::of(&self.cluster.config, term.source);
+        let stated_for = term.stated_for.unwrap_or(rsc);
+        let relation = self.relation(rsc, node, term.source);
+        let failure = self.failure_behind(term.source, stated_for, node);
+        let text = match (term.source, relation, &failure) {
+            (_, Some(relation), _) => self.describe_relation(relation, term.score),
+            (Source::Failure(_) | Source::Threshold { count: INFINITY.., .. }, _, Some(failure)) => {
+                self.describe_failure(rsc, node, term.source, failure)
+            }
+            (Source::Location { .. }, ..) if stated_for != rsc => {
+                format!("{cause} of '{}'", self.name(stated_for))
+            }
+            (Source::TargetRole, ..) => "it is disabled".to_owned(),
+            (Source::OnFail, ..) => "it stays stopped after a failure (on-fail)".to_owned(),
+            _ => cause.to_string(),
+        };
+        let other = relation.map(|relation| self.name(relation.other()));
+        Part { score: term.score, cause, text, other, origins: Vec::new(), failure }
+    }
+
+    fn describe_failure(
+        &self,
+        rsc: ResourceIdx,
+        node: NodeIdx,
+        source: &Source,
+        failure: &FailedOperation,
+    ) -> String {
+        let FailedOperation { resource, operation, node: at, .. } = failure;
+        let what = if *resource == self.name(rsc) {
+            format!("its {operation}")
+        } else {
+            format!("the {operation} of '{resource}'")
+        };
+        let place =
+            if *at == self.cluster.config[node].name { "here".to_owned() } else { format!("on {at}") };
+        let scope = match source {
+            Source::Failure(BanCause::FatalError) => " with a configuration error, which rules out all nodes",
+            Source::Failure(BanCause::OnFail(_)) => ", and on-fail forbids a restart on this node",
+            _ => "",
+        };
+        format!("{what} failed {place}{scope}")
     }
 }
 

@@ -1,0 +1,151 @@
+//! Scores that come from other resources: which resource it is, and which bans it passes on.
+
+use super::{Decision, Origin};
+use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx, Role};
+use crate::lower::{Affinity, Facts, Source};
+use rustc_hash::FxHashSet;
+
+/// The side of an affinity that the other resource is on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Side {
+    Primary,
+    Dependent,
+}
+
+impl Side {
+    fn of(self, affinity: &Affinity) -> ResourceIdx {
+        if self == Side::Primary { affinity.primary } else { affinity.dependent }
+    }
+
+    fn affinities(self, facts: &Facts, unit: ResourceIdx) -> impl Iterator<Item = &Affinity> {
+        let item = facts.item(unit);
+        let indices = if self == Side::Primary { &item.primaries } else { &item.dependents };
+        indices.iter().map(|&index| facts.affinity(index))
+    }
+
+    /// The units, and all that mandatory affinities lead to on this side; the nearest first.
+    pub fn reach(self, config: &Config, facts: &Facts, mut units: Vec<ResourceIdx>) -> Vec<ResourceIdx> {
+        let mut seen: FxHashSet<ResourceIdx> = units.iter().copied().collect();
+        let mut next = 0;
+        while let Some(&unit) = units.get(next) {
+            let others = self.affinities(facts, unit).filter(|affinity| affinity.binds());
+            let others = others.flat_map(|affinity| config.units_of(self.of(affinity)));
+            units.extend(others.filter(|&other| seen.insert(other)));
+            next += 1;
+        }
+        units
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Relation<'a> {
+    affinity: &'a Affinity,
+    side: Side,
+}
+
+impl Relation<'_> {
+    pub fn other(self) -> ResourceIdx {
+        self.side.of(self.affinity)
+    }
+}
+
+impl<'a> Decision<'a> {
+    /// The affinity by which `source` changed the score of the unit on the node.
+    pub(super) fn relation(&self, unit: ResourceIdx, node: NodeIdx, source: &Source) -> Option<Relation<'a>> {
+        let find = |side: Side| {
+            let affinity = side.affinities(self.facts, unit).find(|affinity| affinity.source == *source)?;
+            Some(Relation { affinity, side })
+        };
+        // A member in the middle of a group has both. The one before it matters where that is not placed.
+        match (find(Side::Primary), find(Side::Dependent)) {
+            (Some(primary), Some(dependent)) if self.places(primary.affinity).contains(&node) => {
+                Some(dependent)
+            }
+            (primary, dependent) => primary.or(dependent),
+        }
+    }
+
+    /// The nodes of the primary, in the role that the affinity asks for.
+    fn places(&self, affinity: &Affinity) -> Vec<NodeIdx> {
+        // What must be with a group needs all of it; for anything less the first member is enough.
+        let decisive = |rsc| {
+            let mut units = self.cluster.config.units_of(rsc);
+            Some(self.placement[if affinity.binds() { units.last() } else { units.next() }?])
+        };
+        let Some(copies) = self.facts.copies(affinity.primary) else {
+            return decisive(affinity.primary).and_then(|placed| placed.node).into_iter().collect();
+        };
+        let role = self.primary_role(affinity);
+        let instances = copies.instances.iter().filter(|instance| {
+            role.is_none_or(|role| decisive(instance.actor).is_some_and(|placed| placed.role == role))
+        });
+        let mut nodes: Vec<NodeIdx> =
+            instances.filter_map(|instance| decisive(instance.seat)?.node).collect();
+        nodes.sort_by_key(|node| node.index());
+        nodes.dedup();
+        nodes
+    }
+
+    fn primary_role(&self, affinity: &Affinity) -> Option<Role> {
+        let has_roles = self.facts.copies(affinity.primary).is_some_and(|copies| copies.promotion.is_some());
+        affinity.primary_role.filter(|_| has_roles)
+    }
+
+    pub(super) fn describe_relation(&self, relation: Relation, score: i32) -> String {
+        let (config, affinity) = (&self.cluster.config, relation.affinity);
+        let other = self.name(relation.other());
+        let by = match &affinity.source {
+            Source::Colocation(id) => format!(" (colocation constraint '{id}')"),
+            Source::Group(group) => format!(" (group '{}')", self.name(*group)),
+            Source::Bundle(bundle) => format!(" (bundle '{}')", self.name(*bundle)),
+            _ => String::new(),
+        };
+        let wish = match affinity.score {
+            INFINITY.. => "must run with",
+            0.. => "prefers to run with",
+            _ if affinity.is_mandatory() => "must not run with",
+            _ => "prefers not to run with",
+        };
+        if relation.side == Side::Dependent {
+            let attitude = if (score < 0) == (affinity.score < 0) { "prefers" } else { "avoids" };
+            return format!("'{other}' {wish} it and {attitude} this node{by}");
+        }
+        let nodes: Vec<&str> = self.places(affinity).into_iter().map(|at| config[at].name.as_str()).collect();
+        let place = if nodes.is_empty() { "nowhere".to_owned() } else { format!("on {}", nodes.join(", ")) };
+        let state =
+            self.primary_role(affinity).map_or("placed".to_owned(), |role| role.as_str().to_lowercase());
+        format!("it {wish} '{other}', which is {state} {place}{by}")
+    }
+
+    /// What keeps the other resource from the node, however many resources lie between.
+    pub(super) fn origins(&self, relation: Relation, node: NodeIdx) -> Vec<Origin> {
+        let config = &self.cluster.config;
+        let mut origins: Vec<Origin> = Vec::new();
+        if !relation.affinity.binds() {
+            return origins;
+        }
+        for unit in relation.side.reach(config, self.facts, config.units_of(relation.other()).collect()) {
+            if self.placement[unit].node == Some(node) {
+                continue;
+            }
+            let is_excluded = self.placement.score(unit, node).is_some_and(|score| score < 0);
+            let is_homeless = is_excluded && self.placement[unit].node.is_none();
+            for term in self.terms(unit, node) {
+                let is_ban = term.score <= -INFINITY || (term.score < 0 && is_homeless);
+                // A dependent is placed later, so only what is stated for it has counted.
+                let has_counted = relation.side == Side::Primary || term.stated_for.is_some();
+                let is_passed_on =
+                    self.relation(unit, node, term.source).is_some_and(|next| next.affinity.binds());
+                if !is_ban || !has_counted || is_passed_on || *term.source == Source::InstanceLimit {
+                    continue;
+                }
+                let subject = term.stated_for.unwrap_or(unit);
+                let origin = Origin { resource: self.name(subject), part: self.part(subject, node, &term) };
+                if !origins.contains(&origin) {
+                    origins.push(origin);
+                }
+            }
+        }
+        origins
+    }
+}
