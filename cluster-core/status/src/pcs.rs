@@ -56,6 +56,7 @@ impl Status {
             ..self.live_show()
         }));
         if options.full {
+            text.push_str(&crate::AgentStderr::failed_probes(&around.agent_stderr));
             text.push_str("\nTickets:\n");
             for ticket in &self.tickets {
                 let _ = writeln!(text, "  {}", printable::line(&ticket.told()));
