@@ -173,7 +173,8 @@ impl Unit<'_> {
             return self.reason(stop);
         }
         let (first, second) = if self.is_blocked(stop) { (stop, start) } else { (start, stop) };
-        self.reason_not_to_migrate().or_else(|| self.reason(first)).or_else(|| self.reason(second))
+        let migration = self.reason_not_to_migrate().filter(|_| !self.is_blocked(stop));
+        migration.or_else(|| self.reason(first)).or_else(|| self.reason(second))
     }
 
     /// A member of a group goes down both because the one before it stops, and because that one cannot start.

@@ -28,6 +28,8 @@ pub fn select(scene: Scene, steps: &Steps, precedences: &Precedences, resolution
     let (notices, mut waits) = notices::derive(scene, steps, resolution);
     runs.resize(steps.count() + notices.len(), true);
     waits.extend(&precedences.waits);
+    let bypasses = precedences.bypasses.iter().filter(|(milestone, _)| !runs[milestone.index()]);
+    waits.extend(bypasses.map(|&(_, wait)| wait));
     waits.extend(probes::waits(scene, steps, precedences, &runs));
     let is_relevant = |wait: &Precedence| runs[wait.before.index()] && runs[wait.after.index()];
     waits.retain(|wait| is_relevant(wait) && wait.before != wait.after);

@@ -3,7 +3,7 @@
 
 use super::Fact::{Blocked, Required};
 use super::constraint::{Change, Strength};
-use super::{Cause, Kind, Precedences, order};
+use super::{Cause, Kind, Precedence, Precedences, limits, order};
 use crate::config::{CloneSet, Group, ResourceIdx};
 use crate::plan::Scene;
 use crate::steps::{Mark, Need, Obstacle, StepIdx, Steps, Task, Verb, When};
@@ -118,7 +118,7 @@ fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut P
         );
         order::restart_passes_on(steps, earlier, out);
         out.link_all(steps.end(earlier, Verb::Promote), Kind::Mandatory, steps.begin(later, Verb::Promote));
-        out.link_all(steps.end(later, Verb::Demote), Kind::Sequence, steps.begin(earlier, Verb::Demote));
+        out.link_all(steps.end(later, Verb::Demote), Kind::Enables, steps.begin(earlier, Verb::Demote));
         if scene.is_active(earlier) {
             last_active = Some(earlier);
         } else {
@@ -165,6 +165,7 @@ pub(super) fn lower_clone(
     let instances = &scene.config[rsc].children[..];
     enclose(scene, steps, rsc, instances, out);
     in_phases(steps, rsc, out);
+    limits::lower(scene, steps, rsc, clone, out);
     for verb in Verb::ALL {
         let Some((begin, end)) = bounds(steps, rsc, verb) else { continue };
         if verb != Verb::Promote {
@@ -175,6 +176,12 @@ pub(super) fn lower_clone(
         if verb != Verb::Stop {
             out.imply(instances.iter().flat_map(|&one| steps.begin(one, verb)).map(Blocked), Blocked(begin));
             out.imply(instances.iter().flat_map(|&one| steps.end(one, verb)).map(Blocked), Blocked(end));
+        }
+        // A group that comes up only in part does not pass its own end.
+        for &instance in instances.iter().filter(|_| verb.raises()) {
+            let Some(own) = steps.milestone(instance, verb, Mark::End) else { continue };
+            let members = scene.config.units_of(instance).flat_map(|unit| steps.end(unit, verb));
+            out.bypasses.extend(members.map(|before| (own, Precedence { before, after: end })));
         }
         notifications(steps, rsc, verb, (begin, end), out);
         if clone.ordered {

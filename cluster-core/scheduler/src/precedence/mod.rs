@@ -8,6 +8,7 @@ mod bundle;
 mod collection;
 mod colocation;
 mod constraint;
+mod limits;
 mod node;
 mod order;
 mod remote;
@@ -93,6 +94,8 @@ pub struct Precedences {
     pub waits: Vec<Precedence>,
     /// Waits that are given up where they would close a cycle.
     pub weak_waits: Vec<Precedence>,
+    /// Waits that take the place of those by way of a milestone, if that is not passed.
+    pub bypasses: Vec<(StepIdx, Precedence)>,
     pub after_probes: Vec<AfterProbes>,
     pub ripples: Vec<Ripple>,
     pub implications: Vec<Implication>,

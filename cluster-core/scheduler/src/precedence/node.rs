@@ -63,6 +63,10 @@ fn after_fencing(scene: Scene, steps: &Steps, node: NodeIdx, fence: StepIdx, out
                 Kind::Sequence,
                 top.into_iter().flat_map(|top| steps.begin(top, Verb::Stop)),
             );
+            // A guest is not fenced if its container cannot be stopped, and what is in it runs on.
+            for step in there(Verb::Stop).chain(there(Verb::Demote)) {
+                out.couple(fence, Kind::Enables, step);
+            }
             if !is_bundled {
                 out.link_all([fence], Kind::Sequence, there(Verb::Stop).chain(there(Verb::Demote)));
             }

@@ -3,7 +3,7 @@
 use super::Fact::{Blocked, Required};
 use super::constraint::{Barrier, Change, Order, Orders, Strength};
 use super::{Cause, Kind, Precedence, Precedences, Ripple};
-use crate::config::{NodeIdx, ResourceIdx};
+use crate::config::{NoQuorum, NodeIdx, ResourceIdx};
 use crate::plan::Scene;
 use crate::steps::{Mark, Need, StepIdx, Steps, Task, Verb};
 
@@ -66,8 +66,15 @@ pub(super) fn pair(
         for stop in frozen.flat_map(|unit| steps.end(unit, first.verb)) {
             inside(scene, steps, then).for_each(|step| out.couple(stop, Kind::Enables, step));
         }
-        // Not so if its node is lost: a partition without quorum has to stop what it runs.
-        for end in ends.clone().filter(|&end| steps[end].obstacle.is_none() && steps[end].need != Need::Never)
+        // Not so if its node is lost: a partition without quorum has to stop what it runs, unless it freezes.
+        let is_frozen = !scene.observed.quorate && scene.config.settings.no_quorum == NoQuorum::Freeze;
+        let is_possible =
+            |&end: &StepIdx| (steps[end].obstacle.is_none() || is_frozen) && steps[end].need != Need::Never;
+        // These milestones are passed although some of the units stay as they are.
+        let hides_units = has_instances(scene, first.resource)
+            || (first.verb == Verb::Demote && !scene.config[first.resource].is_unit());
+        let units = scene.config.units_of(first.resource).filter(|_| hides_units);
+        for end in ends.clone().chain(units.flat_map(|unit| steps.end(unit, first.verb))).filter(is_possible)
         {
             for step in inside(scene, steps, then) {
                 out.because(Cause::Step(end), [Required(end), Blocked(end)], Blocked(step));
@@ -232,7 +239,7 @@ fn instances(scene: Scene, change: Change) -> impl Iterator<Item = ResourceIdx> 
 }
 
 /// The node on which an instance makes a change; for the inside of a bundle, that of its container.
-fn host(scene: Scene, instance: ResourceIdx, verb: Verb) -> Option<NodeIdx> {
+pub(super) fn host(scene: Scene, instance: ResourceIdx, verb: Verb) -> Option<NodeIdx> {
     let locate = |rsc| if verb.raises() { scene.target(rsc) } else { scene.current(rsc) };
     let node = locate(instance)?;
     match scene.config[node].container {

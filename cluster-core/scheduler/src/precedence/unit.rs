@@ -66,7 +66,8 @@ fn migration(steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precede
         out.imply([Blocked(arrival)], Blocked(departure));
         out.link_all(steps.doing(unit, Task::Probe), Kind::Sequence, [departure]);
     }
-    out.imply([Blocked(start)], Blocked(arrival));
+    // Without the stop on the source, it would count as active on both nodes.
+    out.imply_any(steps.stops(unit).chain([start]).map(Blocked), Blocked(arrival));
     for step in steps.stops(unit).chain([start]) {
         out.link(arrival, Kind::Sequence, step);
         out.imply([Blocked(arrival)], Required(step));

@@ -56,7 +56,8 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
     }
     for unit in scene.config.units() {
         let state = &scene.observed[unit];
-        for history in state.histories.iter().filter(|history| scene.is_up(history.node)) {
+        // A failure that blocks is for an administrator to clear.
+        for history in state.histories.iter().filter(|history| scene.is_up(history.node) && !state.blocked) {
             let mut records = scene.observed.records(history).iter();
             if records.any(|record| digest::failure_is_obsolete(scene, unit, history.node, record)) {
                 note(unit, history.node, Remedy::Do(Task::ClearFailures));

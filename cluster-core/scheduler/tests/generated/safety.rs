@@ -78,6 +78,37 @@ fn a_unit_starts_only_after_it_is_stopped_or_fenced_elsewhere() {
     });
 }
 
+/// Failures that block keep stops and demotes from being carried out.
+#[test]
+fn nothing_takes_the_place_of_what_is_blocked() {
+    check(|case, _| {
+        let source = case.cib.replace("<op ", "<op on-fail='block' ");
+        let outcome = schedule(&Cib::parse(&source).unwrap(), &Options { now: NOW, ..Options::default() });
+        let (cluster, transition) = (&outcome.model, &outcome.transition);
+        let mut broken = Vec::new();
+        for rsc in cluster.config.resource_indices() {
+            let (resource, planned) = (&cluster.config[rsc], |task| actions(transition, cluster, rsc, task));
+            if resource.is_unit() && !planned("migrate_from").is_empty() && planned("stop").is_empty() {
+                broken.push(format!("{} migrates and is not stopped", resource.id));
+            }
+            let Some(clone) = resource.as_clone() else { continue };
+            let units = || cluster.config.units_of(rsc);
+            let does = |unit, task| !actions(transition, cluster, unit, task).is_empty();
+            let is_promoted = |unit: ResourceIdx| {
+                does(unit, "promote")
+                    || (cluster.observed[unit].role == Role::Promoted && !does(unit, "demote"))
+            };
+            for unit in units().filter(|&unit| does(unit, "promote")) {
+                let copies = units().filter(|&other| cluster.config[other].name == cluster.config[unit].name);
+                if copies.filter(|&copy| is_promoted(copy)).count() > clone.promoted_max as usize {
+                    broken.push(format!("{} is promoted beyond promoted-max", cluster.config[unit].id));
+                }
+            }
+        }
+        broken
+    });
+}
+
 #[test]
 fn mandatory_orders_hold_in_every_execution() {
     check(|_, cib| {
@@ -104,18 +135,8 @@ fn mandatory_orders_hold_in_every_execution() {
                         .into_iter()
                         .filter(|a| a.kind == ActionKind::Resource)
                 };
-                // An instance of a cloned group that starts only in part serves nobody, and nobody waits for it.
-                let is_partial = |&instance: &ResourceIdx| {
-                    let running = format!("{}_running_0", cluster.config[instance].id);
-                    cluster.config[instance].as_group().is_some()
-                        && transition.actions.iter().all(|a| a.key != running)
-                };
-                let partial = cluster.config[earlier.0].children.iter().copied().filter(is_partial);
-                let partial: Vec<&Action> = partial.flat_map(|instance| real((instance, "start"))).collect();
                 for later in real(later) {
-                    let skipped = real(earlier).filter(|earlier| {
-                        !partial.contains(earlier) && !waits_for(transition, later, earlier)
-                    });
+                    let skipped = real(earlier).filter(|earlier| !waits_for(transition, later, earlier));
                     broken.extend(
                         skipped.map(|earlier| format!("{} may run before {}", later.key, earlier.key)),
                     );

@@ -1,0 +1,94 @@
+//! The limits of a clone hold also when an instance cannot give up its place (Pacemaker Explained, "Clone
+//! Options").
+//!
+//! Placement counts on every demote and stop. If one is not carried out, the promote or start that would
+//! take its place is blocked.
+
+use super::Fact::Blocked;
+use super::{Cause, Precedences};
+use crate::config::{CloneSet, NodeIdx, ResourceIdx, Role};
+use crate::plan::Scene;
+use crate::steps::{Need, StepIdx, Steps, Verb};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// At most `max` copies are started, or promoted, on a node or in the whole cluster.
+#[derive(Clone, Copy)]
+struct Limit {
+    verb: Verb,
+    node: Option<NodeIdx>,
+    max: u32,
+}
+
+pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, clone: &CloneSet, out: &mut Precedences) {
+    // Each member of a cloned group is counted on its own.
+    let mut by_name: BTreeMap<&str, Vec<ResourceIdx>> = BTreeMap::new();
+    for unit in scene.config.units_of(rsc) {
+        by_name.entry(&scene.config[unit].name).or_default().push(unit);
+    }
+    let limits = [
+        (Verb::Start, clone.max, clone.node_max),
+        (Verb::Promote, clone.promoted_max, clone.promoted_node_max),
+    ];
+    for copies in by_name.values() {
+        for (verb, max, node_max) in limits {
+            let downs = copies.iter().flat_map(|&unit| {
+                let nodes = steps.begin(unit, verb.inverse()).filter_map(|step| steps[step].node);
+                nodes.filter(move |&node| !will_hold(scene, unit, verb, Some(node)))
+            });
+            let left: BTreeSet<NodeIdx> = downs.collect();
+            enforce(scene, steps, copies, Limit { verb, node: None, max }, out);
+            for node in left {
+                enforce(scene, steps, copies, Limit { verb, node: Some(node), max: node_max }, out);
+            }
+        }
+    }
+}
+
+/// Is the unit in the role that `verb` leads to, on the node or anywhere?
+pub(super) fn holds(scene: Scene, unit: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
+    let state = &scene.observed[unit];
+    state.active.iter().any(|&at| node.is_none_or(|node| node == at))
+        && (verb == Verb::Start || state.role == Role::Promoted)
+}
+
+/// The same for its placement.
+fn will_hold(scene: Scene, unit: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
+    let placed = &scene.placement[unit];
+    placed.node.is_some_and(|at| node.is_none_or(|node| node == at))
+        && (verb == Verb::Start || placed.role == Role::Promoted)
+}
+
+fn enforce(scene: Scene, steps: &Steps, copies: &[ResourceIdx], limit: Limit, out: &mut Precedences) {
+    let Limit { verb, node, max } = limit;
+    let (mut room, mut arriving, mut leaving) = (max, Vec::new(), Vec::<StepIdx>::new());
+    for &unit in copies {
+        match (holds(scene, unit, verb, node), will_hold(scene, unit, verb, node)) {
+            (true, true) => room = room.saturating_sub(1),
+            (false, true) => arriving.push(unit),
+            (true, false) => leaving.extend(
+                steps.begin(unit, verb.inverse()).filter(|&step| node.is_none() || steps[step].node == node),
+            ),
+            (false, false) => {}
+        }
+    }
+    // A member of a group that is left as it is keeps its role, although its instance was not chosen.
+    let kept = copies.iter().filter(|&&unit| !scene.observed[unit].managed && holds(scene, unit, verb, node));
+    let kept = kept.flat_map(|&unit| steps.begin(unit, verb.inverse()));
+    let cause = leaving.iter().copied().chain(kept).next().map(Cause::Step);
+    let unmanaged = leaving.iter().filter(|&&step| steps[step].need == Need::Never).count();
+    room = room.saturating_sub(unmanaged as u32);
+    leaving.retain(|&step| steps[step].need != Need::Never);
+    for (earlier, unit) in arriving.into_iter().enumerate().filter(|_| cause.is_some()) {
+        let too_many = room.saturating_sub(earlier as u32);
+        if too_many as usize > leaving.len() {
+            continue;
+        }
+        // A group is promoted as a whole or not at all.
+        let group = scene.config[unit].parent.filter(|&parent| scene.config[parent].as_group().is_some());
+        let members = scene.config.units_of(group.filter(|_| verb == Verb::Promote).unwrap_or(unit));
+        let members = members.filter(|&member| !holds(scene, member, verb, node));
+        for step in members.flat_map(|member| steps.begin(member, verb)) {
+            out.add(leaving.iter().copied().map(Blocked), Some(too_many), Blocked(step), cause);
+        }
+    }
+}
