@@ -128,7 +128,10 @@ fn remedies(scene: Scene, unit: ResourceIdx, history: &History) -> Vec<Remedy> {
     let is_redefined = remedies
         .iter()
         .any(|remedy| matches!(remedy, Remedy::Restart | Remedy::Rerun { .. } | Remedy::Do(Task::Reload)));
-    if is_redefined && state.fail_count(history.node).is_some_and(|count| count.effective > 0) {
+    if is_redefined
+        && !state.blocked
+        && state.fail_count(history.node).is_some_and(|count| count.effective > 0)
+    {
         remedies.push(Remedy::Do(Task::ClearFailures));
     }
     remedies
