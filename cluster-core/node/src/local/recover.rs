@@ -163,7 +163,8 @@ impl Node {
 
     /// Nobody saw how it ended: a monitor looks before anything is said.
     pub(crate) fn look_for(&mut self, job: Job) {
-        let look = self.new_job(job.intent, Purpose::Look, job.before);
+        // A repeated second probe must not erase what the first one found.
+        let look = Job { refused: job.refused, ..self.new_job(job.intent, Purpose::Look, job.before) };
         self.enqueue(look);
     }
 

@@ -336,4 +336,19 @@ mod tests {
             assert_eq!(one.ends(0).params["address"], stopped_with, "{meta} {second_probe:?}");
         }
     }
+
+    #[test]
+    fn a_crash_during_the_second_probe_keeps_what_the_first_found() {
+        let mut one = One::new(
+            "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'><meta_attributes id='m'>\
+             <nvpair id='n' name='maintenance' value='true'/></meta_attributes></primitive></resources>",
+        );
+        one.plan(vec![action(1, "start", "a", "address=old")]);
+        one.ends(0);
+        one.plan(vec![action(1, "monitor", "a", "address=new")]);
+        one.ends(0);
+        let mut one = one.crash(&[]);
+        assert_eq!(one.ends(7).params["address"], "new");
+        assert_eq!(one.history("a_last_0").unwrap()["rc-code"], "0");
+    }
 }
