@@ -56,7 +56,8 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
     }
     for unit in scene.config.units() {
         let state = &scene.observed[unit];
-        for history in state.histories.iter().filter(|history| scene.is_up(history.node)) {
+        // Clearing the failure of a blocked resource would lift the block.
+        for history in state.histories.iter().filter(|history| state.managed && scene.is_up(history.node)) {
             let mut records = scene.observed.records(history).iter();
             if records.any(|record| digest::failure_is_obsolete(scene, unit, history.node, record)) {
                 note(unit, history.node, Remedy::Do(Task::ClearFailures));
@@ -127,7 +128,10 @@ fn remedies(scene: Scene, unit: ResourceIdx, history: &History) -> Vec<Remedy> {
     let is_redefined = remedies
         .iter()
         .any(|remedy| matches!(remedy, Remedy::Restart | Remedy::Rerun { .. } | Remedy::Do(Task::Reload)));
-    if is_redefined && state.fail_count(history.node).is_some_and(|count| count.effective > 0) {
+    if is_redefined
+        && state.managed
+        && state.fail_count(history.node).is_some_and(|count| count.effective > 0)
+    {
         remedies.push(Remedy::Do(Task::ClearFailures));
     }
     remedies
