@@ -56,6 +56,9 @@ impl Config {
             let text = "No resource will start: fencing is enabled, but there is no fence device. Add one, or set \
                 fencing-enabled=false.";
             reader.issues.push(Issue { id: None, is_error: true, text: text.to_owned() });
+            // A deleted device counts until its history is gone, or it could not even be stopped.
+            let mut histories = input.status("node_state").flat_map(|node| input.histories(node));
+            config.has_fence_device = histories.any(|history| doc.attr(history, "class") == Some("stonith"));
         }
         config.ticket_dependencies = ticket::read(input, &config, &mut reader.issues);
         config.issues = reader.issues;
