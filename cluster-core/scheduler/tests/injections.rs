@@ -143,3 +143,12 @@ fn the_drawing_says_what_is_done_and_what_cannot_be() {
         \"vip_start_0 n2\" -> \"vip_monitor_10000 n2\" [ style = bold]\n}\n";
     assert_eq!(dot, expected);
 }
+
+#[test]
+fn the_drawing_names_the_node_of_a_pseudo_action() {
+    let source = std::fs::read_to_string(folder().join("../basic/lost-node-fenced.xml")).unwrap();
+    let request = Request { dot: true, now: 1_790_000_000, ..Request::default() };
+    let dot = simulate(&Document::parse(&source).unwrap(), &request, &mut ()).unwrap().dot.unwrap();
+    let stop = dot.lines().find(|line| line.contains("_stop_0") && line.contains("orange")).unwrap();
+    assert!(stop.contains("_stop_0 n"), "{dot}");
+}

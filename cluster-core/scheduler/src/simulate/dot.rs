@@ -18,7 +18,7 @@ pub fn write(scene: Scene, plan: &Plan, all: bool) -> String {
     let is_pseudo = |at| exporter.heading(at).kind == ActionKind::Pseudo;
     let label = |at| {
         let step = graph.step(&plan.steps, at);
-        let text = match (key(scene, &plan.steps, step), exporter.heading(at).node) {
+        let text = match (key(scene, &plan.steps, step), step.node.map(|node| &scene.config[node].name)) {
             (key, Some(node)) => format!("{key} {node}"),
             (key, None) if is_pseudo(at) => key,
             (key, None) => format!("{key} <none>"),
