@@ -97,7 +97,8 @@ pub(super) fn steps(
     let raise = |verb, is_wanted: bool, need| {
         let obstacle = match () {
             () if !is_wanted => Some(Obstacle::Unwanted),
-            () if state.blocked && state.failed => Some(Obstacle::Frozen),
+            // What a lost ticket has frozen still serves those that depend on it.
+            () if state.blocked && (state.failed || !state.frozen) => Some(Obstacle::Frozen),
             () => obstacle(scene, unit),
         };
         let implied = route == Route::Prune && verb == Verb::Start;
