@@ -178,3 +178,42 @@ fn who_cannot_connect_fences_no_remote_node() {
         "{ours}"
     );
 }
+
+#[test]
+fn constraints_that_cannot_hold_are_named() {
+    let issues = |constraints: &[String]| {
+        let [a, b, c, d, e, f] = ["a", "b", "c", "d", "e", "f"]
+            .map(|id| format!("<primitive id='{id}' class='ocf' provider='heartbeat' type='Dummy'/>"));
+        let source = format!(
+            "<cib validate-with='pacemaker-3.9'><configuration><nodes><node id='1' uname='n1'/></nodes><resources>
+             {a}{b}{c}<clone id='all'>{d}</clone><group id='g'>{e}{f}</group></resources>
+             <constraints>{}</constraints></configuration><status/></cib>",
+            constraints.concat()
+        );
+        let issues = schedule(&Cib::parse(&source).unwrap(), &Options::default()).issues;
+        issues.into_iter().filter(|issue| issue.id.is_some()).map(|issue| issue.text).collect::<Vec<_>>()
+    };
+    let colocation = |rsc: &str, with: &str, score: &str| {
+        format!("<rsc_colocation id='{rsc}-{with}' rsc='{rsc}' with-rsc='{with}' score='{score}'/>")
+    };
+    let with = |rsc, other| colocation(rsc, other, "INFINITY");
+    let apart = |rsc, other| colocation(rsc, other, "-INFINITY");
+    assert_eq!(
+        issues(&[with("a", "b"), with("b", "c"), apart("c", "a")]),
+        ["Colocation 'c-a' keeps 'c' away from 'a', but they have to be together because of 'a-b', 'b-c'"]
+    );
+    assert_eq!(
+        issues(&[apart("f", "e")]),
+        ["Colocation 'f-e' keeps 'f' away from 'e', but they have to be together because of 'g'"]
+    );
+    assert!(issues(&[with("a", "all"), with("b", "all"), apart("a", "b")]).is_empty());
+    assert!(issues(&[with("a", "b"), colocation("b", "c", "100"), apart("c", "a")]).is_empty());
+    assert_eq!(
+        issues(&[apart("a", "a")]),
+        ["Colocation 'a-a' places 'a' relative to itself, which has no effect"]
+    );
+    assert_eq!(
+        issues(&["<rsc_order id='o' first='a' then='a'/>".to_owned()]),
+        ["Order 'o' puts the start of 'a' after itself"]
+    );
+}

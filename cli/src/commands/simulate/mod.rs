@@ -103,10 +103,11 @@ fn perform(asked: Asked, (name, xml): (String, String), line: &str) -> Result<bo
         let answer = simulate(&doc, &request, &mut out).map_err(named)?;
         (out.text, answer)
     };
-    for issue in answer.issues.iter().filter(|issue| asked.verbose && issue.is_error) {
+    for issue in answer.issues.iter().filter(|_| asked.verbose) {
         let about = issue.id.as_ref().filter(|id| !issue.text.contains(id.as_str()));
         let about = about.map_or(String::new(), |id| format!("'{id}': "));
-        eprintln!("Configuration error: {about}{}", issue.text);
+        let severity = if issue.is_error { "error" } else { "warning" };
+        eprintln!("Configuration {severity}: {about}{}", issue.text);
     }
     match &asked.to {
         Some(path) => write(path, &text)?,

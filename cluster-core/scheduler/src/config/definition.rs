@@ -127,12 +127,18 @@ impl<'a> Reader<'a> {
         child: Element,
     ) -> Result<Outline, String> {
         let all = self.with_defaults(meta.clone(), None);
-        let count = |names: &[&str], default: u32| {
-            let number = names.iter().find_map(|name| number::integer(all.get(*name)?));
-            number.map_or(default, |number| number.clamp(0, INFINITY.into()) as u32)
+        let mut count = |names: &[&str], default: u32| {
+            let given = names.iter().filter_map(|&name| Some((name, all.get(name)?)));
+            let number = given.clone().find_map(|(_, text)| number::integer(text));
+            let count = number.map_or(default, |number| number.clamp(0, INFINITY.into()) as u32);
+            for (name, text) in given.filter(|(_, text)| number::integer(text).is_none_or(|n| n < 0)) {
+                let text = format!("Clone '{id}' has {name}={count}: '{text}' is not a number of 0 or more");
+                self.issues.push(Issue::warning(id, text));
+            }
+            count
         };
         let mut clone = CloneSet {
-            max: self.bounded(id, count(&["clone-max"], self.node_count.max(1))),
+            max: count(&["clone-max"], self.node_count.max(1)),
             node_max: count(&["clone-node-max"], 1),
             min: count(&["clone-min"], 0),
             promotable: flag(&all, "promotable", false),
@@ -141,6 +147,7 @@ impl<'a> Reader<'a> {
             ordered: flag(&all, "ordered", false),
             interleave: flag(&all, "interleave", false),
         };
+        clone.max = self.bounded(id, clone.max);
         let mut unique = flag(&all, "globally-unique", clone.node_max > 1);
         if unique && !self.can_tell_instances_apart(child) {
             let text = format!("Clone '{id}' is anonymous: only OCF and fence agents can be globally unique");

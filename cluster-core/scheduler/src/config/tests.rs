@@ -107,6 +107,8 @@ fn what_is_wrong_is_named() {
         ("<primitive id='bad' DUMMY/><primitive id='bad' DUMMY/>".to_owned(), "", "the same id"),
         ("<clone id='bad'/>".to_owned(), "", "no primitive or group"),
         (format!("<clone id='bad'>{}<primitive id='a' DUMMY/></clone>", meta("clone-max=99999")), "", "not 99999"),
+        (format!("<clone id='bad'>{}<primitive id='a' DUMMY/></clone>", meta("clone-max=-1")), "", "clone-max=0: '-1'"),
+        (format!("<clone id='bad'>{}<primitive id='a' DUMMY/></clone>", meta("clone-min=many")), "", "clone-min=0: 'many'"),
         ("<bundle id='bad'/>".to_owned(), "", "neither a docker nor a podman"),
         ("<bundle id='bad'><docker/><network ip-range-start='x'/></bundle>".to_owned(), "", "no IPv4 address"),
         (with_meta("container=bad"), "", "container"),

@@ -28,6 +28,14 @@ pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Af
             issues.push(ignored(id, &reason));
             Vec::new()
         });
+        // To be with one member of a tag is a usual way to keep the whole tag together.
+        let is_slip =
+            |pair: &&Pair| pair.dependent.0 == pair.primary.0 && (pair.score < 0 || pairs.len() == 1);
+        if let Some(pair) = pairs.iter().find(is_slip) {
+            let name = &config[pair.primary.0].id;
+            let text = format!("Colocation '{id}' places '{name}' relative to itself, which has no effect");
+            issues.push(Issue::warning(id, text));
+        }
         let attribute = doc.attr(element, "node-attribute").filter(|&name| name != "#uname");
         let sites = attribute
             .map(|name| sites_by_attribute.entry(name).or_insert_with(|| sites(cluster, name)).clone());

@@ -3,6 +3,7 @@
 //! Each file lowers one notation. Nothing here chooses a node.
 
 mod colocation;
+mod contradictions;
 mod discovery;
 mod facts;
 mod hosting;
@@ -36,6 +37,7 @@ pub fn placement_facts(input: &Input, cluster: &Cluster) -> Facts {
     preferences.extend(hosting::bans(cluster));
 
     let mut affinities = colocation::read(input, cluster, &mut issues);
+    issues.extend(contradictions::find(config, &affinities));
     affinities.extend(shapes::affinities(config));
     affinities.extend(hosting::affinities(cluster));
 

@@ -80,8 +80,13 @@ pub fn read_orders(input: &Input, cluster: &Cluster) -> (Orders, Vec<Issue>) {
             issues.push(Issue::error(id, text));
         }
         let read = if doc.child(constraint, "resource_set").is_some() { of_sets } else { of_pair };
+        let known = orders.pairs.len();
         if let Err(problem) = read(input, cluster, constraint, &mut orders) {
             issues.push(references::ignored(id, &problem));
+        }
+        if let Some(order) = orders.pairs[known..].iter().find(|order| order.first == order.then) {
+            let (verb, name) = (order.first.verb.name(), &cluster.config[order.first.resource].id);
+            issues.push(Issue::warning(id, format!("Order '{id}' puts the {verb} of '{name}' after itself")));
         }
     }
     (orders, issues)
