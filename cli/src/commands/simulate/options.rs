@@ -64,7 +64,7 @@ What to do:
     -P, --profile=DIR          time the scheduler on each *.xml of a directory
     -N, --repeat=N             with --profile: schedule each N times
     -Q, --quiet                only what was asked for
-    -V, --verbose              report the parts of the configuration that are ignored
+    -V, --verbose              report errors and warnings of the configuration
 
 What happens before (NODE, TICKET and OPERATION as often as wanted):
     -u, --node-up=NODE         a node comes online

@@ -56,8 +56,12 @@ pub(super) fn review(scene: Scene) -> Vec<Vec<Finding>> {
     }
     for unit in scene.config.units() {
         let state = &scene.observed[unit];
-        // A failure that blocks is for an administrator to clear.
-        for history in state.histories.iter().filter(|history| scene.is_up(history.node) && !state.blocked) {
+        // Clearing the failure of a blocked resource would lift the block.
+        for history in state
+            .histories
+            .iter()
+            .filter(|history| state.managed && !state.blocked && scene.is_up(history.node))
+        {
             let mut records = scene.observed.records(history).iter();
             if records.any(|record| digest::failure_is_obsolete(scene, unit, history.node, record)) {
                 note(unit, history.node, Remedy::Do(Task::ClearFailures));
@@ -129,6 +133,7 @@ fn remedies(scene: Scene, unit: ResourceIdx, history: &History) -> Vec<Remedy> {
         .iter()
         .any(|remedy| matches!(remedy, Remedy::Restart | Remedy::Rerun { .. } | Remedy::Do(Task::Reload)));
     if is_redefined
+        && state.managed
         && !state.blocked
         && state.fail_count(history.node).is_some_and(|count| count.effective > 0)
     {
