@@ -74,7 +74,7 @@ impl KeyReader {
                     .ok()
                     .and_then(|text| Conf::parse(&text).ok());
                 let key = conf.and_then(|conf| read(&paths, &conf).ok());
-                // A deleted key file must not let in whoever has no key.
+                // A deleted key file must not admit nodes that have no key.
                 if let Some(key) = key.filter(|key| key != NO_KEY) {
                     let _ = to_loop.send(Happened::KeyOnDisk(key));
                 }

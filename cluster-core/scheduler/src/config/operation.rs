@@ -63,7 +63,7 @@ pub enum OnFail {
     Restart,
     /// Recover the container that the resource is in.
     RestartContainer,
-    /// Of a remote connection: fence its node if that can be done, and connect anew.
+    /// Of a remote connection: fence its node if that can be done, and reconnect.
     Reconnect,
     /// Recover it on another node.
     Ban,

@@ -212,7 +212,7 @@ pub enum ChoreKind {
     ClearFailuresAfterFencing,
     /// `lrm_delete`, because a shutdown lock has expired.
     ClearHistory,
-    /// A recurring monitor whose failure has expired is started anew.
+    /// A recurring monitor whose failure has expired is restarted.
     RestartMonitor { interval_ms: u32 },
 }
 

@@ -20,7 +20,7 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
         let is_wanted = |&step: &StepIdx| steps[step].obstacle != Some(Obstacle::Unwanted);
         out.link_all([begin], Kind::Sequence, begins());
         out.link_all(ends(), Kind::Sequence, [end]);
-        // What follows inside from a change of a container does not begin anything anew.
+        // What follows inside from a change of a container does not begin anything again.
         let is_given_up = |replica: &&Replica| {
             verb == Verb::Start
                 && scene.target(replica.container).is_none()

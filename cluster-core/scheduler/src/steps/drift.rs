@@ -19,7 +19,7 @@ pub(super) enum Remedy {
     Restart,
     /// It runs under another agent than is configured, or cannot be reloaded while it starts.
     Replace,
-    /// Begin a recurring operation anew.
+    /// Restart a recurring operation.
     Rerun {
         interval_ms: u32,
     },
