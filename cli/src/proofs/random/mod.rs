@@ -1,14 +1,15 @@
 //! Random commands on good and on broken CIBs: no panic; a refused command changes nothing, and
 //! one that is done leaves a CIB no worse than it was.
 //!
-//! Two seconds each in `cargo test`; RHAPSODY_FUZZ_SECONDS=N for N. RHAPSODY_FUZZ_SEED=N begins with that
-//! seed, so that what a failure tells can be seen again.
+//! `cargo test` runs a fixed number of seeds, so that its result does not depend on the machine's speed.
+//! RHAPSODY_FUZZ_SECONDS=N goes on for N seconds. RHAPSODY_FUZZ_SEED=N begins with that seed, to repeat a failure.
 
 mod mutate;
 mod words;
 
 use super::{RICH, Runner, crm_verify, round_trip};
 use crate::commands::find;
+use crate::dialect;
 use crate::options::Options;
 use mutate::mutate;
 use rhapsody_cib::{Cib, Document};
@@ -38,12 +39,14 @@ impl Random {
     }
 }
 
+const SEEDS: u64 = 30;
+
 fn for_a_while(mut test: impl FnMut(&mut Random)) -> u64 {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
-    let end = Instant::now() + Duration::from_secs(number("RHAPSODY_FUZZ_SECONDS").unwrap_or(2));
+    let end = Instant::now() + Duration::from_secs(number("RHAPSODY_FUZZ_SECONDS").unwrap_or(0));
     let first = number("RHAPSODY_FUZZ_SEED").unwrap_or(1);
     let mut rounds = 0;
-    while Instant::now() < end {
+    while rounds < SEEDS || Instant::now() < end {
         test(&mut Random(first + rounds));
         rounds += 1;
     }
@@ -63,7 +66,7 @@ fn step(runner: &mut Runner, words: &[String], seed: u64) -> bool {
     if after == before.to_xml() {
         return false;
     }
-    let (_, plain) = Options::parse(words.to_vec()).expect("it was done");
+    let (_, plain) = Options::parse(dialect::today(words.to_vec())).expect("it was done");
     let verb = find(&plain).unwrap_or_else(|| panic!("what has changed something? {words:?}"));
     assert!(verb.options.contains(&"--dry-run"), "changes something and cannot be tried: {words:?}");
     let read = Cib::parse(&after)
