@@ -102,7 +102,9 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     let now = c.ok("n2", "pcs status wait 30; pcs status");
     assert_eq!(now.matches("Started n2").count(), 2, "{now}");
     c.ok("client", "curl -sf http://10.77.0.100/");
-    let left = "ls -d /etc/corosync /etc/rhapsody /etc/pam.d/rhapsody /var/lib/rhapsody /var/log/rhapsody /run/rhapsody \
+    // /etc/corosync itself stays where corosync-qnetd or corosync-qdevice is installed.
+    let left = "find /etc/corosync -maxdepth 1 -type f 2> /dev/null; \
+                ls -d /etc/rhapsody /etc/pam.d/rhapsody /var/lib/rhapsody /var/log/rhapsody /run/rhapsody \
                 /usr/lib/rhapsody /run/systemd/system/*.d/*rhapsody* \
                 /etc/systemd/system/*/*rhapsody* /var/cache/rhapsody 2> /dev/null; pgrep -l rhapsody";
     assert_eq!(c.on("n1", left).stdout, "");
