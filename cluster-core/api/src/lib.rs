@@ -5,9 +5,9 @@
 //! - [`task`]: the envelope of `POST /api/v2/task/run`, shaped as pcs's own
 //! - [`core`]: the protocol of the core's local socket
 
-pub mod core;
 pub mod messages;
 pub mod report;
 pub mod task;
 
 pub use report::{Message, Report, Severity};
+pub use rhapsody_protocol as core;

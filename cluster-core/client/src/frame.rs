@@ -1,6 +1,6 @@
 //! Frames of the local sockets: four bytes big-endian length, then one JSON value.
 
-use rhapsody_api::core::FRAME_BYTES_MAX;
+use rhapsody_protocol::FRAME_BYTES_MAX;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::io::{self, Read, Write};

@@ -38,7 +38,7 @@ fn serve(name: &str, protocol: u32, answers: Vec<Response>) -> (PathBuf, thread:
 
 #[test]
 fn answers_come_to_their_questions() {
-    let now = rhapsody_api::core::ConfigVersion { admin_epoch: 1, epoch: 9 };
+    let now = rhapsody_protocol::ConfigVersion { admin_epoch: 1, epoch: 9 };
     let (path, server) =
         serve("ask", PROTOCOL, vec![Response::Done, Response::Error(CoreError::Stale { now })]);
     let mut client = Client::connect_to(&path, "test").unwrap();

@@ -13,9 +13,9 @@ mod sys;
 mod systemd;
 mod upgrade;
 
-use rhapsody_api::core::Request;
 use rhapsody_client::Client;
 use rhapsody_host::Paths;
+use rhapsody_protocol::Request;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 

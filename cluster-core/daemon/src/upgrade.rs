@@ -1,9 +1,9 @@
 //! Whether this program can take over on this node: from the stored data, and from the core that is running.
 
 use crate::store;
-use rhapsody_api::core::{CoreError, Request};
 use rhapsody_client::{Client, ClientError};
 use rhapsody_host::{Paths, format};
+use rhapsody_protocol::{CoreError, Request};
 
 const TOO_OLD: &str = "\
 the running core uses version 0 of the cluster protocol, which this program does not support. Restarted alone, this \

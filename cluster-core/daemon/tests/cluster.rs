@@ -2,8 +2,8 @@
 
 mod support;
 
-use rhapsody_api::core::{CoreError, Request, Response};
 use rhapsody_client::ClientError;
+use rhapsody_protocol::{CoreError, Request, Response};
 use serde_json::Value;
 use support::{Cluster, until};
 

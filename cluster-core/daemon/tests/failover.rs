@@ -7,7 +7,7 @@
 mod support;
 mod upgrade;
 
-use rhapsody_api::core::{Request, Response};
+use rhapsody_protocol::{Request, Response};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use support::{Cluster, until};

@@ -6,8 +6,8 @@ use crate::replica::entry::Entry;
 use crate::replica::status::{History, OpRecord, Part};
 use crate::requests::Origin;
 use crate::{Bug, Cib, Node, NodeId};
-use rhapsody_api::core::{CoreError, Response};
 use rhapsody_cib::{Element, boolean, nvpair};
+use rhapsody_protocol::{CoreError, Response};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What is to be forgotten.

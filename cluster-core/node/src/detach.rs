@@ -7,7 +7,7 @@ use crate::replica::entry::Entry;
 use crate::replica::status::Part;
 use crate::wire::Message;
 use crate::{Bug, Exit, KEPT, Node, NodeId, Output, kept, quorum};
-use rhapsody_api::core::{CoreError, Response};
+use rhapsody_protocol::{CoreError, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};

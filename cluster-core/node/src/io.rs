@@ -3,7 +3,7 @@
 use crate::config::CorosyncConf;
 use crate::heartbeat::{Beacon, Connectivity};
 use crate::{Incarnation, NodeId};
-use rhapsody_api::core::{Event, Request, Response};
+use rhapsody_protocol::{Event, Request, Response};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -80,7 +80,7 @@ pub struct Start {
     /// Greater than every operation number of this boot.
     pub next_operation: OperationId,
     /// The fencing history imported from format 0, by a number that is unique on this node.
-    pub fence_history: BTreeMap<u64, rhapsody_api::core::FenceEvent>,
+    pub fence_history: BTreeMap<u64, rhapsody_protocol::FenceEvent>,
 }
 
 /// What a node wants.

@@ -57,7 +57,7 @@ mod tests {
     use super::*;
     use crate::Input;
     use crate::testing::One;
-    use rhapsody_api::core::Request;
+    use rhapsody_protocol::Request;
 
     const DEVICE: &str = "<resources><primitive id='pill' class='stonith' type='fence_sbd'><instance_attributes id='i'>\
         <nvpair id='p' name='devices' value='/dev/a'/></instance_attributes></primitive></resources>";

@@ -5,7 +5,7 @@ use crate::config::CorosyncConf;
 use crate::{
     Config, Document, Executed, FenceRequest, Input, Node, Now, OpStatus, Operation, Output, Peer, Start,
 };
-use rhapsody_api::core::Response;
+use rhapsody_protocol::Response;
 use rhapsody_transition::{Action, ActionId, ActionKind, ActionResource, Transition};
 use std::collections::BTreeMap;
 

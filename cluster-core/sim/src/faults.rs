@@ -85,7 +85,7 @@ pub fn begin(world: &mut World, index: usize) {
                 world.tally.count(Fault::OrderlyLeave);
                 world.drive(
                     m,
-                    rhapsody_node::Input::Request { id: 0, request: rhapsody_api::core::Request::Stop },
+                    rhapsody_node::Input::Request { id: 0, request: rhapsody_protocol::Request::Stop },
                 );
             }
         }

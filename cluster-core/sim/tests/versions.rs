@@ -1,9 +1,9 @@
 //! Nodes of several versions in one cluster. With `--features bugs` those of the next one also say what
 //! today's does not know: a field more in everything, and messages of another kind.
 
-use rhapsody_api::core::Request;
 use rhapsody_node::QuorumConfig;
 use rhapsody_node::format::{SPEAKS, Versions};
+use rhapsody_protocol::Request;
 use rhapsody_sim::checks::Checks;
 use rhapsody_sim::plan::Plan;
 use rhapsody_sim::world::{Event, World};

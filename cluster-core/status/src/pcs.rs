@@ -15,7 +15,7 @@ pub struct Surroundings {
     pub daemons: Vec<Daemon>,
     /// Node and what its pcsd answers; shown with `--full`.
     pub pcsd: Vec<(String, String)>,
-    pub quorum: Option<rhapsody_api::core::Quorum>,
+    pub quorum: Option<rhapsody_protocol::Quorum>,
     /// Shown with `--full`.
     #[serde(skip)]
     pub agent_stderr: Vec<crate::AgentStderr>,

@@ -1,7 +1,7 @@
 //! The text of `corosync-quorumtool -s`, as scripts and people read it.
 
 use crate::words;
-use rhapsody_api::core::Quorum;
+use rhapsody_protocol::Quorum;
 use std::fmt::Write;
 
 /// Quorum information, votequorum information and the members.
@@ -68,7 +68,7 @@ fn members(quorum: &Quorum, device: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhapsody_api::core::QuorumMember;
+    use rhapsody_protocol::QuorumMember;
 
     #[test]
     fn the_table_is_that_of_quorumtool() {

@@ -2,7 +2,7 @@
 //!
 //! Names follow crm_mon's XML where it has one for the same thing.
 
-use rhapsody_api::core::FenceEvent;
+use rhapsody_protocol::FenceEvent;
 use serde::Serialize;
 use std::collections::BTreeMap;
 

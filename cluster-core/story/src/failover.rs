@@ -1,7 +1,7 @@
 //! A fail-over as one block: from what began it to the end of the transition that answered it.
 
 use crate::{Line, Priority, line, seconds, text};
-use rhapsody_api::core::Event;
+use rhapsody_protocol::Event;
 use serde_json::Value;
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! The cluster's journal as people read it: one short line an event, in whole sentences.
 //!
-//! The journal (`rhapsody_api::core::Event`) has every step with its fields; most are of interest only
+//! The journal (`rhapsody_protocol::Event`) has every step with its fields; most are of interest only
 //! to whoever looks for a fault. [`Story`] tells what an operator is asked about in the morning. The
 //! system's journal, the `logfile` of corosync.conf and `rhapsody log` all have their lines from here.
 
@@ -9,7 +9,7 @@ mod operation;
 
 use failover::Failover;
 use jiff::Timestamp;
-use rhapsody_api::core::Event;
+use rhapsody_protocol::Event;
 use rhapsody_text::printable;
 use serde_json::Value;
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! What happens to a resource. Looks that find what was expected are not told.
 
 use crate::{Line, Priority, line, number, seconds, sentence, text};
-use rhapsody_api::core::Event;
+use rhapsody_protocol::Event;
 use serde_json::Value;
 
 /// What it tries, and what it has done.

@@ -14,8 +14,8 @@ use config::{Kind, Target, targets};
 use rhapsody_agents_run::exec::{Command, End, Finished};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_agents_run::surroundings::Surroundings;
-use rhapsody_api::core::Event;
 use rhapsody_cib::Cib;
+use rhapsody_protocol::Event;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -4,8 +4,8 @@ use super::agents::{self, Agents};
 use super::{OPERATION_STEP, OWN, Shell, now, thresholds};
 use crate::log;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_api::core::Event;
 use rhapsody_node::{Exit, FenceResult, Input, Output};
+use rhapsody_protocol::Event;
 
 impl Shell {
     /// One input, then everything that comes of it.

@@ -3,8 +3,8 @@
 
 use super::{Shell, changes, now};
 use crate::node_process::socket::{Answer, ClientId};
-use rhapsody_api::core::{CoreError, Request, Response, ResponseFrame};
 use rhapsody_node::Input;
+use rhapsody_protocol::{CoreError, Request, Response, ResponseFrame};
 use std::collections::BTreeMap;
 
 /// More requests of one client that wait for their answers are refused.

@@ -8,10 +8,10 @@
 
 use super::socket::{Answer, ClientId, Clients};
 use super::{Happened, workers};
-use rhapsody_api::core::{ConfigVersion, CoreError, Request, Response, ResponseFrame};
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::patch;
 use rhapsody_node::{Cib, Node, Picture};
+use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response, ResponseFrame};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel};
 use std::thread;

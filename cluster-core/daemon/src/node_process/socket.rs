@@ -8,8 +8,8 @@
 use super::Happened;
 use crate::store::journal::Recent;
 use anyhow::Context;
-use rhapsody_api::core::{CoreError, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
 use rhapsody_client::frame::{self, FrameError};
+use rhapsody_protocol::{CoreError, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write;

@@ -1,8 +1,8 @@
 //! When the value of a node's attribute is bad news. Nobody has to configure that for the log: the rules that
 //! drive resources off a node say it (`rule -inf: default_ping_set lt 100`).
 
-use rhapsody_api::core::Event;
 use rhapsody_cib::{Cib, Document, Element, RuleContext, Values, rules};
+use rhapsody_protocol::Event;
 
 /// Gives the event of an attribute the field `threshold`, if its value is beyond one.
 pub fn note(event: &mut Event, cib: &Cib) {

@@ -5,11 +5,11 @@
 
 use crate::log;
 use anyhow::Context;
-use rhapsody_api::core::{Event, FenceEvent, FenceState};
 use rhapsody_host::fence_marks::FenceMarks;
 use rhapsody_host::{Paths, files, format};
 use rhapsody_node::Document;
 use rhapsody_node::replica::fencings::{KEPT, SAME_FENCING_S};
+use rhapsody_protocol::{Event, FenceEvent, FenceState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs::File;

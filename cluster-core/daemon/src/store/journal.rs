@@ -5,7 +5,7 @@
 
 use super::log_file::{LogFile, older};
 use super::past;
-use rhapsody_api::core::Event;
+use rhapsody_protocol::Event;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};

@@ -1,7 +1,7 @@
 //! Events that are no longer in memory, from the files of the journal. Found by halves and read a few
 //! at a time, so that a journal of months costs no more than one of a day.
 
-use rhapsody_api::core::Event;
+use rhapsody_protocol::Event;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::PathBuf;

@@ -2,9 +2,9 @@
 //! machines, and in the `logfile` of corosync.conf, as its `logging` section says.
 
 use super::log_file::LogFile;
-use rhapsody_api::core::Event;
 use rhapsody_conf::{Conf, Logging};
 use rhapsody_host::Paths;
+use rhapsody_protocol::Event;
 use rhapsody_story::{Line, Story};
 use rhapsody_text::printable;
 use serde_json::Value;

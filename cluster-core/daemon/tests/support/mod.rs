@@ -2,9 +2,9 @@
 
 #![allow(dead_code)]
 
-use rhapsody_api::core::{ConfigVersion, Event, Request, Response};
 use rhapsody_cib::Cib;
 use rhapsody_client::{Client, ClientError, Events};
+use rhapsody_protocol::{ConfigVersion, Event, Request, Response};
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};

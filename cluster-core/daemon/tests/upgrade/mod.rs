@@ -1,7 +1,7 @@
 //! A core starts on the files that earlier releases wrote (`tests/fixtures`), and refuses those of later ones.
 
 use crate::support::{Cluster, until};
-use rhapsody_api::core::{FenceState, Request, Response};
+use rhapsody_protocol::{FenceState, Request, Response};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -107,8 +107,8 @@ fn newer_formats_are_refused_and_left_untouched() {
 
 #[test]
 fn core_of_protocol_version_0_is_not_detached() {
-    use rhapsody_api::core::{CoreError, Hello, PROTOCOL, RequestFrame, ResponseFrame};
     use rhapsody_client::frame;
+    use rhapsody_protocol::{CoreError, Hello, PROTOCOL, RequestFrame, ResponseFrame};
     let cluster = Cluster::new(63, 1, 300);
     let run = cluster.root(1).join("run/rhapsody");
     fs::create_dir_all(&run).unwrap();

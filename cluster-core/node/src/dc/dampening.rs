@@ -7,7 +7,7 @@
 use crate::Node;
 use crate::replica::entry::Entry;
 use crate::replica::status::Part;
-use rhapsody_api::core::PRIVATE;
+use rhapsody_protocol::PRIVATE;
 
 /// With the name of an attribute. The value is the delay in milliseconds, then `=` and the value unless it is deleted.
 pub(crate) const HELD: &str = "#held-";
@@ -92,7 +92,7 @@ mod tests {
     use super::PRIVATE;
     use crate::Input;
     use crate::testing::One;
-    use rhapsody_api::core::{Request, Response};
+    use rhapsody_protocol::{Request, Response};
 
     fn set(one: &mut One, value: Option<&str>, dampen_ms: Option<u64>) {
         let (name, value) = ("pingd".to_owned(), value.map(str::to_owned));

@@ -230,7 +230,7 @@ impl Node {
         match submission {
             Submission::Entry(entry) => self.take_entry(entry),
             Submission::Request { request, json, made } => {
-                match rhapsody_api::core::Request::from_json(&json) {
+                match rhapsody_protocol::Request::from_json(&json) {
                     Ok(asked) => self.dc_request(Origin { node: from, request }, asked, made),
                     Err(_) => self.counters.unreadable += 1,
                 }
@@ -276,9 +276,9 @@ impl Node {
         dc.waiters = waiting;
         for (origin, _) in done {
             let response = if idle {
-                rhapsody_api::core::Response::Done
+                rhapsody_protocol::Response::Done
             } else {
-                rhapsody_api::core::Response::Error(rhapsody_api::core::CoreError::Timeout)
+                rhapsody_protocol::Response::Error(rhapsody_protocol::CoreError::Timeout)
             };
             self.answer(origin, response);
         }

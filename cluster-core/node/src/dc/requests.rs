@@ -9,7 +9,7 @@ use crate::replica::entry::Entry;
 use crate::replica::status::Part;
 use crate::requests::Origin;
 use crate::{Node, NodeId};
-use rhapsody_api::core::{CoreError, FenceAction, Request, Response};
+use rhapsody_protocol::{CoreError, FenceAction, Request, Response};
 use serde_json::json;
 
 impl Node {

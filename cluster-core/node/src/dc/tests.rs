@@ -1,6 +1,6 @@
 use crate::Input;
 use crate::testing::{One, action};
-use rhapsody_api::core::{ConfigVersion, CoreError, Request, Response};
+use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response};
 
 #[test]
 fn a_refresh_counts_also_while_a_deleted_resource_is_cleaned_up() {

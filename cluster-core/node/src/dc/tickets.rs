@@ -4,7 +4,7 @@
 use crate::replica::entry::Entry;
 use crate::requests::Origin;
 use crate::{Bug, Node};
-use rhapsody_api::core::{CoreError, Response};
+use rhapsody_protocol::{CoreError, Response};
 
 pub(super) struct Unanswered {
     origin: Origin,

@@ -6,7 +6,7 @@ use super::wire::{End, Word};
 use super::{GIVEN_UP_MS, UNFENCED, word_of};
 use crate::replica::entry::Entry;
 use crate::{Bug, Incarnation, Node, NodeId};
-use rhapsody_api::core::{CoreError, Response};
+use rhapsody_protocol::{CoreError, Response};
 use serde_json::json;
 
 /// Who is not in our view yet is asked again after this, so often.

@@ -5,7 +5,7 @@ use super::wire::{Call, Word};
 use crate::Node;
 use crate::replica::entry::Entry;
 use crate::replica::fencings::Key;
-use rhapsody_api::core::{FenceEvent, FenceState};
+use rhapsody_protocol::{FenceEvent, FenceState};
 use serde_json::json;
 
 /// Who wanted it, in the words of Pacemaker's history.

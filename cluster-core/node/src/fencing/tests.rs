@@ -2,7 +2,7 @@
 
 use crate::testing::{One, action};
 use crate::{FenceResult, Input};
-use rhapsody_api::core::{FenceAction, Request, Response};
+use rhapsody_protocol::{FenceAction, Request, Response};
 use rhapsody_transition::{ActionId, ActionKind};
 
 /// A node with one device, whose agent offers `actions`.

@@ -3,7 +3,7 @@
 use crate::Node;
 use crate::replica::entry::{Entry, Outcome};
 use crate::replica::status::OpRecord;
-use rhapsody_api::core::REPORT_FAILURE;
+use rhapsody_protocol::REPORT_FAILURE;
 use rhapsody_transition::ActionResource;
 
 /// The operation's name in the history and in the fail count, as Pacemaker's tools expect it.
@@ -62,7 +62,7 @@ mod tests {
     use super::REPORT_FAILURE;
     use crate::Input;
     use crate::testing::{One, action};
-    use rhapsody_api::core::Request;
+    use rhapsody_protocol::Request;
 
     #[test]
     fn each_reported_failure_is_recorded_and_counted() {

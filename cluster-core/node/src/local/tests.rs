@@ -1,6 +1,6 @@
 use crate::testing::{One, action};
 use crate::{Agent, Executed, Input, OpStatus, Operation};
-use rhapsody_api::core::{ConfigVersion, Request, Response};
+use rhapsody_protocol::{ConfigVersion, Request, Response};
 
 const CONFIGURATION: &str =
     "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>";

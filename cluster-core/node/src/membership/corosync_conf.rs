@@ -12,7 +12,7 @@ use crate::config::CorosyncConf;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
 use crate::{Bug, Config, Node, NodeId, Output, quorum};
-use rhapsody_api::core::{CoreError, Response};
+use rhapsody_protocol::{CoreError, Response};
 use serde_json::json;
 use std::collections::BTreeMap;
 

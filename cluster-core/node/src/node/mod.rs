@@ -22,7 +22,7 @@ use crate::replica::Replica;
 use crate::replica::entry::Entry;
 use crate::requests::Clients;
 use crate::{Config, Exit, Input, NodeId, Now, Output, Start};
-use rhapsody_api::core::Event;
+use rhapsody_protocol::Event;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -8,8 +8,8 @@ use super::tickets;
 use crate::dc::dampening::HELD;
 use crate::local::started;
 use crate::{Bug, Cib, Node};
-use rhapsody_api::core::{FenceState, REPORT_FAILURE};
 use rhapsody_cib::{Version, patch};
+use rhapsody_protocol::{FenceState, REPORT_FAILURE};
 use serde_json::json;
 
 impl Node {

@@ -6,7 +6,7 @@ use super::status::OpRecord;
 use crate::config::CorosyncConf;
 use crate::requests::Origin;
 use crate::{Incarnation, NodeId};
-use rhapsody_api::core::FenceEvent;
+use rhapsody_protocol::FenceEvent;
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

@@ -4,7 +4,7 @@
 //! whose owner is gone.
 
 use crate::NodeId;
-use rhapsody_api::core::{FenceEvent, FenceState};
+use rhapsody_protocol::{FenceEvent, FenceState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -86,7 +86,7 @@ pub fn told(values: Option<&BTreeMap<String, Option<String>>>) -> &'static str {
 mod tests {
     use crate::Input;
     use crate::testing::{One, action};
-    use rhapsody_api::core::Request;
+    use rhapsody_protocol::Request;
     use std::collections::BTreeMap;
 
     fn set(one: &mut One, values: Option<&str>) -> String {

@@ -4,7 +4,7 @@ use crate::membership::view::ViewId;
 use crate::replica::config::Stamp;
 use crate::wire::{Message, Submission};
 use crate::{Bug, Incarnation, Node, NodeId, Output};
-use rhapsody_api::core::{CoreError, FenceAction, Request, Response};
+use rhapsody_protocol::{CoreError, FenceAction, Request, Response};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -9,7 +9,7 @@ pub(crate) use forwarding::{Clients, Origin};
 use crate::replica::entry::Entry;
 use crate::wire::Message;
 use crate::{Exit, Node, NodeId, Output};
-use rhapsody_api::core::{AttributeValue, CoreError, Member, Quorum, QuorumMember, Request, Response};
+use rhapsody_protocol::{AttributeValue, CoreError, Member, Quorum, QuorumMember, Request, Response};
 use serde_json::json;
 
 impl Node {

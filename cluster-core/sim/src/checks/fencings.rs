@@ -2,7 +2,7 @@
 
 use super::Checks;
 use crate::world::World;
-use rhapsody_api::core::Event;
+use rhapsody_protocol::Event;
 
 impl Checks {
     /// Of each event on machine `m`.

@@ -8,8 +8,8 @@ use crate::machine::{Machine, Running};
 use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::world::World;
-use rhapsody_api::core::Request;
 use rhapsody_node::Operation;
+use rhapsody_protocol::Request;
 use std::fmt::Write as _;
 
 pub const TOPIC: Topic =

@@ -7,7 +7,7 @@ use crate::machine::Machine;
 use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::world::World;
-use rhapsody_api::core::Request;
+use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic = Topic { acts: &["a file edited on one node"], draw, repair: |_| {} };
 

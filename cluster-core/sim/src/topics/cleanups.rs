@@ -3,7 +3,7 @@
 use super::Topic;
 use crate::plan::Plan;
 use crate::rng::Rng;
-use rhapsody_api::core::Request;
+use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic = Topic { acts: &["cleanup", "refresh"], draw, repair: |_| {} };
 

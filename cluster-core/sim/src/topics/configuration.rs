@@ -8,8 +8,8 @@ use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::tally::Fault;
 use crate::world::{Event, World};
-use rhapsody_api::core::Request;
 use rhapsody_node::{Input, QuorumConfig};
+use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic = Topic {
     acts: &[

@@ -4,7 +4,7 @@ use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::{Rack, World};
-use rhapsody_api::core::{FenceAction, Request};
+use rhapsody_protocol::{FenceAction, Request};
 
 pub const TOPIC: Topic = Topic { acts: &["switch on by hand", "confirm by mistake"], draw, repair };
 

@@ -10,7 +10,7 @@ use crate::faults::start_again;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::World;
-use rhapsody_api::core::Request;
+use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic = Topic {
     acts: &["a slow stop is forgotten", "a slow stop is regretted", "two leave one after the other"],

@@ -5,9 +5,9 @@ use crate::machine::{Disk, Process};
 use crate::plan::{FIRST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::{Event, World};
-use rhapsody_api::core::Request;
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::{Input, NodeId};
+use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic = Topic {
     acts: &["a node is taken out", "a dead node is taken out", "a lost node is taken out"],

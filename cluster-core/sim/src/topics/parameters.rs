@@ -4,8 +4,8 @@ use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::World;
-use rhapsody_api::core::Request;
 use rhapsody_cib::nvpair;
+use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic =
     Topic { acts: &["a new parameter", "another one is to be promoted"], draw, repair: |_| {} };

@@ -7,9 +7,9 @@ use crate::machine::Machine;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::World;
-use rhapsody_api::core::Request;
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_node::Operation;
+use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic = Topic {
     acts: &["resource update", "resource refresh", "resource delete", "resource create"],

@@ -4,7 +4,7 @@ use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::World;
-use rhapsody_api::core::Request;
+use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic = Topic { acts: &["detach"], draw, repair: |_: &mut World| {} };
 

@@ -2,9 +2,9 @@
 
 use super::{Event, World};
 use crate::checks::Checks;
-use rhapsody_api::core::{ConfigVersion, CoreError, Request, Response};
 use rhapsody_cib::{Cib, nvpair, patch};
 use rhapsody_node::Input;
+use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response};
 use std::sync::Arc;
 
 /// What somebody changes in the configuration.

@@ -14,9 +14,9 @@ mod restarts;
 mod storage;
 mod witnesses;
 
-use rhapsody_api::core::{FenceAction, Request};
 use rhapsody_node::Bug;
 use rhapsody_node::QuorumConfig;
+use rhapsody_protocol::{FenceAction, Request};
 use rhapsody_sim::plan::{Plan, Planned};
 use rhapsody_sim::tally::Fault;
 use rhapsody_sim::world::{Event, Rack, World};

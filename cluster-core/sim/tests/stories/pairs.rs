@@ -1,10 +1,10 @@
 //! Two nodes, each of which has quorum without the other.
 
 use crate::*;
-use rhapsody_api::core::{ConfigVersion, Request};
 use rhapsody_cib::{nvpair, patch};
 use rhapsody_node::Input;
 use rhapsody_node::config::CorosyncConf;
+use rhapsody_protocol::{ConfigVersion, Request};
 
 #[test]
 fn of_two_nodes_that_lose_each_other_one_survives() {

@@ -1,7 +1,7 @@
 //! Who asks gets an answer, and it is true.
 
 use crate::*;
-use rhapsody_api::core::ConfigVersion;
+use rhapsody_protocol::ConfigVersion;
 use rhapsody_sim::checks::Checks;
 use rhapsody_sim::topics::attribute;
 

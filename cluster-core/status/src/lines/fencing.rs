@@ -4,7 +4,7 @@ use super::{Line, Titled};
 use crate::show::{Section, Show};
 use crate::types::Status;
 use crate::words;
-use rhapsody_api::core::{FenceEvent, FenceState};
+use rhapsody_protocol::{FenceEvent, FenceState};
 use std::fmt::Write;
 
 /// How an event is told.

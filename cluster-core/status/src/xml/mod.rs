@@ -8,7 +8,7 @@ mod summary;
 use crate::show::{Section, Sections, Show};
 use crate::types::{Health, Node, NodeKind, Status};
 use crate::words;
-use rhapsody_api::core::{FenceEvent, FenceState};
+use rhapsody_protocol::{FenceEvent, FenceState};
 use rhapsody_xml::{Document, Element};
 
 pub(crate) use history::{failure_xml, history_xml};

@@ -5,7 +5,7 @@ use crate::membership::view::ViewId;
 use crate::replica::config::Stamp;
 use crate::replica::entry::Entry;
 use crate::{Bug, Node, NodeId};
-use rhapsody_api::core::{CoreError, Response};
+use rhapsody_protocol::{CoreError, Response};
 use std::collections::BTreeSet;
 
 impl Node {

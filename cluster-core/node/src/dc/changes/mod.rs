@@ -9,8 +9,8 @@ use crate::replica::disk::SLOW_MS;
 use crate::replica::entry::{Change, Entry};
 use crate::requests::Origin;
 use crate::{Bug, Cib, Node, NodeId};
-use rhapsody_api::core::{ConfigVersion, CoreError, Response};
 use rhapsody_cib::{Version, patch, time, unsupported};
+use rhapsody_protocol::{ConfigVersion, CoreError, Response};
 use std::collections::{BTreeSet, VecDeque};
 
 /// Changes that may wait.
