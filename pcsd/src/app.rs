@@ -1,8 +1,8 @@
 //! What one running pcsd holds; shared by all requests.
 
 use crate::auth::{Logins, refusals::Refusals, tokens::Tokens};
-use crate::commands::alone;
-use crate::commands::turns::Turns;
+use crate::commands::cluster_lock;
+use crate::commands::request_limits::Turns;
 use crate::core_process::CoreProcess;
 use crate::engine::{self, Engine};
 use crate::known_hosts::KnownHosts;
@@ -36,7 +36,7 @@ pub struct App {
     pub room: Arc<Semaphore>,
     pub turns: Turns,
     /// Whose turn it is to change what all nodes share.
-    pub alone: alone::Place,
+    pub alone: cluster_lock::Place,
     /// Changes of the configuration that lost a race are made one after the other.
     pub changes: Arc<tokio::sync::Mutex<()>>,
     pub refusals: Refusals,
@@ -77,7 +77,7 @@ impl App {
             outbox: Arc::default(),
             room: Arc::new(Semaphore::new(crate::serve::kib(settings.limits.body_bytes) as usize)),
             turns: Turns::default(),
-            alone: alone::Place::default(),
+            alone: cluster_lock::Place::default(),
             changes: Arc::default(),
             refusals: Refusals::default(),
             status: crate::status::Cache::default(),

@@ -2,6 +2,7 @@
 //! cluster and requests to other nodes out. It holds no cluster state: it may end or be replaced at
 //! any time, and no resource notices.
 
+mod acl_filter;
 mod app;
 mod auth;
 mod backup;
@@ -9,6 +10,7 @@ mod booth;
 mod checkpoints;
 mod cluster_files;
 mod commands;
+mod connection_limits;
 mod core_process;
 mod corosync;
 mod engine;
@@ -23,22 +25,20 @@ mod passwd;
 mod pcs_defaults;
 mod peers;
 mod permissions;
-mod places;
 mod programs;
 mod renewal;
 mod report;
+mod request_cost;
 mod routes;
 mod sbd;
 mod serve;
 mod settings;
-mod sight;
 mod status;
 mod tasks;
 #[cfg(test)]
 mod testing;
 mod tls;
 mod unit;
-mod weight;
 
 use anyhow::Context;
 use std::process::ExitCode;
@@ -138,7 +138,7 @@ fn serve() -> anyhow::Result<()> {
         }
         tokio::spawn(app.core.clone().supervise());
         tokio::spawn(renewal::run(app.clone()));
-        commands::resource::owed::settle(&app);
+        commands::resource::undo_log::settle(&app);
         tokio::spawn(commands::permissions::keep_up(app.clone()));
         let (stop, stopped) = tokio::sync::watch::channel(false);
         let serving = tokio::spawn(listeners.serve(app, stopped));

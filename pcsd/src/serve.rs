@@ -3,11 +3,11 @@
 
 use crate::app::App;
 use crate::auth::{User, accounts, cookies};
+use crate::connection_limits::{Place, Places};
 use crate::http::{Call, Reply};
 use crate::permissions::{Access, Permission};
-use crate::places::{Place, Places};
+use crate::request_cost::{is_intricate, weight};
 use crate::routes::{self, Route};
-use crate::weight::{is_intricate, weight};
 use anyhow::{Context, anyhow, bail};
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, Request, Response, StatusCode, header};

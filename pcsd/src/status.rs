@@ -4,7 +4,7 @@
 use crate::app::App;
 use crate::auth::User;
 use crate::engine::{EngineError, VersionKey};
-use crate::{cluster_files, sight};
+use crate::{acl_filter, cluster_files};
 use rhapsody_api::core::{CoreError, Quorum};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_rest::state::Shown;
@@ -103,18 +103,18 @@ pub async fn get(
         let second = rhapsody_host::unix_seconds() as i64;
         let cib = Cib::parse(&snapshot.cib)
             .map_err(|error| EngineError::Failed(format!("the live CIB cannot be read: {error}")))?;
-        let elements = sight::elements(&cib);
+        let elements = acl_filter::elements(&cib);
         let for_all = !rhapsody_cib::acl::enabled(&cib) && !secrets::of_nodes(&cib);
         let cib = match for_all {
             true => cib,
-            false => sight::of(&of_maker, &user, cib).ok_or_else(|| {
+            false => acl_filter::of(&of_maker, &user, cib).ok_or_else(|| {
                 let text = format!("Permission denied: the ACLs let user '{}' see nothing", user.name);
                 EngineError::Core(CoreError::Denied { text })
             })?,
         };
         let mut status = Status { fencing, ..Status::new(&cib, second) };
         status.warnings.splice(..0, refusals);
-        if sight::elements(&cib) < elements {
+        if acl_filter::elements(&cib) < elements {
             status.seen_in_part();
         }
         if options.full {

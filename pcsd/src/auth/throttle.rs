@@ -1,6 +1,6 @@
 //! Repeated failed logins from one address as one user wait longer and longer.
 
-use crate::places::network;
+use crate::connection_limits::network;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};

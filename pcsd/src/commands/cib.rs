@@ -1,8 +1,8 @@
 //! `cluster cib`: the whole document, or a part of it. (`cib-push` is an operation like others.)
 
 use super::{Ctx, Done, Stop, cluster};
+use crate::acl_filter;
 use crate::engine::Snapshot;
-use crate::sight;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::cluster::cib_push::SCOPES;
@@ -21,9 +21,9 @@ pub async fn current(ctx: &Ctx) -> Result<Cib, Stop> {
 /// The same for a copy that somebody may keep and give back: what it lacks is told.
 pub async fn copy(ctx: &Ctx) -> Result<Cib, Stop> {
     let whole = whole(ctx).await?;
-    let there = sight::elements(&whole);
+    let there = acl_filter::elements(&whole);
     let seen = seen(ctx, whole)?;
-    if sight::elements(&seen) < there {
+    if acl_filter::elements(&seen) < there {
         ctx.report(Report::debug(messages::cib_seen_in_part(&ctx.user.name)));
     }
     if secrets::are_hidden(&seen) {
@@ -40,7 +40,7 @@ pub async fn whole(ctx: &Ctx) -> Result<Cib, Stop> {
 
 /// What of a CIB this user may see.
 fn seen(ctx: &Ctx, cib: Cib) -> Result<Cib, Stop> {
-    sight::of(&ctx.app, &ctx.user, cib).ok_or_else(|| nothing_seen(ctx))
+    acl_filter::of(&ctx.app, &ctx.user, cib).ok_or_else(|| nothing_seen(ctx))
 }
 
 pub fn nothing_seen(ctx: &Ctx) -> Stop {

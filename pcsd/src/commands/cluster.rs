@@ -39,7 +39,7 @@ pub async fn check_acls(ctx: &Ctx) -> Result<(), Stop> {
         return Ok(());
     }
     let cib = super::cib::whole(ctx).await?;
-    crate::sight::may_act(&ctx.app, &ctx.user, &cib)
+    crate::acl_filter::may_act(&ctx.app, &ctx.user, &cib)
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 

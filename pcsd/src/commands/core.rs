@@ -70,7 +70,7 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
                     .map_or(0, |all| cib.descendants(all).filter(|e| cib.name(*e) == "nvpair").count())
             };
             let whole = cib::whole(ctx).await?;
-            if crate::sight::of(&ctx.app, &ctx.user, whole.clone()).map(count) != Some(count(whole)) {
+            if crate::acl_filter::of(&ctx.app, &ctx.user, whole.clone()).map(count) != Some(count(whole)) {
                 return Err(
                     ctx.stop(messages::not_authorized_by_acls("they hide node attributes".to_owned()))
                 );

@@ -2,8 +2,8 @@
 //! its row says does not compile.
 
 use super::{
-    Ctx, Done, alone, booth, certificate, cib, cluster, conf, config, core, dr, history, hosts, lifecycle,
-    log, permissions, report, resource, sbd, setup, tokens, transitions, wait,
+    Ctx, Done, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, history, hosts,
+    lifecycle, log, permissions, report, resource, sbd, setup, tokens, transitions, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -73,7 +73,7 @@ handlers! {
 
     CLUSTER_KILL => lifecycle::kill;
 
-    CLUSTER_TURN => alone::at_this_node;
+    CLUSTER_TURN => cluster_lock::at_this_node;
     CLUSTER_ADD_NODES => conf::nodes::add;
     CLUSTER_REMOVE_NODES => conf::nodes::remove;
     CLUSTER_NODE_CLEAR => conf::nodes::clear;

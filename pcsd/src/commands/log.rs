@@ -4,7 +4,7 @@
 use super::hosts::warn_unreachable;
 use super::{Ctx, Done};
 use crate::peers;
-use crate::{cluster_files, report, sight};
+use crate::{acl_filter, cluster_files, report};
 use rhapsody_api::core::Event;
 use rhapsody_api::messages;
 use rhapsody_cib::secrets;
@@ -26,12 +26,12 @@ pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
     // They name what is in the CIB, all of it.
     if !ctx.user.is_superuser() {
         let mut whole = super::cib::whole(ctx).await?;
-        let there = sight::elements(&whole);
-        let seen = sight::of(&ctx.app, &ctx.user, whole.clone());
-        if !sight::knows_secrets(&ctx.app, &ctx.user) {
+        let there = acl_filter::elements(&whole);
+        let seen = acl_filter::of(&ctx.app, &ctx.user, whole.clone());
+        if !acl_filter::knows_secrets(&ctx.app, &ctx.user) {
             hidden = secrets::hide(&mut whole);
         }
-        if seen.is_none_or(|seen| sight::elements(&seen) < there) {
+        if seen.is_none_or(|seen| acl_filter::elements(&seen) < there) {
             return Err(ctx.stop(messages::not_authorized_to_see_log(&ctx.user.name)));
         }
     }

@@ -1,12 +1,12 @@
 //! Commands of `/api/v2`: ours are in the table of `rhapsody_rest`; every other name is an operation of
 //! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
-pub mod alone;
 mod audit;
 mod booth;
 mod certificate;
 mod cib;
 mod cluster;
+pub mod cluster_lock;
 mod conf;
 mod config;
 mod core;
@@ -20,12 +20,12 @@ mod log;
 pub mod permissions;
 mod quorum_view;
 mod report;
+pub mod request_limits;
 pub mod resource;
 mod sbd;
 mod setup;
 mod tokens;
 mod transitions;
-pub mod turns;
 mod wait;
 
 use crate::app::App;
@@ -94,7 +94,7 @@ pub struct Ctx {
     /// Held from the first lost race of a change until it is made.
     pub turn: Arc<tokio::sync::Mutex<Option<OwnedMutexGuard<()>>>>,
     /// Of a command that changes what all nodes share.
-    alone: Arc<Mutex<Option<alone::Turn>>>,
+    alone: Arc<Mutex<Option<cluster_lock::Turn>>>,
 }
 
 /// The command did not succeed; its reports say why.
@@ -115,8 +115,8 @@ impl Ctx {
         let named = named.filter_map(|node| Some(node["name"].as_str()?.to_owned())).collect();
         let words = command.trim_start_matches("rhapsody.").replace(['.', '_'], " ");
         let what = format!("'{words}' of {} on {}", self.user.name, self.app.host);
-        let patience = alone::PATIENCE.min(self.request_time(alone::PATIENCE));
-        let turn = alone::take(&self.app, what, &named, patience)
+        let patience = cluster_lock::PATIENCE.min(self.request_time(cluster_lock::PATIENCE));
+        let turn = cluster_lock::take(&self.app, what, &named, patience)
             .await
             .map_err(|other| self.stop(messages::another_change_in_progress(&other)))?;
         *self.alone.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(turn);

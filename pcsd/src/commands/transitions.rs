@@ -5,7 +5,7 @@ use super::config::checkpoint::newest;
 use super::hosts::{unreachable_report, warn_unreachable};
 use super::{Ctx, Done, Stop, cib};
 use crate::peers;
-use crate::{cluster_files, sight};
+use crate::{acl_filter, cluster_files};
 use indexmap::IndexMap;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
@@ -86,7 +86,7 @@ pub async fn input(ctx: &Ctx, params: InputOf) -> Done<String> {
     }
     let cib = Cib::parse(&xml).map_err(|error| failed(&error))?;
     let now = newest(ctx).await?;
-    let seen = sight::of_earlier(&ctx.app, &ctx.user, &now, cib);
+    let seen = acl_filter::of_earlier(&ctx.app, &ctx.user, &now, cib);
     Ok(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml())
 }
 

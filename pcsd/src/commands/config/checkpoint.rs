@@ -1,8 +1,8 @@
 //! Earlier configurations that this node has kept; nothing of the cluster has to run.
 
+use crate::acl_filter;
 use crate::checkpoints;
 use crate::commands::{Ctx, Done, Stop, cib};
-use crate::sight;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_rest::Nothing;
@@ -25,7 +25,7 @@ pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
     }
     let old = Cib::parse(&xml).map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?;
     let now = newest(ctx).await?;
-    let seen = sight::of_earlier(&ctx.app, &ctx.user, &now, old);
+    let seen = acl_filter::of_earlier(&ctx.app, &ctx.user, &now, old);
     Ok(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml())
 }
 

@@ -5,17 +5,17 @@
 
 pub mod awaited;
 pub mod moving;
-pub mod owed;
 pub mod relocate;
 pub mod remove;
 pub mod restart;
 pub mod safely;
 mod stopping;
+pub mod undo_log;
 
 use super::cib::{current, whole};
 use super::live::{ATTEMPTS_MAX, apply, operate};
 use super::{Ctx, Stop};
-use crate::sight;
+use crate::acl_filter;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
@@ -60,7 +60,7 @@ async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
         return Err(Stop);
     }
     if !ctx.user.is_superuser() {
-        sight::may_change(&ctx.app, &ctx.user, &whole(ctx).await?, &old, &new)
+        acl_filter::may_change(&ctx.app, &ctx.user, &whole(ctx).await?, &old, &new)
             .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))?;
     }
     Ok(Trial { old, new, reports: outcome.reports })

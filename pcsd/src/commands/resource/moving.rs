@@ -1,6 +1,6 @@
 //! `resource.move_autoclean`: away from a node and stay away, without a constraint left behind.
 
-use super::owed::Owed;
+use super::undo_log::Owed;
 use super::{Step, Trial, attempt, effects, inside, nodes_of, touched_by};
 use crate::commands::cib::current;
 use crate::commands::live::ATTEMPTS_MAX;

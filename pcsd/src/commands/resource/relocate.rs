@@ -1,6 +1,6 @@
 //! `resource relocate run`: resources to where they would be if nothing kept them where they are.
 
-use super::owed::Owed;
+use super::undo_log::Owed;
 use super::{Step, change, simulate};
 use crate::commands::cib::current;
 use crate::commands::wait;

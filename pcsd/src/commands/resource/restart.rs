@@ -1,7 +1,7 @@
 //! `resource.restart`: stop and start, everywhere or on one node, and leave the configuration as it was.
 
-use super::owed::Owed;
 use super::stopping::Kept;
+use super::undo_log::Owed;
 use super::{Step, attempt, nodes_of};
 use crate::commands::cib::{self, current};
 use crate::commands::wait;
