@@ -2,6 +2,7 @@
 //! cannot be written, a disk that is full, others who write the same file. A clear answer, exit 1,
 //! and the file as it was or as it should be.
 
+#[path = "files/mod.rs"]
 mod files;
 
 use rhapsody_needs::PublicCopy;

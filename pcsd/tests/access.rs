@@ -1,12 +1,7 @@
 //! Who may only read, or nothing at all, neither learns what is not his nor disturbs anybody.
 
-mod common;
-#[allow(dead_code)]
-#[path = "common/fake_core.rs"]
-mod fake_core;
-
-use common::*;
-use fake_core::FakeCore;
+use crate::common::*;
+use crate::fake_core::FakeCore;
 use serde_json::{Value, json};
 
 /// A running node with users of these levels; their passwords are their names.
@@ -118,7 +113,7 @@ async fn acls_decide_what_is_seen_and_done() {
     assert_eq!(codes(&log), ["NOT_AUTHORIZED"]);
 
     // An earlier configuration without ACLs, or with a role that she had, is judged by those of today.
-    let earlier = fake_core::CIB.replace("<resources/>", FENCE);
+    let earlier = crate::fake_core::CIB.replace("<resources/>", FENCE);
     let stored = rhapsody_cib::stored::Stored { xml: earlier, epoch: 4, ..Default::default() };
     let folder = pcsd.root.join("var/lib/rhapsody/cib");
     std::fs::create_dir_all(&folder).unwrap();

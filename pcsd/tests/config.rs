@@ -1,9 +1,7 @@
 //! Checkpoints, backup and restore, certificates and reports on a node whose cluster does not run.
 
-mod common;
-
+use crate::common::*;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use common::*;
 use rhapsody_cib::stored::Stored;
 use serde_json::{Value, json};
 use std::path::Path;

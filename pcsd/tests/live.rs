@@ -1,11 +1,7 @@
 //! Commands on a running cluster, played by a CIB in memory.
 
-mod common;
-#[path = "common/fake_core.rs"]
-mod fake_core;
-
-use common::*;
-use fake_core::FakeCore;
+use crate::common::*;
+use crate::fake_core::FakeCore;
 use rhapsody_api::core::Request;
 use serde_json::json;
 

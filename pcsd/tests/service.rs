@@ -1,9 +1,6 @@
 //! The daemon as a process: starting, listening, logging in, ending.
 
-mod common;
-mod upgrade;
-
-use common::*;
+use crate::common::*;
 use serde_json::json;
 use std::process::Command;
 use std::time::{Duration, Instant};

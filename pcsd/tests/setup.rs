@@ -1,8 +1,6 @@
 //! `cluster setup` across three daemons on one machine.
 
-mod common;
-
-use common::*;
+use crate::common::*;
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt;
 

@@ -1,12 +1,7 @@
 //! Administrators who change what all nodes share at the same moment, on different nodes.
 
-mod common;
-#[allow(dead_code)]
-#[path = "common/fake_core.rs"]
-mod fake_core;
-
-use common::*;
-use fake_core::FakeCore;
+use crate::common::*;
+use crate::fake_core::FakeCore;
 use rhapsody_api::core::CoreError;
 use serde_json::{Value, json};
 

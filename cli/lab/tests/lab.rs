@@ -1,14 +1,12 @@
 //! A lab from outside: what each verb does to real processes, and that nothing stays behind.
 
-mod common;
-
 use std::io::Write;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use common::{lab, new_name, nothing_left, processes_of, program, run, until};
+use crate::common::{lab, new_name, nothing_left, processes_of, program, run, until};
 use rhapsody_lab::{Lab, Options, ProbeOptions};
 
 fn reaches(lab: &Lab, from: &str, to: &str) -> bool {

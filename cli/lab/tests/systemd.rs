@@ -1,11 +1,9 @@
 //! Nodes with a systemd: the same verbs, and what only such nodes can do.
 
-mod common;
-
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use common::{lab_with, new_name, nothing_left, program, run, until};
+use crate::common::{lab_with, new_name, nothing_left, program, run, until};
 use rhapsody_lab::{Lab, Options};
 
 fn machines(test: &str, nodes: u8, bare: bool) -> Option<Lab> {

@@ -1,11 +1,9 @@
 //! Whole cores as real processes, on loopback addresses of their own, each with its own root.
 
-mod support;
-
+use crate::support::{Cluster, until};
 use rhapsody_client::ClientError;
 use rhapsody_protocol::{CoreError, Request, Response};
 use serde_json::Value;
-use support::{Cluster, until};
 
 fn statistics(cluster: &Cluster, node: usize) -> Value {
     match cluster.ask(node, Request::Statistics) {
@@ -53,7 +51,7 @@ fn cores_find_each_other_and_notice_a_death() {
     let version = settled_version(&cluster, 2);
     let mut events = cluster.client(1).events(0).unwrap();
     cluster.crash(3);
-    let view = support::event(&mut events, "view_installed");
+    let view = crate::support::event(&mut events, "view_installed");
     assert!(view.text.contains("n1, n2") && !view.text.contains("n3"), "{}", view.text);
     until(|| (online(&cluster, 2) == ["n1", "n2"]).then_some(()));
     assert_ne!(settled_version(&cluster, 2), version);
@@ -72,7 +70,7 @@ fn each_half_brings_the_other_back() {
     for half in ["core.pid", "node.pid", "core.pid", "node.pid"] {
         let before = (cluster.process(1, "core.pid"), cluster.process(1, "node.pid"));
         let killed = cluster.process(1, half);
-        support::kill_hard(killed);
+        crate::support::kill_hard(killed);
         until(|| {
             let now = (cluster.process(1, "core.pid"), cluster.process(1, "node.pid"));
             let other_stays = if half == "core.pid" { now.1 == before.1 } else { now.0 == before.0 };
@@ -115,7 +113,7 @@ fn events_resume_by_number() {
     let journal = cluster.root(1).join("var/log/rhapsody/journal.jsonl");
     until(|| std::fs::read_to_string(&journal).ok()?.contains("quorum").then_some(()));
     // Once more as a new process: the numbers go on, and what was before can still be had.
-    support::kill_hard(cluster.process(1, "node.pid"));
+    crate::support::kill_hard(cluster.process(1, "node.pid"));
     until(|| (std::fs::read_to_string(&journal).ok()?.matches("\"started\"").count() == 2).then_some(()));
     let mut events = until(|| cluster.try_client(1)).events(1).unwrap();
     let mut numbers = Vec::new();
@@ -258,7 +256,7 @@ fn a_full_disk_refuses_a_change_and_loses_nothing() {
     );
     assert_eq!(online(&cluster, 1), ["n1"]);
     assert_eq!(cluster.cib(1).property("cluster-delay"), Some("61s"));
-    support::kill_hard(cluster.process(1, "node.pid"));
+    crate::support::kill_hard(cluster.process(1, "node.pid"));
     until(|| (cluster.try_client(1).is_some() && online(&cluster, 1).len() == 1).then_some(()));
     assert_eq!(cluster.cib(1).property("cluster-delay"), Some("61s"));
     std::fs::remove_file(inside("ballast")).unwrap();

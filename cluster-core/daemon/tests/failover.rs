@@ -4,13 +4,10 @@
 //! The agent `ocf:test:record` writes a line for each start and stop, with the node and the time of
 //! the monotonic clock.
 
-mod support;
-mod upgrade;
-
+use crate::support::{Cluster, until};
 use rhapsody_protocol::{Request, Response};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use support::{Cluster, until};
 
 const AGENT: &str = r#"#!/bin/sh
 # One state file for each node, one log for all.
@@ -163,7 +160,7 @@ fn killed_daemons_disturb_no_start_in_flight() {
         [(node, "node.pid"), (node, "core.pid"), (dc, "core.pid"), (dc, "node.pid"), (other, "node.pid")]
     {
         let pid = until(|| cluster.process(victim, half));
-        support::kill_hard(Some(pid));
+        crate::support::kill_hard(Some(pid));
         until(|| cluster.process(victim, half).filter(|new| *new != pid));
         until(|| (online(&cluster, victim) == 3).then_some(()));
     }

@@ -1,6 +1,6 @@
 //! Shapes of colocations that a recursive or naive search would not survive.
 
-use crate::NOW;
+use super::NOW;
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::{Options, schedule};
 use std::collections::BTreeSet;

@@ -1,6 +1,6 @@
 //! What a transition leaves behind: nothing to do, and no primitive that runs twice.
 
-use crate::{NOW, after, generate, seeds};
+use super::{NOW, after, generate, seeds};
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::{Cluster, Options, schedule, unpack};
 use rhapsody_transition::ActionKind;

@@ -1,7 +1,7 @@
 //! No order of execution that a graph allows runs a resource twice or breaks a mandatory constraint.
 //! Constraints are read from the XML here, not from the scheduler's facts.
 
-use crate::{NOW, after, generate, seeds};
+use super::{NOW, after, generate, seeds};
 use rhapsody_cib::{Cib, Element, Role};
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx};
 use rhapsody_scheduler::{Cluster, Options, schedule, unpack};

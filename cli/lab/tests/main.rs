@@ -1,0 +1,5 @@
+//! The crate's integration tests as one program, so that they are linked once and run in parallel.
+
+mod common;
+mod lab;
+mod systemd;

@@ -1,0 +1,9 @@
+//! The crate's integration tests as one program, so that they are linked once and run in parallel.
+
+mod bad_cibs;
+mod bad_surroundings;
+mod compat;
+mod crm_remote;
+mod crm_shell;
+mod sessions;
+mod simulate;

@@ -1,0 +1,6 @@
+//! The crate's integration tests as one program, so that they are linked once and run in parallel.
+
+mod fuzz;
+mod peer;
+mod rules;
+mod schema;

@@ -1,0 +1,10 @@
+//! The crate's integration tests as one program, so that they are linked once and run in parallel.
+
+mod cases;
+mod clock;
+mod ends;
+mod fuzz;
+mod generated;
+mod injections;
+mod random;
+mod why;

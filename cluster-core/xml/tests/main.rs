@@ -1,0 +1,6 @@
+//! The crate's integration tests as one program, so that they are linked once and run in parallel.
+
+mod anything;
+mod document;
+mod fuzz;
+mod round_trip;

@@ -1,0 +1,11 @@
+//! The crate's integration tests as one program, so that they are linked once and run in parallel.
+
+mod access;
+mod common;
+mod config;
+mod fake_core;
+mod live;
+mod service;
+mod setup;
+mod together;
+mod upgrade;
