@@ -1,10 +1,11 @@
 //! The envelope of `POST /api/v2/task/run`: pcs's names and shapes.
 
 use crate::Report;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Command {
     /// pcs's library command (`resource.create`) or ours (`rhapsody.NOUN.VERB`).
     pub command_name: String,
@@ -12,7 +13,7 @@ pub struct Command {
     pub options: CommandOptions,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandOptions {
     /// Seconds to wait for another node.
@@ -24,7 +25,7 @@ pub struct CommandOptions {
     pub effective_groups: Option<Vec<String>>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum TaskState {
     Created,
@@ -33,7 +34,7 @@ pub enum TaskState {
     Finished,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum TaskFinish {
     Unfinished,
@@ -43,7 +44,7 @@ pub enum TaskFinish {
     Kill,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TaskResult {
     pub task_ident: String,
     pub command: Command,

@@ -7,6 +7,7 @@
 //! Unknown fields are ignored, an unknown request is answered with [`CoreError::Unsupported`], and
 //! a protocol one lower than ours is still understood.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -16,7 +17,7 @@ pub const PROTOCOL: u32 = 1;
 /// No frame is longer than this.
 pub const FRAME_BYTES_MAX: usize = 256 << 20;
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Hello {
     pub protocol: u32,
     /// Version and commit of the program, for people.
@@ -25,26 +26,26 @@ pub struct Hello {
     pub name: String,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RequestFrame {
     pub id: u64,
     pub request: Request,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ResponseFrame {
     pub id: u64,
     pub response: Response,
 }
 
 /// (admin_epoch, epoch) of the configuration a change was made from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigVersion {
     pub admin_epoch: u64,
     pub epoch: u64,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "do", rename_all = "snake_case")]
 pub enum Request {
     /// The whole CIB as this node has it.
@@ -165,7 +166,7 @@ pub enum Request {
     },
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum FenceAction {
     Reboot,
@@ -174,7 +175,7 @@ pub enum FenceAction {
 }
 
 /// One act of fencing, as all members know it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FenceEvent {
     pub target: String,
     /// `reboot`, `off` or `on`.
@@ -191,7 +192,7 @@ pub struct FenceEvent {
     pub reason: Option<String>,
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum FenceState {
     #[default]
@@ -210,7 +211,7 @@ impl FenceState {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "is", rename_all = "snake_case")]
 pub enum Response {
     /// Done; nothing to tell.
@@ -251,7 +252,7 @@ pub enum Response {
     Error(CoreError),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Member {
     pub id: u32,
     pub name: String,
@@ -271,7 +272,7 @@ pub struct Member {
 }
 
 /// What `quorum status` shows.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Quorum {
     pub quorate: bool,
     pub expected_votes: u32,
@@ -284,7 +285,7 @@ pub struct Quorum {
     pub members: Vec<QuorumMember>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct QuorumMember {
     pub id: u32,
     pub name: String,
@@ -299,7 +300,7 @@ pub const PRIVATE: u64 = u64::MAX;
 /// resource. The node deletes the attribute again.
 pub const REPORT_FAILURE: &str = "#report-failure-";
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AttributeValue {
     pub node: String,
     pub name: String,
@@ -307,7 +308,7 @@ pub struct AttributeValue {
 }
 
 /// One line of the journal.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Event {
     pub number: u64,
     /// Milliseconds since 1970 (UTC), for people.
@@ -321,7 +322,7 @@ pub struct Event {
     pub fields: Value,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "code", rename_all = "snake_case")]
 pub enum CoreError {
     /// The configuration has moved on; make the patch again from `now`.
