@@ -4,6 +4,7 @@
 //! connection shows the certificate.
 
 use crate::files;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -15,7 +16,7 @@ pub const DEFAULT_PORT: u16 = 2224;
 /// No cluster is near this size; a file from the network is not trusted to be.
 pub const HOSTS_MAX: usize = 1024;
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Destination {
     #[serde(default)]
     pub addr: String,
@@ -27,7 +28,7 @@ fn default_port() -> u16 {
     DEFAULT_PORT
 }
 
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Host {
     #[serde(default)]
     pub dest_list: Vec<Destination>,
@@ -65,7 +66,7 @@ impl Host {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HostsFile {
     pub format_version: u32,
     #[serde(default)]

@@ -7,6 +7,7 @@ use crate::{ids, nvset, sections};
 use rhapsody_api::messages;
 use rhapsody_cib::boolean;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const KINDS: &[&str] = &["deny", "read", "write"];
@@ -15,7 +16,7 @@ const SCOPES: &[&str] = &["id", "xpath"];
 /// Kind, scope type and scope: `read xpath //resources`.
 pub type PermissionInfo = (String, String, String);
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Permission {
     pub id: String,
@@ -24,22 +25,23 @@ pub struct Permission {
     pub scope: Option<(String, String)>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[schemars(rename = "AclRole")]
 pub struct Role {
     pub id: String,
     pub description: Option<String>,
     pub permissions: Vec<Permission>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Member {
     pub id: String,
     pub roles: Vec<String>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Acls {
     pub enabled: bool,
@@ -85,7 +87,7 @@ fn permission(doc: &rhapsody_xml::Document, element: Element) -> Permission {
     Permission { id: tree::id(doc, element), kind: doc.attr(element, "kind").map(str::to_owned), scope }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoleRequest {
     pub role_id: String,
@@ -134,7 +136,7 @@ fn append_permissions(work: &mut Work<'_>, role: Element, list: &[PermissionInfo
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PermissionRequest {
     pub role_id: String,
@@ -163,7 +165,7 @@ pub fn add_permission(work: &mut Work<'_>, request: PermissionRequest) -> Result
     Ok(())
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemovePermissionRequest {
     pub permission_id: String,
@@ -188,7 +190,7 @@ fn named(work: &mut Work<'_>, id: &str, types: &[&str]) -> Result<Element, Stop>
     user.or_else(|| work.named(id, types)).ok_or(Stop)
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRoleRequest {
     pub role_id: String,
@@ -225,14 +227,14 @@ fn unassign(work: &mut Work<'_>, used: Element, autodelete: bool) {
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TargetRequest {
     pub target_id: String,
     pub role_list: Vec<String>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct GroupRequest {
     pub group_id: String,
@@ -286,7 +288,7 @@ fn assign(work: &mut Work<'_>, role: &str, member: Element) -> Result<(), Stop> 
     Ok(())
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AssignTarget {
     pub role_id: String,
@@ -294,7 +296,7 @@ pub struct AssignTarget {
     pub autodelete_target: bool,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AssignGroup {
     pub role_id: String,
@@ -302,7 +304,7 @@ pub struct AssignGroup {
     pub autodelete_group: bool,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AssignAny {
     pub role_id: String,
@@ -354,13 +356,13 @@ fn take(work: &mut Work<'_>, member: Element, role: &str, autodelete: bool) -> R
     Ok(())
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveTarget {
     pub target_id: String,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveGroup {
     pub group_id: String,

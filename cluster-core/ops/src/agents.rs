@@ -3,9 +3,10 @@
 use crate::resource::agent;
 use crate::work::{Nothing, Stop, Work};
 use rhapsody_agents_catalog::{AgentName, Described, Metadata};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
     /// Read the agents' descriptions.
@@ -14,7 +15,8 @@ pub struct ListRequest {
 }
 
 /// One agent, shortly.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "ListedAgent")]
 pub struct Listed {
     pub name: String,
     pub standard: String,
@@ -44,7 +46,7 @@ fn listed(work: &Work<'_>, request: &ListRequest, wanted: impl Fn(&AgentName) ->
         .collect()
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct DescribeRequest {
     pub agent_name: String,
 }
@@ -86,7 +88,7 @@ pub fn providers(work: &mut Work<'_>, _request: Nothing) -> Result<Vec<String>, 
     Ok(all)
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AgentsRequest {
     /// `ocf`, `ocf:heartbeat`, `systemd`, ...

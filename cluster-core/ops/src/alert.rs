@@ -8,10 +8,11 @@ use crate::{ids, nvset, sections};
 use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Recipient {
     pub id: String,
@@ -21,7 +22,7 @@ pub struct Recipient {
     pub instance_attributes: Vec<Nvset>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Alert {
     pub id: String,
@@ -33,13 +34,13 @@ pub struct Alert {
     pub instance_attributes: Vec<Nvset>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Alerts {
     pub alerts: Vec<Alert>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConfigRequest {
     pub evaluate_expired: bool,
@@ -124,7 +125,7 @@ fn set_blocks(work: &mut Work<'_>, owner: Element, meta: &Attributes, instance: 
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub alert_id: Option<String>,
@@ -174,7 +175,7 @@ pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
     pub alert_id_list: Vec<String>,
@@ -184,7 +185,7 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     remove_all(work, &request.alert_id_list, "alert")
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRecipientRequest {
     pub recipient_id_list: Vec<String>,
@@ -208,7 +209,7 @@ fn remove_all(work: &mut Work<'_>, ids: &[String], element: &str) -> Result<(), 
     Ok(())
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RecipientRequest {
     pub alert_id: String,

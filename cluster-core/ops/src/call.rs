@@ -1,5 +1,6 @@
 //! What the tables of commands are made of: that of the CIB, that of corosync.conf, and pcsd's own.
 
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -74,5 +75,19 @@ pub struct Signature {
 impl Signature {
     pub const fn of<R: Default + Serialize, T>(call: Call<R, T>, permission: Permission) -> Signature {
         Signature { name: call.name, permission, blank: || written(&R::default()) }
+    }
+}
+
+/// The JSON schemas of a command. They are not part of [`Signature`], so that the CLI does not link them.
+#[derive(Clone, Copy)]
+pub struct Schemas {
+    pub name: &'static str,
+    pub request: fn(&mut SchemaGenerator) -> Schema,
+    pub result: fn(&mut SchemaGenerator) -> Schema,
+}
+
+impl Schemas {
+    pub const fn of<R: JsonSchema, T: JsonSchema>(call: Call<R, T>) -> Schemas {
+        Schemas { name: call.name, request: R::json_schema, result: T::json_schema }
     }
 }

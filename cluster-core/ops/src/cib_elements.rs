@@ -5,10 +5,11 @@ use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, sections};
 use rhapsody_api::{Report, messages};
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub ids: Vec<String>,
@@ -143,7 +144,7 @@ fn fencing_off(doc: &Document) -> bool {
     })
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DescriptionRequest {
     pub element_id: String,
@@ -187,7 +188,7 @@ pub fn describe(work: &mut Work<'_>, request: DescriptionRequest) -> Result<(), 
     Ok(())
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct GetDescriptionRequest {
     pub element_id: String,

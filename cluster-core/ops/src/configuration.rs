@@ -10,11 +10,12 @@ use defaults::Defaults;
 use node::attribute::Nodes;
 use property::config::Properties;
 use rhapsody_cib::Cib;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tag::Tags;
 
 /// A section that is absent says nothing about that part of the configuration.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Configuration {
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -10,16 +10,17 @@ use crate::{ids, nvset, rules, sections};
 use rhapsody_agents_catalog::Described;
 use rhapsody_api::messages;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Defaults {
     pub instance_attributes: Vec<Nvset>,
     pub meta_attributes: Vec<Nvset>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConfigRequest {
     pub evaluate_expired: bool,
@@ -44,7 +45,7 @@ fn read(work: &Work<'_>, section: &str, evaluate: bool) -> Defaults {
     Defaults { instance_attributes: all("instance_attributes"), meta_attributes: all("meta_attributes") }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct CreateRequest {
     pub nvpairs: Attributes,
@@ -125,7 +126,7 @@ fn check_names(work: &mut Work<'_>, section: &str, about_resource: bool, pairs: 
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UpdateRequest {
     /// None: the only set, or a new one.
@@ -197,7 +198,7 @@ fn update(work: &mut Work<'_>, request: UpdateRequest, section: &str) -> Result<
     Ok(())
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
     pub nvset_id_list: Vec<String>,

@@ -1,7 +1,7 @@
 //! The table of operations: name, request, answer, who may call it, what `--wait` is about.
 
 use crate::awaited::{Awaited, Wish, any, banned, clone_of, each, moved, nothing, started};
-use crate::call::{Call, Permission, Signature};
+use crate::call::{Call, Permission, Schemas, Signature};
 use crate::work::{Nothing, Stop, Work};
 use crate::{
     acl, agents, alert, booth, cib_elements, cluster, configuration, constraint, defaults, dto, node,
@@ -40,6 +40,7 @@ where
 macro_rules! questions {
     ($($id:ident $name:literal $run:path: $request:ty => $answer:ty;)*) => {
         $(pub const $id: Call<$request, $answer> = Call::new($name);)*
+        pub static READ_SCHEMAS: &[Schemas] = &[$(Schemas::of($id)),*];
         const QUESTIONS: &[Row] = &[$(Row {
             signature: Signature::of($id, Permission::Read),
             changes: false,
@@ -63,6 +64,7 @@ macro_rules! answer {
 macro_rules! changes {
     ($($id:ident $name:literal $permission:ident $run:path: $request:ty $(=> $answer:ty)?, $awaits:expr;)*) => {
         $(pub const $id: Call<$request, answer!($($answer)?)> = Call::new($name);)*
+        pub static CHANGE_SCHEMAS: &[Schemas] = &[$(Schemas::of($id)),*];
         const CHANGES: &[Row] = &[$(Row {
             signature: Signature::of($id, Permission::$permission),
             changes: true,

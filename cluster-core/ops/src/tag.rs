@@ -5,22 +5,23 @@ use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Tag {
     pub id: String,
     pub idref_list: Vec<String>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Tags {
     pub tags: Vec<Tag>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConfigRequest {
     /// Empty: all.
@@ -56,7 +57,7 @@ pub fn config(work: &mut Work<'_>, request: ConfigRequest) -> Result<Tags, Stop>
     Ok(Tags { tags })
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct CreateRequest {
     pub tag_id: String,
@@ -95,7 +96,7 @@ fn check_unique(work: &mut Work<'_>, list: &[String], add: bool) {
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
     pub tag_ids: Vec<String>,
@@ -123,7 +124,7 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     Ok(())
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UpdateRequest {
     pub tag_id: String,

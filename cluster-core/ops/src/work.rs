@@ -155,11 +155,13 @@ impl<'a> Work<'a> {
 }
 
 /// The request of an operation that needs none.
-#[derive(Debug, Clone, Default, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
 pub struct Nothing {}
 
 /// `["FORCE"]` as pcs's commands take it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize, schemars::JsonSchema,
+)]
 #[serde(transparent)]
 pub struct ForceFlags(pub Vec<String>);
 

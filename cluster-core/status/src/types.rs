@@ -3,11 +3,12 @@
 //! Names follow crm_mon's XML where it has one for the same thing.
 
 use rhapsody_protocol::FenceEvent;
+use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// Everything there is to say about a cluster at one moment.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Status {
     pub summary: Summary,
     pub nodes: Vec<Node>,
@@ -33,7 +34,7 @@ pub struct Status {
     pub all_nodes: Vec<Node>,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Summary {
     /// `cluster-infrastructure`.
     pub stack: Option<String>,
@@ -56,7 +57,7 @@ pub struct Summary {
     pub priority_fencing_delay_ms: u64,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Dc {
     pub name: String,
     pub id: String,
@@ -65,7 +66,7 @@ pub struct Dc {
     pub mixed_version: bool,
 }
 
-#[derive(Debug, Clone, Default, Serialize)]
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 pub struct LastChange {
     pub time: String,
     pub user: String,
@@ -73,7 +74,7 @@ pub struct LastChange {
     pub origin: String,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum NodeKind {
     Member,
@@ -81,7 +82,7 @@ pub enum NodeKind {
     Guest,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Health {
     Green,
@@ -89,7 +90,8 @@ pub enum Health {
     Red,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "NodeStatus")]
 pub struct Node {
     pub name: String,
     pub id: String,
@@ -120,8 +122,9 @@ impl Node {
 }
 
 /// One place in the resource tree.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "lowercase")]
+#[schemars(rename = "EntryStatus")]
 pub enum Entry {
     Resource(Box<Resource>),
     Group(Group),
@@ -129,7 +132,7 @@ pub enum Entry {
     Bundle(Bundle),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Place {
     pub name: String,
     pub id: String,
@@ -139,7 +142,8 @@ pub struct Place {
 }
 
 /// A primitive, or one instance of it.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "ResourceStatus")]
 pub struct Resource {
     /// As printed: without an instance number unless instances are unique.
     pub id: String,
@@ -209,7 +213,8 @@ pub enum Told {
     Not,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "GroupStatus")]
 pub struct Group {
     /// With the instance number, if it is an instance.
     pub id: String,
@@ -229,7 +234,8 @@ pub struct Group {
     pub told: Told,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "CloneStatus")]
 pub struct Clone_ {
     pub id: String,
     /// The id of what is cloned.
@@ -264,14 +270,15 @@ impl Clone_ {
 }
 
 /// One instance of a clone: a primitive, or a group of them.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Instance {
     Resource(Box<Resource>),
     Group(Group),
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "BundleStatus")]
 pub struct Bundle {
     pub id: String,
     /// `docker` or `podman`.
@@ -297,7 +304,7 @@ pub struct Bundle {
     pub any_active: bool,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Replica {
     pub number: u32,
     pub address: Option<String>,
@@ -314,7 +321,7 @@ impl Replica {
     }
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Ban {
     pub id: String,
     pub resource: String,
@@ -323,13 +330,13 @@ pub struct Ban {
     pub promoted_only: bool,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NodeAttributes {
     pub node: String,
     pub attributes: Vec<Attribute>,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Attribute {
     pub name: String,
     pub value: String,
@@ -340,13 +347,13 @@ pub struct Attribute {
     pub is_dead_link: bool,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NodeHistory {
     pub node: String,
     pub resources: Vec<ResourceHistory>,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ResourceHistory {
     pub id: String,
     pub orphan: bool,
@@ -357,7 +364,7 @@ pub struct ResourceHistory {
     pub operations: Vec<OperationHistory>,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct OperationHistory {
     pub call: String,
     pub task: String,
@@ -369,7 +376,7 @@ pub struct OperationHistory {
     pub queue_time: Option<String>,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Failure {
     pub op_key: Option<String>,
     pub id: String,
@@ -391,7 +398,8 @@ pub struct Failure {
     pub task: String,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "TicketStatus")]
 pub struct Ticket {
     pub id: String,
     pub granted: bool,
@@ -401,7 +409,7 @@ pub struct Ticket {
     pub attributes: BTreeMap<String, String>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Warning {
     /// Stable: `NO_STONITH`, `FENCING_OFF`, `NO_QUORUM`, ...
     pub code: &'static str,

@@ -4,10 +4,11 @@ use crate::wait::Wait;
 use rhapsody_ops::cluster::setup;
 use rhapsody_ops::options::Options;
 use rhapsody_ops::work::ForceFlags;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// pcs sends `null` for options that are not given.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Setup {
     pub cluster_name: String,
@@ -60,7 +61,7 @@ impl Setup {
     }
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Where {
     #[serde(default)]
@@ -73,7 +74,7 @@ pub struct Where {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddNodes {
     pub nodes: Vec<setup::Node>,
@@ -90,7 +91,7 @@ pub struct AddNodes {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClearNode {
     pub node_name: String,
@@ -101,7 +102,7 @@ pub struct ClearNode {
 }
 
 /// Who has the turn to change what all nodes share, or wants it.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Holder {
     /// Begins with the time, so that who came first is less.

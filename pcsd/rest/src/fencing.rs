@@ -2,9 +2,10 @@
 
 use rhapsody_api::core::FenceAction;
 use rhapsody_ops::work::ForceFlags;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Fence {
     pub node: String,
@@ -12,7 +13,7 @@ pub struct Fence {
     pub action: Option<FenceAction>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Confirm {
     pub node: String,
@@ -21,14 +22,14 @@ pub struct Confirm {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CleanHistory {
     #[serde(default)]
     pub node: Option<String>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ForgetHistory {
     /// `None`: all targets.
@@ -38,7 +39,7 @@ pub struct ForgetHistory {
     pub until_ms: u64,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DisableSbd {
     #[serde(default)]
@@ -48,7 +49,7 @@ pub struct DisableSbd {
 }
 
 /// None where the node does not tell.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 pub struct SbdState {
     pub installed: Option<bool>,
     pub enabled: Option<bool>,

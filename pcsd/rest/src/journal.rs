@@ -2,10 +2,11 @@
 
 use indexmap::IndexMap;
 use rhapsody_api::core::Event;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Events {
     #[serde(default)]
@@ -14,7 +15,7 @@ pub struct Events {
     pub limit: Option<usize>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Page {
     pub events: Vec<Event>,
     /// The `since` of the next request.
@@ -22,14 +23,14 @@ pub struct Page {
 }
 
 /// In seconds since 1970.
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Period {
     pub from: u64,
     pub to: u64,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportOf {
     pub from: u64,
@@ -41,7 +42,7 @@ pub struct ReportOf {
 /// What one node has for a report: in base64, by name.
 pub type Files = BTreeMap<String, String>;
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Log {
     pub from: u64,
@@ -51,7 +52,7 @@ pub struct Log {
     pub all: bool,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 pub struct OfNode {
     pub node: String,
     pub events: Vec<Event>,
@@ -60,7 +61,7 @@ pub struct OfNode {
 /// The inputs that one node keeps: their names, with the milliseconds since 1970 of when they were kept.
 pub type Kept = IndexMap<String, u64>;
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InputOf {
     /// This one, where none is named.

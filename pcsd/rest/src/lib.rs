@@ -23,6 +23,6 @@ pub use rhapsody_ops::Call;
 pub use table::*;
 
 /// The request of a command that takes none.
-#[derive(Default, serde::Serialize, serde::Deserialize)]
+#[derive(Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Nothing {}

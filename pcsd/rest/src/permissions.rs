@@ -1,9 +1,11 @@
 //! Who may do what.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// What one user or group may do.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "PermissionEntry")]
 pub struct Entry {
     #[serde(rename = "type")]
     pub kind: String,
@@ -11,7 +13,7 @@ pub struct Entry {
     pub allow: Vec<String>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Listed {
     pub permissions: Vec<Entry>,
     /// Older versions do not say how new theirs is.

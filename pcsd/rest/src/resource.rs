@@ -1,10 +1,11 @@
 //! What is done to resources beyond one change of the CIB.
 
 use crate::wait::Wait;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Cleanup {
     #[serde(default)]
@@ -19,7 +20,7 @@ pub struct Cleanup {
     pub strict: bool,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Refresh {
     #[serde(default)]
@@ -31,12 +32,12 @@ pub struct Refresh {
 }
 
 /// What a cleanup or a refresh has reached, as its report says it.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Cleaned {
     pub text: String,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Move {
     pub resource_id: String,
@@ -53,7 +54,7 @@ pub struct Move {
     pub strict: bool,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Relocate {
     /// Empty: all.
@@ -61,13 +62,13 @@ pub struct Relocate {
     pub resource_ids: Vec<String>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Removed {
     pub ids: Vec<String>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Restart {
     pub resource_id: String,
@@ -78,7 +79,7 @@ pub struct Restart {
     pub timeout: Option<Value>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Disable {
     pub resource_or_tag_ids: Vec<String>,
@@ -89,7 +90,7 @@ pub struct Disable {
 }
 
 /// What disabling would do.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Simulated {
     pub plaintext_simulated_status: String,
     pub other_affected_resource_list: Vec<String>,

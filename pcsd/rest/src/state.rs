@@ -1,10 +1,11 @@
 //! How the running cluster stands.
 
 use rhapsody_api::core::{Member, Quorum, Request};
+use schemars::JsonSchema;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StatusOf {
     #[serde(default)]
@@ -14,7 +15,7 @@ pub struct StatusOf {
 }
 
 /// pcs's name and parameters for the text.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Plaintext {
     #[serde(default)]
@@ -23,13 +24,13 @@ pub struct Plaintext {
     pub verbose: bool,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Votes {
     pub votes: u32,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 pub struct QuorumStatus {
     /// As corosync-quorumtool writes it.
     pub text: String,
@@ -37,13 +38,15 @@ pub struct QuorumStatus {
 }
 
 /// pcsd writes a `rhapsody_status::Status` as `S`; who wants the text alone does not pay for reading it.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[schemars(bound = "")]
 pub struct Shown<S = IgnoredAny> {
     pub text: String,
+    #[schemars(with = "serde_json::Value")]
     pub status: S,
 }
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Members {
     pub view: u64,
     pub dc: Option<String>,
@@ -51,7 +54,7 @@ pub struct Members {
     pub members: Vec<Member>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CibOf {
     #[serde(default)]
@@ -59,7 +62,7 @@ pub struct CibOf {
 }
 
 /// A request of the core socket, of somebody who is not root.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Asked {
     pub request: Request,

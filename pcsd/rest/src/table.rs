@@ -4,7 +4,7 @@ use crate::{Nothing, cluster, dr, fencing, files, hosts, journal, permissions, r
 use indexmap::IndexMap;
 use rhapsody_api::core::{Event, FenceEvent, Response};
 use rhapsody_ops::cluster::{nodes, rename};
-use rhapsody_ops::{Call, Permission, Signature};
+use rhapsody_ops::{Call, Permission, Schemas, Signature};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -27,6 +27,7 @@ macro_rules! is_alone {
 macro_rules! commands {
     ($($id:ident $name:literal $permission:ident $($alone:ident)?: $request:ty => $answer:ty;)*) => {
         $(pub const $id: Call<$request, $answer> = Call::new($name);)*
+        pub static SCHEMAS: &[Schemas] = &[$(Schemas::of($id)),*];
         pub static COMMANDS: &[Row] = &[$(Row {
             signature: Signature::of($id, Permission::$permission),
             alone: is_alone!($($alone)?),

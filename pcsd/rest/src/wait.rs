@@ -1,5 +1,6 @@
 //! How long a command waits for what it has begun.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 use std::time::Duration;
@@ -51,6 +52,21 @@ impl<'de> Deserialize<'de> for Wait {
     }
 }
 
+impl JsonSchema for Wait {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Wait".into()
+    }
+
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        schemars::json_schema!({
+            "description": "Whether to wait, or for how long: seconds, or a duration such as `2min`.",
+            "type": ["boolean", "integer", "string", "null"],
+            "minimum": 0,
+            "maximum": SECONDS_MAX,
+        })
+    }
+}
+
 impl Serialize for Wait {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
@@ -61,7 +77,7 @@ impl Serialize for Wait {
     }
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Idle {
     #[serde(default = "usual")]

@@ -7,12 +7,13 @@ use crate::work::{ForceFlags, Stop, Work};
 use crate::{cib_elements, ids, nvset, sections};
 use rhapsody_api::messages;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const SERVICE: &str = "ocf:pacemaker:booth-site";
 const ADDRESS: &str = "ocf:heartbeat:IPaddr2";
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Create {
     pub instance_name: String,
@@ -20,7 +21,7 @@ pub struct Create {
     pub allow_absent_resource_agent: bool,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Remove {
     pub instance_name: String,

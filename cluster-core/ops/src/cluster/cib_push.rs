@@ -6,6 +6,7 @@ use crate::work::{ForceFlags, Stop, Work};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, Version, ids, patch};
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt::Display;
 
@@ -24,7 +25,7 @@ pub const SCOPES: &[&str] = &[
     "tags",
 ];
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub cib: String,

@@ -3,9 +3,10 @@
 use crate::work::{Stop, Work};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {}
 

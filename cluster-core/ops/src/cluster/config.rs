@@ -8,14 +8,15 @@ use crate::work::Stop;
 use indexmap::IndexMap;
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section, Transport};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {}
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct CorosyncConf {
     pub cluster_name: String,
     pub cluster_uuid: Option<String>,
@@ -32,14 +33,15 @@ pub struct CorosyncConf {
     pub quorum_device: Option<quorum::Device>,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "CorosyncNode")]
 pub struct Node {
     pub name: String,
     pub nodeid: String,
     pub addrs: Vec<Address>,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Address {
     pub addr: String,
     pub link: String,

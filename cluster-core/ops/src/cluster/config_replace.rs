@@ -4,9 +4,10 @@ use crate::conf::ConfWork;
 use crate::work::Stop;
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Problem, Severity};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     pub text: String,

@@ -8,9 +8,10 @@ use crate::reports::Reports;
 use crate::work::Stop;
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Transport};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     #[serde(default)]

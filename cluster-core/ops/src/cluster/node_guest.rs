@@ -7,6 +7,7 @@ use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, nvset, values};
 use rhapsody_api::messages;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const OPTIONS: &Table = &[
@@ -15,7 +16,7 @@ const OPTIONS: &Table = &[
     ("remote-port", CIB_PORT),
 ];
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Add {
     pub node_name: String,
@@ -24,7 +25,7 @@ pub struct Add {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Remove {
     /// Name, address, or the id of the resource.

@@ -9,11 +9,12 @@ use crate::{cib_elements, ids, nvset, sections};
 use rhapsody_agents_catalog::Metadata;
 use rhapsody_api::{Report, messages};
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const AGENT: &str = "ocf:pacemaker:remote";
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Add {
     pub node_name: String,
@@ -25,7 +26,7 @@ pub struct Add {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Remove {
     /// Name or address.

@@ -9,10 +9,11 @@ use crate::quorum::settle_two_node;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
 use rhapsody_conf::{Section, SetupNode, Transport};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Add {
     pub nodes: Vec<Node>,
@@ -20,7 +21,7 @@ pub struct Add {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Remove {
     pub node_list: Vec<String>,

@@ -6,9 +6,10 @@ use super::setup_nodes::name_problem;
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
     pub new_name: String,
@@ -16,7 +17,7 @@ pub struct Cluster {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Node {
     pub old_name: String,

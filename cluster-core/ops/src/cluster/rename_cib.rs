@@ -4,9 +4,10 @@ use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::{Report, messages};
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub old_name: String,

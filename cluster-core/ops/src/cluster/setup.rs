@@ -11,13 +11,14 @@ use crate::reports::Reports;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section, SetupNode, Transport};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const NAME_LETTERS_MAX: usize = 256;
 /// GFS2 takes no longer names, and no other letters.
 const GFS2_NAME_LETTERS_MAX: usize = 32;
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     pub cluster_name: String,
@@ -42,8 +43,9 @@ pub struct Request {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "NewNode")]
 pub struct Node {
     pub name: String,
     #[serde(default)]

@@ -3,9 +3,10 @@
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     #[serde(default)]

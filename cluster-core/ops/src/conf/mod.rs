@@ -7,7 +7,7 @@
 
 pub mod tables;
 
-use crate::call::{Call, Permission, Signature};
+use crate::call::{Call, Permission, Schemas, Signature};
 use crate::reports::Reports;
 use crate::work::Stop;
 use crate::{Outcome, cluster, quorum};
@@ -44,6 +44,7 @@ struct Row {
 macro_rules! operations {
     ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $answer:ty;)*) => {
         $(pub const $id: Call<$request, $answer> = Call::new($name);)*
+        pub static SCHEMAS: &[Schemas] = &[$(Schemas::of($id)),*];
         const OPERATIONS: &[Row] = &[$(Row {
             signature: Signature::of($id, Permission::$permission),
             run: |work, params| typed::<$request, $answer, _>(work, params, $run),

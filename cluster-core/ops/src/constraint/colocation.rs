@@ -7,11 +7,12 @@ use indexmap::IndexMap;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::boolean;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const OPTIONS: &[&str] = &["id", "influence", "node-attribute", "score"];
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub resource: String,
@@ -117,7 +118,7 @@ fn check_duplicates(
     refuse_duplicates(work, &same, crate::dto::constraints::short_colocation)
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
     pub resource: String,

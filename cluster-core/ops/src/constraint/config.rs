@@ -3,9 +3,10 @@
 use crate::dto::constraints::{self, Constraints};
 use crate::rules;
 use crate::work::{Stop, Work};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     /// Look whether rules are in effect now.

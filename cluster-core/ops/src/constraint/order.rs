@@ -8,11 +8,12 @@ use crate::{ids, sections};
 use indexmap::IndexMap;
 use rhapsody_api::{Report, messages};
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const OPTIONS: &[&str] = &["id", "kind", "require-all", "symmetrical"];
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub first: String,

@@ -5,9 +5,10 @@ use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OrderRequest {
     pub resources: Vec<String>,
@@ -47,7 +48,7 @@ pub fn order(work: &mut Work<'_>, request: OrderRequest) -> Result<(), Stop> {
     Ok(())
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub ids: Vec<String>,

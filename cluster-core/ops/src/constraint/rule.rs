@@ -8,9 +8,10 @@ use crate::rule_text::{self, Takes};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, sections, values};
 use rhapsody_api::messages;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     /// `PLAIN` or `REGEX`.

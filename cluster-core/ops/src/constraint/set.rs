@@ -9,6 +9,7 @@ use crate::work::{Stop, Work};
 use crate::{ids, sections, values};
 use rhapsody_api::{Report, messages};
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const TRUTH: options::Kind = options::Kind::Fits(|value| TRUTHS.contains(&value), TRUTH_HINT);
@@ -19,14 +20,15 @@ const SET: &Table = &[
     ("sequential", TRUTH),
 ];
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[schemars(rename = "NewResourceSet")]
 pub struct Set {
     pub ids: Vec<String>,
     pub options: Options,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub resource_set_list: Vec<Set>,

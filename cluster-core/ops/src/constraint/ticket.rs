@@ -8,9 +8,10 @@ use crate::work::{Stop, Work};
 use crate::{booth, ids, sections, values};
 use rhapsody_api::messages;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub ticket_key: String,
@@ -91,7 +92,7 @@ fn find(work: &Work<'_>, ticket: &str, resource: &str, role: Option<&str>) -> Ve
         .collect()
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
     pub ticket_key: String,

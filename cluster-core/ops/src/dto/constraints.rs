@@ -5,9 +5,10 @@ use crate::sections;
 use crate::values;
 use rhapsody_cib::boolean::is_true;
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Constraints {
     pub location: Vec<Location>,
@@ -20,7 +21,7 @@ pub struct Constraints {
     pub ticket_set: Vec<TicketSet>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LocationAttributes {
     pub constraint_id: String,
@@ -31,7 +32,7 @@ pub struct LocationAttributes {
     pub resource_discovery: Option<String>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Location {
     pub resource_id: Option<String>,
@@ -40,8 +41,9 @@ pub struct Location {
     pub attributes: LocationAttributes,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[schemars(rename = "ResourceSet")]
 pub struct Set {
     pub set_id: String,
     pub sequential: Option<bool>,
@@ -54,14 +56,14 @@ pub struct Set {
     pub resources_ids: Vec<String>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LocationSet {
     pub resource_sets: Vec<Set>,
     pub attributes: LocationAttributes,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ColocationAttributes {
     pub constraint_id: String,
@@ -70,7 +72,7 @@ pub struct ColocationAttributes {
     pub lifetime: Vec<Expression>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Colocation {
     pub resource_id: String,
@@ -83,14 +85,14 @@ pub struct Colocation {
     pub attributes: ColocationAttributes,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ColocationSet {
     pub resource_sets: Vec<Set>,
     pub attributes: ColocationAttributes,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OrderAttributes {
     pub constraint_id: String,
@@ -100,7 +102,7 @@ pub struct OrderAttributes {
     pub kind: Option<String>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Order {
     pub first_resource_id: String,
@@ -112,14 +114,14 @@ pub struct Order {
     pub attributes: OrderAttributes,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OrderSet {
     pub resource_sets: Vec<Set>,
     pub attributes: OrderAttributes,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TicketAttributes {
     pub constraint_id: String,
@@ -127,7 +129,7 @@ pub struct TicketAttributes {
     pub loss_policy: Option<String>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Ticket {
     pub resource_id: String,
@@ -135,7 +137,7 @@ pub struct Ticket {
     pub attributes: TicketAttributes,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TicketSet {
     pub resource_sets: Vec<Set>,

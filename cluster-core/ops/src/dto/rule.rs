@@ -2,12 +2,13 @@
 
 use indexmap::IndexMap;
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub type Options = IndexMap<String, String>;
 
 /// `date_spec` and `duration` of a date expression.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DatePart {
     pub id: String,
@@ -15,7 +16,7 @@ pub struct DatePart {
 }
 
 /// One expression of a rule, or a rule: the fields of pcs's answers.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Expression {
     pub id: String,

@@ -7,11 +7,13 @@ use crate::{nvset, sections, values};
 use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A node of the CIB as data.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[schemars(rename = "CibNode")]
 pub struct Node {
     pub id: String,
     pub uname: String,
@@ -23,7 +25,7 @@ pub struct Node {
     pub utilization: Vec<Nvset>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Nodes {
     pub nodes: Vec<Node>,
@@ -48,7 +50,7 @@ pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Nodes, Stop> {
     Ok(Nodes { nodes })
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub name: String,

@@ -4,15 +4,16 @@ use crate::dto::nvset::{self, Nvset};
 use crate::sections;
 use crate::work::{Nothing, Stop, Work};
 use rhapsody_agents_catalog::{Described, Parameter};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Request {
     pub evaluate_expired: bool,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Properties {
     pub nvsets: Vec<Nvset>,
@@ -25,7 +26,7 @@ pub fn run(work: &mut Work<'_>, _request: Request) -> Result<Properties, Stop> {
     Ok(Properties { nvsets })
 }
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Metadata {
     pub properties_metadata: Vec<Parameter>,
     pub readonly_properties: Vec<String>,

@@ -10,11 +10,12 @@ use rhapsody_agents_catalog::{Described, Parameter};
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, boolean, nvpair, unsupported};
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const BLOCK: &str = "cib-bootstrap-options";
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     /// An empty value removes the property.

@@ -9,9 +9,10 @@ use crate::reports::Reports;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Add {
     pub model: String,
@@ -25,7 +26,7 @@ pub struct Add {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Update {
     #[serde(default)]
@@ -38,7 +39,7 @@ pub struct Update {
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Remove {}
 

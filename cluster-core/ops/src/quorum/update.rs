@@ -7,9 +7,10 @@ use crate::options::{Check, Options};
 use crate::reports::Reports;
 use crate::work::Stop;
 use rhapsody_api::messages;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     pub quorum_options: Options,

@@ -6,9 +6,10 @@ use crate::ids;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateInRequest {
     #[serde(flatten)]

@@ -8,6 +8,7 @@ use crate::work::{Stop, Work};
 use crate::{ids, nvset, sections, values};
 use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const COUNT: Kind = Kind::Fits(|text| text.parse::<u64>().is_ok(), "a non-negative integer");
@@ -26,7 +27,7 @@ const NETWORK: &[&str] = &["add-host", "control-port", "host-interface", "host-n
 const PORT: &[&str] = &["id", "internal-port", "port", "range"];
 const STORAGE: &[&str] = &["id", "options", "source-dir", "source-dir-root", "target-dir"];
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub bundle_id: String,

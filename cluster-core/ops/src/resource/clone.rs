@@ -8,9 +8,10 @@ use rhapsody_agents_catalog::{AgentName, Metadata};
 use rhapsody_api::messages;
 use rhapsody_cib::boolean;
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub resource_id: String,

@@ -2,9 +2,10 @@
 
 use crate::dto::resources::{self, Resources};
 use crate::work::{Stop, Work};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Request {}
 

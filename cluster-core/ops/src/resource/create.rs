@@ -10,12 +10,13 @@ use rhapsody_agents_catalog::{AgentName, Metadata, Validation};
 use rhapsody_agents_catalog::{Described, Parameter};
 use rhapsody_api::messages;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 pub type Attributes = IndexMap<String, String>;
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Request {
     pub resource_id: String,

@@ -5,9 +5,10 @@ use super::create::{self, Attributes, Kind};
 use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     #[serde(flatten)]

@@ -5,9 +5,10 @@ use crate::work::{Stop, Work};
 use crate::{ids, sections};
 use rhapsody_api::messages;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AddRequest {
     pub group_id: String,
@@ -214,7 +215,7 @@ fn dissolve(doc: &mut rhapsody_xml::Document, group: Element) {
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct CreateRequest {
     #[serde(flatten)]

@@ -7,9 +7,10 @@ use crate::work::{Stop, Work};
 use rhapsody_api::messages;
 use rhapsody_cib::{duration, time};
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub resource_id: String,
@@ -210,7 +211,7 @@ fn put(work: &mut Work<'_>, id: &str, request: &Request, node: &str, score: &str
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ClearRequest {
     pub resource_id: String,

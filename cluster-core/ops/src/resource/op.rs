@@ -8,10 +8,11 @@ use crate::work::{Stop, Work};
 use rhapsody_agents_catalog::{AgentName, Metadata};
 use rhapsody_api::messages::{self, OpAttributes};
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AddRequest {
     pub resource_id: String,
@@ -186,7 +187,7 @@ fn keep_order(doc: &mut Document, element: Element, order: &[String]) {
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
     /// An operation's id, or a resource's with `operation`.

@@ -6,16 +6,17 @@ use crate::{ids, nvset};
 use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub resource_or_tag_ids: Vec<String>,
     pub force_flags: ForceFlags,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ManageRequest {
     pub resource_or_tag_ids: Vec<String>,

@@ -10,9 +10,10 @@ use rhapsody_agents_catalog::{AgentName, Described, Metadata, Parameter, Validat
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub resource_id: String,
@@ -197,7 +198,7 @@ fn check_guest(work: &mut Work<'_>, resource: Element, meta: &Attributes, force:
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct MetaRequest {
     pub resource_id: String,

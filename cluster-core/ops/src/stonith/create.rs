@@ -4,9 +4,10 @@ use crate::resource::create::{self, Attributes, Kind};
 use crate::resource::operations::OperationOptions;
 use crate::sections;
 use crate::work::{Stop, Work};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub stonith_id: String,

@@ -7,6 +7,7 @@ use crate::work::{Nothing, Stop, Work};
 use crate::{ids, sections};
 use rhapsody_api::{Message, messages};
 use rhapsody_xml::Element;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// `stonith level config`.
@@ -15,7 +16,7 @@ pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Levels, Stop> {
 }
 
 /// What a level is for: a node, a pattern of node names, or an attribute of nodes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "type", content = "value", rename_all = "snake_case")]
 pub enum Target {
     Node(String),
@@ -54,7 +55,7 @@ impl Target {
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddRequest {
     pub level: String,
@@ -150,7 +151,7 @@ fn find(work: &Work<'_>, level: Option<&str>, target: Option<&Target>, devices: 
         .collect()
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
     pub level: Option<String>,
