@@ -1,8 +1,9 @@
 //! `resource list`, `describe`, `standards`, `providers`, `agents`: what is installed.
 
+use crate::dto::agents::{AgentId, AgentList, AgentMetadata};
 use crate::resource::agent;
 use crate::work::{Nothing, Stop, Work};
-use rhapsody_agents_catalog::{AgentName, Described, Metadata};
+use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Described, Metadata};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -61,19 +62,43 @@ pub fn stonith_describe(work: &mut Work<'_>, request: DescribeRequest) -> Result
     metadata(work, &name)
 }
 
-/// With Pacemaker's own options of every fence device behind the agent's.
 fn metadata(work: &mut Work<'_>, name: &AgentName) -> Result<Metadata, Stop> {
-    match work.env.agents.metadata(name) {
-        Ok(metadata) => {
-            let mut metadata = (*metadata).clone();
-            if name.is_stonith() {
-                let fencing = work.env.agents.described(Described::FencingDevice);
-                metadata.parameters.extend(fencing.parameters.iter().cloned());
-            }
-            Ok(metadata)
-        }
-        Err(error) => work.stop(error.message()),
+    complete_metadata(work.env.agents, name).or_else(|error| work.stop(error.message()))
+}
+
+/// With Pacemaker's own options of every fence device behind the agent's.
+pub fn complete_metadata(agents: &dyn Agents, name: &AgentName) -> Result<Metadata, AgentUnavailable> {
+    let mut metadata = (*agents.metadata(name)?).clone();
+    if name.is_stonith() {
+        metadata.parameters.extend(agents.described(Described::FencingDevice).parameters.iter().cloned());
     }
+    Ok(metadata)
+}
+
+pub fn names(work: &mut Work<'_>, _request: Nothing) -> Result<AgentList, Stop> {
+    let id = |AgentName { standard, provider, kind }| AgentId { standard, provider, kind };
+    Ok(AgentList { names: work.env.agents.installed().into_iter().map(id).collect() })
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MetadataRequest {
+    pub agent_name: AgentId,
+}
+
+pub fn get_metadata(work: &mut Work<'_>, request: MetadataRequest) -> Result<AgentMetadata, Stop> {
+    let name = request.agent_name;
+    // By way of its text, so that the name is validated like any other.
+    let agent_name = AgentName::new(&name.standard, name.provider.as_deref(), &name.kind).to_string();
+    let Metadata { shortdesc, longdesc, parameters, actions, .. } =
+        describe(work, DescribeRequest { agent_name })?;
+    Ok(AgentMetadata {
+        name,
+        shortdesc,
+        longdesc,
+        parameters,
+        actions: actions.into_iter().map(Into::into).collect(),
+    })
 }
 
 pub fn standards(work: &mut Work<'_>, _request: Nothing) -> Result<Vec<String>, Stop> {

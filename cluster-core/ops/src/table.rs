@@ -91,6 +91,8 @@ questions! {
     FENCING_TOPOLOGY_VERIFY "fencing_topology.verify" stonith::level::verify: Nothing => ();
     NODE_CONFIG "rhapsody.node.config" node::attribute::config: Nothing => node::attribute::Nodes;
     RESOURCE_AGENT_DESCRIBE_AGENT "resource_agent.describe_agent" agents::describe: agents::DescribeRequest => rhapsody_agents_catalog::Metadata;
+    RESOURCE_AGENT_GET_AGENTS_LIST "resource_agent.get_agents_list" agents::names: Nothing => dto::agents::AgentList;
+    RESOURCE_AGENT_GET_AGENT_METADATA "resource_agent.get_agent_metadata" agents::get_metadata: agents::MetadataRequest => dto::agents::AgentMetadata;
     RESOURCE_AGENT_LIST_AGENTS "resource_agent.list_agents" agents::list: agents::ListRequest => Vec<agents::Listed>;
     RESOURCE_AGENT_LIST_AGENTS_FOR_STANDARD_AND_PROVIDER "resource_agent.list_agents_for_standard_and_provider" agents::agents: agents::AgentsRequest => Vec<String>;
     RESOURCE_AGENT_LIST_OCF_PROVIDERS "resource_agent.list_ocf_providers" agents::providers: Nothing => Vec<String>;
@@ -154,6 +156,8 @@ changes! {
     DEFAULTS_RESOURCE_CREATE "rhapsody.defaults.resource_create" Write defaults::resource_create: defaults::CreateRequest, nothing;
     DEFAULTS_RESOURCE_REMOVE "rhapsody.defaults.resource_remove" Write defaults::resource_remove: defaults::RemoveRequest, nothing;
     DEFAULTS_RESOURCE_UPDATE "rhapsody.defaults.resource_update" Write defaults::resource_update: defaults::UpdateRequest, nothing;
+    FENCING_TOPOLOGY_ADD_LEVEL "fencing_topology.add_level" Write stonith::topology::add: stonith::topology::AddLevel, nothing;
+    FENCING_TOPOLOGY_REMOVE_LEVELS_BY_PARAMS "fencing_topology.remove_levels_by_params" Write stonith::topology::remove: stonith::topology::RemoveLevels, nothing;
     FENCING_TOPOLOGY_REMOVE_ALL_LEVELS "fencing_topology.remove_all_levels" Write stonith::level::clear: Nothing, nothing;
     NODE_ATTRIBUTE "rhapsody.node.attribute" Write node::attribute::set: node::attribute::Request, nothing;
     NODE_MAINTENANCE_UNMAINTENANCE_ALL "node.maintenance_unmaintenance_all" Write node::standby::maintenance_all: node::standby::MaintenanceAll, nothing;
@@ -185,6 +189,7 @@ changes! {
     RESOURCE_UPDATE_META "resource.update_meta" Write resource::update::meta: resource::update::MetaRequest, |r, _| any(&r.resource_id);
     RESOURCE_UTILIZATION "rhapsody.resource.utilization" Write node::attribute::resource: node::attribute::Request, nothing;
     STONITH_CREATE "stonith.create" Write stonith::create::run: stonith::create::Request, nothing;
+    STONITH_CREATE_IN_GROUP "stonith.create_in_group" Write stonith::create::in_group: stonith::create::InGroup, nothing;
     STONITH_LEVEL_ADD "rhapsody.stonith.level_add" Write stonith::level::add: stonith::level::AddRequest, nothing;
     STONITH_LEVEL_REMOVE "rhapsody.stonith.level_remove" Write stonith::level::remove: stonith::level::RemoveRequest, nothing;
     TAG_CREATE "rhapsody.tag.create" Write tag::create: tag::CreateRequest, nothing;
@@ -214,6 +219,8 @@ pub fn permission(name: &str) -> Option<Permission> {
 /// `meta-data`; no other question runs a program.
 const ABOUT_AGENTS: &[&str] = &[
     RESOURCE_AGENT_DESCRIBE_AGENT.name,
+    RESOURCE_AGENT_GET_AGENTS_LIST.name,
+    RESOURCE_AGENT_GET_AGENT_METADATA.name,
     RESOURCE_AGENT_LIST_AGENTS.name,
     RESOURCE_AGENT_LIST_AGENTS_FOR_STANDARD_AND_PROVIDER.name,
     RESOURCE_AGENT_LIST_OCF_PROVIDERS.name,

@@ -1,5 +1,6 @@
 //! Typed answers, shaped as pcs's `--output-format json` prints them.
 
+pub mod agents;
 pub mod constraints;
 pub mod levels;
 pub mod nvset;

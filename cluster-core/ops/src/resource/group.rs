@@ -82,6 +82,24 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
     Ok(())
 }
 
+/// Moves a new fence device into a group. pcs 0.11 allows that at its creation, though `group add` does not.
+pub(crate) fn adopt(
+    work: &mut Work<'_>,
+    group_id: &str,
+    id: String,
+    adjacent: Option<&str>,
+    after: bool,
+) -> Result<(), Stop> {
+    let element = tree::find(&work.cib, &id).ok_or(Stop)?;
+    let members = [id];
+    let group = find_or_check(work, group_id, &members).flatten();
+    let adjacent = check_adjacent(work, group, group_id, adjacent, &members);
+    work.check()?;
+    let group = group.unwrap_or_else(|| new(work, group_id, None));
+    place(work, group, &[element], adjacent, after);
+    Ok(())
+}
+
 /// The group, or None for one to be made; reports what else has this id.
 fn find_or_check(work: &mut Work<'_>, id: &str, members: &[String]) -> Option<Option<Element>> {
     if let Some(found) = ids::find(&work.cib, id) {

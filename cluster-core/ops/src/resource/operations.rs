@@ -177,7 +177,7 @@ pub fn complete(
 }
 
 /// What the agent's metadata recommend.
-fn default_operations(metadata: Option<&Metadata>, all: bool) -> Vec<OperationOptions> {
+pub(crate) fn default_operations(metadata: Option<&Metadata>, all: bool) -> Vec<OperationOptions> {
     let Some(metadata) = metadata else { return Vec::new() };
     let stonith = metadata.name.starts_with("stonith:");
     let mut operations = Vec::new();

@@ -1,6 +1,7 @@
 //! `stonith create`: a fence device.
 
 use crate::resource::create::{self, Attributes, Kind};
+use crate::resource::group;
 use crate::resource::operations::OperationOptions;
 use crate::sections;
 use crate::work::{Stop, Work};
@@ -21,6 +22,23 @@ pub struct Request {
     pub use_default_operations: Option<bool>,
     pub ensure_disabled: bool,
     pub enable_agent_self_validation: bool,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct InGroup {
+    #[serde(flatten)]
+    pub device: Request,
+    pub group_id: String,
+    pub adjacent_resource_id: Option<String>,
+    pub put_after_adjacent: bool,
+}
+
+pub fn in_group(work: &mut Work<'_>, request: InGroup) -> Result<(), Stop> {
+    let id = request.device.stonith_id.clone();
+    run(work, request.device)?;
+    let adjacent = request.adjacent_resource_id.as_deref();
+    group::adopt(work, &request.group_id, id, adjacent, request.put_after_adjacent)
 }
 
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {

@@ -68,8 +68,14 @@ pub struct AddRequest {
 }
 
 pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
+    let force_node = request.force;
+    add_forcing(work, request, force_node)
+}
+
+/// Here `request.force` covers only the devices.
+pub(super) fn add_forcing(work: &mut Work<'_>, request: AddRequest, force_node: bool) -> Result<(), Stop> {
     check_level(work, &request.level);
-    check_node(work, &request.target, request.force);
+    check_node(work, &request.target, force_node);
     let mut malformed = false;
     for device in &request.devices {
         if let Some(message) = ids::problem(device, "device id") {

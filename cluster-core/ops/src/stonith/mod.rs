@@ -2,3 +2,4 @@
 
 pub mod create;
 pub mod level;
+pub mod topology;
