@@ -47,20 +47,33 @@ pub fn membership_text(quorum: &Quorum) -> String {
     members(quorum, false)
 }
 
+/// The same with the column of the quorum device (`corosync-quorumtool -p -l`).
+pub fn membership_device_text(quorum: &Quorum) -> String {
+    members(quorum, true)
+}
+
 fn members(quorum: &Quorum, device: bool) -> String {
+    let of_members = quorum.members.iter().map(|member| member.votes).sum();
+    let has_device = quorum.flags.iter().any(|flag| flag == "Qdevice");
+    let device_votes = has_device.then(|| quorum.total_votes.saturating_sub(of_members));
+    let device = device || has_device;
     let mut text = String::from("Membership information\n----------------------\n");
     text.push_str(if device {
         "    Nodeid      Votes    Qdevice Name\n"
     } else {
         "    Nodeid      Votes Name\n"
     });
-    // NR: no quorum device is registered.
-    let column = if device { "         NR" } else { "" };
+    // No quorum device is registered; it does not vote for this partition; it does.
+    let state = device_votes.map_or("NR", |votes| if votes == 0 { "NV" } else { "V" });
+    let column = if device { format!("{state:>11}") } else { String::new() };
     let mut members: Vec<_> = quorum.members.iter().collect();
     members.sort_by_key(|m| m.id);
     for member in members {
         let local = if member.local { " (local)" } else { "" };
         let _ = writeln!(text, "{:>10}{:>11}{column} {}{local}", member.id, member.votes, member.name);
+    }
+    if let Some(votes) = device_votes {
+        let _ = writeln!(text, "{:>10}{votes:>11}{:11} Qdevice", 0, "");
     }
     text
 }
@@ -91,5 +104,7 @@ mod tests {
         assert!(text.ends_with(
             "    Nodeid      Votes    Qdevice Name\n         2          1         NR n2 (local)\n"
         ));
+        let text = membership_text(&Quorum { total_votes: 2, flags: vec!["Qdevice".into()], ..quorum });
+        assert!(text.ends_with(" V n2 (local)\n         0          1            Qdevice\n"), "{text}");
     }
 }

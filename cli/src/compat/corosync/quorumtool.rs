@@ -4,6 +4,7 @@ use super::super::args::{Arg, Args, Opt};
 use super::super::exit::{Exit, Outcome, Problem};
 use super::super::store::{Store, unexpected};
 use rhapsody_api::core::{Request, Response};
+use rhapsody_status::{membership_device_text, membership_text, quorumtool_device_text, quorumtool_text};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 const OPTIONS: &[Opt] = &[
@@ -40,11 +41,14 @@ pub fn run(words: &[String]) -> Outcome {
         Ok(other) => return Err(unexpected(&other)),
         Err(problem) => return Err(Problem::new(Exit::Error, problem.text)),
     };
+    let with_device = args.has("parseable");
     if args.has("list") {
-        say_part!("\n{}", rhapsody_status::membership_text(&quorum));
+        let text = if with_device { membership_device_text } else { membership_text };
+        say_part!("\n{}", text(&quorum));
     } else {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_secs() as i64);
-        say_part!("{}", rhapsody_status::quorumtool_text(&quorum, now));
+        let text = if with_device { quorumtool_device_text } else { quorumtool_text };
+        say_part!("{}", text(&quorum, now));
     }
     // The real one says by its exit code whether there is quorum.
     Ok(if quorum.quorate { Exit::Ok } else { Exit::Unquorate })
