@@ -17,6 +17,7 @@ const TEXTS: &[&str] = &[
     include_str!("explain/cluster.txt"),
     include_str!("explain/configuration.txt"),
     include_str!("explain/constraints.txt"),
+    include_str!("explain/daemons.txt"),
     include_str!("explain/files.txt"),
     include_str!("explain/nodes.txt"),
     include_str!("explain/resources.txt"),
@@ -65,12 +66,14 @@ mod tests {
         "INVOCATION_ID",
         "JOURNAL_STREAM",
         "NOTIFY_SOCKET",
-        "SBD_",
         "SCREAMING_SNAKE_CASE",
         "SYSTEMCTL_",
         "SYSTEMD_",
         "XDG_",
     ];
+
+    const SBD_VARIABLES: &str = "SBD_DELAY_START SBD_DEVICE SBD_OPTS SBD_PACEMAKER SBD_STARTMODE \
+                                 SBD_TIMEOUT_ACTION SBD_WATCHDOG_DEV SBD_WATCHDOG_TIMEOUT";
 
     fn sources(folder: &Path, found: &mut Vec<String>) {
         for entry in fs::read_dir(folder).unwrap() {
@@ -97,6 +100,7 @@ mod tests {
         }
         let code = regex::Regex::new(r#""([A-Z][A-Z0-9]+(?:_[A-Z0-9]+)+)""#).unwrap();
         let words = found.iter().flat_map(|text| code.captures_iter(text)).map(|word| word[1].to_owned());
+        let words = words.filter(|word| !SBD_VARIABLES.split(' ').any(|name| name == word));
         words.filter(|word| !NO_CODES.iter().any(|other| word.starts_with(other))).collect()
     }
 

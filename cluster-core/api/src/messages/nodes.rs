@@ -200,7 +200,7 @@ pub fn corosync_node_conflict_check_skipped() -> Message {
 /// Why nothing is sent to a node and nothing started there.
 fn not_done(live: bool) -> &'static str {
     match live {
-        true => "this version does not do it",
+        true => "only the configuration was changed",
         false => "the command works on a file",
     }
 }
