@@ -3,8 +3,6 @@
 use crate::auth::{Logins, refusals::Refusals, tokens::Tokens};
 use crate::commands::cluster_lock;
 use crate::commands::request_limits::Turns;
-use crate::core_process::CoreProcess;
-use crate::engine::{self, Engine};
 use crate::known_hosts::KnownHosts;
 use crate::outbox::Outbox;
 use crate::peers::Peers;
@@ -12,6 +10,7 @@ use crate::settings::Settings;
 use crate::tasks::Tasks;
 use crate::tls::Tls;
 use anyhow::Context;
+use rhapsody_engine::{Engine, Engines};
 use rhapsody_host::Paths;
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::sync::Arc;
@@ -27,8 +26,7 @@ pub struct App {
     pub logins: Logins,
     pub known_hosts: KnownHosts,
     pub peers: Peers,
-    pub engine: Arc<dyn Engine>,
-    pub core: Arc<CoreProcess>,
+    pub engines: Engines,
     pub tasks: Tasks,
     /// Long answers that are being sent.
     pub outbox: Arc<Outbox>,
@@ -46,6 +44,11 @@ pub struct App {
 }
 
 impl App {
+    /// The engine of this host; a setup or a switch changes it.
+    pub fn engine(&self) -> &dyn Engine {
+        self.engines.current()
+    }
+
     pub fn new(paths: Paths, settings: Settings) -> anyhow::Result<Arc<App>> {
         rhapsody_host::format::check_directories(&paths)?;
         // Keys, tokens and hashes: nobody else even sees their names.
@@ -63,7 +66,6 @@ impl App {
             .with_context(|| format!("cannot make {}", logs.display()))?;
         rhapsody_host::format::mark_directories(&paths);
         let known_hosts = KnownHosts::new(paths.pcsd("known-hosts"));
-        let core = Arc::new(CoreProcess::new(paths.clone()));
         let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
         Ok(Arc::new(App {
             tls: Tls::load(&paths, &host)?,
@@ -71,8 +73,7 @@ impl App {
             tokens: Tokens::load(&paths, settings.tokens.clone())?,
             logins: Logins::new(paths.clone()),
             peers: Peers::default(),
-            engine: engine::of_cluster(&paths, core.clone())?,
-            core,
+            engines: Engines::new(&paths)?,
             tasks: Tasks::new(settings.limits.tasks),
             outbox: Arc::default(),
             room: Arc::new(Semaphore::new(crate::serve::kib(settings.limits.body_bytes) as usize)),

@@ -3,8 +3,8 @@
 
 use crate::app::App;
 use crate::auth::accounts;
+use crate::cluster_files;
 use crate::cluster_files::{Over, Target};
-use crate::{checkpoints, cluster_files, engine};
 use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
@@ -49,7 +49,7 @@ pub fn make(app: &App) -> anyhow::Result<Vec<u8>> {
     tar.add("version.txt", VERSION.to_string().as_bytes(), 0o644)?;
     for item in ITEMS {
         let bytes = match item.target {
-            None => checkpoints::newest(&app.paths)?.map(String::into_bytes),
+            None => app.engine().stored_cib()?.map(String::into_bytes),
             Some(Target::CorosyncConf) => crate::corosync::text(&app.paths)?.map(String::into_bytes),
             Some(target) => {
                 let path = target.path(app);
@@ -154,10 +154,10 @@ impl Backup {
 
     /// Puts the files in place on this host. The membership comes last: it makes the host a node.
     pub fn restore(&self, app: &App) -> anyhow::Result<()> {
-        if app.core.is_running() {
+        if app.engine().is_running() {
             bail!("the cluster is running on this node, stop it in order to restore the configuration");
         }
-        checkpoints::add(&app.paths, &self.cib())?;
+        app.engine().store_cib(&self.cib())?;
         for (name, bytes) in &self.uidgid {
             let path = app.paths.corosync_uidgid().join(name);
             files::write_whole(&path, bytes, 0o644)
@@ -170,11 +170,7 @@ impl Backup {
                 bail!("{message}");
             }
         }
-        let engine = engine::recorded(&app.paths);
-        if !engine.exists() {
-            files::write_whole(&engine, b"embedded\n", 0o644)
-                .with_context(|| format!("cannot write {}", engine.display()))?;
-        }
+        app.engines.record_current()?;
         cluster_files::replace_corosync_conf(app, &self.corosync_conf(), false)
     }
 }

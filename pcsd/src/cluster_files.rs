@@ -5,6 +5,7 @@ use crate::auth::accounts;
 use crate::permissions;
 use anyhow::{Context, bail};
 use rhapsody_conf::Conf;
+use rhapsody_engine::files::{entries_of, remove_tree};
 use rhapsody_host::files;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -86,11 +87,7 @@ impl Target {
         if self == Target::CorosyncConf {
             crate::corosync::check(&String::from_utf8_lossy(bytes))?;
             // The cluster records its engine before it exists.
-            let engine = crate::engine::recorded(&app.paths);
-            if !engine.exists() {
-                files::write_whole(&engine, b"embedded\n", 0o644)
-                    .with_context(|| format!("cannot write {}", engine.display()))?;
-            }
+            app.engines.record_current()?;
         }
         let mode = if self == Target::CorosyncConf { conf_mode(bytes) } else { self.mode() };
         files::write_whole(&path, bytes, mode).with_context(|| format!("cannot write {}", path.display()))?;
@@ -194,17 +191,12 @@ fn drop_old_backups(path: &Path) {
 
 /// Everything that makes this host a node, and all state of the cluster; the core must be stopped.
 /// Hosts, tokens and users of pcsd stay.
-pub fn remove_all(app: &App) -> anyhow::Result<()> {
+pub async fn remove_all(app: &App) -> anyhow::Result<()> {
     // First what would bring it back.
-    app.core.set_enabled(false)?;
-    for path in [
-        app.paths.corosync_conf(),
-        app.paths.corosync_authkey(),
-        app.paths.pacemaker_authkey(),
-        app.paths.node_name(),
-        app.paths.corosync_conf_in_force(),
-        crate::engine::recorded(&app.paths),
-    ] {
+    let engine = app.engine();
+    engine.set_enabled(false).await?;
+    engine.erase()?;
+    for path in [app.paths.corosync_conf(), app.paths.corosync_authkey(), app.paths.pacemaker_authkey()] {
         files::remove(&path).with_context(|| format!("cannot remove {}", path.display()))?;
     }
     for entry in entries_of(&app.paths.state())? {
@@ -212,36 +204,7 @@ pub fn remove_all(app: &App) -> anyhow::Result<()> {
             remove_tree(&entry.path())?;
         }
     }
-    // What the core keeps for its next start, as tickets, would count in the next cluster.
-    remove_tree(&app.paths.run().join("executor"))
-}
-
-fn entries_of(folder: &Path) -> anyhow::Result<Vec<std::fs::DirEntry>> {
-    let read = || std::fs::read_dir(folder)?.collect::<std::io::Result<Vec<_>>>();
-    match read() {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
-        entries => entries.with_context(|| format!("cannot read {}", folder.display())),
-    }
-}
-
-/// A folder that somebody mounted there is emptied and stays.
-fn remove_tree(path: &Path) -> anyhow::Result<()> {
-    let removed = if path.symlink_metadata().is_ok_and(|meta| meta.is_dir()) {
-        for entry in entries_of(path)? {
-            remove_tree(&entry.path())?;
-        }
-        std::fs::remove_dir(path)
-    } else {
-        std::fs::remove_file(path)
-    };
-    match removed {
-        Err(error)
-            if !matches!(error.kind(), std::io::ErrorKind::NotFound | std::io::ErrorKind::ResourceBusy) =>
-        {
-            Err(error).with_context(|| format!("cannot remove {}", path.display()))
-        }
-        _ => Ok(()),
-    }
+    Ok(())
 }
 
 pub fn cluster_name(app: &App) -> Option<String> {

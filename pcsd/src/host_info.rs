@@ -61,8 +61,8 @@ pub fn versions() -> Value {
 
 /// `addresses`: those that the hosts of a new cluster shall have; this one says which it does not.
 pub async fn check_host(app: &App, addresses: &str) -> Value {
-    let running = app.engine.is_running().await.unwrap_or(false);
-    let enabled = app.core.is_enabled();
+    let running = app.engine().is_running();
+    let enabled = app.engine().is_enabled();
     let absent = json!({"installed": false, "enabled": false, "running": false, "version": null});
     let core = |version| {
         json!({

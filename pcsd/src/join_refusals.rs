@@ -2,18 +2,18 @@
 //! it is taken from the journal.
 
 use crate::app::App;
-use crate::report;
 use rhapsody_api::core::Event;
 use rhapsody_status::Warning;
+use std::sync::Arc;
 
 /// Empty once the node has a view.
-pub async fn warnings(app: &App) -> Vec<Warning> {
-    if !app.engine.members().await.is_ok_and(|members| members.view == 0) {
+pub async fn warnings(app: &Arc<App>) -> Vec<Warning> {
+    if !app.engine().members().await.is_ok_and(|members| members.view == 0) {
         return Vec::new();
     }
-    let directory = app.paths.log();
+    let app = app.clone();
     let is_relevant = |event: &Event| matches!(event.code.as_str(), "started" | "view_installed" | "refused");
-    let read = move || report::journal(&directory, &(0..=u64::MAX), is_relevant);
+    let read = move || app.engine().journal(&(0..=u64::MAX), &is_relevant);
     current(tokio::task::spawn_blocking(read).await.unwrap_or_default())
 }
 

@@ -2,8 +2,7 @@
 
 use crate::app::App;
 use crate::cluster_files;
-use crate::engine::EngineError;
-use crate::unit::Unit;
+use rhapsody_engine::{EngineError, Leftovers};
 use rhapsody_host::files;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -12,15 +11,15 @@ use std::time::Duration;
 const DESTROY_STOP_TIME: Duration = Duration::from_secs(120);
 
 pub async fn start(app: &App) -> Result<(), String> {
-    app.engine.start().await.map_err(|error| error.to_string())
+    app.engine().start().await.map_err(|error| error.to_string())
 }
 
 /// A core that went away for an upgrade, or crashed, has left its resources running. Only a core can stop them.
 async fn return_to_what_was_left(app: &App) -> Result<(), String> {
-    if !app.core.has_left_something() {
+    if app.engine().leftovers() == Leftovers::None {
         return Ok(());
     }
-    app.engine.start().await.map_err(|error| {
+    app.engine().start().await.map_err(|error| {
         format!(
             "the cluster is not running on this node, but its resources still are, and it must be started to \
              stop them: {error}"
@@ -30,8 +29,8 @@ async fn return_to_what_was_left(app: &App) -> Result<(), String> {
 
 pub async fn stop(app: &App) -> Result<(), String> {
     return_to_what_was_left(app).await?;
-    app.engine.stop().await.map_err(|error| error.to_string())?;
-    if app.core.was_cut_short() {
+    app.engine().stop().await.map_err(|error| error.to_string())?;
+    if app.engine().leftovers() == Leftovers::Interrupted {
         let text = "the cluster on this node was terminated before it stopped its resources, which may still be running; \
                     run 'rhapsody cluster stop' again to stop them";
         return Err(text.to_owned());
@@ -39,10 +38,15 @@ pub async fn stop(app: &App) -> Result<(), String> {
     Ok(())
 }
 
+/// The second half of a stop.
+pub async fn stop_membership(app: &App) -> Result<(), String> {
+    app.engine().stop_membership().await.map_err(|error| error.to_string())
+}
+
 /// Before it is removed from a cluster that goes on: only now is it certain what was not stopped.
 pub async fn stop_all(app: &App) -> Result<(), String> {
     stop(app).await?;
-    if app.core.has_left_something() {
+    if app.engine().leftovers() != Leftovers::None {
         let text = "resources that are unmanaged or in maintenance were not stopped on this node, and the other \
                     nodes would start them a second time; the node is stopped but not removed: start it and manage them, \
                     or use --force";
@@ -54,7 +58,7 @@ pub async fn stop_all(app: &App) -> Result<(), String> {
 /// Stops the cluster here and removes everything that makes this host a node of it.
 pub async fn destroy(app: &App) -> Result<(), String> {
     return_to_what_was_left(app).await?;
-    match tokio::time::timeout(DESTROY_STOP_TIME, app.engine.stop()).await {
+    match tokio::time::timeout(DESTROY_STOP_TIME, app.engine().stop()).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => return Err(format!("cannot stop the cluster on this node: {error}")),
         Err(_) => {
@@ -64,12 +68,11 @@ pub async fn destroy(app: &App) -> Result<(), String> {
             ));
         }
     }
-    if let Some(unit) = Unit::find(&app.paths)
-        && let Err(error) = unit.give_up_resources().await
-    {
+    stop_membership(app).await?;
+    if let Err(error) = app.engine().release_units().await {
         tracing::warn!("systemd daemon-reload failed: {error}");
     }
-    cluster_files::remove_all(app).map_err(|error| {
+    cluster_files::remove_all(app).await.map_err(|error| {
         tracing::error!("{error:#}");
         format!("{error:#}")
     })
@@ -86,12 +89,12 @@ pub fn note_added(app: &App) -> Result<(), String> {
 /// The answer of `pacemaker_node_status`.
 pub async fn status(app: &App) -> Result<Value, String> {
     let offline = || json!({"offline": true});
-    let members = match app.engine.members().await {
+    let members = match app.engine().members().await {
         Ok(members) => members,
         Err(EngineError::NotRunning | EngineError::Lost(_)) => return Ok(offline()),
         Err(error) => return Err(error.to_string()),
     };
-    let snapshot = match app.engine.snapshot().await {
+    let snapshot = match app.engine().snapshot().await {
         Ok(snapshot) => snapshot,
         Err(EngineError::NotRunning | EngineError::Lost(_)) => return Ok(offline()),
         Err(error) => return Err(error.to_string()),
@@ -129,6 +132,6 @@ fn is_true(text: &str) -> bool {
 
 /// What corosync-quorumtool prints.
 pub async fn quorum_text(app: &App) -> Result<String, EngineError> {
-    let quorum = app.engine.quorum().await?;
+    let quorum = app.engine().quorum().await?;
     Ok(crate::status::quorum_text(&quorum))
 }

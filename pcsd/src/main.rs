@@ -7,13 +7,10 @@ mod app;
 mod auth;
 mod backup;
 mod booth;
-mod checkpoints;
 mod cluster_files;
 mod commands;
 mod connection_limits;
-mod core_process;
 mod corosync;
-mod engine;
 mod host_info;
 mod http;
 mod join_refusals;
@@ -25,7 +22,6 @@ mod passwd;
 mod pcs_defaults;
 mod peers;
 mod permissions;
-mod programs;
 mod renewal;
 mod report;
 mod request_cost;
@@ -38,7 +34,6 @@ mod tasks;
 #[cfg(test)]
 mod testing;
 mod tls;
-mod unit;
 
 use anyhow::Context;
 use std::process::ExitCode;
@@ -136,7 +131,7 @@ fn serve() -> anyhow::Result<()> {
         for address in listeners.addresses() {
             tracing::info!("listening on {address}");
         }
-        tokio::spawn(app.core.clone().supervise());
+        tokio::spawn(app.engines.supervise());
         tokio::spawn(renewal::run(app.clone()));
         commands::resource::undo_log::settle(&app);
         tokio::spawn(commands::permissions::keep_up(app.clone()));

@@ -3,19 +3,17 @@
 
 use crate::app::App;
 use crate::auth::User;
-use crate::{checkpoints, engine, host_info};
+use crate::host_info;
 use rhapsody_api::core::Event;
 use rhapsody_cib::{Cib, secrets};
+use rhapsody_engine::files::{modified, names_in, tail};
 use rhapsody_host::files;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Read, Seek, SeekFrom, Write};
+use std::io::{Read, Write};
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
 
-/// Of each log at most so much, the end of it.
-const LOG_BYTES_MAX: u64 = 4 << 20;
 /// Inputs of the scheduler, the newest of the time.
 const INPUTS_MAX: usize = 200;
 
@@ -40,10 +38,10 @@ pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<Stri
     };
     put("sysinfo.txt", Ok(sysinfo(app)));
     put("corosync.conf", read_text(&app.paths.corosync_conf()).map(without_key));
-    let running = app.engine.snapshot().await;
+    let running = app.engine().snapshot().await;
     let cib = match &running {
         Ok(snapshot) => Ok(snapshot.cib.to_string()),
-        Err(_) => match checkpoints::newest(&app.paths) {
+        Err(_) => match app.engine().stored_cib() {
             Ok(Some(xml)) => Ok(xml),
             Ok(None) => Err("there is none on this node".to_owned()),
             Err(error) => Err(format!("{error:#}")),
@@ -66,15 +64,17 @@ pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<Stri
                 .await
                 .map_err(|error| error.to_string()),
         );
-        let quorum = app.engine.quorum().await.map_err(|error| error.to_string());
+        let quorum = app.engine().quorum().await.map_err(|error| error.to_string());
         put("quorum.txt", quorum.map(|quorum| crate::status::quorum_text(&quorum)));
-        let members = app.engine.members().await.map_err(|error| error.to_string());
+        let members = app.engine().members().await.map_err(|error| error.to_string());
         put("members.txt", members.map(|members| format!("{members:#?}\n")));
     }
-    let paths = app.paths.clone();
+    let (log_directories, transitions) =
+        (app.engine().log_directories(), app.engine().transitions_directory());
     let files = tokio::task::spawn_blocking(move || {
-        let mut files = logs(&paths.log(), &time);
-        let inputs = inputs(&paths.state().join("transitions"), &time, &mut known);
+        let mut files: BTreeMap<_, _> =
+            log_directories.iter().flat_map(|directory| logs(directory, &time)).collect();
+        let inputs = inputs(&transitions, &time, &mut known);
         for text in files.values_mut() {
             *text = scrub(std::mem::take(text), &known);
         }
@@ -105,7 +105,6 @@ fn read_text(path: &Path) -> Result<String, String> {
 
 fn sysinfo(app: &App) -> String {
     let uname = rustix::system::uname();
-    let engine = std::fs::read_to_string(engine::recorded(&app.paths)).unwrap_or_default();
     let mut text = format!(
         "host: {}\nsystem: {} {} {}\nrhapsody-pcsd: {}\nversions: {}\nengine: {}\ntime: {}\n",
         app.host,
@@ -114,7 +113,7 @@ fn sysinfo(app: &App) -> String {
         uname.machine().to_string_lossy(),
         env!("CARGO_PKG_VERSION"),
         host_info::versions(),
-        engine.trim(),
+        app.engine().capabilities().engine,
         rhapsody_cib::time::format_utc(rhapsody_host::unix_seconds() as i64),
     );
     for (name, path) in [("uptime", "/proc/uptime"), ("load", "/proc/loadavg")] {
@@ -135,8 +134,8 @@ fn without_secrets(xml: &str, known: &mut BTreeSet<String>) -> String {
 /// What must not be in any file: secrets of configurations that were, and tokens.
 fn secrets_of_host(app: &App) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    for checkpoint in checkpoints::list(&app.paths).unwrap_or_default() {
-        if let Ok(Some(xml)) = checkpoints::read(&app.paths, checkpoint.number) {
+    for checkpoint in app.engine().checkpoints().unwrap_or_default() {
+        if let Ok(Some(xml)) = app.engine().checkpoint(checkpoint.number) {
             without_secrets(&xml, &mut found);
         }
     }
@@ -151,17 +150,6 @@ fn scrub(bytes: Vec<u8>, secrets: &BTreeSet<String>) -> Vec<u8> {
     let quoted = quoted.map(|secret| secret.trim_matches('"').to_owned());
     let spellings = quoted.chain(secrets.iter().cloned()).collect();
     secrets::scrub(String::from_utf8_lossy(&bytes).into_owned(), &spellings).into_bytes()
-}
-
-/// Seconds since 1970.
-fn modified(path: &Path) -> Option<u64> {
-    let time = path.metadata().ok()?.modified().ok()?;
-    Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs())
-}
-
-fn names_in(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    entries.filter_map(|entry| entry.file_name().into_string().ok()).collect()
 }
 
 /// Events of the time; of other logs the end, when they were written to since its begin.
@@ -180,39 +168,6 @@ fn logs(folder: &Path, time: &RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> 
         found.insert(name, bytes);
     }
     found
-}
-
-/// The events of the time that tell something, oldest first. `folder`: that of the logs.
-pub fn story(folder: &Path, time: &RangeInclusive<u64>) -> Vec<Event> {
-    journal(folder, time, rhapsody_story::concerns)
-}
-
-/// The journal's events of a period (in seconds since 1970) that `filter` accepts, oldest first.
-pub fn journal(folder: &Path, time: &RangeInclusive<u64>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
-    let mut names: Vec<String> =
-        names_in(folder).into_iter().filter(|name| name.starts_with("journal.jsonl")).collect();
-    // The newest has no number, the oldest the highest.
-    names.sort_unstable_by(|a, b| b.cmp(a));
-    let mut found = Vec::new();
-    for path in names.iter().map(|name| folder.join(name)) {
-        if modified(&path).is_some_and(|modified| modified >= *time.start()) {
-            let bytes = tail(&path).unwrap_or_default();
-            let events =
-                bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
-            let wanted = |event: &Event| time.contains(&(event.wall_ms / 1000)) && filter(event);
-            found.extend(events.filter(wanted));
-        }
-    }
-    found
-}
-
-fn tail(path: &Path) -> std::io::Result<Vec<u8>> {
-    let mut file = std::fs::File::open(path)?;
-    let length = file.metadata()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(LOG_BYTES_MAX)))?;
-    let mut bytes = Vec::new();
-    file.take(LOG_BYTES_MAX).read_to_end(&mut bytes)?;
-    Ok(bytes)
 }
 
 fn events(bytes: &[u8], time: &RangeInclusive<u64>) -> Vec<u8> {
@@ -280,14 +235,6 @@ mod tests {
         let bytes = [line(10), line(20), "half a li\n".to_owned(), line(30)].concat();
         assert_eq!(events(bytes.as_bytes(), &(15..=25)), line(20).as_bytes());
         let folder = crate::testing::folder("report");
-        let told = |at: u64| line(at).replace("\"code\":\"", "\"code\":\"x");
-        std::fs::write(folder.join("journal.jsonl.2"), told(20)).unwrap();
-        std::fs::write(folder.join("journal.jsonl.1"), told(21) + &told(22)).unwrap();
-        std::fs::write(folder.join("journal.jsonl"), told(23)).unwrap();
-        let times: Vec<u64> = story(&folder, &(21..=30)).iter().map(|event| event.wall_ms / 1000).collect();
-        assert_eq!(times, [21, 22, 23]);
-        std::fs::remove_file(folder.join("journal.jsonl.1")).unwrap();
-        std::fs::remove_file(folder.join("journal.jsonl.2")).unwrap();
         std::fs::write(folder.join("core.log"), "text\n").unwrap();
         std::fs::write(folder.join("journal.jsonl"), &bytes).unwrap();
         let now = rhapsody_host::unix_seconds();

@@ -3,10 +3,10 @@
 
 use crate::app::App;
 use crate::auth::User;
-use crate::engine::{EngineError, VersionKey};
 use crate::{acl_filter, cluster_files};
 use rhapsody_api::core::{CoreError, Quorum};
 use rhapsody_cib::{Cib, secrets};
+use rhapsody_engine::{EngineError, VersionKey};
 use rhapsody_rest::state::Shown;
 use rhapsody_status::{Daemon, PcsOptions, Sections, Show, Status, Surroundings};
 use std::sync::{Arc, Mutex};
@@ -71,27 +71,27 @@ pub async fn get(
     options: Options,
     pcsd: Vec<(String, String)>,
 ) -> Result<Arc<Rendered>, EngineError> {
-    let enabled = app.core.is_enabled();
+    let enabled = app.engine().is_enabled();
     let find = |version: Option<VersionKey>| {
         // What other daemons answer is not part of any version.
         let version = version.filter(|_| pcsd.is_empty())?;
         let found = app.status.find(options, version, rhapsody_host::unix_seconds() as i64, enabled);
         found.filter(|found| found.for_all || user.is_superuser())
     };
-    if let Some(rendered) = find(app.engine.version().await?) {
+    if let Some(rendered) = find(app.engine().version().await?) {
         return Ok(rendered);
     }
     let _rendering = app.status.rendering.lock().await;
-    if let Some(rendered) = find(app.engine.version().await?) {
+    if let Some(rendered) = find(app.engine().version().await?) {
         return Ok(rendered);
     }
     let refusals = crate::join_refusals::warnings(app).await;
-    let snapshot = app.engine.snapshot().await?;
-    let fencing = app.engine.fence_history().await?;
-    let quorum = if options.full { app.engine.quorum().await.ok() } else { None };
+    let snapshot = app.engine().snapshot().await?;
+    let fencing = app.engine().fence_history().await?;
+    let quorum = if options.full { app.engine().quorum().await.ok() } else { None };
     let mut around = Surroundings {
         cluster_name: cluster_files::cluster_name(app),
-        local_node: app.engine.members().await.ok().map(|members| members.local),
+        local_node: app.engine().members().await.ok().map(|members| members.local),
         daemons: daemons(enabled),
         pcsd: pcsd.clone(),
         quorum,

@@ -4,12 +4,7 @@
 use crate::app::App;
 use crate::auth::User;
 use crate::permissions::{Access, Permission};
-use rhapsody_api::core::Request;
 use std::sync::Arc;
-use std::time::Duration;
-
-/// A core that does not take it delays no command for longer.
-const TIME: Duration = Duration::from_millis(500);
 
 pub struct Note {
     app: Arc<App>,
@@ -30,6 +25,6 @@ impl Note {
         let text = if done { command } else { format!("{command}, which failed") };
         tracing::info!("{}: {text}", self.user);
         // Where no cluster runs there is no journal either, and the log has it.
-        let _ = self.app.engine.request(Request::Note { user: self.user, text }, TIME).await;
+        let _ = self.app.engine().audit(self.user, text).await;
     }
 }

@@ -2,15 +2,15 @@
 
 use super::{Ctx, Done, Stop, cluster};
 use crate::acl_filter;
-use crate::engine::Snapshot;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, secrets};
+use rhapsody_engine::Snapshot;
 use rhapsody_ops::cluster::cib_push::SCOPES;
 use rhapsody_rest::state::CibOf;
 use rhapsody_xml::{Document, Element};
 
 pub async fn snapshot(ctx: &Ctx) -> Result<Snapshot, Stop> {
-    ctx.app.engine.snapshot().await.map_err(|error| cluster::refused(ctx, &error))
+    ctx.app.engine().snapshot().await.map_err(|error| cluster::refused(ctx, &error))
 }
 
 /// The live CIB, as far as this user may see it.

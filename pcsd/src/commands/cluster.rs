@@ -2,11 +2,11 @@
 
 use super::{Ctx, Done, Stop};
 use crate::cluster_files;
-use crate::engine::EngineError;
 use crate::peers::{self, Ask};
 use crate::status::{self, Options};
-use rhapsody_api::core::{CoreError, FenceAction, Request, Response};
+use rhapsody_api::core::{CoreError, FenceAction};
 use rhapsody_api::{Report, messages};
+use rhapsody_engine::{EngineError, Scope};
 use rhapsody_rest::Nothing;
 use rhapsody_rest::fencing::{Confirm, Fence};
 use rhapsody_rest::files::ConfOf;
@@ -18,19 +18,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const REQUEST_TIME: Duration = Duration::from_secs(60);
-/// A fence device may have to power-cycle a machine.
-const FENCE_TIME: Duration = Duration::from_secs(600);
 const EVENTS_MAX: usize = 1000;
+/// A subscription that is quiet this long has delivered its backlog.
+const EVENTS_QUIET: Duration = Duration::from_millis(50);
+/// Each reader has its own connection to the engine.
+static EVENT_READERS: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(4);
 
 /// The report of what the cluster refused.
 pub fn refused(ctx: &Ctx, error: &EngineError) -> Stop {
     let report = Report::error(error.message());
     let forceable = *error == EngineError::Core(CoreError::NoQuorum);
     ctx.fail(if forceable { report.forceable("FORCE") } else { report })
-}
-
-async fn request(ctx: &Ctx, request: Request, time: Duration) -> Result<Response, Stop> {
-    ctx.app.engine.request(request, time).await.map_err(|error| refused(ctx, &error))
 }
 
 /// What changes the status, or a node, is a matter of the ACLs too.
@@ -52,7 +50,11 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
     let interval_ms = interval_ms.transpose()?;
     check_acls(ctx).await?;
     let done = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
-    request(ctx, Request::Cleanup { resource, node, operation, interval_ms, strict }, REQUEST_TIME).await?;
+    ctx.app
+        .engine()
+        .cleanup(Scope { resource, node, strict }, operation, interval_ms)
+        .await
+        .map_err(|error| refused(ctx, &error))?;
     let text = Cleaned { text: done.message.clone() };
     ctx.info(done);
     Ok(text)
@@ -63,7 +65,7 @@ async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
     if let Some(node) = node {
         return vec![node.to_owned()];
     }
-    let Ok(known) = ctx.app.engine.members().await else { return Vec::new() };
+    let Ok(known) = ctx.app.engine().members().await else { return Vec::new() };
     let is_whole = known.members.iter().all(|member| member.online);
     let online = known.members.into_iter().filter(|member| member.online && !is_whole);
     online.map(|member| member.name).collect()
@@ -73,7 +75,7 @@ pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
     let Refresh { resource, node, strict } = params;
     check_acls(ctx).await?;
     let done = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
-    request(ctx, Request::Refresh { resource, node, strict }, REQUEST_TIME).await?;
+    ctx.app.engine().refresh(Scope { resource, node, strict }).await.map_err(|error| refused(ctx, &error))?;
     let text = Cleaned { text: done.message.clone() };
     ctx.info(done);
     Ok(text)
@@ -83,7 +85,7 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     let action = params.action.unwrap_or(FenceAction::Reboot);
     let node = params.node;
     check_acls(ctx).await?;
-    request(ctx, Request::Fence { node: node.clone(), action }, FENCE_TIME).await?;
+    ctx.app.engine().fence(node.clone(), action).await.map_err(|error| refused(ctx, &error))?;
     ctx.info(messages::node_fenced(&node));
     Ok(())
 }
@@ -91,7 +93,7 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
 pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
     let node = params.node;
     check_acls(ctx).await?;
-    request(ctx, Request::ConfirmFenced { node: node.clone() }, REQUEST_TIME).await?;
+    ctx.app.engine().confirm_fenced(node.clone()).await.map_err(|error| refused(ctx, &error))?;
     ctx.info(messages::node_confirmed_fenced(&node));
     Ok(())
 }
@@ -101,25 +103,29 @@ pub async fn events(ctx: &Ctx, params: Events) -> Done<Page> {
     if !ctx.user.is_superuser() {
         super::cib::current(ctx).await?;
     }
-    let mut events = ctx.app.engine.events(params.since).await.map_err(|error| refused(ctx, &error))?;
-    events.truncate(params.limit.unwrap_or(EVENTS_MAX).min(EVENTS_MAX));
+    let _reading = EVENT_READERS.acquire().await;
+    let mut subscription =
+        ctx.app.engine().subscribe(params.since).await.map_err(|error| refused(ctx, &error))?;
+    let mut events = Vec::new();
+    while events.len() < params.limit.unwrap_or(EVENTS_MAX).min(EVENTS_MAX)
+        && let Ok(Some(event)) = tokio::time::timeout(EVENTS_QUIET, subscription.recv()).await
+    {
+        events.push(event);
+    }
     let next = events.last().map_or(params.since, |event| event.number);
     Ok(Page { events, next })
 }
 
 pub async fn statistics(ctx: &Ctx, _: Nothing) -> Done<Value> {
-    match request(ctx, Request::Statistics, REQUEST_TIME).await? {
-        Response::Statistics { values } => Ok(values),
-        _ => Err(ctx.stop(messages::cluster_request_failed("unexpected response from the core"))),
-    }
+    ctx.app.engine().statistics().await.map_err(|error| refused(ctx, &error))
 }
 
 pub async fn members(ctx: &Ctx, _: Nothing) -> Done<Members> {
-    ctx.app.engine.members().await.map_err(|error| refused(ctx, &error))
+    ctx.app.engine().members().await.map_err(|error| refused(ctx, &error))
 }
 
 pub async fn quorum(ctx: &Ctx, _: Nothing) -> Done<QuorumStatus> {
-    let quorum = ctx.app.engine.quorum().await.map_err(|error| refused(ctx, &error))?;
+    let quorum = ctx.app.engine().quorum().await.map_err(|error| refused(ctx, &error))?;
     Ok(QuorumStatus { text: status::quorum_text(&quorum), quorum })
 }
 
@@ -127,12 +133,12 @@ pub async fn expected_votes(ctx: &Ctx, params: Votes) -> Done {
     if params.votes == 0 {
         return Err(ctx.stop(messages::invalid_option_value_expected_votes(params.votes)));
     }
-    request(ctx, Request::ExpectedVotes { votes: params.votes }, REQUEST_TIME).await?;
+    ctx.app.engine().set_expected_votes(params.votes).await.map_err(|error| refused(ctx, &error))?;
     Ok(())
 }
 
 pub async fn unblock(ctx: &Ctx, _: Nothing) -> Done {
-    request(ctx, Request::CancelWaitForAll, REQUEST_TIME).await?;
+    ctx.app.engine().cancel_wait_for_all().await.map_err(|error| refused(ctx, &error))?;
     Ok(())
 }
 

@@ -2,15 +2,12 @@
 //! core speaks to root alone, so they come through here, where it is known who may what.
 
 use super::{Ctx, Done, audit, cib, cluster};
-use crate::engine::EngineError;
 use crate::permissions::{Access, Permission};
 use rhapsody_api::core::{CoreError, Request, Response};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_engine::EngineError;
 use rhapsody_rest::state::Asked;
-use std::time::Duration;
-
-pub const TIME: Duration = Duration::from_secs(600);
 
 /// What it takes to ask for this; `None`: it is root's alone.
 fn needs(request: &Request) -> Option<Permission> {
@@ -91,7 +88,7 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
     }
     let note =
         deed(&request).map(|deed| audit::note(&ctx.app, &ctx.user, &deed, Access::Needs(Permission::Write)));
-    let answer = ctx.app.engine.request(request, TIME).await;
+    let answer = rhapsody_engine::protocol::dispatch(ctx.app.engine(), request).await;
     if let Some(note) = note {
         note.write(answer.is_ok()).await;
     }

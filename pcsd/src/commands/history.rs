@@ -1,8 +1,7 @@
 //! `stonith history`. The core keeps the history for the whole cluster.
 
 use super::{Ctx, Done, cluster};
-use crate::report;
-use rhapsody_api::core::{Event, FenceEvent, Request};
+use rhapsody_api::core::{Event, FenceEvent};
 use rhapsody_api::messages;
 use rhapsody_host::fence_marks::FenceMarks;
 use rhapsody_rest::Nothing;
@@ -13,7 +12,7 @@ use std::collections::BTreeSet;
 const SKEW_S: u64 = 30;
 
 pub async fn show(ctx: &Ctx, _: Nothing) -> Done<Vec<FenceEvent>> {
-    ctx.app.engine.fence_history().await.map_err(|error| cluster::refused(ctx, &error))
+    ctx.app.engine().fence_history().await.map_err(|error| cluster::refused(ctx, &error))
 }
 
 pub async fn cleanup(ctx: &Ctx, params: CleanHistory) -> Done {
@@ -25,9 +24,7 @@ pub async fn cleanup(ctx: &Ctx, params: CleanHistory) -> Done {
 }
 
 async fn clean(ctx: &Ctx, node: Option<String>) -> Done {
-    let request = Request::CleanFenceHistory { node };
-    let done = ctx.app.engine.request(request, ctx.request_time(super::core::TIME)).await;
-    done.map(drop).map_err(|error| cluster::refused(ctx, &error))
+    ctx.app.engine().clean_fence_history(node).await.map_err(|error| cluster::refused(ctx, &error))
 }
 
 /// The events of this node's journal that ended a fencing operation which is still in the history.
@@ -48,8 +45,8 @@ pub async fn part(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
         is_end && ended.iter().any(matches)
     };
     let _reading = super::log::READING.acquire().await;
-    let directory = ctx.app.paths.log();
-    let read = move || report::journal(&directory, &(first..=u64::MAX), is_listed);
+    let app = ctx.app.clone();
+    let read = move || app.engine().journal(&(first..=u64::MAX), &is_listed);
     Ok(tokio::task::spawn_blocking(read).await.unwrap_or_default())
 }
 
@@ -59,7 +56,7 @@ pub async fn forget(ctx: &Ctx, params: ForgetHistory) -> Done {
     cluster::check_acls(ctx).await?;
     // The mark can be set while the core is stopped.
     let targets = |history: Vec<FenceEvent>| history.into_iter().map(|entry| entry.target).collect();
-    let visible = async || ctx.app.engine.fence_history().await.ok().map(targets);
+    let visible = async || ctx.app.engine().fence_history().await.ok().map(targets);
     let before: Option<BTreeSet<String>> = visible().await;
     FenceMarks::add(&ctx.app.paths, params.node.as_deref(), params.until_ms)
         .map_err(|error| ctx.stop(messages::fence_history_command_error(error)))?;

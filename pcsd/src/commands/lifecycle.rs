@@ -117,17 +117,22 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
     }
     if nodes.is_empty() {
         ctx.info(messages::cluster_stop_started("pacemaker"));
-        let stopped = local_node::stop(&ctx.app).await;
-        stopped.map_err(|error| ctx.stop(messages::cluster_stop_failed(error)))?;
+        let failed = |error| ctx.stop(messages::cluster_stop_failed(error));
+        local_node::stop(&ctx.app).await.map_err(failed)?;
+        local_node::stop_membership(&ctx.app).await.map_err(failed)?;
         ctx.info(messages::cluster_stop_success("corosync"));
         return Ok(());
     }
-    let well = stop_nodes(ctx, &nodes).await;
-    if well {
-        // One program is both: nobody is asked once more, for whoever runs now was started since.
-        for node in &nodes {
-            ctx.report(Report::info(messages::cluster_stop_success("corosync")).on_node(node));
-        }
+    result(stop_nodes(ctx, &nodes).await)?;
+    let form = [("component", "corosync"), ("force", "1")];
+    let ask = Ask::post("remote/cluster_stop", &ctx.user, &form).within(ctx.request_time(STOP_TIME));
+    let mut well = true;
+    for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
+        well &= answer.is_ok();
+        ctx.report(match answer {
+            Ok(_) => Report::info(messages::cluster_stop_success("corosync")).on_node(node),
+            Err(error) => unreachable_report(&node, &ask.path, &error),
+        });
     }
     result(well)
 }
@@ -167,7 +172,7 @@ async fn stop_nodes(ctx: &Ctx, nodes: &[String]) -> bool {
 
 /// Stopping some nodes must not stop the others' resources unasked.
 pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
-    let local = ctx.app.engine.members().await.ok().map(|members| members.local);
+    let local = ctx.app.engine().members().await.ok().map(|members| members.local);
     let stopping: Vec<String> = match (&local, nodes.is_empty()) {
         (Some(local), true) => vec![local.clone()],
         // It does not run here: nothing can be lost.
@@ -201,16 +206,7 @@ pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
 
 /// At once and without a word to anybody, on this node; it stays down until it is started again.
 pub async fn kill(ctx: &Ctx, _: Nothing) -> Done {
-    match ctx.app.core.kill() {
-        Ok(_) => {
-            // It would start the core again as after any crash.
-            if let Some(unit) = ctx.app.core.unit() {
-                let _ = unit.stop(STOP_TIME).await;
-            }
-            Ok(())
-        }
-        Err(error) => Err(ctx.stop(messages::cluster_kill_failed(error))),
-    }
+    ctx.app.engine().kill().await.map_err(|error| ctx.stop(messages::cluster_kill_failed(error)))
 }
 
 pub async fn enable(ctx: &Ctx, params: Where) -> Done {
@@ -228,7 +224,7 @@ async fn set_enabled(ctx: &Ctx, params: &Where, enabled: bool) -> Done {
         false => ("remote/cluster_disable", "CLUSTER_DISABLE_SUCCESS"),
     };
     if nodes.is_empty() {
-        let set = ctx.app.core.set_enabled(enabled);
+        let set = ctx.app.engine().set_enabled(enabled).await;
         return set.map_err(|error| ctx.stop(messages::cluster_enable_failed(error)));
     }
     result(everywhere(ctx, &nodes, &Ask::get(path, &ctx.user), code).await)

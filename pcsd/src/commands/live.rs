@@ -7,13 +7,13 @@ use super::resource::{Step, remove};
 use super::wait;
 use super::{Ctx, Done, Stop, cluster};
 use crate::corosync;
-use crate::engine::{Change, EngineError};
 use crate::permissions::{Access, Permission};
 use rhapsody_agents_catalog::{Agents, NoAgents};
 use rhapsody_agents_run::installed::Installed;
 use rhapsody_api::core::{ConfigVersion, CoreError};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_engine::{Change, EngineError};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::table::{CIB_REMOVE_ELEMENTS, CONFIGURATION_GET};
 use rhapsody_ops::work::NodeNames;
@@ -110,11 +110,11 @@ pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool)
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
     let groups = if ctx.user.is_superuser() { Vec::new() } else { ctx.user.groups(&ctx.app.paths) };
     let mut change = Change { patch, base, force: false, user: ctx.user.name.clone(), groups };
-    let mut answer = ctx.app.engine.apply(change.clone()).await;
+    let mut answer = ctx.app.engine().apply(change.clone()).await;
     let lacks_quorum = answer == Err(EngineError::Core(CoreError::NoQuorum));
     if force && lacks_quorum {
         change.force = true;
-        answer = ctx.app.engine.apply(change).await;
+        answer = ctx.app.engine().apply(change).await;
         if answer.is_ok() && !is_empty {
             ctx.warning(messages::changed_without_quorum());
         }

@@ -4,7 +4,7 @@
 use super::hosts::warn_unreachable;
 use super::{Ctx, Done};
 use crate::peers;
-use crate::{acl_filter, cluster_files, report};
+use crate::{acl_filter, cluster_files};
 use rhapsody_api::core::Event;
 use rhapsody_api::messages;
 use rhapsody_cib::secrets;
@@ -36,9 +36,11 @@ pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
         }
     }
     let _reading = READING.acquire().await;
-    let folder = ctx.app.paths.log();
-    let events =
-        tokio::task::spawn_blocking(move || report::story(&folder, &(params.from..=params.to))).await;
+    let app = ctx.app.clone();
+    let events = tokio::task::spawn_blocking(move || {
+        app.engine().journal(&(params.from..=params.to), &rhapsody_story::concerns)
+    })
+    .await;
     let mut events = events.unwrap_or_default();
     events.drain(..events.len().saturating_sub(EVENTS_MAX));
     for event in &mut events {

@@ -22,7 +22,7 @@ const TIME: Duration = Duration::from_secs(30);
 
 /// This node's.
 pub async fn part(ctx: &Ctx, _: Nothing) -> Done<Kept> {
-    Ok(kept(&ctx.app.paths.transitions()))
+    Ok(kept(&ctx.app.engine().transitions_directory()))
 }
 
 fn kept(folder: &Path) -> Kept {
@@ -73,7 +73,7 @@ pub async fn input(ctx: &Ctx, params: InputOf) -> Done<String> {
         }
         return Err(Stop);
     }
-    let path = ctx.app.paths.transitions().join(&name);
+    let path = ctx.app.engine().transitions_directory().join(&name);
     let read = || {
         let file = std::fs::File::open(&path)?;
         std::io::read_to_string(bzip2::read::BzDecoder::new(file).take(files::FILE_BYTES_MAX))

@@ -1,11 +1,11 @@
 //! `--wait`: for nodes to be there, or for the cluster to have nothing left to do.
 
 use super::{Ctx, Done, Stop};
-use crate::engine::EngineError;
 use crate::local_node;
 use crate::peers::{self, Ask};
-use rhapsody_api::core::{CoreError, Request};
+use rhapsody_api::core::CoreError;
 use rhapsody_api::{Report, messages};
+use rhapsody_engine::EngineError;
 use rhapsody_rest::wait::{Idle, Wait};
 use serde_json::Value;
 use std::time::Duration;
@@ -92,9 +92,7 @@ pub async fn quietly(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
     let waited = loop {
         // Asked anew at times: of a wait that nobody waits for any more, the core is rid soon.
         let left = deadline.saturating_duration_since(Instant::now());
-        let request = Request::Wait { timeout_ms: left.min(AT_ONCE).as_millis() as u64 };
-        // The core keeps the time; a little more is for its answer.
-        match ctx.app.engine.request(request, left.min(AT_ONCE) + Duration::from_secs(5)).await {
+        match ctx.app.engine().wait_idle(left.min(AT_ONCE)).await {
             // The second: the question was lost with a coordinator.
             Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) if left > AT_ONCE => {}
             waited => break waited,

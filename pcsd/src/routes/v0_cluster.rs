@@ -1,11 +1,11 @@
 //! v0: the cluster on this node.
 
 use crate::commands::{self, Sink};
-use crate::engine::EngineError;
 use crate::http::{Call, Reply};
 use crate::{cluster_files, local_node};
-use rhapsody_api::core::{CoreError, Request};
+use rhapsody_api::core::CoreError;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
+use rhapsody_engine::EngineError;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
@@ -27,15 +27,15 @@ pub async fn destroy(call: Call) -> Reply {
 }
 
 pub async fn enable(call: Call) -> Reply {
-    set_enabled(&call, true)
+    set_enabled(&call, true).await
 }
 
 pub async fn disable(call: Call) -> Reply {
-    set_enabled(&call, false)
+    set_enabled(&call, false).await
 }
 
-fn set_enabled(call: &Call, enabled: bool) -> Reply {
-    match call.app.core.set_enabled(enabled) {
+async fn set_enabled(call: &Call, enabled: bool) -> Reply {
+    match call.app.engine().set_enabled(enabled).await {
         Ok(()) if enabled => Reply::text("Cluster Enabled"),
         Ok(()) => Reply::text("Cluster Disabled"),
         Err(error) => {
@@ -52,21 +52,29 @@ pub async fn start(call: Call) -> Reply {
     }
 }
 
-/// Ours is one program: it has ended with the component `pacemaker`, which clients ask for first. What runs
-/// afterwards was started since; so was what is younger than the request that this one repeats.
+/// Clients stop the component `pacemaker` on all nodes, then `corosync`. An engine that is younger than the request
+/// which this one repeats was started since, and keeps running.
 pub async fn stop(call: Call) -> Reply {
     let form = call.form();
     let first_asked =
         form.get("first_asked").and_then(|seconds| seconds.parse().ok()).map(Duration::from_secs);
     let (mut is_younger, came) = (false, Instant::now());
     if let Some(asked) = first_asked.filter(|asked| !asked.is_zero()) {
-        let _ = call.app.engine.starts_ended().await;
-        is_younger = call.app.core.age().is_some_and(|age| age < asked.saturating_add(came.elapsed()));
+        let _ = call.app.engine().starts_ended().await;
+        is_younger = call.app.engine().uptime().is_some_and(|age| age < asked.saturating_add(came.elapsed()));
     }
-    if form.get("component") == Some("corosync") || is_younger {
+    if is_younger {
         return Reply::text("");
     }
-    match local_node::stop(&call.app).await {
+    let component = form.get("component");
+    let mut stopped = Ok(());
+    if component != Some("corosync") {
+        stopped = local_node::stop(&call.app).await;
+    }
+    if component != Some("pacemaker") && stopped.is_ok() {
+        stopped = local_node::stop_membership(&call.app).await;
+    }
+    match stopped {
         Ok(()) => Reply::text(""),
         Err(error) => Reply::refused(error),
     }
@@ -89,7 +97,7 @@ pub async fn quorum_info(call: Call) -> Reply {
 }
 
 pub async fn reload_corosync_conf(call: Call) -> Reply {
-    let reloading = call.app.engine.request(Request::Reload, RELOAD_TIME).await;
+    let reloading = call.app.engine().reload(RELOAD_TIME).await;
     // Of a file that was refused it is certain that it is not in force; after a time-out it may yet be.
     let refused = matches!(
         &reloading,
@@ -130,8 +138,8 @@ pub async fn status(call: Call) -> Reply {
     if version != "2" {
         return Reply::refused(format!("Unsupported version '{version}' of status requested"));
     }
-    let running = call.app.engine.is_running().await.unwrap_or(false);
-    let enabled = call.app.core.is_enabled();
+    let running = call.app.engine().is_running();
+    let enabled = call.app.engine().is_enabled();
     let service = |installed: bool, enabled: bool, running: bool| json!({"installed": installed, "enabled": enabled, "running": running});
     Reply::v0(&json!({
         "cluster_name": cluster_files::cluster_name(&call.app).unwrap_or_default(),

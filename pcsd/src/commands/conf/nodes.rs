@@ -199,7 +199,7 @@ pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
 /// What is in maintenance or unmanaged is not stopped with the cluster, and runs on: once the others have
 /// forgotten the node, they start it once more.
 async fn stops_all(ctx: &Ctx, gone: &[String], forced: bool) -> Result<(), Stop> {
-    if !ctx.app.engine.is_running().await.unwrap_or(false) {
+    if !ctx.app.engine().is_running() {
         return Ok(());
     }
     let cib = current(ctx).await?;
@@ -259,7 +259,7 @@ pub async fn clear(ctx: &Ctx, params: ClearNode) -> Done {
     let name = &params.node_name;
     let forced = params.allow_clear_cluster_node || params.force_flags.force();
     if cluster_files::node_names(&ctx.app).contains(name) {
-        let members = ctx.app.engine.members().await.map_err(|error| cluster::refused(ctx, &error))?;
+        let members = ctx.app.engine().members().await.map_err(|error| cluster::refused(ctx, &error))?;
         if members.members.iter().any(|member| member.name == *name && member.online) {
             return Err(ctx.fail(Report::error(messages::node_to_clear_is_still_in_cluster_online(name))));
         }

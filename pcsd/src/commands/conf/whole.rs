@@ -23,7 +23,7 @@ pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let names = push::names(&conf);
     let nodes = push::ask_nodes(ctx, &names, params.force_flags.skip_offline()).await?;
     // The cluster would refuse it; but from the disks it would come with the next processes, and they would be fenced.
-    let here = ctx.app.engine.members().await.map(|all| all.members).unwrap_or_default();
+    let here = ctx.app.engine().members().await.map(|all| all.members).unwrap_or_default();
     let here = here.into_iter().filter(|member| member.online).map(|member| member.name);
     let there = quorum_view::of(ctx, &nodes.running).await.into_iter().flat_map(QuorumView::members);
     let left_out: BTreeSet<String> = here.chain(there).filter(|name| !names.contains(name)).collect();
@@ -49,7 +49,7 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     }
     conf.succeed(conf.config_version());
     set(ctx, SetConf { file_content: conf.canonical() }).await?;
-    if ctx.app.engine.is_running().await.unwrap_or(false) {
+    if ctx.app.engine().is_running() {
         return reload(ctx, Nothing {}).await;
     }
     ctx.report(Report::info(messages::corosync_config_written()));
@@ -58,8 +58,7 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
 
 /// The cluster takes what is in this node's file.
 pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
-    use rhapsody_api::core::Request;
-    let reloading = ctx.app.engine.request(Request::Reload, push::RELOAD_TIME).await;
+    let reloading = ctx.app.engine().reload(push::RELOAD_TIME).await;
     reloading.map_err(|error| {
         ctx.fail(Report::error(messages::corosync_config_reload_error(&error.to_string())))
     })?;

@@ -1,7 +1,6 @@
 //! Earlier configurations that this node has kept; nothing of the cluster has to run.
 
 use crate::acl_filter;
-use crate::checkpoints;
 use crate::commands::{Ctx, Done, Stop, cib};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
@@ -9,7 +8,7 @@ use rhapsody_rest::Nothing;
 use rhapsody_rest::files::{CheckpointOf, Checkpoints};
 
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Checkpoints> {
-    let found = checkpoints::list(&ctx.app.paths);
+    let found = ctx.app.engine().checkpoints();
     let found = found.map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?;
     Ok(Checkpoints { checkpoints: found })
 }
@@ -17,7 +16,10 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Checkpoints> {
 /// The CIB of one.
 pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
     let number = params.number;
-    let found = checkpoints::read(&ctx.app.paths, number)
+    let found = ctx
+        .app
+        .engine()
+        .checkpoint(number)
         .map_err(|error| ctx.stop(messages::checkpoint_unreadable(number, error)))?;
     let xml = found.ok_or_else(|| ctx.stop(messages::checkpoint_not_found(number)))?;
     if ctx.user.is_superuser() {
@@ -31,10 +33,13 @@ pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
 
 /// The configuration whose ACLs count: that of the cluster, or the last one where it does not run.
 pub async fn newest(ctx: &Ctx) -> Result<Cib, Stop> {
-    if ctx.app.engine.is_running().await.unwrap_or(true) {
+    if ctx.app.engine().is_running() {
         return cib::whole(ctx).await;
     }
-    let newest = checkpoints::newest(&ctx.app.paths)
+    let newest = ctx
+        .app
+        .engine()
+        .stored_cib()
         .map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?
         .unwrap_or_default();
     Cib::parse(&newest).map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))

@@ -4,9 +4,9 @@
 use super::nodes_of;
 use crate::commands::cib::current;
 use crate::commands::{Ctx, Stop, cluster};
-use crate::engine::EngineError;
-use rhapsody_api::core::{CoreError, Request};
+use rhapsody_api::core::CoreError;
 use rhapsody_cib::Cib;
+use rhapsody_engine::EngineError;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -40,8 +40,7 @@ impl Kept {
         let mut was_idle = false;
         loop {
             self.keep(ctx, KEEP).await?;
-            let request = Request::Wait { timeout_ms: LOOK.as_millis() as u64 };
-            let idle = match ctx.app.engine.request(request, LOOK + Duration::from_secs(5)).await {
+            let idle = match ctx.app.engine().wait_idle(LOOK).await {
                 Ok(_) => true,
                 Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => false,
                 Err(error) => return Err(cluster::refused(ctx, &error)),
@@ -68,9 +67,8 @@ impl Kept {
     }
 
     async fn keep(&self, ctx: &Ctx, time: Duration) -> Result<(), Stop> {
-        let (resources, for_ms) = (self.all.clone(), time.as_millis() as u64);
-        let request = Request::KeepStopped { resources, for_ms, holder: self.holder };
-        ctx.app.engine.request(request, KEEP).await.map(drop).map_err(|error| cluster::refused(ctx, &error))
+        let kept = ctx.app.engine().keep_stopped(self.all.clone(), time, self.holder).await;
+        kept.map_err(|error| cluster::refused(ctx, &error))
     }
 }
 

@@ -1,6 +1,6 @@
 //! One connection to the core's socket, shared by many requests.
 
-use super::EngineError;
+use crate::EngineError;
 use rhapsody_api::core::{FRAME_BYTES_MAX, Hello, PROTOCOL, Request, RequestFrame, Response, ResponseFrame};
 use std::collections::HashMap;
 use std::path::Path;

@@ -1,8 +1,8 @@
 //! The core on this host: found by pid and start time; where no systemd does it ([`Unit`]), started
 //! detached, and brought back after a crash.
 
+use super::unit::Unit;
 use crate::programs;
-use crate::unit::Unit;
 use anyhow::{Context, bail};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use rhapsody_host::{Paths, Process, files};
@@ -122,10 +122,8 @@ impl CoreProcess {
         self.unit().map_or_else(|| self.paths.enabled_flag().exists(), Unit::is_enabled)
     }
 
+    /// Not where there is a unit.
     pub fn set_enabled(&self, enabled: bool) -> anyhow::Result<()> {
-        if let Some(unit) = self.unit() {
-            return unit.set_enabled(enabled);
-        }
         let path = self.paths.enabled_flag();
         if enabled {
             files::write_whole(&path, b"started at boot by rhapsody-pcsd\n", 0o644)

@@ -1,0 +1,321 @@
+//! Our own core, over its local socket.
+
+mod checkpoints;
+mod link;
+mod process;
+mod service;
+mod storage;
+mod unit;
+
+use crate::{
+    AttributeUpdate, Capabilities, Change, Engine, EngineError, EngineKind, LinkState, LinkStatistics,
+    Members, Pending, Scope, Snapshot, Subscription, TicketValues, VersionKey,
+};
+use link::Link;
+use process::CoreProcess;
+use rhapsody_api::core::{
+    AttributeValue, ConfigVersion, CoreError, FenceAction, FenceEvent, Quorum, Request, Response,
+};
+use rhapsody_host::Paths;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+/// For what the core answers from memory.
+const READ_TIME: Duration = Duration::from_secs(5);
+/// A change waits for disks of other nodes, and perhaps for a new DC.
+const APPLY_TIME: Duration = Duration::from_secs(30);
+const REQUEST_TIME: Duration = Duration::from_secs(60);
+/// A fence device may have to power-cycle a machine.
+const FENCE_TIME: Duration = Duration::from_secs(600);
+/// Auditing delays no command for longer.
+const AUDIT_TIME: Duration = Duration::from_millis(500);
+
+pub struct Embedded {
+    paths: Paths,
+    socket: PathBuf,
+    link: tokio::sync::Mutex<Option<Arc<Link>>>,
+    pub core: Arc<CoreProcess>,
+    /// How many checks of the version have begun.
+    checks_begun: AtomicU64,
+    /// The last check that ended, and its number.
+    checked: tokio::sync::Mutex<(u64, Result<Option<VersionKey>, EngineError>)>,
+    /// The running core does not know `Request::Version`.
+    without_version: AtomicBool,
+    /// Stops share it, a start has it alone: one that finds a core which has not heard of its stop yet would
+    /// take it for started.
+    turn: tokio::sync::RwLock<()>,
+}
+
+impl Embedded {
+    pub fn new(paths: &Paths) -> Self {
+        Embedded {
+            paths: paths.clone(),
+            socket: paths.core_socket(),
+            link: tokio::sync::Mutex::default(),
+            core: Arc::new(CoreProcess::new(paths.clone())),
+            checks_begun: AtomicU64::new(0),
+            checked: tokio::sync::Mutex::new((0, Ok(None))),
+            without_version: AtomicBool::new(false),
+            turn: tokio::sync::RwLock::default(),
+        }
+    }
+
+    async fn link(&self) -> Result<Arc<Link>, EngineError> {
+        let mut held = self.link.lock().await;
+        if let Some(link) = held.as_ref().filter(|link| !link.is_closed()) {
+            return Ok(link.clone());
+        }
+        *held = None;
+        let (link, _) = Link::connect(&self.socket).await?;
+        self.without_version.store(false, Ordering::Relaxed);
+        let link = Arc::new(link);
+        *held = Some(link.clone());
+        Ok(link)
+    }
+
+    async fn check_version(&self) -> Result<Option<VersionKey>, EngineError> {
+        let link = self.link().await?;
+        if self.without_version.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        match link.call(Request::Version, READ_TIME).await {
+            Ok(Response::Version { admin_epoch, epoch, num_updates, event }) => {
+                Ok(Some((admin_epoch, epoch, num_updates, event)))
+            }
+            Ok(other) => Err(unexpected(&other)),
+            Err(EngineError::Core(CoreError::Unsupported)) => {
+                self.without_version.store(true, Ordering::Relaxed);
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// A request whose answer carries nothing.
+    fn perform(&self, request: Request, time: Duration) -> Pending<'_, ()> {
+        Box::pin(async move { self.call(request, time).await.map(drop) })
+    }
+
+    async fn call(&self, request: Request, time: Duration) -> Result<Response, EngineError> {
+        self.link().await?.call(request, time).await
+    }
+}
+
+fn unexpected(response: &Response) -> EngineError {
+    let text = format!("{response:?}");
+    let short: String = text.chars().take(60).collect();
+    EngineError::Failed(format!("unexpected response from the core: {short}"))
+}
+
+impl Engine for Embedded {
+    fn capabilities(&self) -> &'static Capabilities {
+        Capabilities::of(EngineKind::Embedded)
+    }
+
+    fn snapshot(&self) -> Pending<'_, Snapshot> {
+        Box::pin(async move {
+            // Asked before: a change in between makes the key too old, never too new.
+            let key = self.version().await?;
+            match self.call(Request::Snapshot, READ_TIME).await? {
+                Response::Snapshot { cib } => Ok(Snapshot { cib: cib.into(), key }),
+                other => Err(unexpected(&other)),
+            }
+        })
+    }
+
+    /// Askers who come while a check is under way share the next one: each gets an answer that was
+    /// asked for after he came.
+    fn version(&self) -> Pending<'_, Option<VersionKey>> {
+        Box::pin(async move {
+            let before = self.checks_begun.load(Ordering::SeqCst);
+            let mut checked = self.checked.lock().await;
+            if checked.0 <= before {
+                let number = self.checks_begun.fetch_add(1, Ordering::SeqCst) + 1;
+                *checked = (number, self.check_version().await);
+            }
+            checked.1.clone()
+        })
+    }
+
+    fn apply(&self, change: Change) -> Pending<'_, ConfigVersion> {
+        Box::pin(async move {
+            let Change { patch, base, force, user, groups } = change;
+            let is_empty = patch.is_empty();
+            let request = Request::Apply { patch, base, force, user: Some(user), groups };
+            match self.call(request, APPLY_TIME).await {
+                Ok(Response::Applied { version }) => Ok(version),
+                Ok(Response::Done) | Err(EngineError::Core(CoreError::Invalid { .. })) if is_empty => {
+                    Ok(base)
+                }
+                // The others may have it, or get it yet.
+                Err(
+                    error @ (EngineError::Lost(_)
+                    | EngineError::Timeout(_)
+                    | EngineError::Core(CoreError::Timeout)),
+                ) if !is_empty => {
+                    let text = format!("{error}; check whether the request took effect");
+                    Err(EngineError::Core(CoreError::Uncertain { text }))
+                }
+                other => Err(unexpected(&other?)),
+            }
+        })
+    }
+
+    fn subscribe(&self, since: u64) -> Pending<'_, Subscription> {
+        Box::pin(async move {
+            // A connection of its own: it ends with the subscription.
+            let (link, _) = Link::connect(&self.socket).await?;
+            let mut answers = link.stream(Request::Events { since }).await?;
+            // After the first answer no event can be missed.
+            let first = tokio::time::timeout(READ_TIME, answers.recv()).await;
+            let mut next = first.map_err(|_| EngineError::Timeout(READ_TIME))?;
+            if let Some(Response::Error(error)) = next {
+                return Err(EngineError::Core(error));
+            }
+            let (sender, subscription) = tokio::sync::mpsc::channel(16);
+            tokio::spawn(async move {
+                while let Some(response) = next {
+                    if let Response::Event(event) = response
+                        && sender.send(event).await.is_err()
+                    {
+                        break;
+                    }
+                    next = tokio::select! {
+                        response = answers.recv() => response,
+                        () = sender.closed() => None,
+                    };
+                }
+                drop(link);
+            });
+            Ok(subscription)
+        })
+    }
+
+    fn wait_idle(&self, timeout: Duration) -> Pending<'_, ()> {
+        // The core keeps the time; the extra is for its answer.
+        self.perform(Request::Wait { timeout_ms: timeout.as_millis() as u64 }, timeout + READ_TIME)
+    }
+
+    fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>> {
+        Box::pin(async move {
+            match self.call(Request::FenceHistory, READ_TIME).await {
+                Ok(Response::FenceHistory { mut events }) => {
+                    let marks = rhapsody_host::fence_marks::FenceMarks::read(&self.paths);
+                    let ended_ms =
+                        |event: &FenceEvent| u64::try_from(event.completed?).ok()?.checked_mul(1000);
+                    events.retain(|event| !ended_ms(event).is_some_and(|at| marks.hides(&event.target, at)));
+                    Ok(events)
+                }
+                // While the machine is upgraded, an older core knows of none.
+                Err(EngineError::Core(CoreError::Unsupported)) => Ok(Vec::new()),
+                other => Err(unexpected(&other?)),
+            }
+        })
+    }
+
+    fn members(&self) -> Pending<'_, Members> {
+        Box::pin(async move {
+            match self.call(Request::Members, READ_TIME).await? {
+                Response::Members { view, dc, local, members } => Ok(Members { view, dc, local, members }),
+                other => Err(unexpected(&other)),
+            }
+        })
+    }
+
+    fn quorum(&self) -> Pending<'_, Quorum> {
+        Box::pin(async move {
+            match self.call(Request::Quorum, READ_TIME).await? {
+                Response::Quorum(quorum) => Ok(quorum),
+                other => Err(unexpected(&other)),
+            }
+        })
+    }
+
+    fn link_statistics(&self) -> Pending<'_, LinkStatistics> {
+        Box::pin(async move {
+            let values = self.statistics().await?;
+            let counter = |name: &str| values["links"][name].as_u64().unwrap_or(0);
+            Ok(LinkStatistics {
+                links: LinkState::all(&self.members().await?),
+                sent_packets: counter("sent"),
+                received_packets: counter("received"),
+                send_errors: counter("send_errors"),
+            })
+        })
+    }
+
+    fn statistics(&self) -> Pending<'_, serde_json::Value> {
+        Box::pin(async move {
+            match self.call(Request::Statistics, REQUEST_TIME).await? {
+                Response::Statistics { values } => Ok(values),
+                other => Err(unexpected(&other)),
+            }
+        })
+    }
+
+    fn reload(&self, timeout: Duration) -> Pending<'_, ()> {
+        self.perform(Request::Reload, timeout)
+    }
+
+    fn set_expected_votes(&self, votes: u32) -> Pending<'_, ()> {
+        self.perform(Request::ExpectedVotes { votes }, REQUEST_TIME)
+    }
+
+    fn cancel_wait_for_all(&self) -> Pending<'_, ()> {
+        self.perform(Request::CancelWaitForAll, REQUEST_TIME)
+    }
+
+    /// The core caches nothing beside the CIB.
+    fn purge_node(&self, _node: String) -> Pending<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn cleanup(&self, scope: Scope, operation: Option<String>, interval_ms: Option<u64>) -> Pending<'_, ()> {
+        let Scope { resource, node, strict } = scope;
+        self.perform(Request::Cleanup { resource, node, operation, interval_ms, strict }, REQUEST_TIME)
+    }
+
+    fn refresh(&self, Scope { resource, node, strict }: Scope) -> Pending<'_, ()> {
+        self.perform(Request::Refresh { resource, node, strict }, REQUEST_TIME)
+    }
+
+    fn keep_stopped(&self, resources: Vec<String>, lease: Duration, holder: u64) -> Pending<'_, ()> {
+        self.perform(Request::KeepStopped { resources, for_ms: lease.as_millis() as u64, holder }, READ_TIME)
+    }
+
+    fn attribute(&self, name: String, node: Option<String>) -> Pending<'_, Vec<AttributeValue>> {
+        Box::pin(async move {
+            match self.call(Request::GetAttribute { name, node }, REQUEST_TIME).await? {
+                Response::Attributes { values } => Ok(values),
+                other => Err(unexpected(&other)),
+            }
+        })
+    }
+
+    fn set_attribute(&self, update: AttributeUpdate) -> Pending<'_, ()> {
+        let AttributeUpdate { node, name, value, dampen_ms } = update;
+        self.perform(Request::SetAttribute { node, name, value, dampen_ms }, REQUEST_TIME)
+    }
+
+    fn set_ticket(&self, ticket: String, values: Option<TicketValues>) -> Pending<'_, ()> {
+        self.perform(Request::SetTicket { ticket, values }, REQUEST_TIME)
+    }
+
+    fn fence(&self, node: String, action: FenceAction) -> Pending<'_, ()> {
+        self.perform(Request::Fence { node, action }, FENCE_TIME)
+    }
+
+    fn confirm_fenced(&self, node: String) -> Pending<'_, ()> {
+        self.perform(Request::ConfirmFenced { node }, REQUEST_TIME)
+    }
+
+    fn clean_fence_history(&self, node: Option<String>) -> Pending<'_, ()> {
+        self.perform(Request::CleanFenceHistory { node }, REQUEST_TIME)
+    }
+
+    fn audit(&self, user: String, command: String) -> Pending<'_, ()> {
+        self.perform(Request::Note { user, text: command }, AUDIT_TIME)
+    }
+}

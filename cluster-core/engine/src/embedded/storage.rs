@@ -1,0 +1,87 @@
+//! The core's files.
+
+use super::{Embedded, checkpoints};
+use crate::files::{modified, names_in, remove_tree, tail};
+use crate::{Checkpoint, Storage};
+use rhapsody_api::core::Event;
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+
+impl Storage for Embedded {
+    fn checkpoints(&self) -> anyhow::Result<Vec<Checkpoint>> {
+        checkpoints::list(&self.paths)
+    }
+
+    fn checkpoint(&self, number: u64) -> anyhow::Result<Option<String>> {
+        checkpoints::read(&self.paths, number)
+    }
+
+    fn stored_cib(&self) -> anyhow::Result<Option<String>> {
+        checkpoints::newest(&self.paths)
+    }
+
+    fn store_cib(&self, xml: &str) -> anyhow::Result<()> {
+        checkpoints::add(&self.paths, xml)
+    }
+
+    fn erase(&self) -> anyhow::Result<()> {
+        let paths = &self.paths;
+        // The executor's directory has what the core keeps for its next start, such as tickets.
+        let state = [
+            paths.cib(),
+            paths.run().join("executor"),
+            paths.node_name(),
+            paths.corosync_conf_in_force(),
+            paths.corosync_conf_changed(),
+        ];
+        state.iter().try_for_each(|path| remove_tree(path))
+    }
+
+    fn transitions_directory(&self) -> PathBuf {
+        self.paths.transitions()
+    }
+
+    fn log_directories(&self) -> Vec<PathBuf> {
+        vec![self.paths.log()]
+    }
+
+    fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event> {
+        journal(&self.paths.log(), period, filter)
+    }
+}
+
+fn journal(folder: &Path, time: &RangeInclusive<u64>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
+    let mut names: Vec<String> =
+        names_in(folder).into_iter().filter(|name| name.starts_with("journal.jsonl")).collect();
+    // The newest has no number, the oldest the highest.
+    names.sort_unstable_by(|a, b| b.cmp(a));
+    let mut found = Vec::new();
+    for path in names.iter().map(|name| folder.join(name)) {
+        if modified(&path).is_some_and(|modified| modified >= *time.start()) {
+            let bytes = tail(&path).unwrap_or_default();
+            let events =
+                bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
+            let wanted = |event: &Event| time.contains(&(event.wall_ms / 1000)) && filter(event);
+            found.extend(events.filter(wanted));
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rotated_journals_are_read_in_order() {
+        let folder = crate::testing::folder("journal");
+        let line = |second: u64| {
+            format!(r#"{{"number":1,"wall_ms":{second}000,"mono_ms":0,"code":"dc","text":"t"}}"#) + "\n"
+        };
+        std::fs::write(folder.join("journal.jsonl.2"), line(20)).unwrap();
+        std::fs::write(folder.join("journal.jsonl.1"), line(21) + &line(22)).unwrap();
+        std::fs::write(folder.join("journal.jsonl"), line(23)).unwrap();
+        let events = journal(&folder, &(21..=30), |_| true);
+        assert_eq!(events.iter().map(|event| event.wall_ms / 1000).collect::<Vec<_>>(), [21, 22, 23]);
+    }
+}

@@ -1,0 +1,73 @@
+//! Why an engine did not do what it was asked.
+
+use crate::{EngineKind, Feature};
+use rhapsody_api::core::CoreError;
+use rhapsody_api::{Message, messages};
+use std::fmt;
+use std::time::Duration;
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum EngineError {
+    NotRunning,
+    Core(CoreError),
+    /// It did not answer.
+    Timeout(Duration),
+    /// The connection, and why.
+    Lost(String),
+    Failed(String),
+    /// This daemon or tool did not answer.
+    Unresponsive(String, Duration),
+    Unsupported(EngineKind, Feature),
+}
+
+impl EngineError {
+    pub fn message(&self) -> Message {
+        match self {
+            EngineError::NotRunning => messages::cluster_not_running(),
+            EngineError::Core(error) => refused(error),
+            EngineError::Timeout(time) => messages::cluster_timed_out(time.as_secs()),
+            EngineError::Lost(reason) => messages::cluster_request_failed_connection_lost(reason),
+            EngineError::Failed(reason) => messages::cluster_request_failed(reason),
+            EngineError::Unresponsive(program, time) => messages::cluster_request_failed(format!(
+                "{program} did not respond within {} s",
+                time.as_secs()
+            )),
+            EngineError::Unsupported(engine, feature) => messages::cluster_request_failed(format!(
+                "the {engine} engine does not support {}; see 'rhapsody cluster engine --help'",
+                feature.description()
+            )),
+        }
+    }
+}
+
+fn refused(error: &CoreError) -> Message {
+    match error {
+        CoreError::Stale { now } => messages::cib_changed_meanwhile(now.admin_epoch, now.epoch),
+        CoreError::NoQuorum => messages::no_quorum(),
+        CoreError::Invalid { text } => messages::cib_push_error(text),
+        CoreError::NotDurable { text } => messages::cib_not_durable(text),
+        CoreError::UnknownNode { node } => messages::node_not_found_by_cluster(node),
+        CoreError::UnknownResource { resource } => messages::id_not_found_by_cluster(resource),
+        CoreError::FenceFailed { text } => messages::fencing_failed(text),
+        CoreError::Timeout => messages::cluster_timed_out_before_done(),
+        CoreError::NotReady { text } => messages::cluster_not_ready(text),
+        CoreError::Uncertain { text } => messages::cluster_outcome_unknown(text),
+        CoreError::Unsupported => messages::cluster_request_failed_unsupported(),
+        CoreError::Refused { text } => messages::cluster_request_failed(text),
+        CoreError::Denied { text } => messages::not_authorized_by_acls(text),
+    }
+}
+
+impl fmt::Display for EngineError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message().message)
+    }
+}
+
+impl std::error::Error for EngineError {}
+
+impl From<anyhow::Error> for EngineError {
+    fn from(error: anyhow::Error) -> EngineError {
+        EngineError::Failed(format!("{error:#}"))
+    }
+}

@@ -1,0 +1,57 @@
+//! Reading logs and clearing state directories.
+
+use anyhow::Context;
+use std::io::{Read, Seek, SeekFrom};
+use std::path::Path;
+use std::time::UNIX_EPOCH;
+
+/// Of each log at most so much, the end of it.
+const LOG_BYTES_MAX: u64 = 4 << 20;
+
+/// Seconds since 1970.
+pub fn modified(path: &Path) -> Option<u64> {
+    let time = path.metadata().ok()?.modified().ok()?;
+    Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs())
+}
+
+pub fn names_in(folder: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().into_string().ok()).collect()
+}
+
+pub fn tail(path: &Path) -> std::io::Result<Vec<u8>> {
+    let mut file = std::fs::File::open(path)?;
+    let length = file.metadata()?.len();
+    file.seek(SeekFrom::Start(length.saturating_sub(LOG_BYTES_MAX)))?;
+    let mut bytes = Vec::new();
+    file.take(LOG_BYTES_MAX).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+pub fn entries_of(folder: &Path) -> anyhow::Result<Vec<std::fs::DirEntry>> {
+    let read = || std::fs::read_dir(folder)?.collect::<std::io::Result<Vec<_>>>();
+    match read() {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
+        entries => entries.with_context(|| format!("cannot read {}", folder.display())),
+    }
+}
+
+/// A folder that somebody mounted there is emptied and stays.
+pub fn remove_tree(path: &Path) -> anyhow::Result<()> {
+    let removed = if path.symlink_metadata().is_ok_and(|meta| meta.is_dir()) {
+        for entry in entries_of(path)? {
+            remove_tree(&entry.path())?;
+        }
+        std::fs::remove_dir(path)
+    } else {
+        std::fs::remove_file(path)
+    };
+    match removed {
+        Err(error)
+            if !matches!(error.kind(), std::io::ErrorKind::NotFound | std::io::ErrorKind::ResourceBusy) =>
+        {
+            Err(error).with_context(|| format!("cannot remove {}", path.display()))
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,128 @@
+//! What runs a cluster, behind one trait: our embedded core, or Corosync and Pacemaker.
+//!
+//! Callers get an [`Engine`] from [`Engines`] and never ask which one it is. Where engines differ, they consult
+//! [`Capabilities`]. This crate acts on the local node only, and does not authenticate anybody.
+
+mod capabilities;
+mod embedded;
+mod error;
+pub mod files;
+mod kind;
+pub mod programs;
+pub mod protocol;
+mod selection;
+pub mod systemd;
+#[cfg(test)]
+mod testing;
+mod tool;
+mod types;
+
+pub use capabilities::{Capabilities, Feature};
+pub use error::EngineError;
+pub use kind::EngineKind;
+pub use selection::Engines;
+pub use types::*;
+
+use rhapsody_api::core::{AttributeValue, ConfigVersion, Event, FenceAction, FenceEvent, Quorum};
+use rhapsody_rest::files::Checkpoint;
+use rhapsody_rest::state::Members;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::time::Duration;
+
+pub type Result<T> = std::result::Result<T, EngineError>;
+pub type Pending<'a, T> = Pin<Box<dyn Future<Output = Result<T>> + Send + 'a>>;
+
+/// The running cluster, as this node sees it. Every call has a timeout.
+pub trait Engine: Service + Storage + Send + Sync {
+    fn capabilities(&self) -> &'static Capabilities;
+
+    fn snapshot(&self) -> Pending<'_, Snapshot>;
+    /// The key that a snapshot would have now; `None` where that is not cheap to know.
+    fn version(&self) -> Pending<'_, Option<VersionKey>>;
+    /// Applies a change exactly once, or refuses it as `Stale` if the configuration is no longer its base.
+    fn apply(&self, change: Change) -> Pending<'_, ConfigVersion>;
+    /// Events numbered above `since` (0: from now on), as they happen.
+    fn subscribe(&self, since: u64) -> Pending<'_, Subscription>;
+    /// Returns when the cluster has nothing left to do, or fails with `CoreError::Timeout`.
+    fn wait_idle(&self, timeout: Duration) -> Pending<'_, ()>;
+
+    fn members(&self) -> Pending<'_, Members>;
+    fn quorum(&self) -> Pending<'_, Quorum>;
+    fn link_statistics(&self) -> Pending<'_, LinkStatistics>;
+    /// All counters, under the engine's own names.
+    fn statistics(&self) -> Pending<'_, serde_json::Value>;
+    /// Puts this node's corosync.conf in force on all members.
+    fn reload(&self, timeout: Duration) -> Pending<'_, ()>;
+    fn set_expected_votes(&self, votes: u32) -> Pending<'_, ()>;
+    fn cancel_wait_for_all(&self) -> Pending<'_, ()>;
+    /// Drops what the daemons cache about a node that was removed from the configuration.
+    fn purge_node(&self, node: String) -> Pending<'_, ()>;
+
+    /// Forgets failures, of one operation if it is given.
+    fn cleanup(&self, scope: Scope, operation: Option<String>, interval_ms: Option<u64>) -> Pending<'_, ()>;
+    /// Forgets the history and probes again.
+    fn refresh(&self, scope: Scope) -> Pending<'_, ()>;
+    /// Stops resources for at least `lease`. A lease of zero releases those of this `holder`.
+    fn keep_stopped(&self, resources: Vec<String>, lease: Duration, holder: u64) -> Pending<'_, ()>;
+    /// The values of a transient attribute, on one node or on all.
+    fn attribute(&self, name: String, node: Option<String>) -> Pending<'_, Vec<AttributeValue>>;
+    fn set_attribute(&self, update: AttributeUpdate) -> Pending<'_, ()>;
+    /// Without `values`, the ticket is forgotten.
+    fn set_ticket(&self, ticket: String, values: Option<TicketValues>) -> Pending<'_, ()>;
+
+    fn fence(&self, node: String, action: FenceAction) -> Pending<'_, ()>;
+    fn confirm_fenced(&self, node: String) -> Pending<'_, ()>;
+    /// Pending operations first, then the newest.
+    fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>>;
+    fn clean_fence_history(&self, node: Option<String>) -> Pending<'_, ()>;
+
+    /// Records a user's command among the events.
+    fn audit(&self, user: String, command: String) -> Pending<'_, ()>;
+}
+
+/// The engine's daemons on this node.
+pub trait Service {
+    /// Fails with the reason if they cannot run on this host.
+    fn check_installed(&self) -> Result<()>;
+    /// Returns when they answer.
+    fn start(&self) -> Pending<'_, ()>;
+    /// Returns when all starts that were requested earlier have ended; they may be waiting for a stop.
+    fn starts_ended(&self) -> Pending<'_, ()>;
+    /// Stops or moves the resources, then stops the resource manager.
+    fn stop(&self) -> Pending<'_, ()>;
+    /// Follows [`Service::stop`]. Nodes that stop together keep their votes until all have stopped their resources.
+    fn stop_membership(&self) -> Pending<'_, ()>;
+    /// Kills them, without stopping any resource.
+    fn kill(&self) -> Pending<'_, ()>;
+    fn is_running(&self) -> bool;
+    fn uptime(&self) -> Option<Duration>;
+    /// Whether they start at boot.
+    fn is_enabled(&self) -> bool;
+    fn set_enabled(&self, enabled: bool) -> Pending<'_, ()>;
+    /// What a stopped engine is known to have left running.
+    fn leftovers(&self) -> Leftovers;
+    /// Gives the systemd units of resources that were left running back to systemd.
+    fn release_units(&self) -> Pending<'_, ()>;
+    /// Takes over those of these systemd units that another engine has left running.
+    fn adopt_units(&self, units: Vec<String>) -> Pending<'_, ()>;
+}
+
+/// The engine's files on this node. They can be read while it is stopped. These calls block.
+pub trait Storage {
+    /// Earlier configurations, oldest first.
+    fn checkpoints(&self) -> anyhow::Result<Vec<Checkpoint>>;
+    fn checkpoint(&self, number: u64) -> anyhow::Result<Option<String>>;
+    /// The configuration that the next start would use.
+    fn stored_cib(&self) -> anyhow::Result<Option<String>>;
+    /// Replaces it. The engine must be stopped.
+    fn store_cib(&self, xml: &str) -> anyhow::Result<()>;
+    /// Removes the stored configurations and state. The engine must be stopped.
+    fn erase(&self) -> anyhow::Result<()>;
+    /// Contains the scheduler inputs, as `pe-*.bz2`.
+    fn transitions_directory(&self) -> PathBuf;
+    fn log_directories(&self) -> Vec<PathBuf>;
+    /// The logged events of a period (in seconds since 1970) that `filter` accepts, oldest first.
+    fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event>;
+}

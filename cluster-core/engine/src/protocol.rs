@@ -1,0 +1,55 @@
+//! The requests of the low-level tools, which are also those of `rhapsody.core.request`, on any engine.
+
+use crate::{AttributeUpdate, Change, Engine, EngineError, Members, Result, Scope};
+use rhapsody_api::core::{CoreError, Request, Response};
+use std::time::Duration;
+
+const RELOAD_TIME: Duration = Duration::from_secs(60);
+
+pub async fn dispatch(engine: &dyn Engine, request: Request) -> Result<Response> {
+    let unsupported = EngineError::Core(CoreError::Unsupported);
+    let action = match request {
+        Request::Snapshot => return Ok(Response::Snapshot { cib: engine.snapshot().await?.cib.to_string() }),
+        Request::Version => {
+            let (admin_epoch, epoch, num_updates, event) = engine.version().await?.ok_or(unsupported)?;
+            return Ok(Response::Version { admin_epoch, epoch, num_updates, event });
+        }
+        Request::Apply { patch, base, force, user, groups } => {
+            let (is_empty, user) = (patch.is_empty(), user.unwrap_or_else(|| "root".to_owned()));
+            let version = engine.apply(Change { patch, base, force, user, groups }).await?;
+            return Ok(if is_empty { Response::Done } else { Response::Applied { version } });
+        }
+        Request::Members => {
+            let Members { view, dc, local, members } = engine.members().await?;
+            return Ok(Response::Members { view, dc, local, members });
+        }
+        Request::Quorum => return Ok(Response::Quorum(engine.quorum().await?)),
+        Request::FenceHistory => return Ok(Response::FenceHistory { events: engine.fence_history().await? }),
+        Request::GetAttribute { name, node } => {
+            return Ok(Response::Attributes { values: engine.attribute(name, node).await? });
+        }
+        Request::Statistics => return Ok(Response::Statistics { values: engine.statistics().await? }),
+        Request::Cleanup { resource, node, operation, interval_ms, strict } => {
+            engine.cleanup(Scope { resource, node, strict }, operation, interval_ms)
+        }
+        Request::Refresh { resource, node, strict } => engine.refresh(Scope { resource, node, strict }),
+        Request::Fence { node, action } => engine.fence(node, action),
+        Request::ConfirmFenced { node } => engine.confirm_fenced(node),
+        Request::CleanFenceHistory { node } => engine.clean_fence_history(node),
+        Request::SetAttribute { node, name, value, dampen_ms } => {
+            engine.set_attribute(AttributeUpdate { node, name, value, dampen_ms })
+        }
+        Request::SetTicket { ticket, values } => engine.set_ticket(ticket, values),
+        Request::KeepStopped { resources, for_ms, holder } => {
+            engine.keep_stopped(resources, Duration::from_millis(for_ms), holder)
+        }
+        Request::Wait { timeout_ms } => engine.wait_idle(Duration::from_millis(timeout_ms)),
+        Request::Reload => engine.reload(RELOAD_TIME),
+        Request::ExpectedVotes { votes } => engine.set_expected_votes(votes),
+        Request::CancelWaitForAll => engine.cancel_wait_for_all(),
+        Request::Note { user, text } => engine.audit(user, text),
+        // The rest concerns the embedded core's own process.
+        _ => return Err(unsupported),
+    };
+    action.await.map(|()| Response::Done)
+}

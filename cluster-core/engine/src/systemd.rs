@@ -1,0 +1,73 @@
+//! The systemd units of the engines. Questions are answered from files, because every request asks some.
+
+use crate::{Result, tool};
+use rhapsody_host::{Paths, system};
+use std::path::Path;
+use std::time::Duration;
+use tokio::process::Command;
+
+const UNIT_DIRECTORIES: [&str; 5] = [
+    system::ADMIN_UNITS,
+    system::RUNTIME_UNITS,
+    "/usr/local/lib/systemd/system",
+    "/usr/lib/systemd/system",
+    "/lib/systemd/system",
+];
+/// For requests that start and stop nothing.
+pub const ANSWER_TIME: Duration = Duration::from_secs(20);
+
+/// systemd runs and knows the unit, such as `corosync.service`.
+pub fn is_installed(paths: &Paths, unit: &str) -> bool {
+    let exists = |directory: &&str| Path::new(directory).join(unit).exists();
+    paths.is_system() && Path::new(system::RUNTIME_UNITS).is_dir() && UNIT_DIRECTORIES.iter().any(exists)
+}
+
+/// Also while it starts or stops.
+pub fn is_active(unit: &str) -> bool {
+    uptime(unit).is_some()
+}
+
+/// systemd keeps a link with the invocation id of each unit that runs.
+pub fn uptime(unit: &str) -> Option<Duration> {
+    let link = std::fs::symlink_metadata(format!("/run/systemd/units/invocation:{unit}")).ok()?;
+    Some(link.modified().ok()?.elapsed().unwrap_or_default())
+}
+
+/// For units that `multi-user.target` wants.
+pub fn is_enabled(unit: &str) -> bool {
+    std::fs::symlink_metadata(Path::new(system::ENABLED_UNITS).join(unit)).is_ok()
+}
+
+pub async fn systemctl(arguments: &[&str], timeout: Duration) -> Result<String> {
+    tool::run(Command::new("systemctl").args(arguments), "", timeout).await?.success()
+}
+
+pub(crate) async fn start(unit: &str, timeout: Duration) -> Result<()> {
+    // A unit that has failed several times in a row would hit its start limit.
+    let _ = systemctl(&["reset-failed", unit], ANSWER_TIME).await;
+    systemctl(&["start", unit], timeout).await.map(drop)
+}
+
+pub(crate) async fn set_enabled(units: &[&str], enabled: bool) -> Result<()> {
+    let verb = if enabled { "enable" } else { "disable" };
+    systemctl(&[&["--no-reload", verb], units].concat(), 3 * ANSWER_TIME).await.map(drop)
+}
+
+pub(crate) async fn journal_tail(unit: &str) -> String {
+    let arguments = ["-u", unit, "-n", "20", "-o", "cat", "--no-pager"];
+    let output = tool::run(Command::new("journalctl").args(arguments), "", ANSWER_TIME).await;
+    output.map(|output| output.stdout).unwrap_or_default()
+}
+
+/// Removes the runtime drop-in of this name from all units.
+pub(crate) async fn remove_drop_ins(name: &str) -> Result<()> {
+    let mut any = false;
+    for directory in std::fs::read_dir(system::RUNTIME_UNITS).into_iter().flatten().flatten() {
+        if std::fs::remove_file(directory.path().join(name)).is_ok() {
+            // Fails if it contains other drop-ins.
+            let _ = std::fs::remove_dir(directory.path());
+            any = true;
+        }
+    }
+    if any { systemctl(&["daemon-reload"], ANSWER_TIME).await.map(drop) } else { Ok(()) }
+}

@@ -1,0 +1,74 @@
+//! Runs other programs with a timeout. Every error names the program.
+
+use crate::{EngineError, Result};
+use std::process::Stdio;
+use std::time::Duration;
+use tokio::io::AsyncWriteExt;
+use tokio::process::Command;
+
+pub struct Output {
+    program: String,
+    /// `None`: a signal ended it.
+    pub code: Option<i32>,
+    pub stdout: String,
+    pub stderr: String,
+}
+
+impl Output {
+    pub fn success(self) -> Result<String> {
+        if self.code == Some(0) { Ok(self.stdout) } else { Err(EngineError::Failed(self.reason())) }
+    }
+
+    pub fn reason(&self) -> String {
+        let text = if self.stderr.trim().is_empty() { self.stdout.trim() } else { self.stderr.trim() };
+        match (text, self.code) {
+            ("", Some(code)) => format!("{} exited with status {code}", self.program),
+            ("", None) => format!("{} was killed", self.program),
+            _ if text.starts_with(&self.program) => text.to_owned(),
+            _ => format!("{}: {text}", self.program),
+        }
+    }
+}
+
+/// The program is killed at the timeout, and when the caller goes away.
+pub async fn run(command: &mut Command, input: &str, timeout: Duration) -> Result<Output> {
+    let path = std::path::Path::new(command.as_std().get_program());
+    let program = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let failed = |error| EngineError::Failed(format!("cannot run {program}: {error}"));
+    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    let mut child = command.spawn().map_err(failed)?;
+    let stdin = child.stdin.take();
+    let write = async {
+        if let Some(mut stdin) = stdin {
+            // If it does not read its input, its exit status says why.
+            let _ = stdin.write_all(input.as_bytes()).await;
+        }
+    };
+    let finished = tokio::time::timeout(timeout, async { tokio::join!(write, child.wait_with_output()).1 });
+    let output = finished.await.map_err(|_| EngineError::Unresponsive(program.clone(), timeout))?;
+    let output = output.map_err(failed)?;
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    Ok(Output {
+        program,
+        code: output.status.code(),
+        stdout: text(&output.stdout),
+        stderr: text(&output.stderr),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn errors_name_the_program() {
+        let error = async |program: &str, arguments: &[&str], timeout_ms| {
+            let output =
+                run(Command::new(program).args(arguments), "", Duration::from_millis(timeout_ms)).await;
+            output.and_then(Output::success).unwrap_err().to_string()
+        };
+        assert!(error("sleep", &["60"], 10).await.contains("sleep did not respond"));
+        assert!(error("sh", &["-c", "exit 3"], 60_000).await.contains("sh exited with status 3"));
+        assert!(error("/nonexistent/tool", &[], 60_000).await.contains("cannot run tool"));
+    }
+}
