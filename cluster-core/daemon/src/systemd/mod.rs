@@ -4,6 +4,7 @@
 //! - [`shutdown`]: hears of a shutdown before anything of it happens
 
 mod bus;
+mod message;
 pub mod shutdown;
 mod state;
 pub mod unit;

@@ -5,7 +5,8 @@
 //!
 //! Without logind, or where it does not wait long enough, systemd stops our unit in its turn.
 
-use super::bus::{Bus, Object};
+use super::bus::Bus;
+use super::message::Object;
 use crate::log;
 use std::fs;
 use std::path::Path;
@@ -55,7 +56,7 @@ pub fn watch(begins: impl Fn() + Send + 'static) -> std::io::Result<()> {
             thread::sleep(RETRY);
         }
     };
-    thread::Builder::new().name("shutdown".to_owned()).stack_size(128 << 10).spawn(work).map(drop)
+    thread::Builder::new().name("shutdown".to_owned()).stack_size(512 << 10).spawn(work).map(drop)
 }
 
 fn raise_inhibit_delay() -> anyhow::Result<()> {

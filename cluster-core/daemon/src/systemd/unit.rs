@@ -12,7 +12,8 @@
 
 mod stop;
 
-use super::bus::{Bus, Message, Object, Refused};
+use super::bus::{Bus, Refused};
+use super::message::{Message, Object};
 use super::state::{End, State, is_settled, judge, serves};
 use crate::agent::rc;
 use rhapsody_agents_run::installed::UNIT_KINDS;
