@@ -5,14 +5,14 @@ use crate::compat::attributes;
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::now;
 use crate::compat::xml::answer;
+use rhapsody_cib::Cib;
 use rhapsody_cib::rules::{self, Effect, RuleContext};
-use rhapsody_cib::{Cib, Element, duration, time};
+use rhapsody_ops::resource::move_constraints::{self, Placement};
 
 /// When a constraint ends that is to last for an ISO 8601 duration.
 fn end(call: &Call) -> Result<Option<String>, Problem> {
     let Some(text) = call.args.value("lifetime") else { return Ok(None) };
-    let end = duration::iso(text).and_then(|lifetime| time::add(now(), lifetime, 0));
-    let end = end.map(time::format_utc).ok_or_else(|| {
+    let end = move_constraints::end_of(text, now()).ok_or_else(|| {
         Problem::usage(format!("Invalid duration specified: {text}; use one of ISO 8601, for example PT30M"))
     })?;
     if !call.is_xml() {
@@ -66,7 +66,7 @@ fn done(call: &Call) -> Outcome {
 /// Keeps a resource (or its promoted role) off a node until it is cleared.
 fn keep_off(call: &mut Call, node: &str) -> Result<(), Problem> {
     let resource = call.resource()?.to_owned();
-    let id = format!("cli-ban-{resource}-on-{node}");
+    let id = move_constraints::ban_id(&resource, node);
     let end = end(call)?;
     if !call.is_xml() && !call.args.has("quiet") {
         say!(
@@ -76,40 +76,9 @@ fn keep_off(call: &mut Call, node: &str) -> Result<(), Problem> {
     }
     let role = if call.is_promoted() { "Promoted" } else { "Started" };
     call.store.change(|cib| {
-        put(cib, &id, &resource, role, (node, "-INFINITY"), end.as_deref());
+        Placement { resource: &resource, role, node, end: end.as_deref() }.ban(cib);
         Ok(())
     })
-}
-
-/// A location constraint of that id, in place of the one there may be.
-fn put(cib: &mut Cib, id: &str, resource: &str, role: &str, at: (&str, &str), end: Option<&str>) {
-    let (node, score) = at;
-    let constraints = cib.constraints_mut();
-    let there = cib.children(constraints).find(|e| cib.attr(*e, "id") == Some(id));
-    if let Some(there) = there {
-        cib.remove(there);
-    }
-    let location = cib.append(constraints, "rsc_location");
-    let set = |cib: &mut Cib, e: Element, values: &[(&str, &str)]| {
-        values.iter().for_each(|(name, value)| cib.set_attr(e, name, value));
-    };
-    set(cib, location, &[("id", id), ("rsc", resource), ("role", role)]);
-    let Some(end) = end else {
-        set(cib, location, &[("node", node), ("score", score)]);
-        return;
-    };
-    let part = |name: &str| match id.strip_prefix("cli-prefer-") {
-        Some(resource) => format!("cli-prefer-{name}-{resource}"),
-        None => format!("{id}-{name}"),
-    };
-    let rule = cib.append(location, "rule");
-    set(cib, rule, &[("id", &part("rule")), ("score", score), ("boolean-op", "and")]);
-    let expression = cib.append(rule, "expression");
-    let values = [("attribute", "#uname"), ("operation", "eq"), ("value", node), ("type", "string")];
-    set(cib, expression, &[&[("id", part("expr").as_str())], &values[..]].concat());
-    let date = cib.append(rule, "date_expression");
-    let name = if id.starts_with("cli-ban") { "lifetime" } else { "lifetime-end" };
-    set(cib, date, &[("id", &part(name)), ("operation", "lt"), ("end", end)]);
 }
 
 /// To a node: it is preferred. Away from where it is: that is banned.
@@ -129,10 +98,7 @@ pub fn move_to(call: &mut Call) -> Outcome {
     let end = end(call)?;
     let role = if call.is_promoted() { "Promoted" } else { "Started" };
     call.store.change(|cib| {
-        // What kept it off there is over.
-        remove(cib, |cib, e| cib.attr(e, "id") == Some(format!("cli-ban-{resource}-on-{wanted}").as_str()));
-        let id = format!("cli-prefer-{resource}");
-        put(cib, &id, &resource, role, (&wanted, "INFINITY"), end.as_deref());
+        Placement { resource: &resource, role, node: &wanted, end: end.as_deref() }.prefer(cib);
         Ok(())
     })?;
     // One that must leave where it is, and would not for a mere preference, is banned there.
@@ -145,14 +111,6 @@ pub fn move_to(call: &mut Call) -> Outcome {
     done(call)
 }
 
-fn remove(cib: &mut Cib, is_it: impl Fn(&Cib, Element) -> bool) -> Vec<String> {
-    let Some(constraints) = cib.constraints() else { return Vec::new() };
-    let doomed: Vec<Element> = cib.children(constraints).filter(|e| is_it(cib, *e)).collect();
-    let ids = doomed.iter().map(|e| cib.attr(*e, "id").unwrap_or_default().to_owned()).collect();
-    doomed.into_iter().for_each(|element| cib.remove(element));
-    ids
-}
-
 /// Removes what `--ban` and `--move` have made: for a resource, on all nodes or on one; with
 /// `--expired`, only what has no effect any more.
 pub fn clear(call: &mut Call) -> Outcome {
@@ -160,12 +118,14 @@ pub fn clear(call: &mut Call) -> Outcome {
     let node = call.node().map(str::to_owned);
     let expired = call.args.has("expired");
     let removed = call.store.change(|cib| {
-        Ok(remove(cib, |cib, e| {
-            let now = RuleContext::at(now());
-            let is_over = |rule| rules::effect(cib, rule, &now) == Ok(Effect::Expired);
-            let is_over = || cib.child(e, "rule").is_some_and(is_over);
-            is_ours(cib, e, resource.as_deref(), node.as_deref()) && (!expired || is_over())
-        }))
+        let now = RuleContext::at(now());
+        let is_over = |rule| rules::effect(cib, rule, &now) == Ok(Effect::Expired);
+        let mut found = move_constraints::find(cib, resource.as_deref(), node.as_deref());
+        found.retain(|e| !expired || cib.child(*e, "rule").is_some_and(is_over));
+        let ids: Vec<String> =
+            found.iter().map(|e| cib.attr(*e, "id").unwrap_or_default().to_owned()).collect();
+        found.into_iter().for_each(|e| cib.remove(e));
+        Ok(ids)
     })?;
     if call.is_xml() {
         return done(call);
@@ -174,16 +134,4 @@ pub fn clear(call: &mut Call) -> Outcome {
         say!("Removing constraint: {id}");
     }
     Ok(Exit::Ok)
-}
-
-fn is_ours(cib: &Cib, element: Element, resource: Option<&str>, node: Option<&str>) -> bool {
-    let id = cib.attr(element, "id").unwrap_or_default();
-    let Some(resource) = resource else { return id.starts_with("cli-ban-") || id.starts_with("cli-prefer-") };
-    match node {
-        Some(node) => {
-            id == format!("cli-ban-{resource}-on-{node}")
-                || (id == format!("cli-prefer-{resource}") && cib.attr(element, "node") == Some(node))
-        }
-        None => id == format!("cli-prefer-{resource}") || id.starts_with(&format!("cli-ban-{resource}-on-")),
-    }
 }

@@ -8,6 +8,7 @@ pub mod config;
 pub mod create;
 pub mod create_as_clone;
 pub mod group;
+pub mod move_constraints;
 pub mod moving;
 pub mod op;
 pub mod operations;

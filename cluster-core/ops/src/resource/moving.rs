@@ -1,11 +1,10 @@
 //! `resource ban`, `move-with-constraint`, `clear`: location constraints made for the moment.
 
+use super::move_constraints::{self, Placement};
 use super::tree;
 use crate::rules::in_effect;
-use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
-use rhapsody_cib::{duration, time};
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -105,13 +104,10 @@ pub fn ban(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 /// The lifetime as the time at which it ends.
 fn until(work: &mut Work<'_>, request: Request) -> Result<Request, Stop> {
     let Some(lifetime) = &request.lifetime else { return Ok(request) };
-    let end = duration::iso(lifetime).and_then(|lifetime| time::add(work.env.now, lifetime, 0));
-    // Years beyond those of the calendar are no time either.
-    let Some(end) = end.filter(|end| time::civil(*end, 0).is_some()) else {
+    let Some(end) = move_constraints::end_of(lifetime, work.env.now) else {
         let hint = "an ISO 8601 duration (e.g. P1D, PT30M)";
         return work.stop(messages::invalid_option_value("lifetime", lifetime, hint));
     };
-    let end = time::format_utc(end);
     work.reports.info(messages::resource_constraint_lifetime(&end));
     Ok(Request { lifetime: Some(end), ..request })
 }
@@ -119,13 +115,14 @@ fn until(work: &mut Work<'_>, request: Request) -> Result<Request, Stop> {
 fn ban_until(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let node = node(work, &request)?;
     let id = &request.resource_id;
-    let name = format!("cli-ban-{id}-on-{node}");
+    let name = move_constraints::ban_id(id, &node);
     let message = messages::resource_ban_constraint_created(id, &node, &name, request.master);
     // Who bans from being promoted is told twice by pcs, and scripts count.
     for _ in 0..if request.master { 2 } else { 1 } {
         work.warning(message.clone());
     }
-    put(work, &name, &request, &node, "-INFINITY");
+    Placement { resource: id, role: &role(work, &request), node: &node, end: request.lifetime.as_deref() }
+        .ban(&mut work.cib);
     Ok(())
 }
 
@@ -138,12 +135,13 @@ pub fn move_with_constraint(work: &mut Work<'_>, request: Request) -> Result<(),
         Some(node) => {
             let node = node.clone();
             known(work, &node)?;
+            let (role, end) = (role(work, &request), request.lifetime.as_deref());
+            let placement = Placement { resource: &id, role: &role, node: &node, end };
             // Each of the two is a change of its own.
-            if remove(work, &format!("cli-ban-{id}-on-{node}")) {
+            if placement.prefer(&mut work.cib) {
                 work.count_changes(2);
             }
             work.warning(messages::resource_move_constraint_created(&id));
-            put(work, &format!("cli-prefer-{id}"), &request, &node, "INFINITY");
             Ok(())
         }
         None => {
@@ -163,52 +161,8 @@ fn check_promoted(work: &mut Work<'_>, resource: Element, request: &Request, ver
     Ok(())
 }
 
-fn remove(work: &mut Work<'_>, id: &str) -> bool {
-    let Some(section) = sections::get(&work.cib, "constraints") else { return false };
-    let found = work.cib.children(section).find(|found| work.cib.attr(*found, "id") == Some(id));
-    if let Some(found) = found {
-        work.cib.remove(found);
-    }
-    found.is_some()
-}
-
-/// Writes the constraint; an older one of the same name is replaced.
-fn put(work: &mut Work<'_>, id: &str, request: &Request, node: &str, score: &str) {
-    let role = if request.master { work.role_for_cib("Promoted") } else { "Started".to_owned() };
-    remove(work, id);
-    let section = sections::make(&mut work.cib, "constraints");
-    let doc = &mut work.cib;
-    let constraint = doc.append(section, "rsc_location");
-    doc.set_attr(constraint, "id", id);
-    doc.set_attr(constraint, "rsc", &request.resource_id);
-    doc.set_attr(constraint, "role", &role);
-    match &request.lifetime {
-        None => {
-            doc.set_attr(constraint, "node", node);
-            doc.set_attr(constraint, "score", score);
-        }
-        Some(end) => {
-            // Tools name the parts of a preference and of a ban differently.
-            let part = |ban: &str, prefer: &str| match id.strip_prefix("cli-prefer-") {
-                Some(resource) => format!("cli-prefer-{prefer}-{resource}"),
-                None => format!("{id}-{ban}"),
-            };
-            let rule = doc.append(constraint, "rule");
-            doc.set_attr(rule, "id", &part("rule", "rule"));
-            doc.set_attr(rule, "score", score);
-            doc.set_attr(rule, "boolean-op", "and");
-            let expression = doc.append(rule, "expression");
-            doc.set_attr(expression, "id", &part("expr", "expr"));
-            doc.set_attr(expression, "attribute", "#uname");
-            doc.set_attr(expression, "operation", "eq");
-            doc.set_attr(expression, "value", node);
-            doc.set_attr(expression, "type", "string");
-            let date = doc.append(rule, "date_expression");
-            doc.set_attr(date, "id", &part("lifetime", "lifetime-end"));
-            doc.set_attr(date, "operation", "lt");
-            doc.set_attr(date, "end", end);
-        }
-    }
+fn role(work: &Work<'_>, request: &Request) -> String {
+    if request.master { work.role_for_cib("Promoted") } else { "Started".to_owned() }
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -225,25 +179,14 @@ pub fn clear(work: &mut Work<'_>, request: ClearRequest) -> Result<(), Stop> {
     let id = &request.resource_id;
     let doc = &work.cib;
     let now = work.env.now;
-    let section = sections::get(doc, "constraints");
-    let all: Vec<Element> =
-        section.map(|section| doc.children_named(section, "rsc_location").collect()).unwrap_or_default();
     let mut found: Vec<(Element, String)> = Vec::new();
-    for constraint in all {
+    for constraint in move_constraints::find(doc, Some(id), request.node.as_deref()) {
         let name = tree::id(doc, constraint);
-        let fits = match &request.node {
-            Some(node) => {
-                name == format!("cli-ban-{id}-on-{node}")
-                    || (name == format!("cli-prefer-{id}")
-                        && doc.attr(constraint, "node").is_none_or(|prefers| prefers == node))
-            }
-            None => name.starts_with(&format!("cli-ban-{id}-on-")) || name == format!("cli-prefer-{id}"),
-        };
         let role =
             !request.master || doc.attr(constraint, "role").and_then(crate::values::role) == Some("Promoted");
         let expired = !request.expired
             || doc.child(constraint, "rule").is_some_and(|rule| in_effect(doc, rule, now) == "EXPIRED");
-        if fits && role && expired {
+        if role && expired {
             found.push((constraint, name));
         }
     }
