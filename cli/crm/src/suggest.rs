@@ -2,9 +2,12 @@
 
 /// The known word closest to `word`, when it is close enough to be meant.
 pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    let bound = (word.chars().count() / 3).clamp(1, 4);
+    let length = word.chars().count();
+    let bound = (length / 3).clamp(1, 4);
     known
-        .map(|candidate| (distance(word, candidate), candidate))
+        // Keeps a very long word from costing time.
+        .filter(|candidate| candidate.chars().count().abs_diff(length) <= bound)
+        .map(|candidate| (strsim::osa_distance(word, candidate), candidate))
         .filter(|(distance, _)| *distance <= bound)
         .min_by_key(|(distance, _)| *distance)
         .map(|(_, candidate)| candidate)
@@ -15,33 +18,6 @@ pub fn hint<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> String 
     // All words of two letters are near each other.
     let near = nearest(word, known.into_iter()).filter(|near| *near != word && word.len() > 2);
     near.map(|near| format!("; did you mean '{near}'?")).unwrap_or_default()
-}
-
-/// Edits (insert, delete, replace, swap neighbours) between two words.
-fn distance(left: &str, right: &str) -> usize {
-    // Words longer than this are nobody's typo; the table stays small.
-    const LETTERS_MAX: usize = 60;
-    let left: Vec<char> = left.chars().take(LETTERS_MAX).collect();
-    let right: Vec<char> = right.chars().take(LETTERS_MAX).collect();
-    let width = right.len() + 1;
-    let mut table = vec![0; (left.len() + 1) * width];
-    for i in 0..=left.len() {
-        for j in 0..=right.len() {
-            table[i * width + j] = if i == 0 || j == 0 {
-                i + j
-            } else {
-                let replace = usize::from(left[i - 1] != right[j - 1]);
-                let mut best = (table[(i - 1) * width + j] + 1)
-                    .min(table[i * width + j - 1] + 1)
-                    .min(table[(i - 1) * width + j - 1] + replace);
-                if i > 1 && j > 1 && left[i - 1] == right[j - 2] && left[i - 2] == right[j - 1] {
-                    best = best.min(table[(i - 2) * width + j - 2] + 1);
-                }
-                best
-            };
-        }
-    }
-    table[left.len() * width + right.len()]
 }
 
 #[cfg(test)]

@@ -1,11 +1,19 @@
-//! One HTTP/1.1 request over a byte stream, without a runtime: a CLI call must not pay for more than
-//! the bytes it sends.
+//! One HTTP request with `ureq`, over a stream that is already connected: a unix socket, or TLS with a pinned
+//! certificate. The stream's own timeouts apply.
 
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::fmt::Debug;
+use std::io::{self, Read, Write};
+use std::sync::{Mutex, PoisonError};
+use ureq::config::Config;
+use ureq::http::Uri;
+use ureq::unversioned::resolver::{ResolvedSocketAddrs, Resolver};
+use ureq::unversioned::transport::{
+    Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, Transport,
+};
+use ureq::{Agent, Error};
 
 /// No answer of ours is longer; a longer one is somebody else's server.
 const BODY_BYTES_MAX: u64 = 256 << 20;
-const HEAD_BYTES_MAX: u64 = 64 << 10;
 
 #[derive(Debug)]
 pub struct Answer {
@@ -44,96 +52,86 @@ impl<'a> Post<'a> {
     }
 }
 
+pub trait Stream: Read + Write + Debug + Send + Sync + 'static {}
+
+impl<S: Read + Write + Debug + Send + Sync + 'static> Stream for S {}
+
 /// Writes a POST and reads the answer to its end.
-pub fn post<S: Read + Write>(mut stream: S, post: &Post) -> io::Result<Answer> {
-    let Post { path, content_type, token, body } = post;
-    let cookie = token.map(|token| format!("Cookie: token={token}\r\n")).unwrap_or_default();
-    let head = format!(
-        "POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: {content_type}\r\n{cookie}\
-         Content-Length: {}\r\nConnection: close\r\n\r\n",
-        body.len()
-    );
-    stream.write_all(head.as_bytes())?;
-    stream.write_all(body)?;
-    stream.flush()?;
-    read_answer(BufReader::new(stream))
+pub fn post(stream: impl Stream, post: &Post) -> io::Result<Answer> {
+    exchange(Box::new(stream), post).map_err(|error| match error {
+        Error::Io(error) => error,
+        other => io::Error::new(io::ErrorKind::InvalidData, other.to_string()),
+    })
 }
 
-fn bad(text: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, text)
-}
-
-fn read_line<R: BufRead>(reader: &mut R, left: &mut u64) -> io::Result<String> {
-    let mut line = String::new();
-    let n = reader.by_ref().take(*left).read_line(&mut line)?;
-    *left -= n as u64;
-    if n == 0 {
-        return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the connection ended inside an answer"));
+fn exchange(stream: Box<dyn Stream>, post: &Post) -> Result<Answer, Error> {
+    let config = Config::builder().http_status_as_error(false).max_redirects(0).proxy(None).build();
+    let agent = Agent::with_parts(config, Connected(Mutex::new(Some(stream))), NoLookup);
+    let mut request = agent
+        .post(format!("http://localhost{}", post.path))
+        .content_type(post.content_type)
+        .header("Connection", "close");
+    if let Some(token) = post.token {
+        request = request.header("Cookie", format!("token={token}"));
     }
-    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
+    let mut response = request.send(post.body)?;
+    let body = response.body_mut().with_config().limit(BODY_BYTES_MAX).read_to_vec()?;
+    Ok(Answer { status: response.status().as_u16(), body })
 }
 
-fn read_answer<R: BufRead>(mut reader: R) -> io::Result<Answer> {
-    let mut left = HEAD_BYTES_MAX;
-    let status_line = read_line(&mut reader, &mut left)?;
-    let mut parts = status_line.split(' ');
-    let version = parts.next().unwrap_or("");
-    let status = parts.next().and_then(|s| s.parse::<u16>().ok());
-    let (true, Some(status)) = (version.starts_with("HTTP/1."), status) else {
-        return Err(bad("not an HTTP answer"));
-    };
-    let mut length: Option<u64> = None;
-    let mut chunked = false;
-    loop {
-        let line = read_line(&mut reader, &mut left)?;
-        if line.is_empty() {
-            break;
-        }
-        let Some((name, value)) = line.split_once(':') else { continue };
-        let value = value.trim();
-        if name.eq_ignore_ascii_case("content-length") {
-            length = Some(value.parse().map_err(|_| bad("a bad Content-Length"))?);
-        } else if name.eq_ignore_ascii_case("transfer-encoding") {
-            chunked = value.eq_ignore_ascii_case("chunked");
-        }
+#[derive(Debug)]
+struct NoLookup;
+
+impl Resolver for NoLookup {
+    fn resolve(&self, _: &Uri, _: &Config, _: NextTimeout) -> Result<ResolvedSocketAddrs, Error> {
+        Ok(self.empty())
     }
-    let body = if chunked {
-        read_chunks(&mut reader)?
-    } else {
-        let wanted = length.unwrap_or(BODY_BYTES_MAX);
-        if wanted > BODY_BYTES_MAX {
-            return Err(bad("an answer of more than 256 MiB"));
-        }
-        let mut body = Vec::new();
-        reader.take(wanted).read_to_end(&mut body)?;
-        if length.is_some_and(|l| l != body.len() as u64) {
-            return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the answer was cut short"));
-        }
-        body
-    };
-    Ok(Answer { status, body })
 }
 
-fn read_chunks<R: BufRead>(reader: &mut R) -> io::Result<Vec<u8>> {
-    let mut body = Vec::new();
-    loop {
-        let mut left = 64;
-        let line = read_line(reader, &mut left)?;
-        let size = u64::from_str_radix(line.split(';').next().unwrap_or("").trim(), 16)
-            .map_err(|_| bad("a bad chunk size"))?;
-        if body.len() as u64 + size > BODY_BYTES_MAX {
-            return Err(bad("an answer of more than 256 MiB"));
-        }
-        if size == 0 {
-            return Ok(body);
-        }
-        let before = body.len() as u64;
-        reader.by_ref().take(size).read_to_end(&mut body)?;
-        if body.len() as u64 - before != size {
-            return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the answer was cut short"));
-        }
-        let mut left = 8;
-        read_line(reader, &mut left)?;
+/// Hands out its stream once, so that a request is never sent twice.
+#[derive(Debug)]
+struct Connected(Mutex<Option<Box<dyn Stream>>>);
+
+impl Connector for Connected {
+    type Out = Connection;
+
+    fn connect(&self, details: &ConnectionDetails, _: Option<()>) -> Result<Option<Connection>, Error> {
+        let buffers =
+            LazyBuffers::new(details.config.input_buffer_size(), details.config.output_buffer_size());
+        let stream = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+        Ok(stream.map(|stream| Connection { stream, buffers }))
+    }
+}
+
+#[derive(Debug)]
+struct Connection {
+    stream: Box<dyn Stream>,
+    buffers: LazyBuffers,
+}
+
+impl Transport for Connection {
+    fn buffers(&mut self) -> &mut dyn Buffers {
+        &mut self.buffers
+    }
+
+    fn transmit_output(&mut self, amount: usize, _: NextTimeout) -> Result<(), Error> {
+        self.stream.write_all(&self.buffers.output()[..amount])?;
+        Ok(self.stream.flush()?)
+    }
+
+    fn await_input(&mut self, _: NextTimeout) -> Result<bool, Error> {
+        let amount = loop {
+            match self.stream.read(self.buffers.input_append_buf()) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                read => break read?,
+            }
+        };
+        self.buffers.input_appended(amount);
+        Ok(amount > 0)
+    }
+
+    fn is_open(&mut self) -> bool {
+        false
     }
 }
 
@@ -142,7 +140,10 @@ mod tests {
     use super::*;
 
     fn parse(text: &str) -> io::Result<Answer> {
-        read_answer(text.as_bytes())
+        let (client, mut server) = std::os::unix::net::UnixStream::pair()?;
+        server.write_all(text.as_bytes())?;
+        server.shutdown(std::net::Shutdown::Write)?;
+        post(client, &Post::json("/", b"{}"))
     }
 
     #[test]

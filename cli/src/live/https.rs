@@ -34,9 +34,9 @@ impl Peer {
     }
 
     pub fn post(&self, path: &str, body: &[u8], timeout: Duration) -> Result<Answer, LiveError> {
-        let (mut stream, _) = connect(&self.name, &self.destinations, Some(&self.pin), timeout)?;
+        let (stream, _) = connect(&self.name, &self.destinations, Some(&self.pin), timeout)?;
         let request = Post { token: Some(&self.token), ..Post::json(path, body) };
-        http::post(&mut stream, &request).map_err(|e| failed(&self.name, timeout, &e))
+        http::post(stream, &request).map_err(|e| failed(&self.name, timeout, &e))
     }
 }
 
@@ -50,15 +50,15 @@ pub fn login(
     password: &str,
 ) -> Result<(String, Option<String>), LiveError> {
     let timeout = Duration::from_secs(60);
-    let (mut stream, shown) = connect(name, destinations, pin, timeout)?;
-    let form = format!("username={}&password={}", form_value(user), form_value(password));
+    let (stream, shown) = connect(name, destinations, pin, timeout)?;
+    let form = login_form(user, password);
     let request = Post {
         path: "/remote/auth",
         content_type: "application/x-www-form-urlencoded",
         token: None,
         body: form.as_bytes(),
     };
-    let answer = http::post(&mut stream, &request).map_err(|e| failed(name, timeout, &e))?;
+    let answer = http::post(stream, &request).map_err(|e| failed(name, timeout, &e))?;
     if answer.status != 200 {
         let text = answer.message();
         return Err(LiveError::Refused { host: name.to_owned(), status: answer.status, text });
@@ -142,16 +142,10 @@ fn failed(name: &str, timeout: Duration, error: &io::Error) -> LiveError {
     }
 }
 
-fn form_value(text: &str) -> String {
-    use std::fmt::Write;
-    text.bytes().fold(String::new(), |mut out, byte| {
-        if byte.is_ascii_alphanumeric() {
-            out.push(char::from(byte));
-        } else {
-            let _ = write!(out, "%{byte:02X}");
-        }
-        out
-    })
+fn login_form(user: &str, password: &str) -> String {
+    form_urlencoded::Serializer::new(String::new())
+        .extend_pairs([("username", user), ("password", password)])
+        .finish()
 }
 
 #[cfg(test)]
@@ -160,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_password_travels_as_it_was_typed() {
-        assert_eq!(form_value("a&b=c+ ü%"), "a%26b%3Dc%2B%20%C3%BC%25");
+        assert_eq!(login_form("u", "a&b=c+ ü%"), "username=u&password=a%26b%3Dc%2B+%C3%BC%25");
     }
 
     #[test]

@@ -93,11 +93,8 @@ fn every_export_rebuilds_any_value() {
     let first = number("RHAPSODY_FUZZ_SEED").unwrap_or(1);
     let place = Place::new("exports");
     for seed in first..first + number("RHAPSODY_FUZZ_ROUNDS").unwrap_or(12) {
-        let mut state = seed;
-        let mut below = |n: usize| {
-            state = state.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-            (state >> 33) as usize % n
-        };
+        let mut random = fastrand::Rng::with_seed(seed);
+        let mut below = |n: usize| random.usize(..n);
         let cib = with_values(|| (0..=below(3)).map(|_| PARTS[below(PARTS.len())]).collect(), seed % 3 == 0);
         for export in EXPORTS {
             let again = rebuilt(&place, &cib, export)

@@ -6,16 +6,11 @@ use rhapsody_cib::{
 };
 use std::time::{Duration, Instant};
 
-struct Random(u64);
+struct Random(fastrand::Rng);
 
 impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        self.0 >> 33
-    }
-
     fn below(&mut self, n: usize) -> usize {
-        self.next() as usize % n.max(1)
+        self.0.usize(..n.max(1))
     }
 
     fn pick<'a>(&mut self, list: &[&'a str]) -> &'a str {
@@ -29,7 +24,7 @@ fn for_a_while(test: impl Fn(&mut Random)) {
     let mut seed = 0;
     while Instant::now() < end {
         seed += 1;
-        let mut random = Random(seed);
+        let mut random = Random(fastrand::Rng::with_seed(seed));
         let failed = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| test(&mut random))).is_err();
         assert!(!failed, "seed {seed}");
     }
@@ -154,7 +149,7 @@ fn any_document_can_be_judged_upgraded_and_read() {
         let upgraded = cib.upgraded().into_owned();
         assert_eq!(compact(&upgraded.upgraded()), compact(&upgraded));
         Document::parse(&upgraded.to_xml()).unwrap();
-        let ctx = RuleContext { node: Some(&node), ..RuleContext::at(random.next() as i64) };
+        let ctx = RuleContext { node: Some(&node), ..RuleContext::at(random.0.i64(0..1 << 31)) };
         for e in cib.descendants(cib.root()) {
             rules::evaluate(&cib, e, &ctx);
             nvpair::resolve(&cib, e, "meta_attributes", &ctx);
@@ -193,9 +188,9 @@ fn any_value_can_be_parsed() {
                 }
             }
             let text: String = chars.into_iter().collect();
-            if let Some(seconds) = time::parse(&text, random.next() as i64, 3600) {
+            if let Some(seconds) = time::parse(&text, random.0.i64(0..1 << 31), 3600) {
                 time::format_utc(seconds);
-                let mut any = || random.next() as i64;
+                let mut any = || random.0.i64(0..1 << 31);
                 let duration =
                     duration::Duration { years: any(), months: any(), days: any(), seconds: any() };
                 time::add(seconds, duration, 3600);
@@ -206,7 +201,7 @@ fn any_value_can_be_parsed() {
             if let Some(score) = Score::parse(&text) {
                 assert_eq!(Score::parse(&score.to_string()), Some(score));
             }
-            time::civil(random.next() as i64 * 1_000_000, 3600);
+            time::civil(random.0.i64(0..1 << 31) * 1_000_000, 3600);
         }
     });
 }
@@ -215,7 +210,7 @@ fn any_value_can_be_parsed() {
 fn broken_patches_change_nothing_or_something_sound() {
     let old = Cib::parse(SEED).unwrap();
     let mut new = old.clone();
-    mutate(&mut new, &mut Random(99));
+    mutate(&mut new, &mut Random(fastrand::Rng::with_seed(99)));
     let text = patch::diff(&old, &new).unwrap();
     for_a_while(|random| {
         let mut doc = Document::parse(&text).unwrap();

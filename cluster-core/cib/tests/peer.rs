@@ -38,12 +38,11 @@ impl Drop for Dir {
 }
 
 /// A small generator: the same numbers everywhere and always.
-struct Random(u64);
+struct Random(fastrand::Rng);
 
 impl Random {
     fn below(&mut self, n: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        (self.0 >> 33) as usize % n.max(1)
+        self.0.usize(..n.max(1))
     }
 }
 
@@ -126,7 +125,7 @@ fn compare(dir: &Dir, old: &Cib, new: &Cib, what: &str) -> bool {
 #[test]
 fn patches_are_understood_in_both_directions() {
     let dir = Dir::new("patch");
-    let mut random = Random(20261120);
+    let mut random = Random(fastrand::Rng::with_seed(20261120));
     let mut counter = 0;
     let mut cib = Cib::parse(START).unwrap();
     let rounds = if std::env::var_os("RHAPSODY_FUZZ_SECONDS").is_some() { 400 } else { 25 };
@@ -142,7 +141,7 @@ fn patches_are_understood_in_both_directions() {
 #[test]
 fn digests_are_the_same() {
     let dir = Dir::new("digest");
-    let mut random = Random(7);
+    let mut random = Random(fastrand::Rng::with_seed(7));
     let mut counter = 0;
     let mut cib = Cib::parse(START).unwrap();
     for _ in 0..5 {
@@ -169,7 +168,7 @@ fn all_of_a_corpus() {
     let mut files: Vec<PathBuf> =
         std::fs::read_dir(Path::new(&corpus)).unwrap().map(|f| f.unwrap().path()).collect();
     files.sort();
-    let mut random = Random(3);
+    let mut random = Random(fastrand::Rng::with_seed(3));
     let mut counter = 0;
     let mut done = 0;
     for file in files.iter().filter(|f| f.extension().is_some_and(|e| e == "xml")) {

@@ -7,11 +7,6 @@ const SEED: &str = "# c\ntotem {\n version: 2\n token: 1000\n interface {\n  lin
 nodelist {\n node {\n  ring0_addr: a\n  name: a\n  nodeid: 1\n }\n}\nquorum {\n provider: corosync_votequorum\n \
 two_node: 1\n device {\n  model: net\n  net {\n   host: q\n  }\n }\n}\n";
 
-fn next(state: &mut u64) -> usize {
-    *state = state.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-    (*state >> 33) as usize
-}
-
 #[test]
 fn broken_bytes() {
     let seconds = std::env::var("RHAPSODY_FUZZ_SECONDS").ok().and_then(|s| s.parse().ok()).unwrap_or(1);
@@ -19,13 +14,13 @@ fn broken_bytes() {
     let mut seed = 0;
     while Instant::now() < end {
         seed += 1;
-        let mut state = seed;
+        let mut random = fastrand::Rng::with_seed(seed);
         let mut bytes = SEED.as_bytes().to_vec();
-        for _ in 0..1 + next(&mut state) % 6 {
-            let at = next(&mut state) % bytes.len();
-            match next(&mut state) % 4 {
-                0 => bytes[at] = next(&mut state) as u8,
-                1 => bytes.insert(at, b"{}:#\n 0-\r\0"[next(&mut state) % 10]),
+        for _ in 0..1 + random.usize(..6) {
+            let at = random.usize(..bytes.len());
+            match random.usize(..4) {
+                0 => bytes[at] = random.u8(..),
+                1 => bytes.insert(at, b"{}:#\n 0-\r\0"[random.usize(..10)]),
                 2 => {
                     let line = bytes[at..].split(|b| *b == b'\n').next().unwrap_or(b"").to_vec();
                     bytes.splice(at..at, line);

@@ -5,12 +5,11 @@ use rhapsody_cib::{Cib, Document, Element};
 use rhapsody_scheduler::{Options, schedule};
 use std::time::{Duration, Instant};
 
-struct Random(u64);
+struct Random(fastrand::Rng);
 
 impl Random {
     fn below(&mut self, n: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        (self.0 >> 33) as usize % n.max(1)
+        self.0.usize(..n.max(1))
     }
 
     fn pick<'a>(&mut self, list: &[&'a str]) -> &'a str {
@@ -157,7 +156,7 @@ fn any_configuration_can_be_planned() {
     while Instant::now() < end {
         seed += 1;
         let mut cib = Cib::parse(SEED).unwrap();
-        mutate(&mut cib, &mut Random(seed));
+        mutate(&mut cib, &mut Random(fastrand::Rng::with_seed(seed)));
         let plan = || {
             let outcome =
                 schedule(&cib, &Options { now: 1_700_001_000, show_scores: true, ..Options::default() });

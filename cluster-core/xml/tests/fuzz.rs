@@ -3,16 +3,11 @@
 use rhapsody_xml::{Document, Element, xpath};
 use std::time::{Duration, Instant};
 
-struct Random(u64);
+struct Random(fastrand::Rng);
 
 impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        self.0 >> 33
-    }
-
     fn below(&mut self, n: usize) -> usize {
-        self.next() as usize % n.max(1)
+        self.0.usize(..n.max(1))
     }
 }
 
@@ -23,7 +18,7 @@ fn for_a_while(test: impl Fn(&mut Random)) {
     let mut seed = 0;
     while Instant::now() < end {
         seed += 1;
-        let mut random = Random(seed);
+        let mut random = Random(fastrand::Rng::with_seed(seed));
         let failed = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| test(&mut random))).is_err();
         assert!(!failed, "seed {seed}");
     }
@@ -42,7 +37,7 @@ fn broken_bytes() {
                 0 if bytes.len() > 1 => {
                     bytes.remove(at);
                 }
-                0 | 1 => bytes[at] = random.next() as u8,
+                0 | 1 => bytes[at] = random.0.u8(..),
                 2 => bytes.insert(at, b"<>&'\"/=!-?[] \n\0"[random.below(15)]),
                 3 => {
                     let end = (at + random.below(20)).min(bytes.len());

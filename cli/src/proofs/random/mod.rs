@@ -18,16 +18,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 use words::{commands, likely, words};
 
-struct Random(u64);
+struct Random(fastrand::Rng);
 
 impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        self.0 >> 33
-    }
-
     fn below(&mut self, n: usize) -> usize {
-        self.next() as usize % n.max(1)
+        self.0.usize(..n.max(1))
     }
 
     fn one_in(&mut self, n: usize) -> bool {
@@ -47,7 +42,7 @@ fn for_a_while(mut test: impl FnMut(&mut Random)) -> u64 {
     let first = number("RHAPSODY_FUZZ_SEED").unwrap_or(1);
     let mut rounds = 0;
     while rounds < SEEDS || Instant::now() < end {
-        test(&mut Random(first + rounds));
+        test(&mut Random(fastrand::Rng::with_seed(first + rounds)));
         rounds += 1;
     }
     rounds
@@ -84,7 +79,7 @@ fn random_commands_on_a_good_cib_keep_it_good() {
     assert!(commands.len() > 100);
     let (mut changed, mut verified) = (0, 0);
     let seeds = for_a_while(|random| {
-        let seed = random.0;
+        let seed = random.0.get_seed();
         let mut runner = Runner::rich();
         let mut told = Vec::new();
         for _ in 0..20 {
@@ -119,7 +114,7 @@ fn random_commands_on_broken_cibs_neither_panic_nor_make_it_worse() {
     let commands = commands();
     let good = Cib::parse(RICH).unwrap();
     for_a_while(|random| {
-        let seed = random.0;
+        let seed = random.0.get_seed();
         let mut cib = good.clone();
         mutate(&mut cib, random);
         let mut runner = Runner::new(cib);
@@ -160,7 +155,7 @@ fn changed(random: &mut Random) -> Runner {
 #[test]
 fn commands_of_whatever_was_made_make_it_again() {
     for_a_while(|random| {
-        let seed = random.0;
+        let seed = random.0.get_seed();
         let mut runner = changed(random);
         if let Err(problem) = round_trip::whole(&mut runner) {
             panic!("seed {seed}: {problem}\n{}", runner.text());
@@ -171,7 +166,7 @@ fn commands_of_whatever_was_made_make_it_again() {
 #[test]
 fn a_plan_leads_from_anything_to_anything() {
     let rounds = for_a_while(|random| {
-        let seed = random.0;
+        let seed = random.0.get_seed();
         let (mut from, mut to) = (changed(random), changed(random));
         let json = to.line("config --output-format json").expect("the configuration can be shown");
         let wanted = serde_json::from_str(&json).expect("what is shown can be read");

@@ -23,6 +23,10 @@ use std::time::Duration;
 /// Changes come in bursts; only the last of one is shown.
 const BURST: Duration = Duration::from_millis(100);
 
+/// In raw mode these arrive as keys, not as signals.
+const CTRL_C: u8 = 0x03;
+const CTRL_Z: u8 = 0x1a;
+
 const NOT_YET: &str = "Waiting until cluster is available on this node ...";
 const LOST: &str = "Connection to the cluster-daemons terminated\nReconnecting...";
 
@@ -82,7 +86,9 @@ impl Watch<'_> {
         self.look()?;
         loop {
             match news.recv_timeout(self.asked.interval) {
-                Ok(News::Quit) | Err(RecvTimeoutError::Disconnected) => return Ok(Exit::Ok),
+                Ok(News::Quit | News::Key(CTRL_C)) | Err(RecvTimeoutError::Disconnected) => {
+                    return Ok(Exit::Ok);
+                }
                 Ok(News::Key(key)) => self.pressed(key)?,
                 Ok(News::Resized) => self.draw()?,
                 Ok(News::Changed) => {
@@ -92,7 +98,7 @@ impl Watch<'_> {
                     self.look()?;
                     for news in later {
                         match news {
-                            News::Quit => return Ok(Exit::Ok),
+                            News::Quit | News::Key(CTRL_C) => return Ok(Exit::Ok),
                             News::Key(key) => self.pressed(key)?,
                             News::Resized | News::Changed => self.draw()?,
                         }
@@ -104,6 +110,10 @@ impl Watch<'_> {
     }
 
     fn pressed(&mut self, key: u8) -> Result<(), Problem> {
+        if let (CTRL_Z, To::Screen(screen)) = (key, &mut self.to) {
+            screen.suspend()?;
+            return self.draw();
+        }
         let is_choice = keys::press(&mut self.asked, key);
         self.choosing = key == b'?' || (self.choosing && is_choice);
         self.last_text.clear();

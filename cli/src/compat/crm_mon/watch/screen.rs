@@ -1,40 +1,54 @@
 //! A terminal of its own for a while: keys come at once, and what was on it comes back at the end.
 
 use crate::compat::exit::{Exit, Problem};
-use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcgetwinsize, tcsetattr};
+use crossterm::cursor::{Hide, MoveTo, Show};
+use crossterm::terminal::{self, Clear, ClearType, EnterAlternateScreen, LeaveAlternateScreen};
+use signal_hook::consts::SIGTSTP;
 use std::fmt::Write;
 
-pub struct Screen {
-    before: Termios,
-}
+const HOME: MoveTo = MoveTo(0, 0);
+const CLEAR_LINE: Clear = Clear(ClearType::UntilNewLine);
+const CLEAR_BELOW: Clear = Clear(ClearType::FromCursorDown);
+
+pub struct Screen(());
 
 impl Screen {
     pub fn open() -> Result<Screen, Problem> {
-        let failed =
-            |error: rustix::io::Errno| Problem::new(Exit::Error, format!("cannot use the terminal: {error}"));
-        let before = tcgetattr(std::io::stdin()).map_err(failed)?;
-        let mut ours = before.clone();
-        ours.local_modes.remove(LocalModes::ICANON | LocalModes::ECHO);
-        tcsetattr(std::io::stdin(), OptionalActions::Now, &ours).map_err(failed)?;
-        // The other screen, without a cursor.
-        put("\x1b[?1049h\x1b[?25l");
-        Ok(Screen { before })
+        enter().map(Screen)
     }
 
     /// As much as fits.
     pub fn draw(&mut self, text: &str) {
         // Some terminals do not know their size.
-        let size = tcgetwinsize(std::io::stdout()).ok().filter(|size| size.ws_row > 0 && size.ws_col > 0);
-        let (rows, columns) = size.map_or((24, 80), |size| (size.ws_row.into(), size.ws_col.into()));
+        let size = terminal::window_size().ok().filter(|size| size.rows > 0 && size.columns > 0);
+        let (rows, columns) = size.map_or((24, 80), |size| (size.rows.into(), size.columns.into()));
         put(&fitted(text, rows, columns));
+    }
+
+    /// Gives the terminal back to the shell until the program is continued.
+    pub fn suspend(&mut self) -> Result<(), Problem> {
+        leave();
+        let _ = signal_hook::low_level::raise(SIGTSTP);
+        enter()
     }
 }
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        put("\x1b[?25h\x1b[?1049l");
-        let _ = tcsetattr(std::io::stdin(), OptionalActions::Now, &self.before);
+        leave();
     }
+}
+
+fn enter() -> Result<(), Problem> {
+    terminal::enable_raw_mode()
+        .map_err(|error| Problem::new(Exit::Error, format!("cannot use the terminal: {error}")))?;
+    let _ = crossterm::execute!(std::io::stdout(), EnterAlternateScreen, Hide);
+    Ok(())
+}
+
+fn leave() {
+    let _ = crossterm::execute!(std::io::stdout(), Show, LeaveAlternateScreen);
+    let _ = terminal::disable_raw_mode();
 }
 
 fn put(text: &str) {
@@ -45,21 +59,25 @@ fn put(text: &str) {
 
 /// Drawn over what is there, so that it does not flicker.
 fn fitted(text: &str, rows: usize, columns: usize) -> String {
-    let mut drawn = "\x1b[H".to_owned();
+    let mut drawn = HOME.to_string();
     let lines: Vec<(String, usize)> = text.lines().map(expanded).collect();
     let height = |(_, width): &(String, usize)| width.div_ceil(columns.max(1)).max(1);
     let mut free = rows;
     for (i, line) in lines.iter().enumerate() {
         let left: usize = lines[i..].iter().map(height).sum();
         if left > free && height(line) >= free {
-            let _ = write!(drawn, "... {} more lines\x1b[K", lines.len() - i);
-            return drawn + "\x1b[J";
+            let _ = write!(drawn, "... {} more lines{CLEAR_LINE}", lines.len() - i);
+            return format!("{drawn}{CLEAR_BELOW}");
         }
         free -= height(line);
-        let _ =
-            write!(drawn, "{}\x1b[K{}", line.0, if free > 0 && i + 1 < lines.len() { "\r\n" } else { "" });
+        let _ = write!(
+            drawn,
+            "{}{CLEAR_LINE}{}",
+            line.0,
+            if free > 0 && i + 1 < lines.len() { "\r\n" } else { "" }
+        );
     }
-    drawn + "\x1b[J"
+    format!("{drawn}{CLEAR_BELOW}")
 }
 
 /// The line with blanks for tabs, and its width without colours. A terminal only moves on at a tab: what
@@ -89,8 +107,10 @@ mod tests {
     use super::*;
 
     fn lines(text: &str, rows: usize, columns: usize) -> Vec<String> {
-        let drawn =
-            fitted(text, rows, columns).replace("\x1b[H", "").replace("\x1b[K", "").replace("\x1b[J", "");
+        let drawn = fitted(text, rows, columns)
+            .replace(&HOME.to_string(), "")
+            .replace("\x1b[K", "")
+            .replace("\x1b[J", "");
         drawn.split("\r\n").map(str::to_owned).collect()
     }
 
