@@ -35,7 +35,12 @@ impl Shell {
 
     /// The file as it is now, if members that run can take it.
     fn read_again(&self) -> anyhow::Result<Setup> {
-        let next = Setup::read(&self.paths, Some(&self.setup.name), &self.setup.text)?;
+        let mut next = Setup::read(&self.paths, Some(&self.setup.name), &self.setup.text)?;
+        // The version of a file without a nodelist also counts the nodes that were found.
+        if next.places.is_empty() {
+            next.text = versioned(&next.text, &self.setup.text)?;
+            next.version = Conf::parse(&next.text)?.config_version();
+        }
         let settings = |text: &str| Conf::parse(text).map(|conf| conf.settings());
         let stops = rhapsody_conf::needs_stop(&settings(&self.setup.text)?, &settings(&next.text)?);
         if !stops.is_empty() {
@@ -144,5 +149,57 @@ impl Shell {
             }
         }
         addresses
+    }
+}
+
+/// Members order files by `config_version`, which pcs, crmsh and templates leave out or leave alone. Such a file gets the
+/// next version if it changes anything. One that names an earlier version is stale, and stays so.
+fn versioned(text: &str, in_force: &str) -> anyhow::Result<String> {
+    let (mut new, mut old) = (Conf::parse(text)?, Conf::parse(in_force)?);
+    let version = old.config_version();
+    if ![0, version].contains(&new.config_version()) {
+        return Ok(text.to_owned());
+    }
+    let settings = |conf: &mut Conf| {
+        conf.remove("totem", "config_version");
+        conf.canonical()
+    };
+    if settings(&mut new.clone()) == settings(&mut old) {
+        return Ok(in_force.to_owned());
+    }
+    new.succeed(version);
+    Ok(new.to_text())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn file(version: Option<u64>, token: u32) -> String {
+        let version = version.map(|number| format!("    config_version: {number}\n")).unwrap_or_default();
+        format!("# from a template\ntotem {{\n    token: {token}\n{version}}}\n")
+    }
+
+    #[test]
+    fn a_changed_file_gets_the_next_version_unless_it_names_another() {
+        for (in_force, written, expected) in [
+            (None, None, 1),
+            (Some(4), None, 5),
+            (Some(4), Some(4), 5),
+            (Some(4), Some(9), 9),
+            (Some(4), Some(3), 3),
+        ] {
+            assert_eq!(
+                versioned(&file(written, 2000), &file(in_force, 1000)).unwrap(),
+                file(Some(expected), 2000)
+            );
+        }
+    }
+
+    #[test]
+    fn the_same_settings_are_no_change() {
+        for in_force in [file(None, 1000), file(Some(4), 1000)] {
+            assert_eq!(versioned(&file(None, 1000), &in_force).unwrap(), in_force);
+        }
     }
 }
