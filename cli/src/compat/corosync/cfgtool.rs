@@ -84,7 +84,7 @@ pub fn run(words: &[String]) -> Outcome {
 }
 
 /// The links of a node by their numbers: address, and whether it is up.
-fn links_of(node: &Member) -> BTreeMap<u8, (&str, bool)> {
+pub(super) fn links_of(node: &Member) -> BTreeMap<u8, (&str, bool)> {
     let numbers = node.link_numbers.iter().copied().chain(node.link_numbers.len() as u8..);
     let up = node.links.iter().copied().chain(std::iter::repeat(true));
     let links = node.addresses.iter().zip(up).map(|(address, up)| (address.as_str(), up && node.online));

@@ -75,12 +75,14 @@ const TOTEM_DEFAULTS: &[(&str, u64)] = &[
 ];
 
 /// By key: type and value.
-type Map = BTreeMap<String, (&'static str, String)>;
+pub(super) type Map = BTreeMap<String, (&'static str, String)>;
 
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words).map_err(|problem| Problem::new(Exit::Error, problem.text))?;
     if args.has("help") {
-        say!("Usage: corosync-cmapctl [-b] [KEY-PREFIX...]\n       corosync-cmapctl [-b] [-q] -g KEY...");
+        say!(
+            "Usage: corosync-cmapctl [-b] [-m icmap|stats] [KEY-PREFIX...]\n       corosync-cmapctl [-b] [-q] -g KEY..."
+        );
         return Ok(Exit::Ok);
     }
     let changes = ["set", "delete", "delete-prefix", "clear", "load"];
@@ -95,10 +97,11 @@ pub fn run(words: &[String]) -> Outcome {
             "keys cannot be tracked; 'rhapsody log --follow' shows changes",
         ));
     }
-    if args.value("map").is_some_and(|map| map != "icmap") {
-        return Err(Problem::new(Exit::Error, "only the map icmap is there"));
+    let name = args.value("map").unwrap_or("icmap");
+    if !["icmap", "stats"].contains(&name) {
+        return Err(Problem::new(Exit::Error, format!("there is no map '{name}'; use icmap or stats")));
     }
-    let map = read()?;
+    let map = read(name)?;
     if !args.has("get") {
         let any = args.rest.is_empty();
         for (key, (kind, value)) in
@@ -123,13 +126,19 @@ pub fn run(words: &[String]) -> Outcome {
     Ok(exit)
 }
 
-fn read() -> Result<Map, Problem> {
+fn read(name: &str) -> Result<Map, Problem> {
     let failed = |text: String| Problem::new(Exit::Error, text);
     let mut core = Store::open("corosync-cmapctl").map_err(|problem| failed(problem.text))?;
     let members = match core.request(Request::Members).map_err(|problem| failed(problem.text))? {
         Response::Members { local, members, .. } => (local, members),
         other => return Err(unexpected(&other)),
     };
+    if name == "stats" {
+        return match core.request(Request::Statistics).map_err(|problem| failed(problem.text))? {
+            Response::Statistics { values } => Ok(super::stats::map(&members.1, &values)),
+            other => Err(unexpected(&other)),
+        };
+    }
     let quorum = match core.request(Request::Quorum).map_err(|problem| failed(problem.text))? {
         Response::Quorum(quorum) => quorum,
         other => return Err(unexpected(&other)),

@@ -4,3 +4,4 @@ pub mod cfgtool;
 pub mod cmapctl;
 pub mod keygen;
 pub mod quorumtool;
+mod stats;

@@ -1,6 +1,7 @@
 //! The links as the node's loop has them: what it gives to their thread, and what it may know of it.
 
 use super::crypto::Secret;
+use super::latency::Latency;
 use super::routing::Routing;
 use super::session::Sessions;
 use super::thread::Runner;
@@ -73,6 +74,8 @@ pub struct Links {
 pub struct State {
     /// By peer, one for each link: is something heard on it?
     pub up: BTreeMap<NodeId, Vec<bool>>,
+    /// By peer and link.
+    pub latency: BTreeMap<(NodeId, usize), Latency>,
     pub incarnations: BTreeMap<NodeId, u64>,
     pub dropped: BTreeMap<&'static str, u64>,
     pub received: u64,
@@ -92,7 +95,14 @@ impl State {
         let peers: BTreeMap<String, Value> = self
             .up
             .iter()
-            .map(|(id, up)| (name_of(*id), json!({"up": up, "incarnation": self.incarnations.get(id)})))
+            .map(|(id, up)| {
+                let latency = |link| self.latency.get(&(*id, link)).copied().map(Latency::to_json);
+                let latency: Vec<_> = (0..up.len()).map(latency).collect();
+                (
+                    name_of(*id),
+                    json!({"up": up, "incarnation": self.incarnations.get(id), "latency": latency}),
+                )
+            })
             .collect();
         let mut dropped: BTreeMap<&str, u64> =
             super::packet::Dropped::ALL.iter().map(|reason| (reason.name(), 0)).collect();

@@ -2,13 +2,14 @@
 //!
 //! - [`packet`]: the header; [`crypto`]: keys; [`session`]: whose packets count (pure)
 //! - [`interfaces`]: addresses of this machine; [`thread`]: sockets and heartbeat; [`handle`]: the node's end of it
-//! - [`routing`]: which links carry data (pure); [`buffers`]: sizes of the sockets
+//! - [`routing`]: which links carry data (pure); [`buffers`]: sizes of the sockets; [`latency`]: round-trip times (pure)
 //! - [`search`]: how nodes that no file lists find each other; [`place`]: in which network (pure)
 
 mod buffers;
 mod crypto;
 mod handle;
 pub mod interfaces;
+mod latency;
 pub mod packet;
 pub mod place;
 mod routing;

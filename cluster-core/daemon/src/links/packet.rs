@@ -30,7 +30,7 @@ pub enum Kind {
     Beat = 1,
     /// A datagram of the node's state machine.
     Data = 2,
-    /// To everybody who listens, from a node that no file lists: whom it knows.
+    /// To everybody who listens, from a node that no file lists: whom it knows. In a session: a ping or its pong.
     Call = 3,
 }
 

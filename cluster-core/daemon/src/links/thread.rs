@@ -5,6 +5,7 @@
 //! bounded, and what does not fit is lost like any datagram.
 
 use super::handle::{Addresses, Heard, Order, QUEUE_MAX, Setup, State};
+use super::latency::{Echo, PING_INTERVAL_MS};
 use super::packet::{Dropped, Kind};
 use super::{Secret, buffers, interfaces};
 use crate::{clock, sys};
@@ -71,6 +72,7 @@ pub(super) struct Runner {
     /// Until when nothing is sent over a link that has just failed, and for how long next time.
     rest: BTreeMap<(NodeId, usize), (u64, u64)>,
     bind_at: u64,
+    ping_at: u64,
     changes: Option<netlink_sys::Socket>,
     orders: Receiver<Order>,
     wake: Arc<OwnedFd>,
@@ -105,6 +107,7 @@ impl Runner {
             hears_us: BTreeMap::new(),
             rest: BTreeMap::new(),
             bind_at: 0,
+            ping_at: 0,
             changes: interfaces::watch().ok(),
             orders,
             wake,
@@ -128,6 +131,7 @@ impl Runner {
             self.read(now);
             self.obey();
             self.beat();
+            self.ping(now);
             self.report();
             if !self.stop {
                 self.wait();
@@ -188,8 +192,7 @@ impl Runner {
                 }
                 return;
             }
-            // They have a port of their own.
-            Kind::Call => return,
+            Kind::Call => return self.take_echo(from, link, &opened.body),
             Kind::Beat => {
                 // In front of the heartbeat: the links over which the peer hears us.
                 let Some((hears_us, beat)) = opened.body.split_first() else { return };
@@ -205,6 +208,38 @@ impl Runner {
         }
         self.last_heard.insert((from, link), now);
         self.rest.remove(&(from, link));
+    }
+
+    /// Needs no deadline of its own: the heartbeat wakes the thread.
+    fn ping(&mut self, now: u64) {
+        if now < self.ping_at || self.last_heard.is_empty() {
+            return;
+        }
+        self.ping_at = now + PING_INTERVAL_MS;
+        let links = self.last_heard.keys().copied().filter(|(peer, link)| self.is_fresh(now, *peer, *link));
+        for (peer, link) in links.collect::<Vec<_>>() {
+            self.send_echo(peer, link, Echo::Ping { sent_us: clock::mono_us() });
+        }
+    }
+
+    fn take_echo(&mut self, from: NodeId, link: usize, body: &[u8]) {
+        match Echo::decode(body) {
+            Some(Echo::Ping { sent_us }) => self.send_echo(from, link, Echo::Pong { sent_us }),
+            Some(Echo::Pong { sent_us }) => {
+                self.state
+                    .latency
+                    .entry((from, link))
+                    .or_default()
+                    .record(clock::mono_us().saturating_sub(sent_us));
+            }
+            None => {}
+        }
+    }
+
+    fn send_echo(&mut self, to: NodeId, link: usize, echo: Echo) {
+        if let Some(packet) = self.setup.sessions.seal(to, Kind::Call, &echo.encode()) {
+            self.send_over(to, link, &packet);
+        }
     }
 
     fn obey(&mut self) {
@@ -247,6 +282,7 @@ impl Runner {
             let here = addresses.get(id).and_then(|links| links.get(*link));
             here == self.setup.addresses.get(id).and_then(|links| links.get(*link))
         });
+        self.state.latency.retain(|link, _| self.last_heard.contains_key(link));
         self.rest.clear();
         self.setup.addresses = addresses;
         self.bind_at = 0;

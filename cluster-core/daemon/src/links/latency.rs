@@ -1,0 +1,78 @@
+//! The round-trip time of each link, for monitoring only.
+//!
+//! A ping carries its sender's clock, and the pong returns it over the same link. Both travel in a session as packets of
+//! the kind `Call`, which releases that do not measure ignore there.
+
+use serde_json::{Value, json};
+
+pub const PING_INTERVAL_MS: u64 = 2000;
+/// The average follows about this many of the latest samples.
+const WINDOW: u64 = 32;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Echo {
+    Ping { sent_us: u64 },
+    Pong { sent_us: u64 },
+}
+
+impl Echo {
+    pub fn encode(self) -> Vec<u8> {
+        let (Echo::Ping { sent_us } | Echo::Pong { sent_us }) = self;
+        [&[u8::from(matches!(self, Echo::Pong { .. }))], &sent_us.to_be_bytes()[..]].concat()
+    }
+
+    pub fn decode(body: &[u8]) -> Option<Echo> {
+        let (tag, rest) = body.split_first()?;
+        let sent_us = u64::from_be_bytes(*rest.first_chunk()?);
+        match tag {
+            0 => Some(Echo::Ping { sent_us }),
+            1 => Some(Echo::Pong { sent_us }),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Debug, Default, Clone, Copy)]
+pub struct Latency {
+    samples: u64,
+    min_us: u64,
+    max_us: u64,
+    average_us: u64,
+}
+
+impl Latency {
+    pub fn record(&mut self, round_trip_us: u64) {
+        self.min_us = if self.samples == 0 { round_trip_us } else { self.min_us.min(round_trip_us) };
+        self.max_us = self.max_us.max(round_trip_us);
+        self.samples += 1;
+        let weight = self.samples.min(WINDOW);
+        self.average_us = (self.average_us * (weight - 1) + round_trip_us) / weight;
+    }
+
+    pub fn to_json(self) -> Value {
+        json!({"samples": self.samples, "min_us": self.min_us, "max_us": self.max_us, "average_us": self.average_us})
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_whole_echo_is_decoded() {
+        for echo in [Echo::Ping { sent_us: 7 }, Echo::Pong { sent_us: u64::MAX }] {
+            let body = echo.encode();
+            assert_eq!(Echo::decode(&body), Some(echo));
+            assert!((0..body.len()).all(|length| Echo::decode(&body[..length]).is_none()));
+        }
+    }
+
+    #[test]
+    fn the_average_follows_recent_samples() {
+        let mut latency = Latency::default();
+        [300, 100, 200].into_iter().for_each(|sample| latency.record(sample));
+        assert_eq!((latency.min_us, latency.average_us, latency.max_us), (100, 200, 300));
+        (0..200).for_each(|_| latency.record(5000));
+        assert!(latency.average_us > 4900);
+    }
+}
