@@ -43,6 +43,7 @@ mod target;
 mod target_conf;
 mod target_file;
 mod target_live;
+mod version;
 
 use context::Context;
 use failure::Failure;

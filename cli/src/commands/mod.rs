@@ -96,7 +96,7 @@ const WHOLE: &[&str] = &["apply", "batch", "explain", "log", "plan"];
 /// Runs the command that the words name.
 pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
     if context.options.has("--version") {
-        context.line(env!("CARGO_PKG_VERSION"));
+        crate::version::print(context);
         return Ok(());
     }
     let help = context.options.has("--help") || words.first().is_some_and(|word| word == "help");

@@ -5,6 +5,7 @@
 //! with all of its fields and refused for one that is not known, so a new field needs `#[serde(default)]` for
 //! older callers and `skip_serializing_if` for older daemons. A new field of an answer needs the first.
 
+pub mod capabilities;
 pub mod cluster;
 #[cfg(test)]
 mod documentation;

@@ -26,7 +26,7 @@ pub const NOUN: Noun = Noun {
     verbs: &[
         Verb { words: "setup", options: setup::OPTIONS, run: setup::run },
         Verb { words: "start", options: &["--all", "--wait"], run: nodes::start },
-        Verb { words: "stop", options: &["--all", "--force"], run: nodes::stop },
+        Verb { words: "stop", options: &["--all", "--force", "--wait"], run: nodes::stop },
         Verb { words: "enable", options: &["--all"], run: nodes::enable },
         Verb { words: "disable", options: &["--all"], run: nodes::disable },
         Verb { words: "destroy", options: &["--all", "--force", "--yes"], run: destroy::run },

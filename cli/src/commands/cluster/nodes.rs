@@ -14,6 +14,8 @@ pub fn start(context: &mut Context, words: &[String]) -> Done {
 
 pub fn stop(context: &mut Context, words: &[String]) -> Done {
     let mut request = targets(context, words)?;
+    // A stop always waits, but a mistyped time is still an error.
+    context.wait()?;
     request.force_flags = context.force_flags();
     context.run(rest::CLUSTER_STOP, &request)
 }

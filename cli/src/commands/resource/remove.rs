@@ -32,7 +32,12 @@ pub fn remove(context: &mut Context, words: &[String], stonith: bool) -> Done {
     if !missing.is_empty() {
         let s = if missing.len() == 1 { "" } else { "s" };
         let list: Vec<String> = missing.into_iter().collect();
-        return Err(Failure::Message(format!("Unable to find {what}{s}: {}", list.join(", "))));
+        let mut text = format!("Unable to find {what}{s}: {}", list.join(", "));
+        if !context.options.has("-f") {
+            // Ansible's modules recognize a repeated deletion by "does not exist".
+            text += &format!("\nHint: {} does not exist in this cluster, so nothing was deleted", list[0]);
+        }
+        return Err(Failure::Message(text));
     }
     let wrong: BTreeSet<String> = words
         .iter()
