@@ -8,6 +8,8 @@
 
 #[path = "compat/agent_calls.rs"]
 mod agent_calls;
+#[path = "compat/clients.rs"]
+mod clients;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

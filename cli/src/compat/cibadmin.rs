@@ -138,6 +138,11 @@ fn change(store: &mut Store, args: &Args) -> Outcome {
     if has("upgrade") {
         return store.change(|cib| {
             *cib = cib.upgraded().into_owned();
+            // pcs upgrades a CIB to get at newer syntax, and checks that the schema has changed.
+            if cib.schema_number().is_some_and(|number| Some(number) < Cib::empty().schema_number()) {
+                let root = cib.root();
+                cib.set_attr(root, "validate-with", rhapsody_cib::VALIDATE_WITH);
+            }
             Ok(Exit::Ok)
         });
     }

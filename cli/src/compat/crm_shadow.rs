@@ -2,9 +2,10 @@
 //! tools work on the copy as long as `CIB_shadow` names it.
 
 use super::args::{Arg, Args, Opt};
+use super::cib_file::{self, shadow_path};
 use super::crm_diff;
 use super::exit::{Exit, Outcome, Problem};
-use super::store::{Store, replace, shadow_path};
+use super::store::Store;
 use super::xml::{add, answer, answer_with};
 use rhapsody_cib::{Cib, Document, Element};
 
@@ -89,8 +90,20 @@ pub fn run(words: &[String]) -> Outcome {
     Err(Problem::usage(HELP))
 }
 
+fn write(name: &str, text: &str) -> Result<(), Problem> {
+    let path = shadow_path(name);
+    // A directory that the user has named is not created: it may be mistyped.
+    let directory = path.parent().filter(|directory| directory.file_name() == Some(".cib".as_ref()));
+    directory
+        .map_or(Ok(()), rhapsody_host::files::private_folder)
+        .and_then(|()| cib_file::overwrite(&path, text))
+        .map_err(|error| {
+            Problem::new(Exit::CannotCreate, format!("cannot write {}: {error}", path.display()))
+        })
+}
+
 fn read(name: &str) -> Result<String, Problem> {
-    rhapsody_host::text_file::read(&shadow_path(name)).map_err(|error| {
+    cib_file::read(&shadow_path(name)).map_err(|error| {
         let text = error
             .raw_os_error()
             .map_or_else(|| error.to_string(), |code| super::crm_error::of_system(code).to_string());
@@ -206,7 +219,7 @@ impl Call<'_> {
 
     fn copy(&self, name: &str) -> Outcome {
         let (_, text) = real()?;
-        replace(&shadow_path(name), &text)?;
+        write(name, &text)?;
         self.instruct("The shadow copy is ready. To work on it", name)
     }
 
@@ -216,7 +229,7 @@ impl Call<'_> {
             let root = cib.root();
             cib.set_attr(root, "validate-with", schema);
         }
-        replace(&shadow_path(name), &cib.to_xml())?;
+        write(name, &cib.to_xml())?;
         if !self.is_xml() {
             say!("Created new {} configuration", cib.schema().unwrap_or_default());
         }

@@ -68,6 +68,10 @@ pub fn based(words: &[String]) -> Outcome {
 }
 
 pub fn controld(words: &[String]) -> Outcome {
+    // crmsh asks this at every start, to learn which syntax the CIB has.
+    if words == ["version"] {
+        return tell_version("pacemaker-controld", words, &["version"], "CRM Version: 2.1.5");
+    }
     let options = of_cluster(|name| CONTROLLER.contains(&name));
     tell("pacemaker-controld", words, "Cluster options of the controller", &options)
 }

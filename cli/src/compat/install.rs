@@ -2,8 +2,14 @@
 
 use super::Tool;
 use super::exit::{Exit, Outcome, Problem};
+use rhapsody_host::Paths;
 use std::os::unix::fs::symlink;
 use std::path::Path;
+
+/// Whether our tools are installed in place of Pacemaker's, where other programs call them.
+pub fn replaces_originals(paths: &Paths) -> bool {
+    std::fs::read_link(paths.at("/usr/sbin/crm_mon")).is_ok_and(|target| target.ends_with("rhapsody"))
+}
 
 /// Links every name in `dir` to `program` (a staged installation names where it will be), else to
 /// this program; what is a right link already is left alone.

@@ -9,6 +9,7 @@ mod answer;
 pub mod args;
 mod attrd_updater;
 mod attributes;
+mod cib_file;
 mod cibadmin;
 mod corosync;
 mod crm_attribute;

@@ -1,6 +1,7 @@
 //! Where a tool reads and writes: the core of this node, or the file that `CIB_file` names. The core
 //! speaks to root alone; for other users pcsd does, and asks it what they may.
 
+pub use super::cib_file::shadow_path;
 use super::exit::{Exit, Problem};
 use super::tickets;
 use crate::live::Live;
@@ -26,13 +27,6 @@ pub enum Store {
     Core(Box<Client>),
     /// For who is not root.
     Pcsd(Live),
-}
-
-/// Where `crm_shadow` keeps the copy of a name.
-pub fn shadow_path(name: &str) -> PathBuf {
-    let folder = std::env::var_os("CIB_shadow_dir").filter(|folder| !folder.is_empty()).map(PathBuf::from);
-    let home = || std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cib"));
-    folder.or_else(home).unwrap_or_default().join(format!("shadow.{name}"))
 }
 
 /// A file, or `-` for stdin.
@@ -86,7 +80,7 @@ impl Store {
         match self {
             Store::File(path) if path.as_os_str() == "-" => input::stdin(Kind::Cib)
                 .map_err(|e| Problem::new(Exit::NoInput, format!("Could not read CIB from stdin: {e}"))),
-            Store::File(path) => text_file::read(path).map_err(|e| {
+            Store::File(path) => super::cib_file::read(path).map_err(|e| {
                 Problem::new(Exit::NoSuch, format!("Could not read CIB from {}: {e}", path.display()))
             }),
             Store::Core(_) | Store::Pcsd(_) => match self.request(Request::Snapshot)? {
@@ -284,6 +278,6 @@ fn groups(user: &str) -> Vec<String> {
 }
 
 pub fn replace(path: &std::path::Path, text: &str) -> Result<(), Problem> {
-    text_file::replace(path, text)
+    super::cib_file::overwrite(path, text)
         .map_err(|e| Problem::new(Exit::CannotCreate, format!("cannot write {}: {e}", path.display())))
 }

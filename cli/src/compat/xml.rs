@@ -2,11 +2,21 @@
 
 use super::exit::{Exit, Outcome, Problem};
 use rhapsody_cib::{Document, Element};
-use rhapsody_status::{finish_result, result_document};
+use rhapsody_host::Paths;
+use rhapsody_status::{XML_API, finish_result, result_document};
 
 pub fn is_wanted(words: &[String]) -> bool {
     let value = words.windows(2).find(|pair| pair[0] == "--output-as").map(|pair| pair[1].as_str());
     value == Some("xml") || words.iter().any(|word| word == "--output-as=xml")
+}
+
+/// Whether we are the system's tools, beside schemas that are older than our XML. pcs validates answers against those.
+pub fn has_older_schemas() -> bool {
+    let paths = Paths::from_env();
+    let schema = |name: &str| paths.at("/usr/share/pacemaker/api").join(name).exists();
+    super::install::replaces_originals(&paths)
+        && schema("api-result.rng")
+        && !schema(&format!("api-result-{XML_API}.rng"))
 }
 
 fn request(tool: &str, words: &[String]) -> String {

@@ -89,10 +89,12 @@ fn status(text: &str, fencing: Vec<FenceEvent>, asked: &Asked) -> Result<Status,
 }
 
 fn render(status: &Status, asked: &Asked, words: &[String]) -> String {
+    let request = format!("crm_mon {}", words.join(" "));
     match asked.form {
         Form::Text => status.text(&asked.show),
         Form::Html => status.html(&asked.page, &asked.show),
-        Form::Xml => status.xml(&format!("crm_mon {}", words.join(" ")), &asked.show),
+        Form::Xml if super::xml::has_older_schemas() => status.xml_of_2_1(&request, &asked.show),
+        Form::Xml => status.xml(&request, &asked.show),
         Form::OldXml => status.xml_of_old(&asked.show),
     }
 }

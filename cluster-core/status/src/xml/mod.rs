@@ -58,18 +58,21 @@ pub fn finish_result(mut doc: Document, code: i32, errors: &[String]) -> String 
     text
 }
 
-/// A cluster of ours says that it is of Pacemaker 2.1's feature set, and is told as that tells it:
-/// `removed` only repeats what `orphaned` and `orphan` say, and that a resource is in maintenance is part of
-/// its not being managed.
-fn as_before(doc: &mut Document, root: Element) {
+/// Removes what the schema of Pacemaker 2.1.5 does not allow. Our clusters have that release's feature set.
+fn restrict_to_2_1(doc: &mut Document, root: Element) {
     let all: Vec<Element> = doc.descendants(root).collect();
     for element in all {
-        doc.remove_attr(element, "removed");
-        match doc.name(element) {
-            "node" => {}
-            // Its `status` says it.
-            "ticket" => drop(doc.remove_attr(element, "granted")),
-            _ => drop(doc.remove_attr(element, "maintenance")),
+        let is_newer: fn(&str) -> bool = match doc.name(element) {
+            "cluster_options" => |name| name.starts_with("fencing-"),
+            "ticket" => |name| !["id", "status", "standby", "last-granted"].contains(&name),
+            "resource" | "group" | "clone" | "bundle" | "resource_history" => {
+                |name| ["removed", "maintenance", "description"].contains(&name)
+            }
+            _ => continue,
+        };
+        let names = doc.attrs(element).map(|(name, _)| name.to_owned()).filter(|name| is_newer(name));
+        for name in names.collect::<Vec<_>>() {
+            doc.remove_attr(element, &name);
         }
     }
 }
@@ -80,6 +83,15 @@ impl Status {
         let mut doc = result_document(request);
         let root = doc.root();
         self.sections_xml(&mut doc, root, show);
+        finish_result(doc, 0, &[])
+    }
+
+    /// The whole document, valid by the schema of Pacemaker 2.1.5 whichever cluster it describes.
+    pub fn xml_of_2_1(&self, request: &str, show: &Show) -> String {
+        let mut doc = result_document(request);
+        let root = doc.root();
+        self.sections_xml(&mut doc, root, show);
+        restrict_to_2_1(&mut doc, root);
         finish_result(doc, 0, &[])
     }
 
@@ -143,7 +155,7 @@ impl Status {
             self.bans_xml(doc, root);
         }
         if self.is_ours() {
-            as_before(doc, root);
+            restrict_to_2_1(doc, root);
         }
     }
 

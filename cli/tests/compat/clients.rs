@@ -1,0 +1,86 @@
+//! What pcs, crmsh and Ansible rely on beyond a tool's printed answer. `make clients` runs those programs themselves.
+
+use super::{CIBS, folder};
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::Command;
+
+/// Calls the program by a name, on `cib.xml` in the directory that is also its root.
+fn call(root: &Path, name: &str, arguments: &[&str]) -> String {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_rhapsody"));
+    command.arg0(name).args(arguments).env("CIB_file", root.join("cib.xml")).env("RHAPSODY_ROOT", root);
+    command.env("HOME", root).env_remove("CIB_shadow_dir");
+    let output = command.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn a_change_is_seen_through_a_descriptor_that_was_open_before() {
+    let root = folder("descriptor");
+    let path = root.join("cib.xml");
+    fs::write(&path, CIBS[0].1).unwrap();
+    for (change, is_there) in [("--update=1", true), ("--delete", false)] {
+        let open = fs::File::open(&path).unwrap();
+        call(&root, "crm_attribute", &["--name=marker", change]);
+        let text = std::io::read_to_string(open).unwrap();
+        assert_eq!(text.contains("marker"), is_there);
+        rhapsody_cib::Cib::parse(&text).unwrap();
+    }
+    fs::remove_dir_all(root).unwrap();
+}
+
+#[test]
+fn an_upgrade_raises_the_schema_even_if_nothing_else_changes() {
+    let root = folder("upgrade");
+    let old = call(&root, "cibadmin", &["--empty"]).replace(rhapsody_cib::VALIDATE_WITH, "pacemaker-3.1");
+    fs::write(root.join("cib.xml"), old).unwrap();
+    call(&root, "cibadmin", &["--upgrade", "--force"]);
+    assert!(call(&root, "cibadmin", &["--query"]).contains(rhapsody_cib::VALIDATE_WITH));
+    fs::remove_dir_all(root).unwrap();
+}
+
+#[test]
+fn the_first_shadow_copy_creates_its_directory() {
+    let root = folder("shadow");
+    call(&root, "crm_shadow", &["--batch", "--create-empty", "draft"]);
+    assert!(root.join(".cib/shadow.draft").is_file());
+    fs::remove_dir_all(root).unwrap();
+}
+
+#[test]
+fn status_is_valid_by_the_installed_schema() {
+    let schemas = Path::new("/usr/share/pacemaker");
+    if !schemas.join("api").exists() || !Path::new("/usr/bin/xmllint").exists() {
+        return rhapsody_needs::missing("Pacemaker's schemas or xmllint are not installed");
+    }
+    let root = folder("schema");
+    for (link, target) in
+        [("usr/share/pacemaker", schemas), ("usr/sbin/crm_mon", Path::new("../bin/rhapsody"))]
+    {
+        fs::create_dir_all(root.join(link).parent().unwrap()).unwrap();
+        symlink(target, root.join(link)).unwrap();
+    }
+    for (name, cib) in CIBS {
+        fs::write(root.join("cib.xml"), cib.replace("<primitive ", "<primitive description='text' "))
+            .unwrap();
+        let status = call(&root, "crm_mon", &["--output-as=xml", "--inactive", "--show-detail"]);
+        fs::write(root.join("status.xml"), status).unwrap();
+        let files = [schemas.join("api/api-result.rng"), root.join("status.xml")];
+        let output = Command::new("xmllint").args(["--noout", "--relaxng"]).args(files).output().unwrap();
+        assert!(output.status.success(), "{name}: {output:?}");
+    }
+    fs::remove_dir_all(root).unwrap();
+}
+
+#[test]
+fn the_version_is_that_of_pcs_only_under_its_name() {
+    let root = Path::new("/nonexistent");
+    assert_eq!(call(root, "rhapsody", &["--version"]).trim(), env!("CARGO_PKG_VERSION"));
+    let full = call(root, "/usr/sbin/pcs", &["--version", "--full"]);
+    let (version, capabilities) = full.trim().split_once('\n').unwrap();
+    assert!(version.starts_with("0.12."));
+    assert!(capabilities.split(' ').any(|id| id == "cluster.config.uuid"));
+}
