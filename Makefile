@@ -12,7 +12,7 @@ RELEASE := target/release
 SHARED  := ../shared
 
 .DEFAULT_GOAL := help
-.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes soak fuzz completions rest reference man docs install install-files deb clean
+.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes clients soak fuzz completions rest reference man docs install install-files deb clean
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -68,6 +68,9 @@ differential: programs ## ours against the installed crm_simulate on generated C
 
 recipes: programs ## docs/recipes.md in labs, with a switchover and a power cut each (root; ONLY='paf redis')
 	@tests/recipes/run $(BIN) $(ONLY)
+
+clients: programs ## Debian's pcs, crmsh and exporter, and Ansible, against a lab; installs them (root; ONLY='pcs ansible')
+	@tests/clients/run $(BIN) $(ONLY)
 
 soak: ## many simulated worlds (SEEDS=50000)
 	RHAPSODY_SEEDS=$(SEEDS) $(CARGO) test --release -p rhapsody-sim -- --nocapture
