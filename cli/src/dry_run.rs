@@ -4,13 +4,12 @@
 use crate::Done;
 use crate::commands::Verb;
 use crate::context::Context;
-use crate::output::cib_diff;
 use crate::target_file;
-use rhapsody_cib::{Cib, Element, nvpair};
+use rhapsody_cib::Cib;
+use rhapsody_ops::cib_diff;
 use rhapsody_ops::resource::tree;
-use rhapsody_scheduler::simulate::{self, Request};
-use rhapsody_status::Status;
-use rhapsody_status::simulation::Text;
+use rhapsody_scheduler::simulate::Request;
+use rhapsody_status::preview;
 
 /// Runs `verb` on a copy and shows the difference; nothing is written.
 pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
@@ -37,7 +36,11 @@ pub fn consequences(context: &Context) -> Vec<String> {
     lines.push(String::new());
     lines.push("Transition Summary:".to_owned());
     // In a file nothing is stopped before.
-    match context.origin.as_ref().and_then(|_| stopped_first(before, after)) {
+    match context
+        .origin
+        .as_ref()
+        .and_then(|_| preview::with_stopped(before, tree::gone(before, after), target_file::now()))
+    {
         Some(first) => {
             lines.extend(moves(&first));
             lines.push(
@@ -49,39 +52,12 @@ pub fn consequences(context: &Context) -> Vec<String> {
     lines
 }
 
-/// What is removed and runs is stopped while the configuration still says how, and what depends on it
-/// with it: the CIB by which the cluster does that.
-fn stopped_first(before: &Cib, after: &Cib) -> Option<Cib> {
-    let status = Status::new(before, target_file::now());
-    let runs = |e: &Element| status.find(&tree::id(before, *e)).iter().any(|resource| resource.active);
-    let removed: Vec<Element> = tree::gone(before, after).into_iter().filter(runs).collect();
-    let mut first = (!removed.is_empty()).then(|| before.clone())?;
-    for resource in removed {
-        let block = first.insert(resource, 0, "meta_attributes");
-        first.set_attr(block, "id", &format!("{}-removed", tree::id(before, resource)));
-        // Whatever else says what it should be.
-        first.set_attr(block, "score", "INFINITY");
-        nvpair::set(&mut first, block, "target-role", "Stopped");
-    }
-    Some(first)
-}
-
 /// The scheduler's moves for a CIB, as `rhapsody simulate` lists them.
 pub fn moves(cib: &Cib) -> Vec<String> {
-    let request = Request { now: target_file::now(), plan: true, ..Request::default() };
-    let mut out = Text::default();
-    if let Err(problem) = simulate::simulate(cib.document(), &request, &mut out) {
-        return vec![format!("  * not known: {problem}")];
-    }
-    let moves: Vec<String> = out
-        .text
-        .lines()
-        .skip_while(|line| *line != "Transition Summary:")
-        .skip(1)
-        .map(str::to_owned)
-        .collect();
-    if !moves.is_empty() {
-        return moves;
+    match preview::transition_summary(cib, Request { now: target_file::now(), ..Request::default() }) {
+        Err(problem) => return vec![format!("  * not known: {problem}")],
+        Ok(moves) if !moves.is_empty() => return moves,
+        Ok(_) => {}
     }
     let running = cib.status().is_some_and(|status| {
         cib.children_named(status, "node_state").any(|node| cib.attr(node, "join") == Some("member"))

@@ -3,8 +3,9 @@
 use super::{Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
-use crate::output::{cib_diff, json};
+use crate::output::json;
 use crate::{dry_run, plan};
+use rhapsody_ops::cib_diff;
 use serde_json::json;
 
 pub const PLAN: Noun =

@@ -5,7 +5,7 @@ use crate::call::{Call, Permission, Schemas, Signature};
 use crate::work::{Nothing, Stop, Work};
 use crate::{
     acl, agents, alert, booth, cib_elements, cluster, configuration, constraint, defaults, dto, node,
-    property, resource, stonith, tag,
+    objects, property, resource, stonith, tag,
 };
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
@@ -165,6 +165,8 @@ changes! {
     NODE_STANDBY_UNSTANDBY_ALL "node.standby_unstandby_all" Write node::standby::standby_all: node::standby::StandbyAll, nothing;
     NODE_STANDBY_UNSTANDBY_LIST "node.standby_unstandby_list" Write node::standby::standby_list: node::standby::StandbyList, nothing;
     NODE_UTILIZATION "rhapsody.node.utilization" Write node::attribute::utilization: node::attribute::Request, nothing;
+    OBJECT_PATCH "rhapsody.object.patch" Write objects::patch: objects::Request => objects::Written, objects::awaits;
+    OBJECT_PUT "rhapsody.object.put" Write objects::put: objects::Request => objects::Written, objects::awaits;
     RESOURCE_BAN "resource.ban" Write resource::moving::ban: resource::moving::Request, |r, _| banned(r);
     RESOURCE_BUNDLE_CREATE "rhapsody.resource.bundle_create" Write resource::bundle_config::create: resource::bundle_config::Request, |r, _| any(&r.bundle_id);
     RESOURCE_BUNDLE_RESET "rhapsody.resource.bundle_reset" Write resource::bundle_config::reset: resource::bundle_config::Request, |r, _| any(&r.bundle_id);

@@ -105,7 +105,7 @@ fn name(doc: &Document, element: Element) -> String {
 /// `primitive vip class=ocf provider=heartbeat type=IPaddr2`; a pair is shown as its name and value.
 fn text(doc: &Document, element: Element) -> String {
     let value = |name: &str| doc.attr(element, name).unwrap_or_default();
-    let shown = |text: &str| rhapsody_ops::values::quoted_word(&rhapsody_text::printable::line(text));
+    let shown = |text: &str| crate::values::quoted_word(&rhapsody_text::printable::line(text));
     if doc.name(element) == "nvpair" {
         return format!("{}={}", shown(value("name")), shown(value("value")));
     }

@@ -1,0 +1,238 @@
+//! Declarative access to single objects of the configuration: read an object's spec, or make it match one.
+//!
+//! A write is composed of the operations that the command line uses, so it has the same checks and reports.
+//! A spec covers the first attribute set of each kind; further sets stay as they are.
+
+mod collections;
+mod constraint;
+mod resource;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+pub use collections::{CloneSpec, GroupSpec};
+pub use constraint::{ConstraintSpec, ConstraintType};
+pub use resource::ResourceSpec;
+pub use settings::{NodeSpec, PropertySpec};
+
+use crate::awaited::{self, Awaited};
+use crate::resource::create::Attributes;
+use crate::resource::{tree, update};
+use crate::work::{ForceFlags, Stop, Work};
+use crate::{ids, nvset};
+use rhapsody_api::{Message, messages};
+use rhapsody_cib::Cib;
+use rhapsody_xml::Element;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "ObjectKind")]
+pub enum Kind {
+    #[default]
+    Resource,
+    FenceDevice,
+    Group,
+    Clone,
+    Constraint,
+    Node,
+    Property,
+    // All cluster properties as one object, whose id is empty.
+    Properties,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Request {
+    pub kind: Kind,
+    pub id: String,
+    /// The body of PUT or PATCH for this kind of object.
+    pub spec: Value,
+    #[serde(default)]
+    pub force_flags: ForceFlags,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Written {
+    /// The object did not exist before.
+    pub created: bool,
+}
+
+impl Kind {
+    /// The ids and elements of all objects of this kind.
+    pub fn elements(self, cib: &Cib) -> Vec<(&str, Element)> {
+        let (section, key) = match self {
+            Kind::Properties => return vec![("", cib.root())],
+            Kind::Property => (settings::property_set(cib), "name"),
+            Kind::Node => (cib.nodes(), "uname"),
+            Kind::Constraint => (cib.constraints(), "id"),
+            _ => (cib.resources(), "id"),
+        };
+        let is_of_kind = |element: &Element| match (self, cib.name(*element)) {
+            (Kind::Resource, "primitive") => !tree::is_stonith(cib, *element),
+            (Kind::FenceDevice, "primitive") => tree::is_stonith(cib, *element),
+            (Kind::Group, "group") | (Kind::Clone, "clone" | "master") => true,
+            (Kind::Node, "node") | (Kind::Property, "nvpair") => true,
+            (Kind::Constraint, _) => cib.parent(*element) == section,
+            _ => false,
+        };
+        let all = section.into_iter().flat_map(|section| cib.descendants(section)).filter(is_of_kind);
+        all.filter_map(|element| Some((cib.attr(element, key)?, element))).collect()
+    }
+
+    pub fn find(self, cib: &Cib, id: &str) -> Option<Element> {
+        self.elements(cib).into_iter().find(|(found, _)| *found == id).map(|(_, element)| element)
+    }
+
+    /// The spec of the object with this id.
+    pub fn get(self, cib: &Cib, id: &str) -> Option<Value> {
+        self.find(cib, id).map(|element| self.spec(cib, element))
+    }
+
+    pub fn spec(self, cib: &Cib, element: Element) -> Value {
+        match self {
+            Kind::Resource | Kind::FenceDevice => json!(resource::read(cib, element)),
+            Kind::Group => json!(collections::read_group(cib, element)),
+            Kind::Clone => json!(collections::read_clone(cib, element)),
+            Kind::Constraint => json!(constraint::read(cib, element)),
+            Kind::Node => json!(settings::read_node(cib, element)),
+            Kind::Property => json!({"value": cib.attr(element, "value").unwrap_or_default()}),
+            Kind::Properties => json!(settings::read_properties(cib)),
+        }
+    }
+
+    pub fn schema(self, generator: &mut SchemaGenerator) -> Schema {
+        match self {
+            Kind::Resource | Kind::FenceDevice => generator.subschema_for::<ResourceSpec>(),
+            Kind::Group => generator.subschema_for::<GroupSpec>(),
+            Kind::Clone => generator.subschema_for::<CloneSpec>(),
+            Kind::Constraint => generator.subschema_for::<ConstraintSpec>(),
+            Kind::Node => generator.subschema_for::<NodeSpec>(),
+            Kind::Property => generator.subschema_for::<PropertySpec>(),
+            Kind::Properties => generator.subschema_for::<Attributes>(),
+        }
+    }
+
+    pub fn noun(self) -> &'static str {
+        match self {
+            Kind::Resource => "resource",
+            Kind::FenceDevice => "fence device",
+            Kind::Group => "group",
+            Kind::Clone => "clone",
+            Kind::Constraint => "constraint",
+            Kind::Node => "node",
+            Kind::Property => "property",
+            Kind::Properties => "properties",
+        }
+    }
+
+    pub fn not_found(self, id: &str) -> Message {
+        messages::id_not_found_of_kind(self.noun(), id)
+    }
+}
+
+/// The object that is written.
+struct Target<'a> {
+    id: &'a str,
+    existing: Option<Element>,
+    flags: &'a ForceFlags,
+}
+
+/// Creates the object, or changes what differs from the spec.
+pub fn put(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
+    fn write<S: DeserializeOwned>(
+        work: &mut Work<'_>,
+        target: &Target<'_>,
+        spec: Value,
+        write: fn(&mut Work<'_>, &Target<'_>, S) -> Result<(), Stop>,
+    ) -> Result<(), Stop> {
+        match serde_json::from_value(spec) {
+            Ok(spec) => write(work, target, spec),
+            Err(error) => work.stop(messages::api_invalid_parameters(&error.to_string())),
+        }
+    }
+    let Request { kind, id, spec, force_flags } = request;
+    let target = &Target { id: &id, existing: kind.find(&work.cib, &id), flags: &force_flags };
+    match kind {
+        Kind::Resource => write(work, target, spec, resource::write),
+        Kind::FenceDevice => write(work, target, spec, resource::write_fence_device),
+        Kind::Group => write(work, target, spec, collections::write_group),
+        Kind::Clone => write(work, target, spec, collections::write_clone),
+        Kind::Constraint => write(work, target, spec, constraint::write),
+        Kind::Node => write(work, target, spec, settings::write_node),
+        Kind::Property => write(work, target, spec, settings::write_property),
+        Kind::Properties => write(work, target, spec, settings::write_properties),
+    }?;
+    Ok(Written { created: target.existing.is_none() && kind.find(&work.cib, &id).is_some() })
+}
+
+/// Applies a JSON merge patch (RFC 7396) to the spec of an existing object.
+pub fn patch(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
+    let Some(current) = request.kind.get(&work.cib, &request.id) else {
+        return work.stop(request.kind.not_found(&request.id));
+    };
+    put(work, Request { spec: merge(current, request.spec), ..request })
+}
+
+pub(crate) fn awaits(request: &Request, cib: &Cib) -> Vec<Awaited> {
+    match request.kind {
+        Kind::Resource | Kind::FenceDevice => awaited::started(&request.id, cib),
+        Kind::Group | Kind::Clone => awaited::any(&request.id),
+        _ => Vec::new(),
+    }
+}
+
+fn merge(target: Value, patch: Value) -> Value {
+    let Value::Object(patch) = patch else { return patch };
+    let mut fields = if let Value::Object(fields) = target { fields } else { Map::new() };
+    for (name, value) in patch {
+        let old = fields.shift_remove(&name).unwrap_or_default();
+        if !value.is_null() {
+            fields.insert(name, merge(old, value));
+        }
+    }
+    Value::Object(fields)
+}
+
+fn attributes(cib: &Cib, owner: Element, kind: &str) -> Attributes {
+    cib.child(owner, kind).into_iter().flat_map(|set| nvset::pairs(cib, set)).collect()
+}
+
+/// The update from `current` to `wanted` as operations take it: an empty value removes.
+fn changes(current: &Attributes, wanted: &Attributes) -> Attributes {
+    let value = |of: &Attributes, name: &String| of.get(name).cloned().unwrap_or_default();
+    let differing =
+        wanted.keys().chain(current.keys()).filter(|name| value(current, name) != value(wanted, name));
+    differing.map(|name| (name.clone(), value(wanted, name))).collect()
+}
+
+fn description(cib: &Cib, element: Element) -> Option<String> {
+    cib.attr(element, "description").map(str::to_owned)
+}
+
+impl Target<'_> {
+    /// Its element, once it has been created.
+    fn element(&self, cib: &Cib) -> Result<Element, Stop> {
+        self.existing.or_else(|| ids::find(cib, self.id)).ok_or(Stop)
+    }
+
+    fn set_description(&self, cib: &mut Cib, text: Option<&str>) -> Result<(), Stop> {
+        let element = self.element(cib)?;
+        match text {
+            Some(text) => cib.set_attr(element, "description", text),
+            None => drop(cib.remove_attr(element, "description")),
+        }
+        Ok(())
+    }
+
+    fn update_meta(&self, work: &mut Work<'_>, meta_attrs: Attributes) -> Result<(), Stop> {
+        if meta_attrs.is_empty() {
+            return Ok(());
+        }
+        let (resource_id, force_flags) = (self.id.to_owned(), self.flags.clone());
+        update::meta(work, update::MetaRequest { resource_id, meta_attrs, force_flags })
+    }
+}

@@ -1,0 +1,196 @@
+//! Primitives and fence devices.
+
+use super::{Target, attributes, changes, description};
+use crate::node::attribute;
+use crate::resource::create::{self, Attributes};
+use crate::resource::operations::{self, OperationOptions};
+use crate::resource::{agent, tree, update};
+use crate::work::{Stop, Work};
+use crate::{nvset, stonith, values};
+use rhapsody_agents_catalog::AgentName;
+use rhapsody_api::messages;
+use rhapsody_cib::Cib;
+use rhapsody_xml::Element;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ResourceSpec {
+    /// Such as `ocf:heartbeat:IPaddr2`, or `fence_ipmilan` for a fence device. It cannot be changed later.
+    #[schemars(example = &"ocf:heartbeat:Dummy")]
+    pub agent: String,
+    pub description: Option<String>,
+    /// The agent's parameters.
+    #[serde(default)]
+    pub parameters: Attributes,
+    /// Meta attributes, such as `target-role` and `resource-stickiness`.
+    #[serde(default)]
+    pub meta: Attributes,
+    /// Each has a `name`, and options such as `interval` and `timeout`. The agent's defaults are added.
+    #[serde(default)]
+    pub operations: Vec<OperationOptions>,
+    #[serde(default)]
+    pub utilization: Attributes,
+}
+
+pub(super) fn read(cib: &Cib, primitive: Element) -> ResourceSpec {
+    ResourceSpec {
+        agent: tree::agent_of(cib, primitive).trim_start_matches("stonith:").to_owned(),
+        description: description(cib, primitive),
+        parameters: attributes(cib, primitive, "instance_attributes"),
+        meta: attributes(cib, primitive, "meta_attributes"),
+        operations: op_elements(cib, primitive).into_iter().map(|op| read_op(cib, op)).collect(),
+        utilization: attributes(cib, primitive, "utilization"),
+    }
+}
+
+fn op_elements(cib: &Cib, primitive: Element) -> Vec<Element> {
+    cib.child(primitive, "operations").into_iter().flat_map(|all| cib.children_named(all, "op")).collect()
+}
+
+fn read_op(cib: &Cib, op: Element) -> OperationOptions {
+    const LEVEL: &str = "OCF_CHECK_LEVEL";
+    let level = nvset::value(cib, op, "instance_attributes", LEVEL).map(|level| (LEVEL, level));
+    comparable(cib.attrs(op).chain(level))
+}
+
+/// An operation's options without its id, and with the current name of its role.
+fn comparable<'a>(options: impl Iterator<Item = (&'a str, &'a str)>) -> OperationOptions {
+    let option = |(name, value): (&str, &str)| {
+        (name.to_owned(), values::role(value).filter(|_| name == "role").unwrap_or(value).to_owned())
+    };
+    options.filter(|(name, _)| *name != "id").map(option).collect()
+}
+
+pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ResourceSpec) -> Result<(), Stop> {
+    check_operation_names(work, &spec)?;
+    if target.existing.is_some() {
+        let agent = agent::find(work, &spec.agent)?;
+        update(work, target, &agent, &spec)?;
+    } else {
+        let force = target.flags.force();
+        let request = create::Request {
+            resource_id: target.id.to_owned(),
+            resource_agent_name: spec.agent.clone(),
+            operation_list: spec.operations.clone(),
+            meta_attributes: spec.meta.clone(),
+            instance_attributes: spec.parameters.clone(),
+            allow_absent_agent: force,
+            allow_invalid_operation: force,
+            allow_invalid_instance_attributes: force,
+            allow_not_suitable_command: force,
+            ..Default::default()
+        };
+        create::run(work, request)?;
+    }
+    set_description_and_utilization(work, target, &spec)
+}
+
+pub(super) fn write_fence_device(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    mut spec: ResourceSpec,
+) -> Result<(), Stop> {
+    check_operation_names(work, &spec)?;
+    if let Some(device) = target.existing {
+        let agent = agent::stonith(work, &spec.agent)?;
+        // Creation adds this unasked, and the same spec must not remove it again.
+        if let Some(provides) = nvset::value(&work.cib, device, "meta_attributes", "provides")
+            && work.env.agents.metadata(&agent).is_ok_and(|metadata| metadata.provides_unfencing())
+        {
+            spec.meta.insert("provides".to_owned(), provides.to_owned());
+        }
+        update(work, target, &agent, &spec)?;
+    } else {
+        let force = target.flags.force();
+        let request = stonith::create::Request {
+            stonith_id: target.id.to_owned(),
+            stonith_agent_name: spec.agent.clone(),
+            operations: spec.operations.clone(),
+            meta_attributes: spec.meta.clone(),
+            instance_attributes: spec.parameters.clone(),
+            allow_absent_agent: force,
+            allow_invalid_operation: force,
+            allow_invalid_instance_attributes: force,
+            ..Default::default()
+        };
+        stonith::create::run(work, request)?;
+    }
+    set_description_and_utilization(work, target, &spec)
+}
+
+fn check_operation_names(work: &mut Work<'_>, spec: &ResourceSpec) -> Result<(), Stop> {
+    if spec.operations.iter().any(|operation| !operation.contains_key("name")) {
+        return work.stop(messages::required_options_are_missing("resource operation", &["name"]));
+    }
+    Ok(())
+}
+
+fn update(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    agent: &AgentName,
+    spec: &ResourceSpec,
+) -> Result<(), Stop> {
+    let primitive = target.element(&work.cib)?;
+    let current = read(&work.cib, primitive);
+    if agent.to_string() != tree::agent_of(&work.cib, primitive) {
+        return work.stop(messages::id_already_exists_with_other(target.id, "agent", &current.agent));
+    }
+    let request = update::Request {
+        resource_id: target.id.to_owned(),
+        instance_attributes: changes(&current.parameters, &spec.parameters),
+        force: target.flags.force(),
+        ..Default::default()
+    };
+    if !request.instance_attributes.is_empty() {
+        update::run(work, request)?;
+    }
+    target.update_meta(work, changes(&current.meta, &spec.meta))?;
+    if spec.operations != current.operations {
+        set_operations(work, target, agent, spec.operations.clone())?;
+    }
+    Ok(())
+}
+
+/// Leaves the operations that a new resource would get. Unchanged ones keep their elements and ids.
+fn set_operations(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    agent: &AgentName,
+    mut given: Vec<OperationOptions>,
+) -> Result<(), Stop> {
+    let (primitive, force) = (target.element(&work.cib)?, target.flags.force());
+    let metadata = agent::metadata(work, agent, force);
+    operations::check(work, &mut given, metadata.as_deref(), force);
+    work.check()?;
+    let mut missing = operations::complete(work, given, metadata.as_deref(), true);
+    let cib = &mut work.cib;
+    for op in op_elements(cib, primitive) {
+        let current = read_op(cib, op);
+        let is_same = |wanted: &OperationOptions| {
+            comparable(wanted.iter().map(|(name, value)| (name.as_str(), value.as_str()))) == current
+        };
+        match missing.iter().position(is_same) {
+            Some(at) => drop(missing.remove(at)),
+            None => cib.remove(op),
+        }
+    }
+    let parent = cib.child(primitive, "operations").unwrap_or_else(|| cib.append(primitive, "operations"));
+    for operation in &missing {
+        operations::append(cib, parent, target.id, operation);
+    }
+    Ok(())
+}
+
+fn set_description_and_utilization(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    spec: &ResourceSpec,
+) -> Result<(), Stop> {
+    target.set_description(&mut work.cib, spec.description.as_deref())?;
+    let current = attributes(&work.cib, target.element(&work.cib)?, "utilization");
+    let attributes = changes(&current, &spec.utilization);
+    attribute::resource(work, attribute::Request { name: target.id.to_owned(), attributes, force: false })
+}

@@ -1,0 +1,90 @@
+//! Nodes' settings and cluster properties.
+
+use super::{Kind, Target, attributes, changes};
+use crate::node::attribute;
+use crate::nvset;
+use crate::property::{config::READONLY, set};
+use crate::resource::create::Attributes;
+use crate::work::{Stop, Work};
+use rhapsody_api::messages;
+use rhapsody_cib::{Cib, boolean};
+use rhapsody_xml::Element;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NodeSpec {
+    /// The node runs no resources.
+    pub standby: bool,
+    /// The cluster leaves the node's resources alone.
+    pub maintenance: bool,
+    /// Its other permanent attributes.
+    pub attributes: Attributes,
+    pub utilization: Attributes,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PropertySpec {
+    pub value: String,
+}
+
+pub(super) fn read_node(cib: &Cib, node: Element) -> NodeSpec {
+    let mut all = attributes(cib, node, "instance_attributes");
+    let mut flag = |name: &str| all.shift_remove(name).is_some_and(|value| boolean::is_true(&value));
+    let (standby, maintenance) = (flag("standby"), flag("maintenance"));
+    NodeSpec { standby, maintenance, attributes: all, utilization: attributes(cib, node, "utilization") }
+}
+
+pub(super) fn write_node(work: &mut Work<'_>, target: &Target<'_>, spec: NodeSpec) -> Result<(), Stop> {
+    let Some(node) = target.existing else { return work.stop(Kind::Node.not_found(target.id)) };
+    let current = read_node(&work.cib, node);
+    let mut changed = changes(&current.attributes, &spec.attributes);
+    for (name, was, is) in
+        [("standby", current.standby, spec.standby), ("maintenance", current.maintenance, spec.maintenance)]
+    {
+        if spec.attributes.contains_key(name) {
+            let reason = format!("'{name}' is a field of the node, not one of its 'attributes'");
+            return work.stop(messages::api_invalid_parameters(&reason));
+        }
+        if was != is {
+            changed.insert(name.to_owned(), if is { "on" } else { "" }.to_owned());
+        }
+    }
+    let request = |attributes| attribute::Request { name: target.id.to_owned(), attributes, force: false };
+    attribute::set(work, request(changed))?;
+    attribute::utilization(work, request(changes(&current.utilization, &spec.utilization)))
+}
+
+pub(super) fn property_set(cib: &Cib) -> Option<Element> {
+    cib.child(cib.crm_config()?, "cluster_property_set")
+}
+
+/// The properties that users may set; the cluster maintains the others.
+pub(super) fn read_properties(cib: &Cib) -> Attributes {
+    let all = property_set(cib).into_iter().flat_map(|set| nvset::pairs(cib, set));
+    all.filter(|(name, _)| !READONLY.contains(&name.as_str())).collect()
+}
+
+pub(super) fn write_properties(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    spec: Attributes,
+) -> Result<(), Stop> {
+    let cluster_properties = changes(&read_properties(&work.cib), &spec);
+    if cluster_properties.is_empty() {
+        return Ok(());
+    }
+    set::run(work, set::Request { cluster_properties, force_flags: target.flags.clone() })
+}
+
+pub(super) fn write_property(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    spec: PropertySpec,
+) -> Result<(), Stop> {
+    let mut all = read_properties(&work.cib);
+    all.insert(target.id.to_owned(), spec.value);
+    write_properties(work, target, all)
+}

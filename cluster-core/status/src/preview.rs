@@ -1,0 +1,37 @@
+//! What dry runs of the command line and of the API show of the scheduler's decisions.
+
+use crate::Status;
+use crate::simulation::Text;
+use rhapsody_cib::{Cib, Element, nvpair};
+use rhapsody_scheduler::simulate::{Request, simulate};
+
+/// A copy in which these resources must stop; `None` if none of them runs.
+///
+/// A resource that is removed is first stopped in this way, together with its dependents.
+pub fn with_stopped(cib: &Cib, mut resources: Vec<Element>, now: i64) -> Option<Cib> {
+    let status = Status::new(cib, now);
+    let id = |resource: Element| cib.attr(resource, "id").unwrap_or_default();
+    resources.retain(|resource| status.find(id(*resource)).iter().any(|instance| instance.active));
+    let mut copy = (!resources.is_empty()).then(|| cib.clone())?;
+    for resource in resources {
+        let block = copy.insert(resource, 0, "meta_attributes");
+        copy.set_attr(block, "id", &format!("{}-removed", id(resource)));
+        // Overrides any other target role.
+        copy.set_attr(block, "score", "INFINITY");
+        nvpair::set(&mut copy, block, "target-role", "Stopped");
+    }
+    Some(copy)
+}
+
+/// The lines that `rhapsody simulate` prints under "Transition Summary".
+pub fn transition_summary(cib: &Cib, request: Request) -> Result<Vec<String>, String> {
+    let mut out = Text::default();
+    simulate(cib.document(), &Request { plan: true, ..request }, &mut out)?;
+    Ok(out
+        .text
+        .lines()
+        .skip_while(|line| *line != "Transition Summary:")
+        .skip(1)
+        .map(str::to_owned)
+        .collect())
+}
