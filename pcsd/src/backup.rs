@@ -24,7 +24,7 @@ const CONF: &str = "corosync.conf";
 struct Item {
     name: &'static str,
     required: bool,
-    target: Option<Target>,
+    target: Option<Target<'static>>,
 }
 
 const ITEMS: &[Item] = &[

@@ -28,7 +28,7 @@ pub struct File {
 }
 
 /// A name that stays in the folder.
-fn check_name(name: &str) -> anyhow::Result<()> {
+pub fn check_name(name: &str) -> anyhow::Result<()> {
     if name.is_empty() || name.starts_with('.') || name.contains(|c: char| c == '/' || c.is_control()) {
         bail!("'{name}' is no name of a file of booth");
     }
@@ -80,7 +80,7 @@ pub fn write(paths: &Paths, instance: &Instance) -> anyhow::Result<()> {
     put(paths, name, text.as_bytes(), 0o644)
 }
 
-fn put(paths: &Paths, name: &str, bytes: &[u8], mode: u32) -> anyhow::Result<()> {
+pub fn put(paths: &Paths, name: &str, bytes: &[u8], mode: u32) -> anyhow::Result<()> {
     let path = paths.booth().join(name);
     files::write_whole(&path, bytes, mode).with_context(|| format!("cannot write {}", path.display()))
 }

@@ -15,12 +15,13 @@ const BACKUPS_MAX: usize = 50;
 
 /// What other hosts may put here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Target {
+pub enum Target<'a> {
     CorosyncAuthkey,
     PacemakerAuthkey,
     CorosyncConf,
     Settings,
     DisasterRecovery,
+    Booth { name: &'a str, is_key: bool },
 }
 
 /// What a new file may take the place of.
@@ -32,9 +33,9 @@ pub enum Over {
     Anything,
 }
 
-impl Target {
+impl Target<'_> {
     pub fn is_binary(self) -> bool {
-        !matches!(self, Target::CorosyncConf | Target::Settings)
+        !matches!(self, Target::CorosyncConf | Target::Settings | Target::Booth { is_key: false, .. })
     }
 
     pub fn path(self, app: &App) -> PathBuf {
@@ -47,6 +48,7 @@ impl Target {
             Target::CorosyncConf => app.paths.corosync_conf(),
             Target::Settings => app.paths.pcsd("pcs_settings.conf"),
             Target::DisasterRecovery => app.paths.pcsd("disaster-recovery"),
+            Target::Booth { name, .. } => app.paths.booth().join(name),
         }
     }
 
@@ -57,8 +59,8 @@ impl Target {
     fn mode(self) -> u32 {
         match self {
             Target::CorosyncAuthkey | Target::PacemakerAuthkey => 0o400,
-            Target::CorosyncConf | Target::Settings => 0o644,
-            Target::DisasterRecovery => 0o600,
+            Target::CorosyncConf | Target::Settings | Target::Booth { is_key: false, .. } => 0o644,
+            Target::DisasterRecovery | Target::Booth { is_key: true, .. } => 0o600,
         }
     }
 

@@ -1,6 +1,7 @@
 //! What this host is and has, in the words pcs's clients know.
 
 use crate::app::App;
+use crate::daemons::Daemon;
 use serde_json::{Value, json};
 use std::io::ErrorKind;
 use std::net::{IpAddr, UdpSocket};
@@ -63,6 +64,11 @@ pub fn versions() -> Value {
 pub async fn check_host(app: &App, addresses: &str) -> Value {
     let running = app.engine().is_running();
     let enabled = app.engine().is_enabled();
+    let (remote, sbd, qdevice) = tokio::join!(
+        service(app, Daemon::PacemakerRemote),
+        service(app, Daemon::Sbd),
+        service(app, Daemon::Qdevice)
+    );
     let absent = json!({"installed": false, "enabled": false, "running": false, "version": null});
     let core = |version| {
         json!({
@@ -72,16 +78,22 @@ pub async fn check_host(app: &App, addresses: &str) -> Value {
     json!({
         "services": {
             "pacemaker": core(PACEMAKER),
-            "pacemaker_remote": absent,
+            "pacemaker_remote": remote,
             "corosync": core(COROSYNC),
             "pcsd": {"installed": true, "enabled": true, "running": true, "version": dotted(PCS)},
-            "sbd": absent,
-            "qdevice": absent,
+            "sbd": sbd,
+            "qdevice": qdevice,
             "booth": absent,
         },
         "cluster_configuration_exists": configuration_exists(app),
         "addresses_elsewhere": addresses.split_whitespace().filter(|a| is_elsewhere(a)).collect::<Vec<_>>(),
     })
+}
+
+async fn service(app: &App, daemon: Daemon) -> Value {
+    let mut state = json!(daemon.state(app).await);
+    state["version"] = Value::Null;
+    state
 }
 
 /// Names are not looked up for this.

@@ -72,6 +72,7 @@ pub async fn destroy(app: &App) -> Result<(), String> {
     if let Err(error) = app.engine().release_units().await {
         tracing::warn!("systemd daemon-reload failed: {error}");
     }
+    crate::daemons::leave_cluster(app).await.map_err(|error| format!("{error:#}"))?;
     cluster_files::remove_all(app).await.map_err(|error| {
         tracing::error!("{error:#}");
         format!("{error:#}")

@@ -5,6 +5,7 @@ mod common;
 mod config;
 mod fake_core;
 mod live;
+mod pcs_routes;
 mod service;
 mod setup;
 mod together;

@@ -24,6 +24,7 @@ pub mod pcsd;
 pub mod permission;
 pub mod plan;
 pub mod property;
+pub mod qdevice;
 pub mod quorum;
 pub mod resource;
 pub mod simulate;
@@ -83,6 +84,7 @@ pub const NOUNS: &[Noun] = &[
     permission::NOUN,
     plan::PLAN,
     property::NOUN,
+    qdevice::NOUN,
     quorum::NOUN,
     resource::NOUN,
     status::NOUN,

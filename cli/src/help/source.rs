@@ -20,8 +20,8 @@ macro_rules! files {
 
 const FILES: &[(&str, &str)] = files!(
     "acl" "alert" "apply" "batch" "booth" "cib" "client" "cluster" "common" "config" "constraint" "dr" "explain"
-    "host" "log" "node" "others" "pcsd" "permission" "plan" "programs" "property" "quorum" "resource" "status"
-    "stonith" "tag"
+    "host" "log" "node" "others" "pcsd" "permission" "plan" "programs" "property" "qdevice" "quorum" "resource"
+    "status" "stonith" "tag"
 );
 
 /// A term and its description.

@@ -38,7 +38,8 @@ pub enum Live {
 impl Live {
     /// The local pcsd: its socket for root, else HTTPS to this machine with the user's token.
     pub fn local() -> Result<Live, LiveError> {
-        if is_root() {
+        // pcsd sets the variable when it runs a command for a user of pcs. The socket tells it who that is.
+        if is_root() || std::env::var_os("RHAPSODY_USE_SOCKET").is_some() {
             return Ok(Live::Socket(Paths::from_env().pcsd_socket()));
         }
         // A user who authenticated to exactly one host means that one; else this machine.

@@ -76,15 +76,35 @@ pub struct Where {
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+pub struct NewNode {
+    pub name: String,
+    #[serde(default)]
+    pub addrs: Option<Vec<String>>,
+    /// For sbd. Default: `/dev/watchdog`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watchdog: Option<String>,
+    /// sbd's disks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub devices: Option<Vec<String>>,
+}
+
+impl NewNode {
+    /// Its part in corosync.conf.
+    pub fn member(&self) -> setup::Node {
+        setup::Node { name: self.name.clone(), addrs: self.addrs.clone() }
+    }
+}
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct AddNodes {
-    pub nodes: Vec<setup::Node>,
+    pub nodes: Vec<NewNode>,
     #[serde(default)]
     pub wait: Wait,
     #[serde(default)]
     pub start: bool,
     #[serde(default)]
     pub enable: bool,
-    /// pcs's; there is no watchdog yet that could be looked at.
     #[serde(default)]
     pub no_watchdog_validation: bool,
     #[serde(default)]

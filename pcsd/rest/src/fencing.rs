@@ -55,3 +55,19 @@ pub struct SbdState {
     pub enabled: Option<bool>,
     pub running: Option<bool>,
 }
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct UnfenceScsi {
+    pub node: String,
+    pub original_devices: Vec<String>,
+    pub updated_devices: Vec<String>,
+}
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct UnfenceMpath {
+    pub key: String,
+    pub original_devices: Vec<String>,
+    pub updated_devices: Vec<String>,
+}

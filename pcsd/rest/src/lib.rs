@@ -7,6 +7,7 @@
 
 pub mod capabilities;
 pub mod cluster;
+pub mod daemons;
 #[cfg(test)]
 mod documentation;
 pub mod dr;

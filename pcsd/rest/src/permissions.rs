@@ -19,3 +19,16 @@ pub struct Listed {
     /// Older versions do not say how new theirs is.
     pub data_version: Option<u64>,
 }
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ReplacePermissions {
+    pub permissions: Vec<Entry>,
+}
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SyncOptions {
+    /// One of `sync_thread_pause` (in seconds), `sync_thread_resume`, `sync_thread_disable`, `sync_thread_enable`.
+    pub options: indexmap::IndexMap<String, String>,
+}

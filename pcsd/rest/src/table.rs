@@ -1,6 +1,8 @@
 //! The table of pcsd's own commands: name, who may call it, request, answer.
 
-use crate::{Nothing, cluster, dr, fencing, files, hosts, journal, permissions, resource, state, wait};
+use crate::{
+    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, resource, state, wait,
+};
 use indexmap::IndexMap;
 use rhapsody_api::core::{Event, FenceEvent, Response};
 use rhapsody_ops::cluster::{nodes, rename};
@@ -81,7 +83,39 @@ commands! {
     SBD_CONFIG "rhapsody.sbd.config" Read: Nothing => IndexMap<String, Option<String>>;
     SBD_STATUS "rhapsody.sbd.status" Read: Nothing => IndexMap<String, fencing::SbdState>;
     SBD_LOCAL_CONFIG "rhapsody.sbd.local_config" Read: Nothing => Option<String>;
-    SBD_DISABLE_SBD "sbd.disable_sbd" Write: fencing::DisableSbd => ();
+    SBD_DISABLE_SBD "sbd.disable_sbd" Write alone: fencing::DisableSbd => ();
+    SBD_ENABLE_SBD "sbd.enable_sbd" Write alone: daemons::EnableSbd => ();
+    SBD_CHECK_SBD "sbd.check_sbd" Read: daemons::CheckSbd => daemons::SbdCheck;
+    SBD_GET_CONFIG_TEXT "sbd.get_node_sbd_config_text" Read: Nothing => String;
+    SBD_SET_CONFIG_TEXT "sbd.set_node_sbd_config_text" Write: daemons::SbdConfig => ();
+    SCSI_UNFENCE_NODE "scsi.unfence_node" Write: fencing::UnfenceScsi => ();
+    SCSI_UNFENCE_NODE_MPATH "scsi.unfence_node_mpath" Write: fencing::UnfenceMpath => ();
+
+    QDEVICE_SETUP "rhapsody.qdevice.setup" Full: daemons::SetupServer => ();
+    QDEVICE_DESTROY "rhapsody.qdevice.destroy" Full: daemons::DestroyServer => ();
+    QDEVICE_CONTROL "rhapsody.qdevice.control" Write: daemons::ControlServer => ();
+    QDEVICE_STATUS "rhapsody.qdevice.status" Read: daemons::ServerStatus => String;
+    QDEVICE_CA_CERTIFICATE "qdevice.qdevice_net_get_ca_certificate" Read: Nothing => String;
+    QDEVICE_SIGN "qdevice.qdevice_net_sign_certificate_request" Full: daemons::SignRequest => String;
+    QDEVICE_CLIENT_SETUP "qdevice.client_net_setup" Full: daemons::SetupClient => ();
+    QDEVICE_CLIENT_IMPORT "qdevice.client_net_import_certificate" Full: daemons::ImportCertificate => ();
+    QDEVICE_CLIENT_DESTROY "qdevice.client_net_destroy" Full: Nothing => ();
+    QUORUM_DEVICE_STATUS "rhapsody.quorum.device_status" Read: daemons::ClientStatus => String;
+    QUORUM_CERTIFICATE_CHECK "quorum.device_net_certificate_check_local" Read: daemons::ClientCertificate => bool;
+    QUORUM_CERTIFICATE_SETUP "quorum.device_net_certificate_setup_local" Full: daemons::ClientCertificate => ();
+
+    SERVICES_QDEVICE_ENABLE "services.corosync_qdevice_enable_local" Write: Nothing => ();
+    SERVICES_QDEVICE_DISABLE "services.corosync_qdevice_disable_local" Write: Nothing => ();
+    SERVICES_QDEVICE_START "services.corosync_qdevice_start_local" Write: Nothing => ();
+    SERVICES_QDEVICE_STOP "services.corosync_qdevice_stop_local" Write: Nothing => ();
+    SERVICES_SBD_ENABLE "services.sbd_enable_local" Write: Nothing => ();
+    SERVICES_SBD_DISABLE "services.sbd_disable_local" Write: Nothing => ();
+    SERVICES_REMOTE_ON "services.pacemaker_remote_on_local" Write: Nothing => ();
+    SERVICES_REMOTE_OFF "services.pacemaker_remote_off_local" Write: Nothing => ();
+
+    CLUSTER_PROPERTY_REMOVE_CLUSTER_NAME "cluster_property.remove_cluster_name" Write: Nothing => ();
+    CLUSTER_SET_PERMISSIONS "cluster.set_permissions" Grant alone: permissions::ReplacePermissions => ();
+    UPDATE_SYNC_OPTIONS "pcs_cfgsync.update_sync_options" Full: permissions::SyncOptions => ();
 
     CONFIG_CHECKPOINTS "rhapsody.config.checkpoints" Read: Nothing => files::Checkpoints;
     CONFIG_CHECKPOINT "rhapsody.config.checkpoint" Read: files::CheckpointOf => String;

@@ -3,7 +3,8 @@
 
 use super::{
     Ctx, Done, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, history, hosts,
-    lifecycle, log, permissions, report, resource, sbd, setup, tokens, transitions, wait,
+    lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd, scsi, services, setup,
+    stored_cib, sync_options, tokens, transitions, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -96,7 +97,39 @@ handlers! {
     SBD_CONFIG => sbd::config;
     SBD_STATUS => sbd::status;
     SBD_LOCAL_CONFIG => sbd::local_config;
-    SBD_DISABLE_SBD => sbd::disable;
+    SBD_DISABLE_SBD => sbd::setup::disable;
+    SBD_ENABLE_SBD => sbd::setup::enable;
+    SBD_CHECK_SBD => sbd::check;
+    SBD_GET_CONFIG_TEXT => sbd::config_text;
+    SBD_SET_CONFIG_TEXT => sbd::set_config_text;
+    SCSI_UNFENCE_NODE => scsi::unfence_scsi;
+    SCSI_UNFENCE_NODE_MPATH => scsi::unfence_mpath;
+
+    QDEVICE_SETUP => qdevice::setup;
+    QDEVICE_DESTROY => qdevice::destroy;
+    QDEVICE_CONTROL => qdevice::control;
+    QDEVICE_STATUS => qdevice::status;
+    QDEVICE_CA_CERTIFICATE => qdevice::ca_certificate;
+    QDEVICE_SIGN => qdevice::sign;
+    QDEVICE_CLIENT_SETUP => qdevice::client_setup;
+    QDEVICE_CLIENT_IMPORT => qdevice::client_import;
+    QDEVICE_CLIENT_DESTROY => qdevice::client_destroy;
+    QUORUM_DEVICE_STATUS => quorum_device::status;
+    QUORUM_CERTIFICATE_CHECK => quorum_device::check_local;
+    QUORUM_CERTIFICATE_SETUP => quorum_device::setup_local;
+
+    SERVICES_QDEVICE_ENABLE => services::qdevice_enable;
+    SERVICES_QDEVICE_DISABLE => services::qdevice_disable;
+    SERVICES_QDEVICE_START => services::qdevice_start;
+    SERVICES_QDEVICE_STOP => services::qdevice_stop;
+    SERVICES_SBD_ENABLE => services::sbd_enable;
+    SERVICES_SBD_DISABLE => services::sbd_disable;
+    SERVICES_REMOTE_ON => services::remote_on;
+    SERVICES_REMOTE_OFF => services::remote_off;
+
+    CLUSTER_PROPERTY_REMOVE_CLUSTER_NAME => stored_cib::remove_cluster_name;
+    CLUSTER_SET_PERMISSIONS => permissions::replace;
+    UPDATE_SYNC_OPTIONS => sync_options::update;
 
     CONFIG_CHECKPOINTS => config::checkpoint::list;
     CONFIG_CHECKPOINT => config::checkpoint::get;

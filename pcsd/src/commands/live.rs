@@ -105,6 +105,7 @@ fn patch(old: &Cib, mut new: Cib) -> String {
 /// Also when they are the same: that is known only from this node's copy, which a change under way or the part of
 /// the cluster with quorum may be leaving behind.
 pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool) -> Result<bool, Stop> {
+    super::sbd::safety::check_timeout(ctx, old, &new).await?;
     let (from, patch) = (old.version(), patch(old, new));
     let is_empty = patch.is_empty();
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };

@@ -4,7 +4,7 @@
 mod audit;
 mod booth;
 mod certificate;
-mod cib;
+pub mod cib;
 mod cluster;
 pub mod cluster_lock;
 mod conf;
@@ -18,12 +18,19 @@ mod lifecycle;
 mod live;
 mod log;
 pub mod permissions;
+pub mod qdevice;
+mod quorum_device;
 mod quorum_view;
+mod remote_node;
 mod report;
 pub mod request_limits;
 pub mod resource;
-mod sbd;
+pub mod sbd;
+mod scsi;
+pub mod services;
 mod setup;
+mod stored_cib;
+pub mod sync_options;
 mod tokens;
 mod transitions;
 mod wait;
@@ -217,6 +224,9 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         match handlers::find(&command_name) {
             Some(handler) => handler(ctx, params).await,
             None if conf::access(&command_name).is_some() => conf::run(&ctx, &command_name, params).await,
+            None if remote_node::handles(&command_name) => {
+                remote_node::run(&ctx, &command_name, params).await
+            }
             None => live::run(&ctx, &command_name, params).await,
         }
     };
@@ -240,7 +250,10 @@ pub fn without_secrets(command: &Command) -> Command {
         match value {
             Value::Object(map) => {
                 for (name, value) in map.iter_mut() {
-                    if matches!(name.as_str(), "password" | "token" | "tokens" | "key" | "tarball") {
+                    if matches!(
+                        name.as_str(),
+                        "password" | "token" | "tokens" | "key" | "tarball" | "certificate"
+                    ) {
                         *value = Value::from("***");
                     } else {
                         hide(value);
@@ -251,7 +264,7 @@ pub fn without_secrets(command: &Command) -> Command {
             _ => {}
         }
     }
-    const SECRET: &[&str] = &["auth.", "rhapsody.config.", "rhapsody.host.", "rhapsody.pcsd."];
+    const SECRET: &[&str] = &["auth.", "qdevice.", "rhapsody.config.", "rhapsody.host.", "rhapsody.pcsd."];
     if SECRET.iter().any(|begin| command.command_name.starts_with(begin)) {
         hide(&mut command.params);
     }

@@ -10,8 +10,9 @@ use rhapsody_api::{Message, Report, messages};
 use rhapsody_host::Paths;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
-use rhapsody_rest::permissions::{Entry, Listed};
+use rhapsody_rest::permissions::{Entry, Listed, ReplacePermissions};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,8 +29,7 @@ fn load(ctx: &Ctx) -> Result<List, Stop> {
     permissions::list(&ctx.app.paths).map_err(|error| ctx.stop(messages::permissions_unreadable(error)))
 }
 
-/// What this user or group may do from now on; nothing when no level is named.
-pub async fn set(ctx: &Ctx, mut entry: Entry) -> Done {
+fn validated(ctx: &Ctx, mut entry: Entry) -> Done<Entry> {
     let invalid = messages::invalid_option_value_of_permission;
     if !KINDS.contains(&entry.kind.as_str()) {
         return Err(ctx.stop(invalid("kind of account", &entry.kind, KINDS)));
@@ -43,6 +43,43 @@ pub async fn set(ctx: &Ctx, mut entry: Entry) -> Done {
     // Each once, in the order of the list.
     entry.allow =
         LEVELS.iter().map(|level| (*level).to_owned()).filter(|level| entry.allow.contains(level)).collect();
+    Ok(entry)
+}
+
+/// The whole list at once.
+pub async fn replace(ctx: &Ctx, request: ReplacePermissions) -> Done {
+    let mut new =
+        request.permissions.into_iter().map(|entry| validated(ctx, entry)).collect::<Done<Vec<_>>>()?;
+    new.sort_by(|a, b| (&a.kind, &a.name).cmp(&(&b.kind, &b.name)));
+    if let Some(twice) =
+        new.windows(2).find(|pair| (&pair[0].kind, &pair[0].name) == (&pair[1].kind, &pair[1].name))
+    {
+        return Err(
+            ctx.stop(messages::command_invalid_payload(format!("'{}' is listed twice", twice[0].name)))
+        );
+    }
+    new.retain(|entry| !entry.allow.is_empty());
+    catch_up(&ctx.app).await;
+    let old = load(ctx)?;
+    let with_full = |entries: &[Entry]| -> BTreeSet<(String, String)> {
+        let full = entries.iter().filter(|entry| entry.allow.iter().any(|level| level == "full"));
+        full.map(|entry| (entry.kind.clone(), entry.name.clone())).collect()
+    };
+    if with_full(&old.permissions) != with_full(&new)
+        && !Access::Needs(Permission::Full).allows(&ctx.user, &ctx.app.paths)
+    {
+        return Err(ctx.stop(messages::not_authorized_to_grant_full()));
+    }
+    let text =
+        permissions::write(&ctx.app.paths, &List { permissions: new, data_version: old.data_version + 1 })
+            .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
+    spread(ctx, &text).await;
+    Ok(())
+}
+
+/// What this user or group may do from now on; nothing when no level is named.
+pub async fn set(ctx: &Ctx, entry: Entry) -> Done {
+    let entry = validated(ctx, entry)?;
     catch_up(&ctx.app).await;
     let old = load(ctx)?.permissions;
     // Nobody hands out, or takes away, what he has not himself.
@@ -98,7 +135,9 @@ pub async fn keep_up(app: Arc<App>) {
     let mut interval = tokio::time::interval(INTERVAL);
     loop {
         interval.tick().await;
-        catch_up(&app).await;
+        if super::sync_options::is_on(&app.paths) {
+            catch_up(&app).await;
+        }
     }
 }
 

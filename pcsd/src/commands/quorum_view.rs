@@ -22,6 +22,8 @@ pub async fn of(ctx: &Ctx, nodes: &[String]) -> Vec<QuorumView> {
 pub struct QuorumView {
     pub is_quorate: bool,
     needed: u32,
+    /// With those of a quorum device.
+    total: u32,
     votes: Vec<(String, u32)>,
 }
 
@@ -32,6 +34,7 @@ impl QuorumView {
             Some(line.split_once(':')?.1.trim().to_owned())
         };
         let needed = value("Quorum:")?.split_whitespace().next()?.parse().ok()?;
+        let total = value("Total votes:")?.parse().ok()?;
         let is_quorate = value("Quorate:")? == "Yes";
         // Rows of "Nodeid Votes [Qdevice] Name".
         let rows = text.lines().skip_while(|line| !line.trim_start().starts_with("Nodeid")).skip(1);
@@ -39,12 +42,13 @@ impl QuorumView {
             .filter_map(|row| {
                 let row = row.trim_end().trim_end_matches("(local)");
                 let mut words = row.split_whitespace();
-                let _id: u64 = words.next()?.parse().ok()?;
+                // The row with id 0 is the quorum device.
+                let _id: std::num::NonZeroU64 = words.next()?.parse().ok()?;
                 let votes = words.next()?.parse().ok()?;
                 Some((words.next_back()?.to_owned(), votes))
             })
             .collect();
-        Some(QuorumView { is_quorate, needed, votes })
+        Some(QuorumView { is_quorate, needed, total, votes })
     }
 
     pub fn members(self) -> impl Iterator<Item = String> {
@@ -52,9 +56,9 @@ impl QuorumView {
     }
 
     pub fn is_lost_without(&self, stopping: &[String]) -> bool {
-        let left: u32 =
-            self.votes.iter().filter(|(name, _)| !stopping.contains(name)).map(|(_, votes)| votes).sum();
-        self.is_quorate && left < self.needed
+        let leaving: u32 =
+            self.votes.iter().filter(|(name, _)| stopping.contains(name)).map(|(_, votes)| votes).sum();
+        self.is_quorate && self.total.saturating_sub(leaving) < self.needed
     }
 }
 
@@ -70,6 +74,9 @@ mod tests {
         let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
         assert!(!view.is_lost_without(&names(&["n1"])));
         assert!(view.is_lost_without(&names(&["n1", "n3"])));
+        let witnessed = QuorumView::parse(&text.replace("3          1 n3", "0          1 Qdevice")).unwrap();
+        assert!(!witnessed.is_lost_without(&names(&["n1"])));
+        assert_eq!(witnessed.members().collect::<Vec<_>>(), ["n1", "n2"]);
         let inquorate = QuorumView::parse(&text.replace("Yes", "No")).unwrap();
         assert!(!inquorate.is_lost_without(&names(&["n1", "n3"])), "there is none to lose");
         assert_eq!(QuorumView::parse("Cannot initialize CMAP service"), None);

@@ -61,9 +61,12 @@ async fn plan(
     if params.nodes.len() > NODES_MAX {
         error(messages::corosync_nodes_missing_or_too_many(NODES_MAX));
     }
-    let unknown: Vec<&str> = names.into_iter().filter(|name| !known.contains_key(*name)).collect();
+    let unknown: Vec<&str> = names.iter().copied().filter(|name| !known.contains_key(*name)).collect();
     if !unknown.is_empty() {
         error(messages::host_not_found(&unknown));
+        if unknown.len() == names.len() {
+            error(messages::none_host_found());
+        }
     }
     let mut request = params.file();
     let totem_options = &mut request.totem_options;
@@ -226,7 +229,7 @@ fn stop_unless(well: bool) -> Result<(), Stop> {
 }
 
 /// Sends labelled files and tells what became of each; true when all went well on all.
-async fn files(
+pub async fn files(
     ctx: &Ctx,
     nodes: &[String],
     path: &str,

@@ -1,17 +1,24 @@
 //! The table of routes: path, method, permission, handler. A path that is not here does not exist,
 //! and no line can be written without saying who may use it.
 
+mod api_v1;
+mod run_pcs;
 mod v0;
 mod v0_booth;
 mod v0_cluster;
+mod v0_command;
+mod v0_daemons;
 mod v0_files;
+mod v0_permissions;
 mod v0_sbd;
+mod v0_status;
 mod v2;
 
 use crate::http::{Call, Reply};
 use crate::permissions::Access::{self, Needs, Public, Token};
 use crate::permissions::Permission::{Full, Grant, Read, Write};
 use axum::http::Method;
+use rhapsody_rest::daemons::ServiceAction::{Disable, Enable, Start, Stop};
 use std::collections::HashMap;
 use std::future::Future;
 use std::pin::Pin;
@@ -46,12 +53,12 @@ pub struct Route {
 }
 
 macro_rules! route {
-    ($methods:ident $path:literal, $access:expr, $handler:path) => {
+    ($methods:ident $path:literal, $access:expr, $handler:path $(, $argument:expr)?) => {
         Route {
             path: $path,
             methods: Methods::$methods,
             access: $access,
-            run: |call| Box::pin($handler(call)),
+            run: |call| Box::pin(async { $handler(call $(, $argument)?).await.into() }),
         }
     };
 }
@@ -62,6 +69,8 @@ pub static ROUTES: &[Route] = &[
     route!(Post "/api/v2/task/create", Token, v2::create),
     route!(Get "/api/v2/task/result", Token, v2::result),
     route!(Post "/api/v2/task/kill", Token, v2::kill),
+    // Stands for every path below it. As in v2, each command has its own permission.
+    route!(Any "/api/v1/", Token, api_v1::run),
 
     route!(Post "/remote/auth", Public, v0::auth),
     route!(Any "/remote/check_auth", Token, v0::check_auth),
@@ -92,43 +101,44 @@ pub static ROUTES: &[Route] = &[
     route!(Any "/remote/get_quorum_info", Needs(Read), v0_cluster::quorum_info),
     route!(Any "/remote/reload_corosync_conf", Needs(Write), v0_cluster::reload_corosync_conf),
     route!(Any "/remote/remove_nodes_from_cib", Needs(Write), v0_cluster::remove_nodes_from_cib),
-    route!(Any "/remote/status", Needs(Read), v0_cluster::status),
+    route!(Any "/remote/status", Needs(Read), v0_status::status),
     route!(Any "/remote/cluster_status_plaintext", Needs(Read), v0_cluster::status_plaintext),
 
     route!(Any "/remote/booth_get_config", Needs(Full), v0_booth::get_config),
     route!(Any "/remote/booth_set_config", Needs(Full), v0_booth::set_config),
+    route!(Any "/remote/booth_save_files", Needs(Full), v0_booth::save_files),
+
     route!(Any "/remote/check_sbd", Needs(Read), v0_sbd::check),
     route!(Any "/remote/get_sbd_config", Needs(Read), v0_sbd::get_config),
     route!(Any "/remote/sbd_disable", Needs(Write), v0_sbd::disable),
+    route!(Any "/remote/sbd_enable", Needs(Write), v0_sbd::enable),
+    route!(Any "/remote/set_sbd_config", Needs(Write), v0_sbd::set_config),
+    route!(Any "/remote/remove_stonith_watchdog_timeout", Needs(Write), v0_sbd::clear_timeout, ""),
+    route!(Any "/remote/set_stonith_watchdog_timeout_to_zero", Needs(Write), v0_sbd::clear_timeout, "0"),
 
-    // pcs's clients ask for these; the answer says that they are not there yet.
-    route!(Any "/remote/cluster_add_nodes", Needs(Full), v0::not_yet),
-    route!(Any "/remote/set_sync_options", Needs(Full), v0::not_yet),
-    route!(Any "/remote/get_permissions", Needs(Grant), v0::not_yet),
-    route!(Any "/remote/set_permissions", Needs(Grant), v0::not_yet),
-    route!(Any "/remote/manage_services", Needs(Write), v0::not_yet),
-    route!(Any "/remote/qdevice_net_get_ca_certificate", Needs(Read), v0::not_yet),
-    route!(Any "/remote/qdevice_net_client_init_certificate_storage", Needs(Full), v0::not_yet),
-    route!(Any "/remote/qdevice_net_sign_node_certificate", Needs(Full), v0::not_yet),
-    route!(Any "/remote/qdevice_net_client_import_certificate", Needs(Full), v0::not_yet),
-    route!(Any "/remote/qdevice_net_client_destroy", Needs(Full), v0::not_yet),
-    route!(Any "/remote/qdevice_client_enable", Needs(Write), v0::not_yet),
-    route!(Any "/remote/qdevice_client_disable", Needs(Write), v0::not_yet),
-    route!(Any "/remote/qdevice_client_start", Needs(Write), v0::not_yet),
-    route!(Any "/remote/qdevice_client_stop", Needs(Write), v0::not_yet),
-    route!(Any "/remote/set_sbd_config", Needs(Write), v0::not_yet),
-    route!(Any "/remote/sbd_enable", Needs(Write), v0::not_yet),
-    route!(Any "/remote/remove_stonith_watchdog_timeout", Needs(Write), v0::not_yet),
-    route!(Any "/remote/set_stonith_watchdog_timeout_to_zero", Needs(Write), v0::not_yet),
-    route!(Any "/remote/booth_save_files", Needs(Full), v0::not_yet),
-    route!(Any "/run_pcs", Needs(Full), v0::not_yet),
+    route!(Any "/remote/qdevice_net_get_ca_certificate", Needs(Read), v0_daemons::ca_certificate),
+    route!(Any "/remote/qdevice_net_sign_node_certificate", Needs(Full), v0_daemons::sign),
+    route!(Any "/remote/qdevice_net_client_init_certificate_storage", Needs(Full), v0_daemons::client_setup),
+    route!(Any "/remote/qdevice_net_client_import_certificate", Needs(Full), v0_daemons::client_import),
+    route!(Any "/remote/qdevice_net_client_destroy", Needs(Full), v0_daemons::client_destroy),
+    route!(Any "/remote/qdevice_client_enable", Needs(Write), v0_daemons::client, Enable),
+    route!(Any "/remote/qdevice_client_disable", Needs(Write), v0_daemons::client, Disable),
+    route!(Any "/remote/qdevice_client_start", Needs(Write), v0_daemons::client, Start),
+    route!(Any "/remote/qdevice_client_stop", Needs(Write), v0_daemons::client, Stop),
+    route!(Any "/remote/manage_services", Needs(Write), v0_daemons::manage_services),
+
+    route!(Any "/remote/cluster_add_nodes", Needs(Full), api_v1::add_nodes),
+    route!(Any "/remote/get_permissions", Needs(Grant), v0_permissions::get),
+    route!(Any "/remote/set_permissions", Needs(Grant), v0_permissions::set),
+    route!(Any "/remote/set_sync_options", Needs(Full), v0_permissions::set_sync_options),
+    route!(Any "/run_pcs", Needs(Read), run_pcs::run),
 ];
 
 /// The route of a path.
 pub fn find(path: &str) -> Option<&'static Route> {
     static BY_PATH: LazyLock<HashMap<&str, &Route>> =
         LazyLock::new(|| ROUTES.iter().map(|route| (route.path, route)).collect());
-    BY_PATH.get(path).copied()
+    BY_PATH.get(if path.starts_with(api_v1::PREFIX) { api_v1::PREFIX } else { path }).copied()
 }
 
 #[cfg(test)]

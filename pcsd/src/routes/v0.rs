@@ -65,7 +65,3 @@ pub async fn versions(_call: Call) -> Reply {
 pub async fn check_host(call: Call) -> Reply {
     Reply::v0(&host_info::check_host(&call.app, call.form().get("addresses").unwrap_or_default()).await)
 }
-
-pub async fn not_yet(call: Call) -> Reply {
-    Reply::refused(format!("'{}' is not there yet in rhapsody-pcsd", call.path))
-}

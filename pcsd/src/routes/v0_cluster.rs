@@ -2,7 +2,7 @@
 
 use crate::commands::{self, Sink};
 use crate::http::{Call, Reply};
-use crate::{cluster_files, local_node};
+use crate::local_node;
 use rhapsody_api::core::CoreError;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
 use rhapsody_engine::EngineError;
@@ -129,38 +129,6 @@ pub async fn remove_nodes_from_cib(call: Call) -> Reply {
     let told = reports.list().into_iter().map(|report| report.message.message).collect::<Vec<_>>();
     let code = if finish == TaskFinish::Success { "success" } else { "failed" };
     Reply::v0(&json!({"code": code, "message": told.join("; ")}))
-}
-
-/// The part of the web interface's status that clients on the command line read.
-pub async fn status(call: Call) -> Reply {
-    let form = call.form();
-    let version = form.get("version").unwrap_or("1");
-    if version != "2" {
-        return Reply::refused(format!("Unsupported version '{version}' of status requested"));
-    }
-    let running = call.app.engine().is_running();
-    let enabled = call.app.engine().is_enabled();
-    let service = |installed: bool, enabled: bool, running: bool| json!({"installed": installed, "enabled": enabled, "running": running});
-    Reply::v0(&json!({
-        "cluster_name": cluster_files::cluster_name(&call.app).unwrap_or_default(),
-        "username": call.user.name,
-        "pcsd_capabilities": crate::host_info::CAPABILITIES,
-        "known_nodes": cluster_files::node_names(&call.app),
-        "node": {
-            "corosync": running,
-            "pacemaker": running,
-            "corosync_enabled": enabled,
-            "pacemaker_enabled": enabled,
-            "pcsd_enabled": true,
-            "services": {
-                "pacemaker": service(true, enabled, running),
-                "pacemaker_remote": service(false, false, false),
-                "corosync": service(true, enabled, running),
-                "pcsd": service(true, true, true),
-                "sbd": service(false, false, false),
-            },
-        },
-    }))
 }
 
 pub async fn status_plaintext(call: Call) -> Reply {

@@ -4,6 +4,7 @@ use crate::backup::Backup;
 use crate::cluster_files::{self, Over};
 use crate::http::{Call, Reply};
 use crate::known_hosts::{Host, HostsFile};
+use crate::permissions;
 use base64::Engine as _;
 use rhapsody_host::files;
 use serde_json::{Map, Value, json};
@@ -99,6 +100,13 @@ pub async fn put_file(call: Call) -> Reply {
             "corosync_conf" => cluster_files::Target::CorosyncConf,
             "pcs_settings_conf" => cluster_files::Target::Settings,
             "pcs_disaster_recovery_conf" => cluster_files::Target::DisasterRecovery,
+            "booth_config" | "booth_authfile" => {
+                let name = file["name"].as_str().unwrap_or_default();
+                if let Err(error) = crate::booth::check_name(name) {
+                    return bad_file(label, &error.to_string());
+                }
+                cluster_files::Target::Booth { name, is_key: kind == "booth_authfile" }
+            }
             other => return bad_file(label, &format!("unsupported 'type' {other}")),
         };
         let bytes = match target.is_binary() {
@@ -176,7 +184,7 @@ pub async fn config_restore(call: Call) -> Reply {
 }
 
 pub async fn get_sync_capabilities(_call: Call) -> Reply {
-    Reply::v0(&json!({"syncable_configs": ["known-hosts"]}))
+    Reply::v0(&json!({"syncable_configs": ["pcs_settings.conf", "known-hosts"]}))
 }
 
 pub async fn get_configs(call: Call) -> Reply {
@@ -190,7 +198,10 @@ pub async fn get_configs(call: Call) -> Reply {
             Ok(file) => Reply::v0(&json!({
                 "status": "ok",
                 "cluster_name": name,
-                "configs": {"known-hosts": {"type": "file", "text": file.text()}},
+                "configs": {
+                    "known-hosts": {"type": "file", "text": file.text()},
+                    "pcs_settings.conf": {"type": "file", "text": permissions::text(&call.app.paths).ok()},
+                },
             })),
             Err(error) => Reply::refused(format!("{error:#}")),
         },
@@ -222,6 +233,15 @@ pub async fn set_configs(call: Call) -> Reply {
                 },
                 Err(_) => "error",
             },
+            "pcs_settings.conf" if serde_json::from_str::<Map<String, Value>>(text).is_err() => "error",
+            "pcs_settings.conf" => {
+                let over = if force { Over::Anything } else { Over::Older };
+                match cluster_files::Target::Settings.put(&call.app, text.as_bytes(), over).0 {
+                    "conflict" => "rejected",
+                    "unexpected" => "error",
+                    _ => "accepted",
+                }
+            }
             _ => "not_supported",
         };
         result.insert(name.clone(), Value::from(outcome));

@@ -1,37 +1,43 @@
 //! v0: sbd as other hosts ask for it.
 
+use super::v0_command::{context, reply, required, required_json};
+use crate::commands::{sbd, services};
 use crate::http::{Call, Reply};
-use crate::sbd;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::daemons::{CheckSbd, SbdConfig};
 use serde_json::json;
 
-pub async fn check(call: Call) -> Reply {
-    let form = call.form();
-    let devices: Vec<String> = match form.get("device_list").map(serde_json::from_str) {
-        None => Vec::new(),
-        Some(Ok(devices)) => devices,
-        Some(Err(_)) => return Reply::refused("Invalid input data format"),
-    };
-    let mut answer = json!({"sbd": sbd::state()});
-    if let Some(watchdog) = form.get("watchdog").filter(|path| !path.is_empty()) {
-        // Whether it is one that sbd supports is only known by opening it.
-        let exists = sbd::device(watchdog)["exist"].clone();
-        answer["watchdog"] = json!({"path": watchdog, "exist": exists, "is_supported": exists});
-    }
-    answer["device_list"] = devices.iter().map(|path| sbd::device(path)).collect();
-    Reply::v0(&answer)
+pub async fn check(call: Call) -> Result<Reply, Reply> {
+    let (ctx, form) = (context(&call), call.form());
+    let device_list = form.get("device_list").map(|_| required_json(&call, "device_list")).transpose()?;
+    let request = CheckSbd { watchdog: form.get("watchdog").map(str::to_owned), device_list };
+    Ok(reply(&ctx, sbd::check(&ctx, request).await.map(|check| json!(check))))
 }
 
 pub async fn get_config(call: Call) -> Reply {
-    match sbd::config(&call.app.paths) {
-        Ok(Some(text)) => Reply::text(text),
-        Ok(None) => Reply::refused("there is no configuration of SBD on this node"),
-        Err(error) => Reply::refused(format!("unable to get SBD configuration: {error}")),
-    }
+    let ctx = context(&call);
+    reply(&ctx, sbd::config_text(&ctx, Nothing {}).await)
 }
 
-pub async fn disable(_: Call) -> Reply {
-    match sbd::disable() {
-        Ok(()) => Reply::text("SBD disabled"),
-        Err(error) => Reply::refused(format!("unable to disable SBD service: {error}")),
-    }
+pub async fn set_config(call: Call) -> Result<Reply, Reply> {
+    let (ctx, config) = (context(&call), required(&call, "config")?);
+    Ok(reply(
+        &ctx,
+        sbd::set_config_text(&ctx, SbdConfig { config }).await.map(|()| "SBD configuration saved."),
+    ))
+}
+
+pub async fn enable(call: Call) -> Reply {
+    let ctx = context(&call);
+    reply(&ctx, services::sbd_enable(&ctx, Nothing {}).await.map(|()| "SBD enabled"))
+}
+
+pub async fn disable(call: Call) -> Reply {
+    let ctx = context(&call);
+    reply(&ctx, services::sbd_disable(&ctx, Nothing {}).await.map(|()| "SBD disabled"))
+}
+
+pub async fn clear_timeout(call: Call, value: &str) -> Reply {
+    let ctx = context(&call);
+    reply(&ctx, sbd::safety::clear_timeout(&ctx, value).await.map(|()| "OK"))
 }

@@ -106,7 +106,11 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
     c.refused("n1", "rhapsody cluster link remove 0", &["no working link"]);
     c.ok("n1", "rhapsody cluster link remove 2");
     c.refused("n1", "rhapsody cluster link update 0 options mcastport=5555", &["no working link"]);
-    c.refused("n1", "rhapsody quorum device add model net host=10.77.0.1 algorithm=lms", &["not built"]);
+    c.refused(
+        "n1",
+        "rhapsody quorum device add model net host=10.77.0.1 algorithm=lms",
+        &["does not support quorum devices"],
+    );
     // The only way to a node leads nowhere: it would be lost, and fenced.
     c.refused("n1", "rhapsody cluster link update 0 n3=192.168.8.3", &["n3", "does not have the address"]);
     assert!(conf(&c).contains("config_version: 4"));

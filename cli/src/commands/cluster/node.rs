@@ -6,10 +6,10 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups};
 use crate::target_conf;
-use rhapsody_ops::cluster::{node_guest, node_remote, nodes, rename_cib, setup};
+use rhapsody_ops::cluster::{node_guest, node_remote, nodes, rename_cib};
 use rhapsody_ops::{conf, table};
 use rhapsody_rest as rest;
-use rhapsody_rest::cluster::{AddNodes, ClearNode};
+use rhapsody_rest::cluster::{AddNodes, ClearNode, NewNode};
 
 pub fn add_remote(context: &mut Context, words: &[String]) -> Done {
     let [name, rest @ ..] = words else { return Err(usage()) };
@@ -57,15 +57,22 @@ pub fn remove_guest(context: &mut Context, words: &[String]) -> Done {
     context.change(table::CLUSTER_NODE_REMOVE_GUEST, &request)
 }
 
-/// `<node> [addr=<address>]...`; the dry run shows the file alone.
+/// The dry run shows the file alone.
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let [name, options @ ..] = words else { return Err(usage()) };
-    let mut addresses = Vec::new();
+    let mut node = NewNode { name: name.clone(), ..NewNode::default() };
     for option in options {
-        match option.strip_prefix("addr=") {
-            Some(address) => addresses.push(address.to_owned()),
-            None => {
-                let text = format!("invalid node option '{option}', allowed options are: 'addr'");
+        match option.split_once('=') {
+            Some(("addr", address)) => node.addrs.get_or_insert_default().push(address.to_owned()),
+            Some(("device", path)) => node.devices.get_or_insert_default().push(path.to_owned()),
+            Some(("watchdog", _)) if node.watchdog.is_some() => {
+                return Err(Failure::message("A node has only one watchdog"));
+            }
+            Some(("watchdog", path)) => node.watchdog = Some(path.to_owned()),
+            _ => {
+                let text = format!(
+                    "invalid node option '{option}', allowed options are: 'addr', 'device', 'watchdog'"
+                );
                 return Err(Failure::Message(text));
             }
         }
@@ -73,17 +80,20 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     if context.options.has("--wait") && !context.options.has("--start") {
         return Err(Failure::message("Cannot specify '--wait' without specifying '--start'"));
     }
-    let nodes = vec![setup::Node { name: name.clone(), addrs: (!addresses.is_empty()).then_some(addresses) }];
     let force_flags = context.force_flags();
     if context.options.has("--dry-run") {
-        return target_conf::run(context, conf::CLUSTER_NODE_ADD, &nodes::Add { nodes, force_flags });
+        return target_conf::run(
+            context,
+            conf::CLUSTER_NODE_ADD,
+            &nodes::Add { nodes: vec![node.member()], force_flags },
+        );
     }
     let request = AddNodes {
-        nodes,
+        nodes: vec![node],
         wait: context.wait()?,
         start: context.options.has("--start"),
         enable: context.options.has("--enable"),
-        no_watchdog_validation: false,
+        no_watchdog_validation: context.options.has("--no-watchdog-validation"),
         force_flags,
     };
     context.run(rest::CLUSTER_ADD_NODES, &request)

@@ -7,6 +7,8 @@ use crate::grammar::{self, Groups, Pairs};
 use crate::target_conf;
 use rhapsody_ops::quorum::device::{Add, Remove, Update};
 use rhapsody_ops::{Call, conf};
+use rhapsody_rest::QUORUM_DEVICE_STATUS;
+use rhapsody_rest::daemons::ClientStatus;
 
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let device = Device::parse(words)?;
@@ -50,19 +52,13 @@ pub fn heuristics_remove(context: &mut Context, words: &[String]) -> Done {
     without_words(context, words, conf::QUORUM_DEVICE_HEURISTICS_REMOVE)
 }
 
-/// Of a device that is configured there is nothing to tell: nobody speaks to it yet.
 pub fn status(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(super::super::usage());
     }
-    let config = target_conf::run(context, conf::QUORUM_CONFIG, &Default::default())?;
-    Err(Failure::message(match config.device.is_none() {
-        true => "no quorum device is defined in this cluster",
-        false => {
-            "a quorum device is configured, but this version does not speak to it: its votes are not counted, see \
-             'rhapsody quorum status'"
-        }
-    }))
+    let text = context.run(QUORUM_DEVICE_STATUS, &ClientStatus { verbose: context.options.has("--full") })?;
+    context.line(text.trim_end());
+    Ok(())
 }
 
 fn without_words(context: &mut Context, words: &[String], call: Call<Remove, ()>) -> Done {

@@ -9,7 +9,7 @@ mod sections;
 mod settle;
 mod state;
 
-use super::{Noun, Verb, booth, pcsd, quorum};
+use super::{Noun, Verb, booth, pcsd, qdevice, quorum};
 
 pub use model::{cib, get as model, now};
 pub use sections::cluster;
@@ -37,6 +37,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "wait", options: &[], run: settle::run },
         Verb { words: "booth", options: &["--name"], run: booth::status },
         Verb { words: "quorum", options: &[], run: quorum::status },
+        Verb { words: "qdevice", options: &["--full"], run: qdevice::status },
         Verb { words: "pcsd", options: &[], run: pcsd::status },
         Verb { words: "xml", options: &["-f"], run: full::xml },
     ],

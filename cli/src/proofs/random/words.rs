@@ -4,7 +4,7 @@ use super::Random;
 use crate::commands::{NOUNS, Verb};
 
 /// Commands that read or write other files, or start programs.
-const NOT_HERE: &[&str] = &["cluster", "config", "booth", "quorum", "status"];
+const NOT_HERE: &[&str] = &["cluster", "config", "booth", "qdevice", "quorum", "status"];
 
 pub const IDS: &[&str] = &[
     "vip",

@@ -254,12 +254,6 @@ pub fn corosync_node_address_count_mismatch(counts: &[(&str, usize)]) -> Message
 
 // The quorum device.
 
-pub fn qdevice_not_built() -> Message {
-    let text = "Quorum devices are not built yet: its votes would never come, and the loss of a node could stop the \
-                cluster. Add a third node instead";
-    Message::new("QDEVICE_NOT_BUILT", text)
-}
-
 pub fn qdevice_already_defined() -> Message {
     Message::new("QDEVICE_ALREADY_DEFINED", "quorum device is already defined")
 }

@@ -64,10 +64,6 @@ pub fn unable_to_get_sbd_config(reason: impl Display) -> Message {
     because("UNABLE_TO_GET_SBD_CONFIG", "unable to get SBD configuration: ", reason)
 }
 
-pub fn service_action_succeeded_sbd_disabled() -> Message {
-    Message::new("SERVICE_ACTION_SUCCEEDED", "sbd disabled").with("action", "DISABLE").with("service", "sbd")
-}
-
 // The CIB, and what it was.
 
 pub fn cib_load_error(reason: impl Display) -> Message {

@@ -4,7 +4,7 @@
 use super::super::cib::current;
 use super::super::hosts::unreachable_report;
 use super::super::setup::{check_hosts, put_files, unknown_hosts};
-use super::super::{Ctx, Done, Stop, cluster, lifecycle, live};
+use super::super::{Ctx, Done, Stop, cluster, lifecycle, live, quorum_device, sbd};
 use super::push::{self, NotTaken};
 use crate::peers::{self, Ask};
 use crate::{cluster_files, permissions};
@@ -14,7 +14,7 @@ use rhapsody_conf::Conf;
 use rhapsody_host::{files, unix_seconds};
 use rhapsody_ops::cluster::{node_forget, nodes, rename};
 use rhapsody_ops::{Call, Outcome, conf, table};
-use rhapsody_rest::cluster::{AddNodes, ClearNode};
+use rhapsody_rest::cluster::{AddNodes, ClearNode, NewNode};
 use rhapsody_status::Status;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -26,7 +26,7 @@ const DESTROY_TIME: Duration = Duration::from_secs(180);
 const FORGET_TIME: Duration = Duration::from_secs(60);
 
 /// The file as the operation leaves it.
-async fn changed<R: Serialize>(
+pub async fn changed<R: Serialize>(
     ctx: &Ctx,
     call: Call<R, ()>,
     request: &R,
@@ -47,12 +47,17 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     let unknown: Vec<&str> =
         new.iter().filter(|name| !known.contains_key(*name)).map(String::as_str).collect();
     if !unknown.is_empty() {
-        return Err(ctx.fail(unknown_hosts(&unknown)));
+        ctx.report(unknown_hosts(&unknown));
+        return Err(if unknown.len() == new.len() { ctx.stop(messages::none_host_found()) } else { Stop });
     }
-    let request = nodes::Add { nodes: params.nodes, force_flags: flags.clone() };
+    let request =
+        nodes::Add { nodes: params.nodes.iter().map(NewNode::member).collect(), force_flags: flags.clone() };
     let after = changed(ctx, conf::CLUSTER_NODE_ADD, &request, &before).await?;
     let there = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
     check_hosts(ctx, &new, &after, forced).await?;
+    quorum_device::check_installed(ctx, &after, &new).await?;
+    let sbd_plan = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
+    let after = sbd::safety::keep_tie_breaker(ctx, &before, after, &there.running).await?;
     let after = push::next(ctx, &before, after, &there.reached).await?;
 
     if prepare(ctx, &new, &push::names(&after), &there.reached, &known).await.is_err() {
@@ -60,6 +65,8 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     }
     let had = push::Had::unchanged(&there.reached, &before);
     if push::send(ctx, &new, None, &after, false).await.is_err()
+        || quorum_device::distribute_certificate(ctx, &after, &new).await.is_err()
+        || sbd::setup::install_on_new_nodes(ctx, &new, &sbd_plan).await.is_err()
         || push::send(ctx, &there.reached, Some(&had), &after, skip_offline).await.is_err()
     {
         return Err(taken_back(ctx, &new).await);
@@ -181,6 +188,7 @@ pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
     if staying.is_empty() {
         return Err(ctx.fail(Report::error(messages::nodes_to_remove_unreachable_as_all_others())));
     }
+    let after = sbd::safety::keep_tie_breaker(ctx, &before, after, &running).await?;
     let after = push::next(ctx, &before, after, &staying).await?;
     if !leaving.is_empty() {
         ctx.report(Report::info(messages::cluster_destroy_started(&leaving)));

@@ -3,8 +3,9 @@
 //! the old one back: a file that is on the disk counts at the next start.
 
 use super::super::hosts::unreachable_report;
-use super::super::{Ctx, Stop, quorum_view};
+use super::super::{Ctx, Stop, quorum_device, quorum_view, sbd, services};
 use crate::cluster_files::{self, NOT_NEWER};
+use crate::daemons::Daemon;
 use crate::peers::{self, Ask};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::{Conf, needs_stop};
@@ -35,22 +36,24 @@ pub fn names(conf: &Conf) -> Vec<String> {
 /// Sends `after` to all nodes of `before`.
 pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -> Result<(), Stop> {
     if after.settings().quorum.device.is_some() && before.settings().quorum.device.is_none() {
-        return Err(ctx.fail(Report::error(messages::qdevice_not_built())));
+        services::require(ctx, Daemon::Qdevice)?;
     }
     refuse_unsafe(ctx, &after, before)?;
     let nodes = ask_nodes(ctx, &names(before), skip_offline).await?;
+    let after = sbd::safety::keep_tie_breaker(ctx, before, after, &nodes.running).await?;
     check_running(ctx, before, &after, &nodes.running)?;
     check_addresses(ctx, before, &after, &nodes.running).await?;
     let after = next(ctx, before, after, &nodes.reached).await?;
+    quorum_device::prepare(ctx, before, &after, &nodes).await?;
     let had = Had::unchanged(&nodes.reached, before);
     send(ctx, &had.nodes, Some(&had), &after, skip_offline).await?;
     put_in_force(ctx, &nodes.running, &had).await?;
-    Ok(())
+    quorum_device::activate(ctx, before, &after, &nodes).await
 }
 
 /// No node would start with such a file.
 pub fn refuse_unsafe(ctx: &Ctx, after: &Conf, before: &Conf) -> Result<(), Stop> {
-    match after.unsafe_since(before) {
+    match after.unsafe_since(before).filter(|_| !ctx.app.engine().capabilities().all_settings) {
         Some(problem) => Err(ctx.stop(messages::corosync_config_invalid_not_sent(&problem.to_string()))),
         None => Ok(()),
     }
@@ -115,7 +118,8 @@ impl Had<'_> {
 
 /// Who is there, and where the cluster runs. Nobody may be missing, unless that is overridden.
 pub async fn ask_nodes(ctx: &Ctx, names: &[String], skip_offline: bool) -> Result<Nodes, Stop> {
-    let ask = Ask::post("remote/status", &ctx.user, &[("version", "2")]).within(ctx.request_time(ASK_TIME));
+    let ask = Ask::post("remote/status", &ctx.user, &[("version", "2"), ("brief", "1")])
+        .within(ctx.request_time(ASK_TIME));
     let mut nodes = Nodes { reached: Vec::new(), running: Vec::new() };
     let mut missing = false;
     for (node, answer) in peers::ask_all(&ctx.app, names, &ask).await {
@@ -137,7 +141,7 @@ pub async fn ask_nodes(ctx: &Ctx, names: &[String], skip_offline: bool) -> Resul
 }
 
 /// An error that `--skip-offline` turns into a warning.
-fn omitted(report: Report, skip_offline: bool) -> Report {
+pub fn omitted(report: Report, skip_offline: bool) -> Report {
     if report.message.code == DIFFERS {
         return report;
     }

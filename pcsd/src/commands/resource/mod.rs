@@ -45,14 +45,14 @@ impl Step {
 }
 
 /// The live CIB, and what an operation makes of a copy.
-struct Trial {
-    old: Cib,
-    new: Cib,
+pub struct Trial {
+    pub old: Cib,
+    pub new: Cib,
     reports: Vec<Report>,
 }
 
 /// Runs an operation on a copy of the live CIB; what refuses it is reported, and that may be the ACLs.
-async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
+pub async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
     let old = current(ctx).await?;
     let (new, outcome) = operate(ctx, &step.command, step.params.clone(), old.clone()).await?;
     if !outcome.done {

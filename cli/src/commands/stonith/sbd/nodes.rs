@@ -7,25 +7,13 @@ use crate::failure::Failure;
 use crate::program::run;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
+use rhapsody_rest::daemons::{sbd_devices as devices, sbd_settings as settings};
 use rhapsody_rest::fencing::{DisableSbd, SbdState};
 use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Options that each node has for itself, or that are of no interest to people.
 const NOT_COMMON: &[&str] = &["SBD_WATCHDOG_DEV", "SBD_OPTS", "SBD_PACEMAKER", "SBD_DEVICE"];
-
-/// The settings of a shell-like file; the last one counts.
-pub fn settings(text: &str) -> BTreeMap<String, String> {
-    let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
-    let pairs = lines.filter_map(|line| line.split_once('='));
-    pairs.map(|(name, value)| (name.trim().to_owned(), value.trim().trim_matches('"').to_owned())).collect()
-}
-
-/// What stands between semicolons, as sbd reads several devices.
-pub fn devices(settings: &BTreeMap<String, String>) -> Vec<String> {
-    let text = settings.get("SBD_DEVICE").map(String::as_str).unwrap_or_default();
-    text.split(';').map(str::trim).filter(|device| !device.is_empty()).map(str::to_owned).collect()
-}
 
 pub fn config(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
@@ -104,9 +92,7 @@ pub fn disable(context: &mut Context, words: &[String]) -> Done {
     context.run(
         rest::SBD_DISABLE_SBD,
         &DisableSbd { force_flags: context.force_flags(), ..DisableSbd::default() },
-    )?;
-    eprintln!("Warning: The change takes effect at the next start of the cluster");
-    Ok(())
+    )
 }
 
 /// The settings of this node as JSON, as old scripts of pcs ask for them.

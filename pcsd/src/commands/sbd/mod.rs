@@ -1,13 +1,18 @@
-//! `stonith sbd config`, `status`, `disable`: each node is asked about its own.
+//! `stonith sbd`: the state and configuration of each node.
 
-use super::hosts::{unreachable_report, warn_unreachable};
-use super::{Ctx, Done, Stop};
+mod plan;
+pub mod safety;
+pub mod setup;
+
+use super::hosts::warn_unreachable;
+use super::{Ctx, Done};
+use crate::daemons::{Daemon, sbd};
 use crate::peers::{self, Ask};
-use crate::sbd;
 use indexmap::IndexMap;
-use rhapsody_api::{Report, messages};
+use rhapsody_api::messages;
 use rhapsody_rest::Nothing;
-use rhapsody_rest::fencing::{DisableSbd, SbdState};
+use rhapsody_rest::daemons::{CheckSbd, SbdCheck, SbdConfig};
+use rhapsody_rest::fencing::SbdState;
 use serde_json::Value;
 
 pub async fn config(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Option<String>>> {
@@ -41,21 +46,20 @@ pub async fn local_config(ctx: &Ctx, _: Nothing) -> Done<Option<String>> {
     text.map_err(|error| ctx.stop(messages::unable_to_get_sbd_config(error)))
 }
 
-pub async fn disable(ctx: &Ctx, params: DisableSbd) -> Done {
-    let skip = params.ignore_offline_nodes || params.force_flags.skip_offline();
-    let ask = Ask::get("remote/sbd_disable", &ctx.user).within(ctx.request_time(peers::REQUEST_TIME));
-    let mut well = true;
-    for (node, answer) in peers::ask_all(&ctx.app, &ctx.nodes()?, &ask).await {
-        match answer {
-            Ok(_) => {
-                ctx.report(Report::info(messages::service_action_succeeded_sbd_disabled()).on_node(node));
-            }
-            Err(error) if skip => warn_unreachable(ctx, &node, &ask.path, &error),
-            Err(error) => {
-                well = false;
-                ctx.report(unreachable_report(&node, &ask.path, &error).forceable("SKIP_OFFLINE_NODES"));
-            }
-        }
-    }
-    if well { Ok(()) } else { Err(Stop) }
+pub async fn config_text(ctx: &Ctx, _: Nothing) -> Done<String> {
+    let text = local_config(ctx, Nothing {}).await?;
+    text.ok_or_else(|| ctx.stop(messages::unable_to_get_sbd_config("this node has none")))
+}
+
+pub async fn set_config_text(ctx: &Ctx, request: SbdConfig) -> Done {
+    sbd::write_config(&ctx.app.paths, &request.config)
+        .map_err(|error| ctx.stop(messages::file_distribution_error("sbd configuration", &error.to_string())))
+}
+
+pub async fn check(ctx: &Ctx, request: CheckSbd) -> Done<SbdCheck> {
+    Ok(SbdCheck {
+        sbd: Daemon::Sbd.state(&ctx.app).await,
+        watchdog: request.watchdog.filter(|path| !path.is_empty()).map(sbd::check_watchdog),
+        device_list: request.device_list.into_iter().flatten().map(sbd::check_disk).collect(),
+    })
 }

@@ -1,0 +1,109 @@
+//! `qdevice`: the server of a quorum device, and the client's certificates, on this host.
+
+use super::{Ctx, Done, Stop, services};
+use crate::daemons::{Daemon, qdevice, qnetd};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use rhapsody_api::{Report, messages};
+use rhapsody_rest::Nothing;
+use rhapsody_rest::daemons::{
+    ControlServer, DestroyServer, ImportCertificate, ServerStatus, ServiceAction, SetupClient, SetupServer,
+    SignRequest,
+};
+
+pub async fn setup(ctx: &Ctx, request: SetupServer) -> Done {
+    if qnetd::is_initialized(&ctx.app.paths) {
+        return Err(ctx.stop(messages::qdevice_already_initialized()));
+    }
+    step(ctx, "set up the quorum device", qnetd::initialize(&ctx.app.paths).await)?;
+    ctx.info(messages::qdevice_initialization_success());
+    for (wanted, action) in [(request.enable, ServiceAction::Enable), (request.start, ServiceAction::Start)] {
+        if wanted {
+            services::control(ctx, Daemon::Qnetd, action).await?;
+        }
+    }
+    Ok(())
+}
+
+pub async fn destroy(ctx: &Ctx, request: DestroyServer) -> Done {
+    refuse_if_used(ctx, request.force_flags.force()).await?;
+    if Daemon::Qnetd.is_installed(&ctx.app) {
+        services::control(ctx, Daemon::Qnetd, ServiceAction::Stop).await?;
+        services::control(ctx, Daemon::Qnetd, ServiceAction::Disable).await?;
+    }
+    let existed = qnetd::is_initialized(&ctx.app.paths);
+    step(ctx, "remove the certificates", qnetd::destroy(&ctx.app.paths).await)?;
+    if existed {
+        ctx.info(messages::qdevice_destroy_success());
+    }
+    Ok(())
+}
+
+pub async fn control(ctx: &Ctx, request: ControlServer) -> Done {
+    match request.action {
+        ServiceAction::Start => require_server(ctx)?,
+        ServiceAction::Stop => refuse_if_used(ctx, request.force_flags.force()).await?,
+        _ => {}
+    }
+    services::control(ctx, Daemon::Qnetd, request.action).await
+}
+
+pub async fn status(ctx: &Ctx, request: ServerStatus) -> Done<String> {
+    let status = qnetd::status(&ctx.app.paths, request.verbose, request.cluster.as_deref()).await;
+    status.map_err(|error| ctx.stop(messages::qdevice_get_status_error(error)))
+}
+
+pub async fn ca_certificate(ctx: &Ctx, _: Nothing) -> Done<String> {
+    require_server(ctx)?;
+    Ok(BASE64_STANDARD.encode(step(ctx, "read the CA certificate", qnetd::ca_certificate(&ctx.app.paths))?))
+}
+
+pub async fn sign(ctx: &Ctx, request: SignRequest) -> Done<String> {
+    require_server(ctx)?;
+    let der = decode(ctx, &request.certificate_request)?;
+    let signed = qnetd::sign(&ctx.app.paths, &der, &request.cluster_name).await;
+    Ok(BASE64_STANDARD.encode(step(ctx, "sign the certificate", signed)?))
+}
+
+pub async fn client_setup(ctx: &Ctx, request: SetupClient) -> Done {
+    let ca = decode(ctx, &request.ca_certificate)?;
+    step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app.paths, &ca).await)
+}
+
+pub async fn client_import(ctx: &Ctx, request: ImportCertificate) -> Done {
+    if !qdevice::is_initialized(&ctx.app.paths) {
+        return Err(ctx.stop(messages::qdevice_not_initialized("qdevice net-client setup")));
+    }
+    let pkcs12 = decode(ctx, &request.certificate)?;
+    step(ctx, "import the certificate", qdevice::import(&ctx.app.paths, &pkcs12).await)
+}
+
+pub async fn client_destroy(ctx: &Ctx, _: Nothing) -> Done {
+    step(ctx, "remove the certificates", qdevice::destroy(&ctx.app.paths).await)
+}
+
+fn require_server(ctx: &Ctx) -> Done {
+    match qnetd::is_initialized(&ctx.app.paths) {
+        true => Ok(()),
+        false => Err(ctx.stop(messages::qdevice_not_initialized("qdevice setup model net"))),
+    }
+}
+
+async fn refuse_if_used(ctx: &Ctx, force: bool) -> Done {
+    let clusters = qnetd::connected_clusters(&ctx.app.paths).await;
+    if clusters.is_empty() {
+        return Ok(());
+    }
+    ctx.report(Report::unless_forced(force, messages::qdevice_used_by_clusters(&clusters)));
+    if force { Ok(()) } else { Err(Stop) }
+}
+
+/// Reports the failure of one step with certificates.
+pub fn step<T>(ctx: &Ctx, what: &str, result: anyhow::Result<T>) -> Done<T> {
+    result.map_err(|error| ctx.stop(messages::qdevice_certificate_error(what, error)))
+}
+
+/// pcsd and base64(1) wrap their lines.
+pub fn decode(ctx: &Ctx, text: &str) -> Done<Vec<u8>> {
+    let decoded = BASE64_STANDARD.decode(text.split_whitespace().collect::<String>());
+    step(ctx, "decode the certificate from base64", decoded.map_err(Into::into))
+}

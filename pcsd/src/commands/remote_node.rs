@@ -1,0 +1,205 @@
+//! Remote and guest nodes in a live cluster: their hosts need a key and a service besides the change of the CIB.
+
+use super::conf::{self, push};
+use super::resource::{self, Step};
+use super::services::{self, state_in};
+use super::{Ctx, Done, Sink, Stop, cib, cluster, live, setup, wait};
+use crate::daemons::Daemon;
+use crate::peers::{self, Ask};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use rhapsody_api::{Report, messages};
+use rhapsody_cib::{Cib, nvpair};
+use rhapsody_ops::resource::tree;
+use rhapsody_ops::table::{
+    CLUSTER_NODE_ADD_GUEST, CLUSTER_NODE_ADD_REMOTE, CLUSTER_NODE_REMOVE_GUEST, CLUSTER_NODE_REMOVE_REMOTE,
+};
+use rhapsody_rest::daemons::ServiceAction;
+use rhapsody_rest::wait::Wait;
+use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
+
+const KEY: &str = "pacemaker authkey";
+const SERVICE: Daemon = Daemon::PacemakerRemote;
+/// With these reports the operations leave to their caller what is done here.
+const LEFT_TO_CALLER: [&str; 3] =
+    ["FILES_DISTRIBUTION_SKIPPED", "FILES_REMOVE_FROM_NODES_SKIPPED", "SERVICE_COMMANDS_ON_NODES_SKIPPED"];
+
+fn adds(command: &str) -> bool {
+    [CLUSTER_NODE_ADD_REMOTE.name, CLUSTER_NODE_ADD_GUEST.name].contains(&command)
+}
+
+pub fn handles(command: &str) -> bool {
+    adds(command) || [CLUSTER_NODE_REMOVE_REMOTE.name, CLUSTER_NODE_REMOVE_GUEST.name].contains(&command)
+}
+
+pub async fn run(ctx: &Ctx, command: &str, mut params: Value) -> Done<Value> {
+    let force = conf::has_flag(&params, "FORCE");
+    if let Err(refusal) = SERVICE.supported(&ctx.app) {
+        if adds(command) {
+            ctx.report(Report::unless_forced(force, refusal));
+            if !force {
+                return Err(Stop);
+            }
+        }
+        return live::run(ctx, command, params).await;
+    }
+    default_address(ctx, command, &mut params)?;
+    if params["dry_run"] == true {
+        return change_cib(ctx, command, params, true).await;
+    }
+    let mut step = Step { command: command.to_owned(), params: params.clone() };
+    if let Some(fields) = step.params.as_object_mut() {
+        fields.retain(|name, _| name != "wait" && name != "dry_run");
+    }
+    let trial = resource::attempt(ctx, &step).await?;
+    let nodes: Vec<String> =
+        node_names(&trial.old).symmetric_difference(&node_names(&trial.new)).cloned().collect();
+    let skip_offline = conf::has_flag(&params, "SKIP_OFFLINE_NODES");
+    let hosts = check_hosts(ctx, &nodes, adds(command), skip_offline).await?;
+    let all_reached = hosts == nodes;
+    if adds(command) {
+        let added = match set_up(ctx, &hosts, skip_offline).await {
+            Ok(()) => change_cib(ctx, command, params, all_reached).await,
+            Err(Stop) => Err(Stop),
+        };
+        // After a wait that timed out the node is configured nevertheless.
+        if added.is_err() && node_names(&cib::whole(ctx).await?).iter().all(|node| !hosts.contains(node)) {
+            release(ctx, &hosts).await?;
+        }
+        return added;
+    }
+    if !force {
+        resource::remove::stop_first(ctx, &step).await?;
+    }
+    let result = change_cib(ctx, command, params, all_reached).await?;
+    // The cluster needs the service until it has stopped the node's resources and the connection.
+    wait::quietly(ctx, Wait::AsLongAsUsual).await?;
+    let released = release(ctx, &hosts).await;
+    for node in nodes {
+        ctx.app.engine().purge_node(node).await.map_err(|error| cluster::refused(ctx, &error))?;
+    }
+    released.map(|()| result)
+}
+
+fn node_names(cib: &Cib) -> BTreeSet<String> {
+    let name = |primitive| match tree::agent_of(cib, primitive).as_str() {
+        "ocf:pacemaker:remote" => Some(tree::id(cib, primitive)),
+        _ => nvpair::value(cib, primitive, "meta_attributes", "remote-node").map(str::to_owned),
+    };
+    tree::primitives(cib).into_iter().filter_map(name).collect()
+}
+
+/// Without an address, the node is reached where it was authenticated.
+fn default_address(ctx: &Ctx, command: &str, params: &mut Value) -> Done {
+    let name = params["node_name"].as_str().unwrap_or_default().to_owned();
+    let Some(address) = conf::first_addresses(ctx)?.remove(&name) else { return Ok(()) };
+    let field = match params["options"] {
+        _ if command == CLUSTER_NODE_ADD_REMOTE.name => &mut params["node_address"],
+        Value::Null | Value::Object(_) => &mut params["options"]["remote-addr"],
+        _ => return Ok(()),
+    };
+    if field.is_null() {
+        ctx.info(messages::using_default_address_for_host(&name, &address));
+        *field = Value::from(address);
+    }
+    Ok(())
+}
+
+async fn change_cib(ctx: &Ctx, command: &str, params: Value, hosts_are_handled: bool) -> Done<Value> {
+    let inner = Ctx { reports: Sink::default(), ..ctx.clone() };
+    let done = live::run(&inner, command, params).await;
+    for report in inner.reports.list() {
+        if !(hosts_are_handled && LEFT_TO_CALLER.contains(&report.message.code.as_str())) {
+            ctx.report(report);
+        }
+    }
+    done
+}
+
+/// The hosts that answer. A new one must have the service, and must not belong to a cluster, whose key it would lose.
+async fn check_hosts(ctx: &Ctx, nodes: &[String], are_new: bool, skip_offline: bool) -> Done<Vec<String>> {
+    let ask = Ask::get("remote/check_host", &ctx.user);
+    let mut reached = Vec::new();
+    for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
+        let host: Value = match answer {
+            Ok(text) => serde_json::from_str(&text).unwrap_or_default(),
+            Err(error) => {
+                ctx.report(push::omitted(
+                    Report::error(error.message(&ask.path)).on_node(node),
+                    skip_offline,
+                ));
+                if skip_offline { continue } else { return Err(Stop) }
+            }
+        };
+        let mut running = vec!["corosync", "pacemaker", SERVICE.name()];
+        running.retain(|service| state_in(&host, service).running);
+        let problem = if !state_in(&host, SERVICE.name()).installed {
+            Some(messages::service_not_installed(&[SERVICE.name()]))
+        } else if !running.is_empty() {
+            Some(messages::host_already_in_cluster_services(&running))
+        } else {
+            (host["cluster_configuration_exists"] == true).then(messages::host_already_in_cluster_config)
+        };
+        match problem.filter(|_| are_new) {
+            Some(problem) => return Err(ctx.fail(Report::error(problem).on_node(node))),
+            None => reached.push(node),
+        }
+    }
+    Ok(reached)
+}
+
+async fn set_up(ctx: &Ctx, hosts: &[String], skip_offline: bool) -> Done {
+    let path = ctx.app.paths.pacemaker_authkey();
+    let existing = rhapsody_host::files::read_optional(&path).map_err(|error| {
+        ctx.stop(messages::file_distribution_error_unreadable(&path.to_string_lossy(), &error.to_string()))
+    })?;
+    let mut receivers = hosts.to_vec();
+    let key = match existing {
+        Some(key) => BASE64_STANDARD.encode(key),
+        None => {
+            receivers.extend(push::ask_nodes(ctx, &ctx.nodes()?, skip_offline).await?.reached);
+            setup::new_key(ctx, KEY)?
+        }
+    };
+    let file = json!({KEY: {"type": "pcmk_remote_authkey", "data": key, "rewrite_existing": true}});
+    if !setup::put_files(ctx, &receivers, &file).await {
+        return Err(Stop);
+    }
+    manage_service(ctx, hosts, [ServiceAction::Enable, ServiceAction::Start]).await
+}
+
+async fn release(ctx: &Ctx, hosts: &[String]) -> Done {
+    let stopped = manage_service(ctx, hosts, [ServiceAction::Stop, ServiceAction::Disable]).await;
+    let (file, good) = (json!({KEY: {"type": "pcmk_remote_authkey"}}), ["deleted", "not_found"]);
+    let removed =
+        setup::files(ctx, hosts, "remote/remove_file", &file, &good, messages::file_remove_from_node_success);
+    if removed.await { stopped } else { Err(Stop) }
+}
+
+/// pcsd 0.12 accepts the actions only in pairs.
+async fn manage_service(ctx: &Ctx, hosts: &[String], actions: [ServiceAction; 2]) -> Done {
+    let entry = |action: ServiceAction| {
+        (
+            action.words().0.to_owned(),
+            json!({"type": "service_command", "service": SERVICE.name(), "command": action}),
+        )
+    };
+    let data = Value::Object(Map::from_iter(actions.map(entry))).to_string();
+    let ask = Ask::post("remote/manage_services", &ctx.user, &[("data_json", &data)]);
+    let mut done = Ok(());
+    for (host, answer) in services::ask_all(ctx, hosts, &ask).await? {
+        let answer: Value = serde_json::from_str(&answer).unwrap_or_default();
+        for action in actions {
+            let verb = action.words().0;
+            let outcome = &answer["actions"][verb];
+            if outcome["code"] == "success" {
+                ctx.report(Report::info(services::succeeded(SERVICE, action)).on_node(&host));
+            } else {
+                let reason = outcome["message"].as_str().unwrap_or("unexpected answer");
+                let failed = messages::service_action_failed(SERVICE.name(), verb, reason);
+                done = Err(ctx.fail(Report::error(failed).on_node(&host)));
+            }
+        }
+    }
+    done
+}

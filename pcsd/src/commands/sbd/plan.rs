@@ -1,0 +1,182 @@
+//! From a request to each node's sbd configuration, without I/O.
+
+use indexmap::IndexMap;
+use rhapsody_api::messages;
+use rhapsody_ops::options::{Check, Kind, Options, Table};
+use rhapsody_ops::reports::Reports;
+use rhapsody_rest::daemons::EnableSbd;
+
+pub const WATCHDOG_TIMEOUT_DEFAULT_S: u64 = 5;
+const DEVICES_MAX: usize = 3;
+const OPTIONS: &Table = &[
+    ("SBD_DELAY_START", Kind::Fits(is_delay, "'yes', 'no' or a number of seconds")),
+    ("SBD_STARTMODE", Kind::OneOf(&["always", "clean"])),
+    ("SBD_TIMEOUT_ACTION", Kind::Fits(is_action, "[flush|noflush][,][reboot|off|crashdump]")),
+    ("SBD_WATCHDOG_TIMEOUT", Kind::Positive),
+];
+/// These follow from the other fields of the request.
+const DERIVED: [&str; 4] = ["SBD_DEVICE", "SBD_OPTS", "SBD_PACEMAKER", "SBD_WATCHDOG_DEV"];
+/// Shells read the file, too; `;` separates disks.
+const FORBIDDEN: &str = "\"'`$\\;";
+
+/// By node.
+pub type Plan = IndexMap<String, NodeSetup>;
+
+pub struct NodeSetup {
+    pub watchdog: String,
+    pub devices: Vec<String>,
+}
+
+fn is_delay(value: &str) -> bool {
+    matches!(value, "yes" | "no") || value.parse::<u32>().is_ok()
+}
+
+fn is_action(value: &str) -> bool {
+    let count = |group: &[&str]| value.split(',').filter(|word| group.contains(word)).count();
+    let (flush, action) = (count(&["flush", "noflush"]), count(&["reboot", "off", "crashdump"]));
+    flush <= 1 && action <= 1 && flush + action == value.split(',').count()
+}
+
+pub fn of(request: &EnableSbd, nodes: &[String], reports: &mut Reports) -> Plan {
+    let is_settable = |name: &str| {
+        name.starts_with(|c: char| c.is_ascii_alphabetic())
+            && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+            && !DERIVED.contains(&name)
+    };
+    let (settable, refused): (Options, Options) =
+        request.sbd_options.clone().into_iter().partition(|(name, _)| is_settable(name));
+    let check = Check::new("sbd", OPTIONS);
+    check.names(refused.keys(), reports);
+    Check { force: Some(request.force_flags.force()), ..check }.attributes(&settable, reports);
+    settable.iter().for_each(|(name, value)| check_characters(name, value, reports));
+
+    let devices = request.node_device_dict.clone().unwrap_or_default();
+    for unknown in request.watchdog_dict.keys().chain(devices.keys()).filter(|node| !nodes.contains(node)) {
+        reports.error(messages::node_not_found(unknown));
+    }
+    let setup = |node: &String| {
+        NodeSetup::new(
+            request.watchdog_dict.get(node).or(request.default_watchdog.as_ref()),
+            devices.get(node).or(request.default_device_list.as_ref()),
+        )
+    };
+    let plan: Plan = nodes.iter().map(|node| (node.clone(), setup(node))).collect();
+    plan.iter().for_each(|(node, setup)| setup.check(node, has_disks(&plan), reports));
+    plan
+}
+
+pub fn has_disks(plan: &Plan) -> bool {
+    plan.values().any(|setup| !setup.devices.is_empty())
+}
+
+fn check_characters(name: &str, value: &str, reports: &mut Reports) {
+    if value.contains(|c: char| c.is_control() || FORBIDDEN.contains(c)) {
+        reports.error(messages::option_cannot_contain(name, value, &format!(r"{FORBIDDEN}\n")));
+    }
+}
+
+impl NodeSetup {
+    pub fn new(watchdog: Option<&String>, devices: Option<&Vec<String>>) -> NodeSetup {
+        NodeSetup {
+            watchdog: watchdog.map_or("/dev/watchdog", String::as_str).to_owned(),
+            devices: devices.cloned().unwrap_or_default(),
+        }
+    }
+
+    pub fn check(&self, node: &str, cluster_has_disks: bool, reports: &mut Reports) {
+        check_characters("node name", node, reports);
+        check_characters("watchdog", &self.watchdog, reports);
+        Kind::Text("a path").check("watchdog", &self.watchdog, reports);
+        for device in &self.devices {
+            check_characters("device", device, reports);
+            Kind::Fits(|path| path.starts_with('/'), "an absolute path").check("device", device, reports);
+        }
+        match (cluster_has_disks, self.devices.len()) {
+            (true, 1..=DEVICES_MAX) | (false, 0) => {}
+            (true, 0) => reports.error(messages::sbd_no_device_for_node(node)),
+            (true, _) => reports.error(messages::sbd_too_many_devices_for_node(node, DEVICES_MAX)),
+            (false, _) => reports.error(messages::sbd_not_used_cannot_set_sbd_options(node, "device")),
+        }
+    }
+
+    /// The node's file: `template` with its comments and other variables, and these set.
+    pub fn config(&self, node: &str, options: &Options, template: &str) -> String {
+        let derived = [self.devices.join(";"), format!("-n {node}"), "yes".to_owned(), self.watchdog.clone()];
+        let mut wanted = options.clone();
+        wanted.extend(DERIVED.map(str::to_owned).into_iter().zip(derived));
+        let assignment = |name: &str, value: &str| match value {
+            "" => String::new(),
+            _ if value.chars().all(|c| c.is_ascii_alphanumeric() || "/,._-".contains(c)) => {
+                format!("{name}={value}\n")
+            }
+            _ => format!("{name}=\"{value}\"\n"),
+        };
+        let mut missing = wanted.clone();
+        let mut text = String::new();
+        for line in template.lines() {
+            match line.split_once('=').map(|(name, _)| name.trim()).filter(|name| wanted.contains_key(*name))
+            {
+                Some(name) => text.extend(missing.shift_remove(name).map(|value| assignment(name, &value))),
+                None => text.extend([line, "\n"]),
+            }
+        }
+        text.extend(missing.iter().map(|(name, value)| assignment(name, value)));
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhapsody_rest::daemons::{sbd_devices, sbd_settings};
+    use serde_json::{Value, json};
+
+    fn planned(request: &Value) -> (Plan, Vec<String>) {
+        let mut reports = Reports::default();
+        let plan =
+            of(&serde_json::from_value(request.clone()).unwrap(), &["n1".into(), "n2".into()], &mut reports);
+        let errors = reports.into_list().into_iter().filter(|report| report.is_error());
+        (plan, errors.map(|report| report.message.code).collect())
+    }
+
+    #[test]
+    fn bad_requests_are_refused() {
+        let forced = |options: Value| json!({"sbd_options": options, "force_flags": ["FORCE"]});
+        for (request, code) in [
+            (json!({"sbd_options": {"other": "1"}}), "INVALID_OPTIONS"),
+            (json!({"sbd_options": {"SBD_WATCHDOG_TIMEOUT": "0"}}), "INVALID_OPTION_VALUE"),
+            (json!({"sbd_options": {"SBD_TIMEOUT_ACTION": "off,reboot"}}), "INVALID_OPTION_VALUE"),
+            (forced(json!({"SBD_OPTS": "-v"})), "INVALID_OPTIONS"),
+            (forced(json!({"a b": "1"})), "INVALID_OPTIONS"),
+            (forced(json!({"other": "1\nb=2"})), "INVALID_OPTION_VALUE"),
+            (json!({"watchdog_dict": {"n9": "/dev/w"}}), "NODE_NOT_FOUND"),
+            (json!({"node_device_dict": {"n1": ["/dev/a"]}}), "SBD_NO_DEVICE_FOR_NODE"),
+            (json!({"default_device_list": ["sda"]}), "INVALID_OPTION_VALUE"),
+            (json!({"default_device_list": ["/a", "/b", "/c", "/d"]}), "SBD_TOO_MANY_DEVICES_FOR_NODE"),
+        ] {
+            assert_eq!(planned(&request).1.first().map(String::as_str), Some(code), "{request}");
+        }
+        assert!(planned(&forced(json!({"other": "1"}))).1.is_empty());
+    }
+
+    #[test]
+    fn a_nodes_file_keeps_comments_and_other_variables() {
+        let (plan, _) = planned(&json!({"watchdog_dict": {"n2": "/dev/w2"}}));
+        let template = "# a=b\nSBD_DEVICE=/old\nSBD_OPTS=\nother='x y'\nSBD_OPTS=-v";
+        assert_eq!(
+            plan["n2"].config("n2", &Options::new(), template),
+            "# a=b\nSBD_OPTS=\"-n n2\"\nother='x y'\nSBD_PACEMAKER=yes\nSBD_WATCHDOG_DEV=/dev/w2\n"
+        );
+        assert_eq!(plan["n1"].watchdog, "/dev/watchdog");
+    }
+
+    #[test]
+    fn every_accepted_path_is_read_back() {
+        for c in '\0'..='\u{17f}' {
+            let devices = [format!("/a{c}b"), "/c".to_owned()];
+            let (plan, errors) = planned(&json!({"default_device_list": devices}));
+            let read = sbd_devices(&sbd_settings(&plan["n1"].config("n1", &Options::new(), "")));
+            assert!(!errors.is_empty() || read == devices, "{c:?}");
+        }
+    }
+}

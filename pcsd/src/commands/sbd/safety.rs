@@ -1,0 +1,106 @@
+//! The settings in corosync.conf and the CIB that watchdog fencing depends on.
+
+use super::plan::WATCHDOG_TIMEOUT_DEFAULT_S;
+use crate::commands::{Ctx, Done, cib, conf, live, stored_cib};
+use crate::daemons::{Daemon, sbd};
+use rhapsody_api::messages;
+use rhapsody_cib::{Cib, duration};
+use rhapsody_conf::Conf;
+use rhapsody_ops::conf::QUORUM_UPDATE;
+use rhapsody_ops::options::Options;
+use rhapsody_ops::table::CLUSTER_PROPERTY_SET_PROPERTIES as SET_PROPERTIES;
+use rhapsody_ops::{property, quorum};
+use rhapsody_rest::daemons::sbd_devices;
+use std::collections::BTreeMap;
+
+/// The cluster property that turns watchdog fencing on, and its name since Pacemaker 3.0.
+const TIMEOUT_PROPERTIES: [&str; 2] = ["stonith-watchdog-timeout", "fencing-watchdog-timeout"];
+
+fn settings(ctx: &Ctx) -> Done<BTreeMap<String, String>> {
+    sbd::settings(&ctx.app.paths).map_err(|error| ctx.stop(messages::unable_to_get_sbd_config(error)))
+}
+
+/// This node's variables, if sbd is enabled.
+pub async fn settings_in_use(ctx: &Ctx) -> Done<Option<BTreeMap<String, String>>> {
+    let in_use = Daemon::Sbd.supported(&ctx.app).is_ok() && Daemon::Sbd.state(&ctx.app).await.enabled;
+    in_use.then(|| settings(ctx)).transpose()
+}
+
+/// Whether the votes can split evenly, with nothing to decide between the halves.
+fn can_tie(conf: &Conf) -> bool {
+    let quorum = conf.settings().quorum;
+    quorum.expected_votes.is_multiple_of(2) && quorum.device.is_none() && quorum.auto_tie_breaker.is_none()
+}
+
+/// The file that sbd needs without a disk. If it may not be changed, only the unsafe case is refused.
+pub async fn with_tie_breaker(ctx: &Ctx, conf: Conf, may_change: bool) -> Done<Conf> {
+    if !can_tie(&conf) {
+        return Ok(conf);
+    }
+    if may_change {
+        ctx.warning(messages::corosync_quorum_atb_will_be_enabled_due_to_sbd());
+        let quorum_options = Options::from([("auto_tie_breaker".to_owned(), "1".to_owned())]);
+        return conf::nodes::changed(ctx, QUORUM_UPDATE, &quorum::update::Request { quorum_options }, &conf)
+            .await;
+    }
+    if conf.settings().quorum.two_node {
+        return Err(ctx.stop(messages::sbd_requires_tie_breaker(true)));
+    }
+    ctx.warning(messages::sbd_requires_tie_breaker(false));
+    Ok(conf)
+}
+
+/// The same for any change of corosync.conf that makes a tie possible, or makes it worse.
+pub async fn keep_tie_breaker(ctx: &Ctx, before: &Conf, after: Conf, running: &[String]) -> Done<Conf> {
+    let (old, new) = (before.settings().quorum, after.settings().quorum);
+    let is_worse = can_tie(&after) && (!can_tie(before) || (new.two_node && !old.two_node));
+    if !is_worse || !settings_in_use(ctx).await?.is_some_and(|settings| sbd_devices(&settings).is_empty()) {
+        return Ok(after);
+    }
+    // What the user has just turned off is not silently turned on again.
+    with_tie_breaker(ctx, after, running.is_empty() && old.auto_tie_breaker.is_none()).await
+}
+
+/// Refuses a wait for the watchdog that would not fence. Pacemaker answers one by exiting on every node.
+pub async fn check_timeout(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
+    for name in TIMEOUT_PROPERTIES {
+        let Some(value) = new.property(name).filter(|value| old.property(name) != Some(value)) else {
+            continue;
+        };
+        // A negative value asks for twice the watchdog's timeout.
+        let wait_ms = if value.starts_with('-') { u64::MAX } else { duration::parse_ms(value).unwrap_or(0) };
+        // An engine without watchdog fencing refuses the property itself.
+        if wait_ms == 0 || Daemon::Sbd.supported(&ctx.app).is_err() {
+            continue;
+        }
+        if !Daemon::Sbd.state(&ctx.app).await.running {
+            return Err(ctx.stop(messages::stonith_watchdog_timeout_cannot_be_set(name)));
+        }
+        let watchdog_s =
+            settings(ctx)?.get("SBD_WATCHDOG_TIMEOUT").and_then(|text| duration::parse_seconds(text));
+        let watchdog_s = watchdog_s.unwrap_or(WATCHDOG_TIMEOUT_DEFAULT_S);
+        if wait_ms <= watchdog_s.saturating_mul(1000) {
+            return Err(ctx.stop(messages::stonith_watchdog_timeout_too_small(name, value, watchdog_s)));
+        }
+    }
+    Ok(())
+}
+
+/// Turns watchdog fencing off, whether or not the cluster runs here. `value` is `0`, or empty to remove the property.
+pub async fn clear_timeout(ctx: &Ctx, value: &str) -> Done {
+    if !ctx.app.engine().is_running() {
+        // Pacemaker would not start with the property and without sbd.
+        return stored_cib::remove_properties(ctx, &TIMEOUT_PROPERTIES);
+    }
+    let cib = cib::current(ctx).await?;
+    let mut names = TIMEOUT_PROPERTIES.to_vec();
+    names.retain(|name| cib.property(name).is_some());
+    match (names.is_empty(), value) {
+        (true, "") => return Ok(()),
+        (true, _) => names.push(TIMEOUT_PROPERTIES[0]),
+        _ => {}
+    }
+    let cluster_properties = names.into_iter().map(|name| (name.to_owned(), value.to_owned())).collect();
+    let request = property::set::Request { cluster_properties, ..Default::default() };
+    live::run(ctx, SET_PROPERTIES.name, SET_PROPERTIES.params(&request)).await.map(drop)
+}

@@ -1,0 +1,144 @@
+//! `stonith sbd enable` and `disable`, and sbd on new nodes. Every node is checked before one is changed.
+
+use super::plan::{self, NodeSetup, Plan};
+use super::{local_config, safety};
+use crate::commands::conf::{self, push};
+use crate::commands::services::{self, all_succeeded};
+use crate::commands::{Ctx, Done, Stop};
+use crate::daemons::Daemon;
+use crate::peers::{self, Ask};
+use rhapsody_api::{Message, Report, messages};
+use rhapsody_ops::options::Options;
+use rhapsody_ops::reports::Reports;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::cluster::NewNode;
+use rhapsody_rest::daemons::{EnableSbd, SbdCheck, ServiceAction, sbd_devices};
+use rhapsody_rest::fencing::DisableSbd;
+use serde_json::json;
+
+pub async fn enable(ctx: &Ctx, request: EnableSbd) -> Done {
+    let skip_offline = request.ignore_offline_nodes || request.force_flags.skip_offline();
+    let before = conf::read(ctx)?;
+    let names = push::names(&before);
+    let mut reports = Reports::default();
+    let mut plan = plan::of(&request, &names, &mut reports);
+    pass_on(ctx, reports)?;
+    services::require(ctx, Daemon::Sbd)?;
+    let nodes = push::ask_nodes(ctx, &names, skip_offline).await?;
+    plan.retain(|node, _| nodes.reached.contains(node));
+    check_nodes(ctx, &plan, !request.no_watchdog_validation).await?;
+    if !plan::has_disks(&plan) {
+        let after = safety::with_tie_breaker(ctx, before.clone(), nodes.running.is_empty()).await?;
+        if after != before {
+            push::to_all(ctx, &before, after, skip_offline).await?;
+        }
+    }
+    // The old wait may be too short for the new watchdog timeout.
+    change_timeout(ctx, &nodes, "remote/remove_stonith_watchdog_timeout").await?;
+    install(ctx, &plan, &request.sbd_options).await?;
+    if !nodes.running.is_empty() {
+        ctx.warning(messages::cluster_restart_required_to_apply_changes());
+    }
+    Ok(())
+}
+
+pub async fn disable(ctx: &Ctx, request: DisableSbd) -> Done {
+    let skip_offline = request.ignore_offline_nodes || request.force_flags.skip_offline();
+    let nodes = push::ask_nodes(ctx, &ctx.nodes()?, skip_offline).await?;
+    if Daemon::Sbd.supported(&ctx.app).is_ok() {
+        change_timeout(ctx, &nodes, "remote/set_stonith_watchdog_timeout_to_zero").await?;
+    }
+    services::control_on(ctx, &nodes.reached, Daemon::Sbd, ServiceAction::Disable).await?;
+    ctx.warning(messages::cluster_restart_required_to_apply_changes());
+    Ok(())
+}
+
+/// A running cluster has one CIB; in a stopped one each node has its own copy.
+async fn change_timeout(ctx: &Ctx, nodes: &push::Nodes, path: &str) -> Done {
+    let asked = nodes.running.get(..1).unwrap_or(&nodes.reached);
+    services::ask_all(ctx, asked, &Ask::get(path, &ctx.user)).await.map(drop)
+}
+
+/// What new nodes need to use sbd as this node does. Empty if it does not.
+pub async fn plan_new_nodes(ctx: &Ctx, nodes: &[NewNode], check_watchdogs: bool) -> Done<Plan> {
+    let in_use = safety::settings_in_use(ctx).await?;
+    let (mut plan, mut reports) = (Plan::new(), Reports::default());
+    for NewNode { name, watchdog, devices, .. } in nodes {
+        let setup = NodeSetup::new(watchdog.as_ref(), devices.as_ref());
+        if let Some(settings) = &in_use {
+            setup.check(name, !sbd_devices(settings).is_empty(), &mut reports);
+            plan.insert(name.clone(), setup);
+        } else if watchdog.is_some() || !setup.devices.is_empty() {
+            let option = if watchdog.is_some() { "watchdog" } else { "device" };
+            reports.error(messages::sbd_not_used_cannot_set_sbd_options(name, option));
+        }
+    }
+    pass_on(ctx, reports)?;
+    check_nodes(ctx, &plan, check_watchdogs).await?;
+    Ok(plan)
+}
+
+pub async fn install_on_new_nodes(ctx: &Ctx, nodes: &[String], plan: &Plan) -> Done {
+    if !plan.is_empty() {
+        return install(ctx, plan, &Options::new()).await;
+    }
+    // Debian enables sbd when it is installed, and Corosync then does not start without a watchdog.
+    if Daemon::Sbd.supported(&ctx.app).is_ok() {
+        services::ask_all(ctx, nodes, &Ask::get("remote/sbd_disable", &ctx.user)).await?;
+    }
+    Ok(())
+}
+
+/// Writes the nodes' files and enables sbd there. All are made from this node's, so that the timeouts agree.
+async fn install(ctx: &Ctx, plan: &Plan, options: &Options) -> Done {
+    const PATH: &str = "remote/set_sbd_config";
+    let template = local_config(ctx, Nothing {}).await?.unwrap_or_default();
+    let nodes: Vec<String> = plan.keys().cloned().collect();
+    let ask =
+        |node: &str| Ask::post(PATH, &ctx.user, &[("config", &plan[node].config(node, options, &template))]);
+    for (node, _) in all_succeeded(ctx, PATH, peers::each(&ctx.app, &nodes, ask).await)? {
+        ctx.report(Report::info(messages::sbd_config_accepted_by_node()).on_node(node));
+    }
+    services::control_on(ctx, &nodes, Daemon::Sbd, ServiceAction::Enable).await
+}
+
+async fn check_nodes(ctx: &Ctx, plan: &Plan, check_watchdogs: bool) -> Done {
+    const PATH: &str = "remote/check_sbd";
+    let nodes: Vec<String> = plan.keys().cloned().collect();
+    let ask = |node: &str| {
+        let watchdog = if check_watchdogs { plan[node].watchdog.as_str() } else { "" };
+        Ask::post(
+            PATH,
+            &ctx.user,
+            &[("watchdog", watchdog), ("device_list", &json!(plan[node].devices).to_string())],
+        )
+    };
+    let mut reports = Reports::default();
+    for (node, answer) in all_succeeded(ctx, PATH, peers::each(&ctx.app, &nodes, ask).await)? {
+        problems(&answer).into_iter().for_each(|problem| reports.add(Report::error(problem).on_node(&node)));
+    }
+    pass_on(ctx, reports)
+}
+
+fn problems(answer: &str) -> Vec<Message> {
+    let Ok(check) = serde_json::from_str::<SbdCheck>(answer) else {
+        return vec![messages::invalid_response_format("check_sbd")];
+    };
+    let missing = (!check.sbd.installed).then(|| messages::service_not_installed(&["sbd"]));
+    let watchdog =
+        check.watchdog.filter(|watchdog| !watchdog.is_supported).map(|watchdog| match watchdog.exist {
+            true => messages::sbd_watchdog_not_supported(&watchdog.path),
+            false => messages::watchdog_not_found(&watchdog.path),
+        });
+    let disks = check.device_list.iter().filter(|disk| !disk.block_device).map(|disk| match disk.exist {
+        true => messages::sbd_device_is_not_block_device(&disk.path),
+        false => messages::sbd_device_does_not_exist(&disk.path),
+    });
+    missing.into_iter().chain(watchdog).chain(disks).collect()
+}
+
+fn pass_on(ctx: &Ctx, reports: Reports) -> Done {
+    let failed = reports.failed();
+    reports.into_list().into_iter().for_each(|report| ctx.report(report));
+    if failed { Err(Stop) } else { Ok(()) }
+}

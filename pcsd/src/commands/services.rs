@@ -1,0 +1,97 @@
+//! The services beside the engine: switching them on this host, and asking other hosts to.
+
+use super::hosts::unreachable_report;
+use super::{Ctx, Done};
+use crate::daemons::Daemon;
+use crate::peers::{self, Answers, Ask};
+use rhapsody_api::{Message, Report, messages};
+use rhapsody_rest::Nothing;
+use rhapsody_rest::daemons::ServiceAction::{self, Disable, Enable, Start, Stop};
+use rhapsody_rest::daemons::ServiceState;
+use serde_json::Value;
+
+/// Ends the answer of a route that had nothing to do. pcs compares the whole text.
+pub const SKIPPING: &str = ", skipping";
+
+/// Refuses unless the engine can use the daemon.
+pub fn require(ctx: &Ctx, daemon: Daemon) -> Done {
+    daemon.supported(&ctx.app).map_err(|refusal| ctx.stop(refusal))
+}
+
+pub fn succeeded(daemon: Daemon, action: ServiceAction) -> Message {
+    let (verb, done) = action.words();
+    messages::service_action_succeeded(daemon.name(), verb, done)
+}
+
+/// On this host.
+pub async fn control(ctx: &Ctx, daemon: Daemon, action: ServiceAction) -> Done {
+    let (name, verb) = (daemon.name(), action.words().0);
+    // The client's unit would bring up Corosync with it.
+    let skipped = match (daemon, action) {
+        (Daemon::Qdevice, Enable) if !ctx.app.engine().is_enabled() => Some("corosync is not enabled"),
+        (Daemon::Qdevice, Start) if !ctx.app.engine().is_running() => Some("corosync is not running"),
+        _ => None,
+    };
+    if let Some(reason) = skipped {
+        ctx.info(messages::service_action_skipped(name, verb, reason));
+        return Ok(());
+    }
+    let done = daemon.control(&ctx.app, action).await;
+    done.map_err(|error| ctx.stop(messages::service_action_failed(name, verb, error)))?;
+    ctx.info(succeeded(daemon, action));
+    Ok(())
+}
+
+macro_rules! local_commands {
+    ($($name:ident: $daemon:ident $($action:ident)+;)*) => {$(
+        pub async fn $name(ctx: &Ctx, _: Nothing) -> Done {
+            $(control(ctx, Daemon::$daemon, $action).await?;)+
+            Ok(())
+        }
+    )*};
+}
+
+local_commands! {
+    qdevice_enable: Qdevice Enable;
+    qdevice_disable: Qdevice Disable;
+    qdevice_start: Qdevice Start;
+    qdevice_stop: Qdevice Stop;
+    sbd_enable: Sbd Enable;
+    sbd_disable: Sbd Disable;
+    remote_on: PacemakerRemote Enable Start;
+    remote_off: PacemakerRemote Stop Disable;
+}
+
+/// The same on other nodes, for sbd and the quorum device client.
+pub async fn control_on(ctx: &Ctx, nodes: &[String], daemon: Daemon, action: ServiceAction) -> Done {
+    let (prefix, verb) = (if daemon == Daemon::Sbd { "sbd" } else { "qdevice_client" }, action.words().0);
+    for (node, answer) in
+        ask_all(ctx, nodes, &Ask::get(&format!("remote/{prefix}_{verb}"), &ctx.user)).await?
+    {
+        let message = match answer.strip_suffix(SKIPPING) {
+            Some(reason) => messages::service_action_skipped(daemon.name(), verb, reason),
+            None => succeeded(daemon, action),
+        };
+        ctx.report(Report::info(message).on_node(node));
+    }
+    Ok(())
+}
+
+/// The answer of each host; it fails unless all succeed.
+pub async fn ask_all(ctx: &Ctx, hosts: &[String], ask: &Ask) -> Done<Vec<(String, String)>> {
+    all_succeeded(ctx, &ask.path, peers::ask_all(&ctx.app, hosts, ask).await)
+}
+
+pub fn all_succeeded(ctx: &Ctx, path: &str, answers: Answers<String>) -> Done<Vec<(String, String)>> {
+    let reported = answers.into_iter().map(|(host, answer)| match answer {
+        Ok(text) => Ok((host, text)),
+        Err(error) => Err(ctx.fail(unreachable_report(&host, path, &error))),
+    });
+    // Collected twice, so that every failure is reported and not only the first.
+    reported.collect::<Vec<_>>().into_iter().collect()
+}
+
+/// A service in the answer of `/remote/check_host`.
+pub fn state_in(host: &Value, service: &str) -> ServiceState {
+    serde_json::from_value(host["services"][service].clone()).unwrap_or_default()
+}

@@ -1,0 +1,40 @@
+//! Changes to the CIB on the disk of a stopped node, which have to precede its next start.
+
+use super::{Ctx, Done};
+use crate::acl_filter;
+use rhapsody_api::messages;
+use rhapsody_cib::{Cib, nvpair};
+use rhapsody_rest::Nothing;
+
+/// For `pcs cluster rename`. The cluster writes the name anew from corosync.conf.
+pub async fn remove_cluster_name(ctx: &Ctx, _: Nothing) -> Done {
+    remove_properties(ctx, &["cluster-name"])
+}
+
+pub fn remove_properties(ctx: &Ctx, names: &[&str]) -> Done {
+    let engine = ctx.app.engine();
+    if engine.is_running() {
+        return Err(ctx.stop(messages::cluster_request_failed("the cluster must be stopped on this node")));
+    }
+    let stored = engine.stored_cib().and_then(|xml| Ok(xml.as_deref().map(Cib::parse).transpose()?));
+    let Some(old) = stored.map_err(|error| ctx.stop(messages::cib_load_error(error)))? else { return Ok(()) };
+    let (mut new, mut changed) = (old.clone(), false);
+    for set in old.crm_config().into_iter().flat_map(|section| old.children(section)) {
+        for name in names {
+            changed |= nvpair::remove(&mut new, set, name);
+        }
+    }
+    if !changed {
+        return Ok(());
+    }
+    if !ctx.user.is_superuser() {
+        acl_filter::may_change(&ctx.app, &ctx.user, &old, &old, &new)
+            .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))?;
+    }
+    let mut version = old.version();
+    version.epoch += 1;
+    new.set_version(version);
+    engine
+        .store_cib(&new.to_xml())
+        .map_err(|error| ctx.stop(messages::cib_not_durable(&format!("{error:#}"))))
+}

@@ -1,0 +1,111 @@
+//! The daemons beside the engine, on this host: their services, files and certificates.
+//!
+//! Only this module knows which programs provide a quorum device, a watchdog or a remote node. It never
+//! talks to another host: validation and distribution are in `commands`.
+
+mod nss;
+pub mod qdevice;
+pub mod qnetd;
+pub mod sbd;
+pub mod tool;
+
+use crate::app::App;
+use anyhow::{Result, bail};
+use rhapsody_api::Message;
+use rhapsody_engine::Feature;
+use rhapsody_rest::daemons::{ServiceAction, ServiceState};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Daemon {
+    /// The client of the quorum device, on every node.
+    Qdevice,
+    /// Its server, on a host outside of the cluster.
+    Qnetd,
+    Sbd,
+    PacemakerRemote,
+}
+
+impl Daemon {
+    /// The name of its unit.
+    pub fn name(self) -> &'static str {
+        match self {
+            Daemon::Qdevice => "corosync-qdevice",
+            Daemon::Qnetd => "corosync-qnetd",
+            Daemon::Sbd => "sbd",
+            Daemon::PacemakerRemote => "pacemaker_remote",
+        }
+    }
+
+    pub fn is_installed(self, app: &App) -> bool {
+        let program = if self == Daemon::PacemakerRemote { "pacemaker-remoted" } else { self.name() };
+        tool::find(&app.paths, program).is_ok()
+    }
+
+    /// Whether the engine of this node can use it, or why not.
+    pub fn supported(self, app: &App) -> Result<(), Message> {
+        let feature = match self {
+            Daemon::Qnetd => return Ok(()),
+            Daemon::Qdevice => Feature::QuorumDevice,
+            Daemon::Sbd => Feature::WatchdogFencing,
+            Daemon::PacemakerRemote => Feature::RemoteNodes,
+        };
+        app.engine().capabilities().require(feature).map_err(|error| error.message())
+    }
+
+    pub async fn state(self, app: &App) -> ServiceState {
+        if !self.is_installed(app) {
+            return ServiceState::default();
+        }
+        let words = ["show", "--property=UnitFileState,ActiveState", self.name()];
+        let shown = tool::run(&app.paths, "systemctl", &words).await.unwrap_or_default();
+        let has = |wanted: &str| shown.lines().any(|line| line == wanted);
+        ServiceState {
+            installed: true,
+            enabled: has("UnitFileState=enabled"),
+            running: has("ActiveState=active"),
+        }
+    }
+
+    /// Stopping or disabling a daemon that is not installed succeeds.
+    pub async fn control(self, app: &App, action: ServiceAction) -> Result<()> {
+        let turns_on = matches!(action, ServiceAction::Start | ServiceAction::Enable);
+        // A host has no engine until it is a node, and the other two daemons run outside of the cluster.
+        let beside_engine =
+            matches!(self, Daemon::Qdevice | Daemon::Sbd) && app.paths.corosync_conf().exists();
+        if let (true, Err(refusal)) = (turns_on && beside_engine, self.supported(app)) {
+            bail!(refusal.message);
+        }
+        let has_systemd = app.paths.at(rhapsody_host::system::RUNTIME_UNITS).is_dir();
+        match (self.is_installed(app), has_systemd) {
+            (true, true) => {}
+            _ if !turns_on => return Ok(()),
+            (false, _) => bail!("it is not installed on this host"),
+            (_, false) => bail!("systemd is not running on this host"),
+        }
+        let (paths, unit) = (&app.paths, self.name());
+        let verb = match action {
+            ServiceAction::Kill => {
+                // This fails if nothing runs. The stop keeps systemd from restarting the daemon.
+                let _ = tool::run(paths, "systemctl", &["kill", "--signal=KILL", unit]).await;
+                "stop"
+            }
+            ServiceAction::Start => {
+                // Packages start their daemon before it is configured, which uses up its start limit.
+                let _ = tool::run(paths, "systemctl", &["reset-failed", unit]).await;
+                "start"
+            }
+            other => other.words().0,
+        };
+        tool::run(paths, "systemctl", &[verb, unit]).await.map(drop)
+    }
+}
+
+/// Leaves nothing that would start, or speak for the cluster, on a host that is no longer its node.
+pub async fn leave_cluster(app: &App) -> Result<()> {
+    for daemon in [Daemon::Qdevice, Daemon::Sbd] {
+        if daemon.supported(app).is_ok() && daemon.state(app).await.enabled {
+            daemon.control(app, ServiceAction::Disable).await?;
+        }
+    }
+    qdevice::destroy(&app.paths).await
+}

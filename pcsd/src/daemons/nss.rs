@@ -1,0 +1,124 @@
+//! An NSS certificate database, managed through the script that comes with its daemon.
+
+use super::tool;
+use anyhow::{Context, Result, ensure};
+use rhapsody_host::{Paths, files};
+use std::path::{Path, PathBuf};
+use tokio::sync::{Mutex, MutexGuard};
+
+pub struct Database {
+    pub folder: &'static str,
+    pub script: &'static str,
+}
+
+/// Exclusive access: the scripts use fixed file names.
+pub struct Session<'a> {
+    paths: &'a Paths,
+    folder: PathBuf,
+    script: &'static str,
+    _lock: MutexGuard<'static, ()>,
+}
+
+impl Database {
+    pub fn exists(&self, paths: &Paths) -> bool {
+        ["cert9.db", "cert8.db"].iter().any(|name| paths.at(self.folder).join(name).exists())
+    }
+
+    pub async fn lock<'a>(&self, paths: &'a Paths) -> Session<'a> {
+        static LOCK: Mutex<()> = Mutex::const_new(());
+        Session { paths, folder: paths.at(self.folder), script: self.script, _lock: LOCK.lock().await }
+    }
+}
+
+impl Session<'_> {
+    /// Replaces the database with a new one. If that fails, the old one stays.
+    pub async fn create(&self, words: &[&str], input: Option<&[u8]>) -> Result<()> {
+        let previous = self.folder.with_extension("previous");
+        if self.folder.exists() {
+            remove_folder(&previous)?;
+            std::fs::rename(&self.folder, &previous).context("cannot move the old certificates aside")?;
+        }
+        let created = self.run(words, input).await;
+        if created.is_err() {
+            self.remove()?;
+            if previous.exists() {
+                std::fs::rename(&previous, &self.folder).context("cannot restore the old certificates")?;
+            }
+        }
+        created.and_then(|_| remove_folder(&previous))
+    }
+
+    pub fn remove(&self) -> Result<()> {
+        remove_folder(&self.folder)
+    }
+
+    /// Runs the script; `input` becomes the file of its option `-c`.
+    pub async fn run(
+        &self,
+        words: &[&str],
+        input: Option<&[u8]>,
+    ) -> Result<rhapsody_engine::systemd::Output> {
+        let file = self.paths.pcsd("certificate.tmp");
+        let name = file.to_string_lossy();
+        let mut words = words.to_vec();
+        if let Some(input) = input {
+            files::write_volatile(&file, input, 0o600).with_context(|| format!("cannot write {name}"))?;
+            words.extend(["-c", &name]);
+        }
+        let output = tool::output(self.paths, self.script, &words).await;
+        files::remove(&file).with_context(|| format!("cannot remove {name}"))?;
+        let output = output?;
+        ensure!(output.code == Some(0), output.reason());
+        Ok(output)
+    }
+
+    /// Runs the script and takes the file that it writes. It exits with 0 after most errors, so only the file tells.
+    pub async fn produce(&self, words: &[&str], input: Option<&[u8]>, name: &str) -> Result<Vec<u8>> {
+        let path = self.folder.join(name);
+        files::remove(&path)?;
+        let output = self.run(words, input).await?;
+        let bytes = files::read_optional(&path)?;
+        files::remove(&path)?;
+        bytes.filter(|bytes| !bytes.is_empty()).with_context(|| output.reason())
+    }
+}
+
+fn remove_folder(folder: &Path) -> Result<()> {
+    match std::fs::remove_dir_all(folder) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+        done => done.with_context(|| format!("cannot remove {}", folder.display())),
+    }
+}
+
+/// The name becomes part of a file name and of a certificate's subject.
+pub fn check_cluster_name(name: &str) -> Result<()> {
+    ensure!(
+        !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)),
+        "the cluster name '{}' must consist of letters, digits, '-', '_' and '.'",
+        name.escape_debug()
+    );
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_failed_creation_keeps_the_old_database() {
+        let paths = Paths::below(crate::testing::folder("nss"));
+        let database = Database { folder: "/nssdb", script: "missing" };
+        files::write_volatile(&paths.at("/nssdb/cert9.db"), b"old", 0o600).unwrap();
+        let error = database.lock(&paths).await.create(&["-i"], Some(b"key")).await.unwrap_err();
+        assert_eq!(error.to_string(), "missing is not installed on this host");
+        assert!(database.exists(&paths) && !paths.pcsd("certificate.tmp").exists());
+    }
+
+    #[test]
+    fn cluster_names_stay_inside_file_names_and_subjects() {
+        assert!(check_cluster_name("web-1.prod_a").is_ok());
+        for name in ["", "a/b", "a,O=b", "a b", "a\n"] {
+            assert!(check_cluster_name(name).is_err(), "{name}");
+        }
+    }
+}

@@ -1,0 +1,27 @@
+//! Finds and runs the distribution's programs.
+
+use anyhow::{Context, Result};
+use rhapsody_engine::systemd::{self as tool, Output};
+use rhapsody_host::Paths;
+use std::path::PathBuf;
+use std::time::Duration;
+
+const FOLDERS: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+/// Longer than systemd waits for a unit, so that its reason is the one reported.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Looks below `RHAPSODY_ROOT` if that is set: the machine's programs would change the machine's files.
+pub fn find(paths: &Paths, program: &str) -> Result<PathBuf> {
+    let mut candidates = FOLDERS.iter().map(|folder| paths.at(folder).join(program));
+    candidates.find(|path| path.is_file()).with_context(|| format!("{program} is not installed on this host"))
+}
+
+/// The standard output of a program that has succeeded.
+pub async fn run(paths: &Paths, program: &str, words: &[&str]) -> Result<String> {
+    Ok(output(paths, program, words).await?.success()?)
+}
+
+pub async fn output(paths: &Paths, program: &str, words: &[&str]) -> Result<Output> {
+    let mut command = tokio::process::Command::new(find(paths, program)?);
+    Ok(tool::run(command.args(words).env_clear().env("PATH", FOLDERS.join(":")), "", TIMEOUT).await?)
+}

@@ -1,0 +1,111 @@
+//! pcs's `/api/v1/NAME/v1`: the commands of `/api/v2` under other names, in an older envelope.
+
+use super::v0_command::required_json;
+use crate::commands::{self, Sink};
+use crate::http::{Call, Reply};
+use rhapsody_agents_catalog::AgentName;
+use rhapsody_api::Report;
+use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
+use rhapsody_ops::{agents, conf, dto, table};
+use rhapsody_rest as rest;
+use serde_json::{Value, json};
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+pub const PREFIX: &str = "/api/v1/";
+
+/// Paths that do not follow from the command's name.
+const IRREGULAR: [(&str, &str); 4] = [
+    ("cluster-property-remove-name/v1", rest::CLUSTER_PROPERTY_REMOVE_CLUSTER_NAME.name),
+    ("node-maintenance-unmaintenance/v1", table::NODE_MAINTENANCE_UNMAINTENANCE_LIST.name),
+    ("node-standby-unstandby/v1", table::NODE_STANDBY_UNSTANDBY_LIST.name),
+    ("scsi-unfence-node/v2", rest::SCSI_UNFENCE_NODE.name),
+];
+const LIST_AGENTS: [&str; 2] =
+    [table::RESOURCE_AGENT_LIST_AGENTS.name, table::STONITH_AGENT_LIST_AGENTS.name];
+const DESCRIBE_AGENT: [&str; 2] =
+    [table::RESOURCE_AGENT_DESCRIBE_AGENT.name, table::STONITH_AGENT_DESCRIBE_AGENT.name];
+
+fn command_at(path: &str) -> Option<&'static str> {
+    static BY_PATH: LazyLock<HashMap<String, &str>> = LazyLock::new(|| {
+        let own = rest::COMMANDS.iter().map(|row| row.signature);
+        let names =
+            rhapsody_ops::signatures().chain(conf::signatures()).chain(own).map(|command| command.name);
+        let regular = names.filter(|name| !name.starts_with("rhapsody."));
+        let regular = regular.map(|name| (name.replace(['.', '_'], "-") + "/v1", name));
+        regular.chain(IRREGULAR.map(|(path, name)| (path.to_owned(), name))).collect()
+    });
+    BY_PATH.get(path.strip_prefix(PREFIX)?).copied()
+}
+
+#[derive(Default, serde::Serialize)]
+struct Envelope {
+    status: &'static str,
+    status_msg: Option<String>,
+    report_list: Vec<Report>,
+    data: Value,
+}
+
+/// Every outcome is a 200. The body is JSON whatever its content type says.
+pub async fn run(call: Call) -> Reply {
+    let refusal =
+        |status, text| Reply::json(&Envelope { status, status_msg: Some(text), ..Envelope::default() });
+    let Some(name) = command_at(&call.path) else {
+        return refusal("unknown_cmd", format!("There is no command at '{}'", call.path));
+    };
+    let Some(params) = serde_json::from_slice(&call.body).ok().filter(Value::is_object) else {
+        return refusal("input_error", "The request body is not a JSON object".to_owned());
+    };
+    let describe = params["describe"] != false;
+    let mut envelope = execute(&call, name, params).await;
+    if LIST_AGENTS.contains(&name) || DESCRIBE_AGENT.contains(&name) {
+        envelope.data = with_metadata(&call, envelope.data, describe).await;
+    }
+    Reply::json(&envelope)
+}
+
+/// `/remote/cluster_add_nodes` has the same envelope with flat reports.
+pub async fn add_nodes(call: Call) -> Result<Reply, Reply> {
+    let params = Value::Object(required_json(&call, "data_json")?);
+    let envelope = execute(&call, rest::CLUSTER_ADD_NODES.name, params).await;
+    let mut answer = json!(envelope);
+    let flat = |Report { severity, message, .. }| {
+        json!({
+            "severity": severity.level, "forceable": severity.force_code,
+            "code": message.code, "info": message.payload, "report_text": message.message,
+        })
+    };
+    answer["report_list"] = envelope.report_list.into_iter().map(flat).collect();
+    Ok(Reply::v0(&answer))
+}
+
+async fn execute(call: &Call, name: &str, params: Value) -> Envelope {
+    let command = Command { command_name: name.to_owned(), params, options: CommandOptions::default() };
+    let reports = Sink::read_by(call.waits.clone());
+    let (finish, data) = commands::run(call.app.clone(), call.user.clone(), command, reports.clone()).await;
+    let report_list = reports.list();
+    let denial = report_list.iter().find(|report| report.message.code == "NOT_AUTHORIZED");
+    let status = match (finish, denial) {
+        (TaskFinish::Success, _) => "success",
+        (_, Some(_)) => "not_authorized",
+        _ => "error",
+    };
+    Envelope { status, status_msg: denial.map(|report| report.message.message.clone()), report_list, data }
+}
+
+/// Replaces an agent, or each of a list, by its description in this API's shape.
+async fn with_metadata(call: &Call, found: Value, describe: bool) -> Value {
+    let installed = call.app.agents.clone();
+    let described = move |agent: &Value| {
+        let name = agent["name"].as_str()?;
+        let name =
+            name.strip_prefix("stonith:").map(AgentName::stonith).or_else(|| AgentName::parse(name).ok())?;
+        let metadata = describe.then(|| agents::complete_metadata(&*installed, &name).ok()).flatten();
+        Some(dto::agents::api_v1(&name, metadata.as_ref()))
+    };
+    let all = tokio::task::spawn_blocking(move || match found.as_array() {
+        Some(list) => list.iter().filter_map(described).collect(),
+        None => described(&found).unwrap_or_default(),
+    });
+    all.await.unwrap_or_default()
+}

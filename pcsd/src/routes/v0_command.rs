@@ -1,0 +1,40 @@
+//! For `/remote` routes that are another spelling of a command. They call its function, under the route's permission.
+
+use crate::commands::{Ctx, Done, Sink};
+use crate::http::{Call, Reply};
+use rhapsody_api::Report;
+use rhapsody_api::task::CommandOptions;
+
+pub fn context(call: &Call) -> Ctx {
+    Ctx::new(call.app.clone(), call.user.clone(), CommandOptions::default(), Sink::default())
+}
+
+/// The text, or 400 with the command's errors.
+pub fn reply(ctx: &Ctx, done: Done<impl ToString>) -> Reply {
+    match done {
+        Ok(text) => Reply::text(text.to_string()),
+        Err(_) => {
+            let errors = ctx.reports.list().into_iter().filter(Report::is_error);
+            Reply::refused(errors.map(|report| report.message.message).collect::<Vec<_>>().join("\n"))
+        }
+    }
+}
+
+/// A parameter that must be given.
+pub fn required(call: &Call, name: &str) -> Result<String, Reply> {
+    let value = call.form().get(name).map(str::to_owned);
+    value.ok_or_else(|| Reply::refused(format!("Missing mandatory parameter '{name}'")))
+}
+
+/// The same for one in JSON.
+pub fn required_json<T: serde::de::DeserializeOwned>(call: &Call, name: &str) -> Result<T, Reply> {
+    let parsed = serde_json::from_value(call.form().json(name)?);
+    parsed.map_err(|error| Reply::refused(format!("Invalid input data format: {error}")))
+}
+
+/// Lets a handler refuse with `?`.
+impl From<Result<Reply, Reply>> for Reply {
+    fn from(result: Result<Reply, Reply>) -> Reply {
+        result.unwrap_or_else(|refusal| refusal)
+    }
+}
