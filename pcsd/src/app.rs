@@ -1,6 +1,6 @@
 //! What one running pcsd holds; shared by all requests.
 
-use crate::auth::{Logins, refusals::Refusals, tokens::Tokens};
+use crate::auth::{Logins, api_tokens::ApiTokens, refusals::Refusals, tokens::Tokens};
 use crate::commands::cluster_lock;
 use crate::commands::request_limits::Turns;
 use crate::known_hosts::KnownHosts;
@@ -23,6 +23,8 @@ pub struct App {
     pub host: String,
     pub tls: Tls,
     pub tokens: Tokens,
+    pub api_tokens: ApiTokens,
+    pub v1: crate::v1::State,
     pub logins: Logins,
     pub known_hosts: KnownHosts,
     pub peers: Peers,
@@ -71,6 +73,8 @@ impl App {
             tls: Tls::load(&paths, &host)?,
             host,
             tokens: Tokens::load(&paths, settings.tokens.clone())?,
+            api_tokens: ApiTokens::new(&paths),
+            v1: Default::default(),
             logins: Logins::new(paths.clone()),
             peers: Peers::default(),
             engines: Engines::new(&paths)?,

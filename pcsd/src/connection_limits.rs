@@ -6,7 +6,7 @@ use crate::app::App;
 use crate::{cluster_files, corosync};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, watch};
@@ -51,6 +51,7 @@ pub struct Place {
     places: Arc<Places>,
     who: Who,
     number: u64,
+    released: AtomicBool,
     /// Ends its connection.
     pub cut: Arc<Notify>,
 }
@@ -59,6 +60,22 @@ impl Place {
     /// It has shown the token of a node, or is over: nobody takes it away.
     pub fn keep(&self) {
         self.places.unproven().remove(&self.number);
+    }
+
+    /// Frees the place, also for a connection that stays open under another limit.
+    pub fn release(&self) {
+        if self.released.swap(true, Ordering::Relaxed) {
+            return;
+        }
+        self.keep();
+        let mut taken = self.places.taken();
+        if let Some(count) = taken.get_mut(&self.who) {
+            *count -= 1;
+            if *count == 0 {
+                taken.remove(&self.who);
+            }
+        }
+        self.places.total.send_modify(|total| *total -= 1);
     }
 }
 
@@ -112,7 +129,7 @@ impl Places {
         if matches!(who, Who::Node(_)) {
             self.unproven().insert(number, (who, cut.clone()));
         }
-        Some(Place { places: self.clone(), who, number, cut })
+        Some(Place { places: self.clone(), who, number, released: AtomicBool::new(false), cut })
     }
 
     fn is_node(&self, address: IpAddr, app: &App) -> bool {
@@ -135,15 +152,7 @@ impl Places {
 
 impl Drop for Place {
     fn drop(&mut self) {
-        self.keep();
-        let mut taken = self.places.taken();
-        if let Some(count) = taken.get_mut(&self.who) {
-            *count -= 1;
-            if *count == 0 {
-                taken.remove(&self.who);
-            }
-        }
-        self.places.total.send_modify(|total| *total -= 1);
+        self.release();
     }
 }
 

@@ -3,6 +3,7 @@
 //! any time, and no resource notices.
 
 mod acl_filter;
+mod admission;
 mod app;
 mod auth;
 mod backup;
@@ -13,6 +14,7 @@ mod connection_limits;
 mod corosync;
 mod daemons;
 mod host_info;
+mod host_names;
 mod http;
 mod join_refusals;
 mod known_hosts;
@@ -26,6 +28,7 @@ mod permissions;
 mod renewal;
 mod report;
 mod request_cost;
+mod router;
 mod routes;
 mod serve;
 mod settings;
@@ -34,6 +37,7 @@ mod tasks;
 #[cfg(test)]
 mod testing;
 mod tls;
+mod v1;
 
 use anyhow::Context;
 use std::process::ExitCode;
@@ -133,6 +137,7 @@ fn serve() -> anyhow::Result<()> {
         }
         tokio::spawn(app.engines.supervise());
         tokio::spawn(renewal::run(app.clone()));
+        tokio::spawn(commands::api_tokens::keep_synchronized(app.clone()));
         commands::resource::undo_log::settle(&app);
         tokio::spawn(commands::permissions::keep_up(app.clone()));
         let (stop, stopped) = tokio::sync::watch::channel(false);

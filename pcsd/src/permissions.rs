@@ -28,7 +28,10 @@ impl Access {
             Access::Public | Access::Token => true,
             Access::Needs(_) if user.is_superuser() => true,
             Access::Needs(Permission::Superuser) => false,
-            Access::Needs(permission) => granted(user, permission, paths),
+            Access::Needs(permission) => match user.scope() {
+                Some(scope) => scope.includes(permission),
+                None => granted(user, permission, paths),
+            },
         }
     }
 }

@@ -1,16 +1,18 @@
 //! Listeners, connections, and the way from bytes to a [`Call`]: authenticate, authorise, only then
 //! read the body.
 
+use crate::admission::{self, Room};
 use crate::app::App;
-use crate::auth::{User, accounts, cookies};
+use crate::auth::{User, accounts};
 use crate::connection_limits::{Place, Places};
 use crate::http::{Call, Reply};
-use crate::permissions::{Access, Permission};
-use crate::request_cost::{is_intricate, weight};
+use crate::permissions::Access;
 use crate::routes::{self, Route};
+use crate::v1::problem::Problem;
 use anyhow::{Context, anyhow, bail};
-use axum::body::{Body, Bytes};
-use axum::http::{HeaderValue, Request, Response, StatusCode, header};
+use axum::body::Body;
+use axum::http::{HeaderName, HeaderValue, Request, Response, StatusCode, header};
+use axum::response::IntoResponse;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -21,18 +23,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, UnixListener};
-use tokio::sync::{Notify, OwnedSemaphorePermit, watch};
+use tokio::sync::{Notify, watch};
+use tower::ServiceExt;
 
-/// An unauthenticated body (a login) is no longer than this.
-const LOGIN_BYTES_MAX: usize = 64 << 10;
 const HEAD_BYTES_MAX: usize = 64 << 10;
 const HEADERS_MAX: usize = 100;
-/// Who may not write only asks questions, which are short.
-const QUESTION_BYTES_MAX: usize = 64 << 10;
-/// Its [`weight`]: many of them wait at a time.
-const QUESTION_WEIGHT_MAX: usize = 128 << 10;
-/// A long request that takes longer than this makes room for the next.
-const ROOM_TIME: Duration = Duration::from_secs(60);
 /// After SIGTERM, requests in flight may go on for this long.
 const GRACE: Duration = Duration::from_millis(500);
 
@@ -44,6 +39,7 @@ pub struct Listeners {
 
 impl Listeners {
     pub fn bind(app: &App) -> anyhow::Result<Listeners> {
+        raise_descriptor_limit(app);
         let port = app.settings.port;
         let mut tcp = Vec::new();
         if app.settings.addresses.is_empty() {
@@ -76,6 +72,23 @@ impl Listeners {
         accepting.spawn(accept_local(app, self.unix, places.clone(), stop));
         while accepting.join_next().await.is_some() {}
         let _ = tokio::time::timeout(GRACE, places.all_left()).await;
+    }
+}
+
+/// The usual soft limit of 1024 is less than the event listeners alone may take.
+fn raise_descriptor_limit(app: &App) {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    const FOR_FILES_AND_PEERS: usize = 2048;
+    let limit = getrlimit(Resource::Nofile);
+    let needed = app
+        .settings
+        .limits
+        .connections
+        .saturating_add(crate::v1::events::LISTENERS_MAX + FOR_FILES_AND_PEERS);
+    let current =
+        limit.current.map(|current| current.max(needed as u64).min(limit.maximum.unwrap_or(u64::MAX)));
+    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, ..limit }) {
+        tracing::warn!("cannot raise the limit of open files: {error}");
     }
 }
 
@@ -224,11 +237,11 @@ async fn accept_local(
 
 /// The other end of a connection.
 #[derive(Clone)]
-struct Peer {
-    name: Arc<str>,
+pub struct Peer {
+    pub name: Arc<str>,
     /// Known from the local socket; over TLS a token tells.
-    user: Option<User>,
-    place: Arc<Place>,
+    pub user: Option<User>,
+    pub place: Arc<Place>,
 }
 
 async fn connection<S>(app: Arc<App>, stream: S, peer: Peer, mut stop: watch::Receiver<bool>)
@@ -238,9 +251,18 @@ where
     let header_time = Duration::from_secs(app.settings.limits.header_seconds);
     let cut = peer.place.cut.clone();
     let of_service = cut.clone();
-    let service = service_fn(move |request| {
+    let service = service_fn(move |request: Request<hyper::body::Incoming>| {
         let (app, peer, cut) = (app.clone(), peer.clone(), of_service.clone());
-        async move { Ok::<_, Infallible>(respond(app, peer, request, &cut).await) }
+        // Boxed, so that an idle connection does not keep the room for it.
+        Box::pin(async move {
+            let is_of_pcs =
+                ["/api/", "/remote/"].iter().any(|prefix| request.uri().path().starts_with(prefix));
+            let response = match is_of_pcs || routes::find(request.uri().path()).is_some() {
+                true => respond(app, peer, request, &cut).await,
+                false => respond_by_router(app, peer, request).await,
+            };
+            Ok::<_, Infallible>(with_default_headers(response))
+        })
     });
     let serving = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -260,6 +282,21 @@ where
     }
 }
 
+async fn respond_by_router(
+    app: Arc<App>,
+    peer: Peer,
+    mut request: Request<hyper::body::Incoming>,
+) -> Response<Body> {
+    request.extensions_mut().insert(peer);
+    // In a task, a panic becomes a response. The set cancels the task when the client disconnects.
+    let mut task = tokio::task::JoinSet::new();
+    task.spawn(crate::router::get(&app).oneshot(request));
+    match task.join_next().await {
+        Some(Ok(Ok(response))) => response,
+        _ => Problem::from(rhapsody_api::messages::internal_error()).into_response(),
+    }
+}
+
 async fn respond(
     app: Arc<App>,
     peer: Peer,
@@ -275,17 +312,7 @@ async fn respond(
     // becomes an answer.
     let answer = tokio::spawn(async move {
         match admit(app, peer, request, waits).await {
-            Ok((route, call, None)) => (route.run)(call).await,
-            Ok((route, call, Some(room))) => {
-                let mut running = (route.run)(call);
-                match tokio::time::timeout(ROOM_TIME, running.as_mut()).await {
-                    Ok(reply) => reply,
-                    Err(_) => {
-                        drop(room);
-                        running.await
-                    }
-                }
-            }
+            Ok((route, call, room)) => room.hold_during((route.run)(call)).await,
             Err(reply) => reply,
         }
     });
@@ -295,7 +322,8 @@ async fn respond(
         Err(_) => Reply::new(500, crate::http::HTML, "Internal error; see the log of rhapsody-pcsd"),
     };
     let body = if is_head { Body::empty() } else { outbox.body(reply.body.clone(), cut) };
-    dress(&reply, body)
+    let status = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+    (status, [(header::CONTENT_TYPE, HeaderValue::from_static(reply.content_type))], body).into_response()
 }
 
 /// Finds the route, and the user, and whether the one may the other; reads the body last.
@@ -304,7 +332,7 @@ async fn admit(
     peer: Peer,
     request: Request<hyper::body::Incoming>,
     waits: watch::Receiver<()>,
-) -> Result<(&'static Route, Call, Option<OwnedSemaphorePermit>), Reply> {
+) -> Result<(&'static Route, Call, Room), Reply> {
     let (head, body) = request.into_parts();
     let path = head.uri.path();
     let is_v2 = path.starts_with("/api/v2/");
@@ -321,27 +349,13 @@ async fn admit(
     if !route.methods.allow(&head.method) {
         return Err(error(405, &format!("Method {} is not allowed here", head.method)));
     }
-    let cookie = head.headers.get(header::COOKIE).and_then(|value| value.to_str().ok());
-    let cookies = cookies::parse(cookie.unwrap_or_default());
-    let token = cookies.token.map(str::to_owned);
-    let user = match (&peer.user, route.access) {
-        (Some(user), _) => Some(user.clone()),
-        (None, Access::Public) => None,
-        (None, _) => {
-            let owner = cookies.token.and_then(|token| app.tokens.user(token, &app.paths));
-            let Some(owner) = owner else {
-                return Err(if is_v2 {
-                    Reply::v2_error(401, None)
-                } else {
-                    Reply::new(401, crate::http::HTML, r#"{"notauthorized":"true"}"#)
-                });
-            };
-            let owner = User::named(&owner);
-            if owner.is_superuser() {
-                peer.place.keep();
-            }
-            Some(owner.acting_as(cookies.user, cookies.groups()))
-        }
+    let token = admission::token(&head.headers).map(str::to_owned);
+    let user = match route.access {
+        Access::Public => peer.user.clone(),
+        _ => Some(admission::authenticate(&app, &peer, &head.headers).await.ok_or_else(|| match is_v2 {
+            true => Reply::v2_error(401, None),
+            false => Reply::new(401, crate::http::HTML, r#"{"notauthorized":"true"}"#),
+        })?),
     };
     let permitted = match &user {
         Some(user) => route.access.allows(user, &app.paths),
@@ -354,41 +368,8 @@ async fn admit(
             Reply::new(403, crate::http::HTML, "Permission denied")
         });
     }
-    let limits = &app.settings.limits;
-    let bytes_max = match &user {
-        None => limits.body_bytes.min(LOGIN_BYTES_MAX),
-        Some(user) if Access::Needs(Permission::Write).allows(user, &app.paths) => limits.body_bytes,
-        Some(_) => limits.body_bytes.min(QUESTION_BYTES_MAX),
-    };
-    let declared =
-        head.headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
-    if declared.is_some_and(|length| length > bytes_max as u64) {
-        return Err(error(413, &format!("The request body is longer than {bytes_max} bytes")));
-    }
-    let time = Duration::from_secs(limits.body_seconds);
-    // Long bodies, and what is made of them, are in memory one after the other.
-    let bytes = declared.map_or(bytes_max, |length| length as usize);
-    let room = match bytes > QUESTION_BYTES_MAX {
-        false => None,
-        true => match tokio::time::timeout(time, app.room.clone().acquire_many_owned(kib(bytes))).await {
-            Ok(Ok(room)) => Some(room),
-            _ => return Err(error(503, "Too many long requests are in progress; try again later")),
-        },
-    };
-    let reading = axum::body::to_bytes(Body::new(body), bytes_max);
-    let body: Bytes = match tokio::time::timeout(time, reading).await {
-        Ok(Ok(body)) => body,
-        Ok(Err(_)) => {
-            return Err(error(
-                413,
-                &format!("The request body was cut off, or is longer than {bytes_max} bytes"),
-            ));
-        }
-        Err(_) => return Err(error(408, "The request body took too long")),
-    };
-    if is_intricate(&body) || (bytes_max <= QUESTION_BYTES_MAX && weight(&body) > QUESTION_WEIGHT_MAX) {
-        return Err(error(413, "The request has too many parts for its length"));
-    }
+    let received = admission::read_body(&app, user.as_ref(), &head.headers, Body::new(body)).await;
+    let (body, room) = received.map_err(|(status, reason)| error(status, &reason))?;
     let content_type = head.headers.get(header::CONTENT_TYPE);
     let call = Call {
         user: user.unwrap_or_else(|| User::in_groups("", Some(Vec::new()))),
@@ -409,12 +390,9 @@ pub fn kib(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX)
 }
 
-/// The headers that every answer carries.
-fn dress(reply: &Reply, body: Body) -> Response<Body> {
-    let mut response = Response::new(body);
-    *response.status_mut() = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+/// The headers that every response carries, unless its handler has set them.
+fn with_default_headers(mut response: Response<Body>) -> Response<Body> {
     let headers = response.headers_mut();
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(reply.content_type));
     for (name, value) in [
         ("strict-transport-security", "max-age=63072000"),
         ("x-content-type-options", "nosniff"),
@@ -425,7 +403,7 @@ fn dress(reply: &Reply, body: Body) -> Response<Body> {
         ("pragma", "no-cache"),
         ("referrer-policy", "no-referrer"),
     ] {
-        headers.insert(name, HeaderValue::from_static(value));
+        headers.entry(HeaderName::from_static(name)).or_insert(HeaderValue::from_static(value));
     }
     response
 }

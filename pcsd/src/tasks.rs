@@ -1,4 +1,4 @@
-//! Tasks of `/api/v2/task/create`: run beside the request that made them, asked for later, bounded
+//! Tasks of `/api/v2/task/create` and of `/v1`: run beside the request that made them, asked for later, bounded
 //! in number and in life.
 
 use crate::app::App;
@@ -7,8 +7,10 @@ use crate::commands::{self, Sink};
 use rhapsody_api::task::{Command, TaskFinish, TaskResult, TaskState};
 use serde_json::Value;
 use std::collections::HashMap;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
+use tokio::sync::watch;
 
 /// A task nobody asks for is dropped; so is a result that was read.
 const ABANDONED: Duration = Duration::from_secs(60);
@@ -18,7 +20,7 @@ const OF_USER_MAX: usize = 32;
 const LIFE_MAX: Duration = Duration::from_secs(3600);
 
 /// The result as text: it takes less than what it says.
-type Outcome = Arc<Mutex<Option<Ended>>>;
+type Work = Pin<Box<dyn Future<Output = (TaskFinish, Arc<str>)> + Send>>;
 
 #[derive(Clone)]
 struct Ended {
@@ -34,14 +36,17 @@ struct Task {
     created: Instant,
     asked: Instant,
     handle: tokio::task::AbortHandle,
-    outcome: Outcome,
+    /// Closed when the task has ended in any way.
+    outcome: watch::Receiver<Option<Ended>>,
+    /// How long the result is kept unread.
+    kept: Duration,
     kill_reason: Option<&'static str>,
 }
 
 impl Task {
     /// Since its end, or since somebody has asked for it after that.
     fn unused_since(&self) -> Instant {
-        let ended = self.outcome.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let ended = self.outcome.borrow();
         ended.as_ref().map_or(self.asked, |ended| ended.at.max(self.asked))
     }
 }
@@ -60,8 +65,27 @@ impl Tasks {
         self.tasks.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// `None`: too many tasks run. Those that have ended make room, the oldest first.
+    /// Runs a command as a task.
     pub fn create(&self, app: &Arc<App>, user: &User, command: Command) -> Option<String> {
+        let (shown, reports) = (commands::without_secrets(&command), Sink::default());
+        let (running, ready) =
+            (commands::run(app.clone(), user.clone(), command, reports.clone()), reports.clone());
+        let work = Box::pin(async move {
+            let (finish, value) = running.await;
+            (finish, ready.ready().unwrap_or_else(|| value.to_string().into()))
+        });
+        self.spawn(user, shown, reports, ABANDONED, work)
+    }
+
+    /// `None`: too many tasks run. Those that have ended make room, the oldest first.
+    pub fn spawn(
+        &self,
+        user: &User,
+        command: Command,
+        reports: Sink,
+        kept: Duration,
+        work: Work,
+    ) -> Option<String> {
         let mut tasks = self.lock();
         tidy(&mut tasks);
         let of_user = tasks.values().filter(|task| task.owner == user.name).count();
@@ -73,24 +97,44 @@ impl Tasks {
             tasks.remove(&oldest);
         }
         let ident = uuid::Uuid::new_v4().to_string();
-        let reports = Sink::default();
-        let outcome = Arc::new(Mutex::new(None));
-        let running = commands::run(app.clone(), user.clone(), command.clone(), reports.clone());
-        let (finished, ready) = (outcome.clone(), reports.clone());
+        let (finished, outcome) = watch::channel(None);
         let handle = tokio::spawn(async move {
-            let (finish, value) = running.await;
-            let text = ready.ready().unwrap_or_else(|| value.to_string().into());
-            *finished.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) =
-                Some(Ended { finish, result: text, at: Instant::now() });
+            let (finish, result) = work.await;
+            finished.send_replace(Some(Ended { finish, result, at: Instant::now() }));
         })
         .abort_handle();
         let now = Instant::now();
         let owner = user.name.clone();
-        let command = commands::without_secrets(&command);
-        let task =
-            Task { owner, command, reports, created: now, asked: now, handle, outcome, kill_reason: None };
+        let task = Task {
+            owner,
+            command,
+            reports,
+            created: now,
+            asked: now,
+            handle,
+            outcome,
+            kept,
+            kill_reason: None,
+        };
         tasks.insert(ident.clone(), task);
         Some(ident)
+    }
+
+    /// The identifiers of a user's tasks, the oldest first.
+    pub fn of_user(&self, user: &User) -> Vec<String> {
+        let tasks = self.lock();
+        let mut own: Vec<_> = tasks.iter().filter(|(_, task)| task.owner == user.name).collect();
+        own.sort_by_key(|(_, task)| task.created);
+        own.into_iter().map(|(ident, _)| ident.clone()).collect()
+    }
+
+    /// Returns when the task has ended, or at once if the user has no such task.
+    pub async fn ended(&self, user: &User, ident: &str) {
+        let outcome =
+            self.lock().get(ident).filter(|task| task.owner == user.name).map(|task| task.outcome.clone());
+        if let Some(mut outcome) = outcome {
+            let _ = outcome.wait_for(Option::is_some).await;
+        }
     }
 
     /// How a task stands; other users' tasks are not there.
@@ -99,7 +143,7 @@ impl Tasks {
         tidy(&mut tasks);
         let task = tasks.get_mut(ident).filter(|task| task.owner == user.name)?;
         task.asked = Instant::now();
-        let outcome = task.outcome.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone();
+        let outcome = task.outcome.borrow().clone();
         let (state, finish, result) = match (outcome, task.kill_reason) {
             (Some(Ended { finish, result, .. }), _) => {
                 (TaskState::Finished, finish, serde_json::from_str(&result).unwrap_or_default())
@@ -141,5 +185,5 @@ fn tidy(tasks: &mut HashMap<String, Task>) {
         }
     }
     // A change that runs goes on; only its record is not kept for ever.
-    tasks.retain(|_, task| !task.handle.is_finished() || task.unused_since().elapsed() < ABANDONED);
+    tasks.retain(|_, task| !task.handle.is_finished() || task.unused_since().elapsed() < task.kept);
 }

@@ -120,7 +120,7 @@ fn config_of(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerCon
 
 fn generate(host: &str) -> anyhow::Result<(Vec<u8>, Vec<u8>)> {
     let key = rcgen::KeyPair::generate()?;
-    let mut params = rcgen::CertificateParams::new(vec![host.to_owned()])?;
+    let mut params = rcgen::CertificateParams::new(crate::host_names::all(host))?;
     params.distinguished_name = rcgen::DistinguishedName::new();
     params.distinguished_name.push(rcgen::DnType::OrganizationName, "rhapsody");
     params.distinguished_name.push(rcgen::DnType::OrganizationalUnitName, "pcsd");

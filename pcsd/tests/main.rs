@@ -10,3 +10,4 @@ mod service;
 mod setup;
 mod together;
 mod upgrade;
+mod v1;

@@ -8,8 +8,9 @@ const INSTALLED: [&str; 4] = ["/usr/lib/rhapsody", "/usr/sbin", "/usr/local/lib/
 pub fn find(name: &str) -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe().ok();
     let beside = own.as_deref().and_then(Path::parent);
-    // PREFIX/sbin/rhapsody-pcsd has its siblings in PREFIX/lib/rhapsody.
-    let library = beside.and_then(Path::parent).map(|prefix| prefix.join("lib/rhapsody"));
+    // PREFIX/sbin/rhapsody-pcsd has its siblings in PREFIX/lib/rhapsody and PREFIX/bin.
+    let prefix = beside.and_then(Path::parent).into_iter();
+    let library = prefix.flat_map(|prefix| [prefix.join("lib/rhapsody"), prefix.join("bin")]);
     let folders =
         beside.map(Path::to_owned).into_iter().chain(library).chain(INSTALLED.iter().map(PathBuf::from));
     for folder in folders {

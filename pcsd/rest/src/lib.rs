@@ -19,6 +19,7 @@ pub mod permissions;
 pub mod resource;
 pub mod state;
 mod table;
+pub mod tokens;
 pub mod wait;
 
 pub use rhapsody_ops::Call;

@@ -1,11 +1,12 @@
 //! The table of pcsd's own commands: name, who may call it, request, answer.
 
 use crate::{
-    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, resource, state, wait,
+    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, resource, state, tokens, wait,
 };
 use indexmap::IndexMap;
 use rhapsody_api::core::{Event, FenceEvent, Response};
 use rhapsody_ops::cluster::{nodes, rename};
+use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::{Call, Permission, Schemas, Signature};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -44,6 +45,12 @@ commands! {
     HOST_DEAUTH "rhapsody.host.deauth" Full alone: hosts::Deauth => ();
     HOST_LIST "rhapsody.host.list" Read: Nothing => BTreeMap<String, hosts::Known>;
     PCSD_STATUS "rhapsody.pcsd.status" Read: hosts::PcsdStatus => IndexMap<String, String>;
+
+    TOKEN_CREATE "rhapsody.token.create" Full: tokens::Create => tokens::Created;
+    TOKEN_LIST "rhapsody.token.list" Read: Nothing => Vec<tokens::Token>;
+    TOKEN_REVOKE "rhapsody.token.revoke" Full: tokens::Revoke => ();
+    // Between nodes. Its handler admits only the superuser; `Read` keeps it out of the audit log.
+    TOKEN_SYNC "rhapsody.token.sync" Read: tokens::Records => tokens::Records;
 
     PCSD_DEAUTH "rhapsody.pcsd.deauth" Superuser: hosts::DropTokens => ();
     PCSD_ACCEPT_TOKEN "rhapsody.pcsd.accept_token" Superuser: hosts::AcceptToken => ();
@@ -119,6 +126,7 @@ commands! {
 
     CONFIG_CHECKPOINTS "rhapsody.config.checkpoints" Read: Nothing => files::Checkpoints;
     CONFIG_CHECKPOINT "rhapsody.config.checkpoint" Read: files::CheckpointOf => String;
+    CONFIG_APPLY "rhapsody.config.apply" Full: Configuration => ();
     CONFIG_BACKUP "rhapsody.config.backup" Full: Nothing => String;
     CONFIG_RESTORE "rhapsody.config.restore" Full alone: files::Restore => ();
 

@@ -3,6 +3,7 @@
 //! Every failed login gets the same answer after the same time, whatever was wrong with it.
 
 pub mod accounts;
+pub mod api_tokens;
 pub mod cookies;
 pub mod local;
 mod pam;
@@ -12,6 +13,7 @@ pub mod throttle;
 pub mod tokens;
 
 use rhapsody_host::Paths;
+use rhapsody_rest::tokens::Scope;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -50,6 +52,18 @@ impl User {
 
     pub fn superuser() -> Self {
         Self::named(SUPERUSER)
+    }
+
+    /// The holder of an API token. No account or group has a colon in its name, and as a name and a group the
+    /// identity reaches other nodes and the ACLs like that of any user.
+    pub fn of_token(name: &str, scope: Scope) -> Self {
+        Self::in_groups(&format!("token:{name}"), Some(vec![format!("scope:{}", scope.as_str())]))
+    }
+
+    /// Of an API token; it takes the place of the permission list.
+    pub fn scope(&self) -> Option<Scope> {
+        self.name.strip_prefix("token:")?;
+        Scope::parse(self.groups.as_ref()?.first()?.strip_prefix("scope:")?)
     }
 
     pub fn is_superuser(&self) -> bool {

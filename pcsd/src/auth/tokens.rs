@@ -248,7 +248,7 @@ fn migrate(known: &mut HashMap<[u8; 32], Token>, paths: &Paths, hold: &settings:
     });
 }
 
-fn random() -> anyhow::Result<String> {
+pub(super) fn random() -> anyhow::Result<String> {
     let mut random = [0; 32];
     getrandom::fill(&mut random).context("cannot get random numbers from the kernel")?;
     Ok(hex(&random))

@@ -2,8 +2,8 @@
 //! its row says does not compile.
 
 use super::{
-    Ctx, Done, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, history, hosts,
-    lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd, scsi, services, setup,
+    Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, history,
+    hosts, lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd, scsi, services, setup,
     stored_cib, sync_options, tokens, transitions, wait,
 };
 use crate::status::Rendered;
@@ -59,6 +59,11 @@ handlers! {
     HOST_DEAUTH => hosts::deauth;
     HOST_LIST => hosts::list;
     PCSD_STATUS => hosts::pcsd_status;
+
+    TOKEN_CREATE => api_tokens::create;
+    TOKEN_LIST => api_tokens::list;
+    TOKEN_REVOKE => api_tokens::revoke;
+    TOKEN_SYNC => api_tokens::sync;
 
     PCSD_DEAUTH => tokens::deauth;
     PCSD_ACCEPT_TOKEN => tokens::accept_token;
@@ -133,6 +138,7 @@ handlers! {
 
     CONFIG_CHECKPOINTS => config::checkpoint::list;
     CONFIG_CHECKPOINT => config::checkpoint::get;
+    CONFIG_APPLY => config::apply::run;
     CONFIG_BACKUP => config::backup::backup;
     CONFIG_RESTORE => config::backup::restore;
 

@@ -106,6 +106,7 @@ fn patch(old: &Cib, mut new: Cib) -> String {
 /// the cluster with quorum may be leaving behind.
 pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool) -> Result<bool, Stop> {
     super::sbd::safety::check_timeout(ctx, old, &new).await?;
+    ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
     let (from, patch) = (old.version(), patch(old, new));
     let is_empty = patch.is_empty();
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
@@ -133,5 +134,7 @@ pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool)
     if is_empty && lacks_quorum && !force {
         return Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")));
     }
-    answer.map(|_| true).map_err(|error| cluster::refused(ctx, &error))
+    let version = answer.map_err(|error| cluster::refused(ctx, &error))?;
+    ctx.reports.versions().record(version, !is_empty);
+    Ok(true)
 }

@@ -1,6 +1,7 @@
 //! Commands of `/api/v2`: ours are in the table of `rhapsody_rest`; every other name is an operation of
 //! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
+pub mod api_tokens;
 mod audit;
 mod booth;
 mod certificate;
@@ -18,6 +19,7 @@ mod lifecycle;
 mod live;
 mod log;
 pub mod permissions;
+pub mod preview;
 pub mod qdevice;
 mod quorum_device;
 mod quorum_view;
@@ -33,11 +35,12 @@ mod stored_cib;
 pub mod sync_options;
 mod tokens;
 mod transitions;
+pub mod versions;
 mod wait;
 
 use crate::app::App;
 use crate::auth::User;
-use crate::permissions::Access::Needs;
+use crate::permissions::Access::{self, Needs};
 use crate::permissions::Permission::Read;
 use crate::{cluster_files, peers};
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish, TaskResult, TaskState};
@@ -55,6 +58,7 @@ const ERRORS_MAX: usize = 100;
 pub struct Sink {
     reports: Arc<Mutex<Vec<Report>>>,
     ready: Arc<Mutex<Option<Arc<str>>>>,
+    versions: Arc<Mutex<versions::Versions>>,
     /// Closed when the client has gone away.
     client: Option<tokio::sync::watch::Receiver<()>>,
 }
@@ -84,6 +88,10 @@ impl Sink {
 
     pub fn ready(&self) -> Option<Arc<str>> {
         self.ready.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
+    }
+
+    pub fn versions(&self) -> std::sync::MutexGuard<'_, versions::Versions> {
+        self.versions.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
     pub fn list(&self) -> Vec<Report> {
@@ -191,6 +199,12 @@ fn without_values(error: &serde_json::Error) -> String {
     out
 }
 
+/// What a command demands of its caller; `None` if there is no such command.
+pub fn access(command: &str) -> Option<Access> {
+    let own = rest::find(command).map(|row| Needs(row.signature.permission));
+    own.or_else(|| live::access(command)).or_else(|| conf::access(command))
+}
+
 /// Whether a command only asks; then nothing is lost when the one who asked goes away.
 pub fn is_question(command: &str) -> bool {
     let own = rest::find(command).map(|row| Needs(row.signature.permission));
@@ -202,9 +216,7 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     let Command { command_name, params, options } = command;
     let user = user.acting_as(options.effective_username.as_deref(), options.effective_groups.clone());
     let own = rest::find(&command_name);
-    let access = own.map(|row| Needs(row.signature.permission)).or_else(|| live::access(&command_name));
-    let access = access.or_else(|| conf::access(&command_name));
-    let Some(access) = access else {
+    let Some(access) = access(&command_name) else {
         reports.push(Report::error(messages::command_unknown(&command_name)));
         return (TaskFinish::Fail, Value::Null);
     };

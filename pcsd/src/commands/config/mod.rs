@@ -1,4 +1,5 @@
 //! `config`: checkpoints, backup and restore.
 
+pub mod apply;
 pub mod backup;
 pub mod checkpoint;

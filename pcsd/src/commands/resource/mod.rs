@@ -59,11 +59,17 @@ pub async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
         outcome.reports.into_iter().for_each(|report| ctx.report(report));
         return Err(Stop);
     }
-    if !ctx.user.is_superuser() {
-        acl_filter::may_change(&ctx.app, &ctx.user, &whole(ctx).await?, &old, &new)
-            .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))?;
-    }
+    check_change(ctx, &old, &new).await?;
     Ok(Trial { old, new, reports: outcome.reports })
+}
+
+/// Refuses a change that the ACLs do not allow.
+pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(), Stop> {
+    if ctx.user.is_superuser() {
+        return Ok(());
+    }
+    acl_filter::may_change(&ctx.app, &ctx.user, &whole(ctx).await?, old, new)
+        .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 
 /// Runs an operation on the live CIB; it tells something only when it is refused.
@@ -84,7 +90,7 @@ async fn effects(ctx: &Ctx, cib: &Cib) -> Result<Effects, Stop> {
 }
 
 /// Asks the scheduler, where it may take its time.
-async fn simulate<T: Send + 'static>(
+pub(super) async fn simulate<T: Send + 'static>(
     ctx: &Ctx,
     ask: impl FnOnce() -> Result<T, String> + Send + 'static,
 ) -> Result<T, Stop> {

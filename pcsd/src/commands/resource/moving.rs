@@ -18,9 +18,7 @@ use std::collections::BTreeSet;
 pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     let wait = Wait::seconds(params.wait_timeout);
     let id = &params.resource_id;
-    let request =
-        Request { resource_id: id.clone(), node: params.node.clone(), master: params.master, lifetime: None };
-    let step = Step::new(table::RESOURCE_MOVE, &request);
+    let step = step(&params);
     let mut owed = None;
     for n in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, &step).await?;
@@ -45,6 +43,18 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     }
     ctx.info(messages::resource_running_on_nodes(id, &[("Started", now)]));
     Ok(())
+}
+
+/// The CIB with the temporary constraint, if the move would succeed.
+pub async fn preview(ctx: &Ctx, params: &Move) -> Done<Cib> {
+    let trial = attempt(ctx, &step(params)).await?;
+    check(ctx, params, &trial).await?;
+    Ok(trial.new)
+}
+
+fn step(params: &Move) -> Step {
+    let (resource_id, node) = (params.resource_id.clone(), params.node.clone());
+    Step::new(table::RESOURCE_MOVE, &Request { resource_id, node, master: params.master, lifetime: None })
 }
 
 /// Would it go, and stay? The id of the constraint that is to be made.

@@ -1,0 +1,70 @@
+# Prometheus alert rules. They expect one job for each cluster, with a name that begins with "rhapsody".
+groups:
+  - name: rhapsody
+    rules:
+      - alert: RhapsodyUnreachable
+        expr: up{job=~"rhapsody.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "pcsd on {{ $labels.instance }} does not answer, or refuses the token"
+      - alert: ClusterStopped
+        expr: rhapsody_cluster_up == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster does not run on {{ $labels.instance }}"
+      - alert: ClusterQuorumLost
+        expr: ha_cluster_corosync_quorate == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no quorum"
+      - alert: ClusterNodeOffline
+        expr: max by (job, node) (ha_cluster_pacemaker_nodes{status="online"}) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} is offline"
+      - alert: ClusterNodeUnclean
+        expr: max by (job, node) (ha_cluster_pacemaker_nodes{status="unclean"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }} is lost and not fenced, which blocks recovery"
+      - alert: ClusterResourceDown
+        expr: max by (job, resource) (ha_cluster_pacemaker_resources{status="active"}) == 0 unless on (job, resource) rhapsody_resource_disabled == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Resource {{ $labels.resource }} is enabled and runs nowhere"
+      - alert: ClusterResourceBlocked
+        expr: max by (job, resource) (ha_cluster_pacemaker_resources{status="blocked"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Resource {{ $labels.resource }} is blocked"
+      - alert: ClusterResourceFailed
+        expr: max by (job, node, resource) (ha_cluster_pacemaker_fail_count) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Resource {{ $labels.resource }} has failed on {{ $labels.node }}"
+      - alert: ClusterLinkDown
+        expr: ha_cluster_corosync_ring_errors > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A link of {{ $labels.instance }} does not reach all members"
+      - alert: ClusterFencingDisabled
+        expr: max by (job) (ha_cluster_pacemaker_stonith_enabled) == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Fencing is disabled"
+      - alert: ClusterFailover
+        expr: time() - max by (job) (rhapsody_last_failover_timestamp_seconds) < 600
+        for: 0s
+        labels: {severity: info}
+        annotations:
+          summary: "There was a failover in the last ten minutes"

@@ -1,0 +1,106 @@
+//! What every route does first: it finds out who calls, and only then reads a body of bounded size and time.
+
+use crate::app::App;
+use crate::auth::{User, api_tokens, cookies};
+use crate::permissions::{Access, Permission};
+use crate::request_cost::{is_intricate, weight};
+use crate::serve::{Peer, kib};
+use axum::body::{Body, Bytes, HttpBody};
+use axum::http::{HeaderMap, HeaderName, header};
+use std::time::Duration;
+use tokio::sync::OwnedSemaphorePermit;
+
+/// The longest body of a login, or of a user who may only read.
+const SHORT_BYTES_MAX: usize = 64 << 10;
+/// The highest [`weight`] of such a body: many of them wait at a time.
+const SHORT_WEIGHT_MAX: usize = 128 << 10;
+/// A long request that takes longer than this makes room for the next.
+const ROOM_TIME: Duration = Duration::from_secs(60);
+
+pub fn header_text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
+    headers.get(name).map(|value| value.to_str().unwrap_or_default())
+}
+
+/// The Bearer token, or else that of pcs's cookie.
+pub fn token(headers: &HeaderMap) -> Option<&str> {
+    let credentials = header_text(headers, header::AUTHORIZATION).and_then(|value| value.split_once(' '));
+    let bearer = credentials.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
+    bearer
+        .map(|(_, token)| token.trim())
+        .or_else(|| cookies::parse(header_text(headers, header::COOKIE)?).token)
+}
+
+/// The owner of a valid API token or login token.
+pub async fn owner(app: &App, token: &str) -> Option<User> {
+    if token.starts_with(api_tokens::PREFIX)
+        && let Some(user) = app.api_tokens.user(token).await
+    {
+        return Some(user);
+    }
+    app.tokens.user(token, &app.paths).map(|name| User::named(&name))
+}
+
+pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option<User> {
+    if peer.user.is_some() {
+        return peer.user.clone();
+    }
+    let owner = owner(app, token(headers)?).await?;
+    if owner.is_superuser() {
+        peer.place.keep();
+    }
+    let cookies = cookies::parse(header_text(headers, header::COOKIE).unwrap_or_default());
+    Some(owner.acting_as(cookies.user, cookies.groups()))
+}
+
+/// A long body's share of memory. Long bodies, and what is made of them, are in memory one after the other.
+pub struct Room(Option<OwnedSemaphorePermit>);
+
+impl Room {
+    pub async fn hold_during<F: Future + Unpin>(self, mut work: F) -> F::Output {
+        if let Some(_permit) = self.0
+            && let Ok(output) = tokio::time::timeout(ROOM_TIME, &mut work).await
+        {
+            return output;
+        }
+        work.await
+    }
+}
+
+/// The error is an HTTP status and its reason.
+pub async fn read_body(
+    app: &App,
+    user: Option<&User>,
+    headers: &HeaderMap,
+    body: Body,
+) -> Result<(Bytes, Room), (u16, String)> {
+    if body.is_end_stream() {
+        return Ok((Bytes::new(), Room(None)));
+    }
+    let limits = &app.settings.limits;
+    let may_write = user.is_some_and(|user| Access::Needs(Permission::Write).allows(user, &app.paths));
+    let bytes_max = if may_write { limits.body_bytes } else { limits.body_bytes.min(SHORT_BYTES_MAX) };
+    let declared = header_text(headers, header::CONTENT_LENGTH).and_then(|value| value.parse::<u64>().ok());
+    if declared.is_some_and(|length| length > bytes_max as u64) {
+        return Err((413, format!("The request body is longer than {bytes_max} bytes")));
+    }
+    let time = Duration::from_secs(limits.body_seconds);
+    let bytes = declared.map_or(bytes_max, |length| length as usize);
+    let room = match bytes > SHORT_BYTES_MAX {
+        false => None,
+        true => match tokio::time::timeout(time, app.room.clone().acquire_many_owned(kib(bytes))).await {
+            Ok(Ok(room)) => Some(room),
+            _ => return Err((503, "Too many long requests are in progress; try again later".to_owned())),
+        },
+    };
+    let body = match tokio::time::timeout(time, axum::body::to_bytes(body, bytes_max)).await {
+        Ok(Ok(body)) => body,
+        Ok(Err(_)) => {
+            return Err((413, format!("The request body was cut off, or is longer than {bytes_max} bytes")));
+        }
+        Err(_) => return Err((408, "The request body took too long".to_owned())),
+    };
+    if is_intricate(&body) || (bytes_max <= SHORT_BYTES_MAX && weight(&body) > SHORT_WEIGHT_MAX) {
+        return Err((413, "The request has too many parts for its length".to_owned()));
+    }
+    Ok((body, Room(room)))
+}

@@ -1,0 +1,153 @@
+//! The store of named API tokens. Only the SHA-256 of a secret is kept.
+//!
+//! Nodes merge their lists, so no node leads and tokens work while the cluster is down. A revoked token
+//! stays in the list until it has expired: otherwise a node that was off would bring it back.
+
+use super::User;
+use anyhow::Context;
+use rhapsody_host::{Paths, files, format, unix_seconds};
+use rhapsody_rest::tokens::{Token, TokenRecord};
+use rhapsody_tls::fingerprint;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::watch;
+
+/// Tells these secrets from login tokens, also for secret scanners.
+pub const PREFIX: &str = "rhp_";
+/// An expired token is listed for this long, which also covers nodes whose clocks differ.
+const KEPT_SECONDS: u64 = 7 * 86_400;
+
+type ByHash = BTreeMap<String, TokenRecord>;
+/// The inode and modification time of the file; `None` if there is none.
+type Stamp = Option<(u64, i64, i64)>;
+
+#[derive(Serialize, Deserialize)]
+struct OnDisk {
+    format_version: u32,
+    records: Vec<TokenRecord>,
+}
+
+pub struct ApiTokens {
+    path: PathBuf,
+    cached: Mutex<Option<(Stamp, Arc<ByHash>)>>,
+    writing: Mutex<()>,
+    /// Set once the other nodes have been asked what was revoked while this one was off.
+    pub synchronized: watch::Sender<bool>,
+}
+
+impl ApiTokens {
+    pub fn new(paths: &Paths) -> ApiTokens {
+        // Among the cluster's state, so that a node that leaves the cluster loses them.
+        let path = paths.state().join("api-tokens.json");
+        ApiTokens {
+            path,
+            cached: Mutex::default(),
+            writing: Mutex::default(),
+            synchronized: Default::default(),
+        }
+    }
+
+    /// The user that a valid secret stands for.
+    pub async fn user(&self, secret: &str) -> Option<User> {
+        if !*self.synchronized.borrow() {
+            self.synchronized.subscribe().wait_for(|done| *done).await.ok()?;
+        }
+        let all = self.load().ok()?;
+        let record = all.get(&fingerprint(secret.as_bytes())).filter(|record| is_valid(record))?;
+        Some(User::of_token(&record.token.name, record.token.scope))
+    }
+
+    pub fn records(&self) -> anyhow::Result<Vec<TokenRecord>> {
+        Ok(self.load()?.values().cloned().collect())
+    }
+
+    /// Stores a new token and returns its secret.
+    pub fn create(&self, token: Token) -> anyhow::Result<String> {
+        let secret = format!("{PREFIX}{}", super::tokens::random()?);
+        self.merge(vec![TokenRecord { sha256: fingerprint(secret.as_bytes()), revoked: false, token }])?;
+        Ok(secret)
+    }
+
+    /// Adds unknown records and revocations. The order of merges does not matter.
+    pub fn merge(&self, records: Vec<TokenRecord>) -> anyhow::Result<()> {
+        let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let old = self.load()?;
+        let mut all = ByHash::clone(&old);
+        for record in records {
+            let revoked = record.revoked;
+            all.entry(record.sha256.clone()).or_insert(record).revoked |= revoked;
+        }
+        all.retain(|_, record| record.token.expires_at.saturating_add(KEPT_SECONDS) > unix_seconds());
+        if all == *old {
+            return Ok(());
+        }
+        let file = OnDisk { format_version: format::CURRENT, records: all.into_values().collect() };
+        let written = files::write_whole(&self.path, &serde_json::to_vec_pretty(&file)?, 0o600);
+        *self.cached.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        written.with_context(|| format!("cannot write {}", self.path.display()))
+    }
+
+    fn load(&self) -> anyhow::Result<Arc<ByHash>> {
+        let stamp = self.path.metadata().ok().map(|file| (file.ino(), file.mtime(), file.mtime_nsec()));
+        let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, all)) = cached.as_ref().filter(|(known, _)| *known == stamp) {
+            return Ok(all.clone());
+        }
+        let records = self.read().with_context(|| format!("cannot use {}", self.path.display()))?;
+        let all: Arc<ByHash> =
+            Arc::new(records.into_iter().map(|record| (record.sha256.clone(), record)).collect());
+        *cached = Some((stamp, all.clone()));
+        Ok(all)
+    }
+
+    fn read(&self) -> anyhow::Result<Vec<TokenRecord>> {
+        let Some(bytes) = files::read_optional(&self.path)? else { return Ok(Vec::new()) };
+        format::check_json(&bytes, format::CURRENT)?;
+        Ok(serde_json::from_slice(&bytes).map(|file: OnDisk| file.records).unwrap_or_else(|error| {
+            let aside = files::set_aside(&self.path);
+            tracing::error!(
+                "the API tokens are damaged ({error}) and were moved to {}; other nodes will restore them",
+                aside.display()
+            );
+            Vec::new()
+        }))
+    }
+}
+
+pub fn is_valid(record: &TokenRecord) -> bool {
+    !record.revoked && record.token.expires_at > unix_seconds()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhapsody_rest::tokens::Scope;
+
+    #[tokio::test]
+    async fn a_stale_list_restores_a_damaged_file_but_not_a_revoked_token() {
+        let tokens = ApiTokens::new(&Paths::below(crate::testing::folder("api-tokens")));
+        tokens.synchronized.send_replace(true);
+        let token = Token {
+            name: "ci".into(),
+            scope: Scope::Write,
+            created_by: "root".into(),
+            created_at: 0,
+            expires_at: u64::MAX,
+        };
+        let secret = tokens.create(token).unwrap();
+        assert!(!std::fs::read_to_string(&tokens.path).unwrap().contains(&secret[PREFIX.len()..]));
+        let stale = tokens.records().unwrap();
+
+        files::write_whole(&tokens.path, b"{\"reco", 0o600).unwrap();
+        assert_eq!(tokens.user(&secret).await, None);
+        tokens.merge(stale.clone()).unwrap();
+        assert_eq!(tokens.user(&secret).await.unwrap().scope(), Some(Scope::Write));
+
+        tokens.merge(vec![TokenRecord { revoked: true, ..stale[0].clone() }]).unwrap();
+        tokens.merge(stale).unwrap();
+        assert_eq!(tokens.user(&secret).await, None);
+    }
+}

@@ -1,0 +1,199 @@
+//! The one handler of all routes: authenticate, authorise, validate, and then do what the row says.
+
+use super::execute::{self, Options};
+use super::problem::Problem;
+use super::query::{ASYNC, DRY_RUN, FORCE, Query};
+use super::route::{Action, Body, Route, Run, Subject};
+use super::view::{self, View};
+use super::{reads, schema, table, tasks, validation};
+use crate::admission::{self, header_text};
+use crate::app::App;
+use crate::auth::User;
+use crate::commands::{self, Sink};
+use crate::http::JSON;
+use crate::permissions::Access;
+use crate::serve::Peer;
+use axum::Router;
+use axum::body::Bytes;
+use axum::extract::{FromRequestParts, RawPathParams, Request, State};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{MethodFilter, on};
+use rhapsody_api::messages;
+use rhapsody_ops::objects::Kind;
+use rhapsody_ops::resource::tree;
+use serde_json::{Value, json};
+use std::sync::Arc;
+use std::time::Instant;
+
+pub type Answer = Result<Response, Problem>;
+
+/// A request that its sender may make.
+pub struct Call {
+    pub app: Arc<App>,
+    /// On a public route, a user without any permission.
+    pub user: User,
+    pub peer: Peer,
+    /// The path's `{id}`; empty if it has none.
+    pub id: String,
+    pub query: Query,
+    pub headers: HeaderMap,
+}
+
+impl Call {
+    pub fn reply(&self, status: u16, content_type: &'static str, body: Bytes) -> Response {
+        let mut response = Response::new(self.app.outbox.body(body, &self.peer.place.cut));
+        *response.status_mut() = StatusCode::from_u16(status).unwrap_or_default();
+        response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
+        response
+    }
+
+    pub fn json(&self, status: u16, value: &impl serde::Serialize) -> Response {
+        self.reply(status, JSON, serde_json::to_vec(value).unwrap_or_default().into())
+    }
+}
+
+pub fn router() -> Router<Arc<App>> {
+    let add = |router: Router<Arc<App>>, route: &'static Route| {
+        let method = MethodFilter::try_from(route.method.clone()).expect("the table has standard methods");
+        router.route(&route.path, on(method, move |State(app), request| handle(app, route, request)))
+    };
+    let no_method =
+        async |method: Method| Problem::refused(405, &format!("Method {method} is not allowed here"));
+    let no_path =
+        async |uri: Uri| Problem::refused(404, &format!("There is no '{}' here; see /docs", uri.path()));
+    table::ROUTES.iter().fold(Router::new(), add).method_not_allowed_fallback(no_method).fallback(no_path)
+}
+
+async fn handle(app: Arc<App>, route: &'static Route, request: Request) -> Response {
+    let started = Instant::now();
+    let response = answer(app.clone(), route, request).await.into_response();
+    app.v1.requests.observe(route, response.status().as_u16(), started.elapsed());
+    response
+}
+
+async fn answer(app: Arc<App>, route: &'static Route, request: Request) -> Answer {
+    let (mut head, body) = request.into_parts();
+    let peer: Peer = head.extensions.remove().ok_or_else(messages::internal_error)?;
+    let user = match route.access {
+        Access::Public => User::in_groups("", Some(Vec::new())),
+        _ => admission::authenticate(&app, &peer, &head.headers)
+            .await
+            .ok_or_else(messages::not_authenticated)?,
+    };
+    if !route.access.allows(&user, &app.paths) {
+        return Err(messages::not_authorized(&user.name, &format!("{} {}", route.method, route.path)).into());
+    }
+    let segments = RawPathParams::from_request_parts(&mut head, &()).await;
+    let segments = segments.map_err(|error| Problem::refused(400, &error.body_text()))?;
+    let id = segments.iter().next().map(|(_, id)| id.to_owned()).unwrap_or_default();
+    let query = Query::parse(head.uri.query().unwrap_or_default(), &route.query)?;
+    let call = Call { app, user, peer, id, query, headers: head.headers };
+    match route.action {
+        Action::List(kind) => read(&call, route, &|view| Ok(reads::list(view, kind))).await,
+        Action::Get(kind) => read(&call, route, &|view| reads::object(view, kind, &call.id)).await,
+        Action::View(render, _) => read(&call, route, &render).await,
+        Action::Serve(handler, ..) => handler(call).await,
+        Action::Run(command) => Box::pin(run(call, route, command, body)).await,
+    }
+}
+
+async fn read(
+    call: &Call,
+    route: &Route,
+    render: &(dyn Fn(&View) -> Result<Value, Problem> + Sync),
+) -> Answer {
+    let view = view::get(&call.app, &call.user).await?;
+    let body = view.rendered(&[&*route.path, &call.id].concat(), || Ok(render(&view)?.to_string().into()))?;
+    Ok(with_etag(call.reply(200, JSON, body), Some(&view.version)))
+}
+
+fn with_etag(mut response: Response, version: Option<&str>) -> Response {
+    if let Some(Ok(etag)) = version.map(|version| format!("\"{version}\"").try_into()) {
+        response.headers_mut().insert(header::ETAG, etag);
+    }
+    response
+}
+
+async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Answer {
+    let received = admission::read_body(&call.app, Some(&call.user), &call.headers, body).await;
+    let (bytes, room) = received.map_err(|(status, reason)| Problem::refused(status, &reason))?;
+    let params = params(&call, run, parse(&call, route, bytes)?);
+    require(&call, run.subject, 404).await?;
+    let options = Options {
+        dry_run: call.query.has(DRY_RUN),
+        if_match: if_match(&call, run).await?,
+        wait: call.query.wait(),
+    };
+    // Dropped when the client disconnects.
+    let (_connected, client) = tokio::sync::watch::channel(());
+    let sink = if call.query.has(ASYNC) { Sink::default() } else { Sink::read_by(client) };
+    let work = execute::run(call.app.clone(), call.user.clone(), run.command, params, options, sink.clone());
+    let work = room.hold_during(Box::pin(work));
+    if call.query.has(ASYNC) {
+        return tasks::start(&call, run.command, sink, work);
+    }
+    let outcome = match commands::is_question(run.command) {
+        true => work.await?,
+        // A change runs to its end even if the client disconnects.
+        false => tokio::spawn(work).await.map_err(|_| messages::internal_error())??,
+    };
+    let created = route.creates() && outcome.preview.is_none() && outcome.result["created"] != false;
+    Ok(with_etag(call.json(if created { 201 } else { 200 }, &outcome), outcome.version.as_deref()))
+}
+
+fn parse(call: &Call, route: &Route, bytes: Bytes) -> Result<Value, Problem> {
+    // An empty PUT must not count as `{}`, which removes everything.
+    let body = if bytes.is_empty() && matches!(route.method, Method::POST | Method::DELETE) {
+        json!({})
+    } else {
+        let media_type =
+            header_text(&call.headers, header::CONTENT_TYPE).and_then(|value| value.split(';').next());
+        let media_type = media_type.unwrap_or_default().trim().to_ascii_lowercase();
+        if !matches!(media_type.as_str(), JSON | "application/merge-patch+json") {
+            return Err(Problem::refused(415, "send a body with 'Content-Type: application/json'"));
+        }
+        serde_json::from_slice(&bytes)
+            .map_err(|error| Problem::refused(400, &format!("the body is not JSON: {error}")))?
+    };
+    let mut generator = schema::generator();
+    let schema = route.request_schema(&mut generator).unwrap_or_else(|| json!({"type": "object"}));
+    let errors = validation::check(&body, &schema, generator.definitions());
+    if errors.is_empty() { Ok(body) } else { Err(Problem::of_fields(errors)) }
+}
+
+fn params(call: &Call, run: Run, body: Value) -> Value {
+    let mut params = match run.body {
+        Body::Spec(kind) => json!({"kind": kind, "spec": body}),
+        Body::Fields | Body::None => body,
+    };
+    for (name, value) in schema::fields(&(run.bound)(&call.id)) {
+        params[name] = value.clone();
+    }
+    if call.query.has(FORCE) {
+        params["force_flags"] = json!(["FORCE"]);
+    }
+    params
+}
+
+/// Fails with `status` unless the subject exists.
+async fn require(call: &Call, subject: Subject, status: u16) -> Result<(), Problem> {
+    let view = || view::get(&call.app, &call.user);
+    let (kind, found) = match subject {
+        Subject::Unchecked => return Ok(()),
+        Subject::Object(kind) => (kind, kind.find(&view().await?.cib, &call.id)),
+        Subject::AnyResource => (Kind::Resource, tree::find(&view().await?.cib, &call.id)),
+    };
+    found.map(drop).ok_or_else(|| Problem::new(status, kind.not_found(&call.id)))
+}
+
+/// The versions that `If-Match` lists. `*` only requires that the object exists.
+async fn if_match(call: &Call, run: Run) -> Result<Option<Vec<String>>, Problem> {
+    match (header_text(&call.headers, header::IF_MATCH), run.body) {
+        (Some("*"), Body::Spec(kind)) => require(call, Subject::Object(kind), 412).await.map(|()| None),
+        (None | Some("*"), _) => Ok(None),
+        (Some(tags), _) => {
+            Ok(Some(tags.split(',').map(|tag| tag.trim().trim_matches('"').to_owned()).collect()))
+        }
+    }
+}

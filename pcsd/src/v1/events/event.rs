@@ -1,0 +1,149 @@
+//! Events as the API sends them.
+
+use crate::v1::failovers::Failover;
+use rhapsody_api::core::Event;
+use rhapsody_cib::secrets;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+/// `gap` means that events may have been missed, and passes every filter.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum EventKind {
+    Failover,
+    Resource,
+    Node,
+    Quorum,
+    Link,
+    Fence,
+    Transition,
+    Attribute,
+    Config,
+    Audit,
+    Gap,
+    #[default]
+    Other,
+}
+
+impl EventKind {
+    pub fn parse(name: &str) -> Result<EventKind, String> {
+        EventKind::deserialize(json!(name)).map_err(|error| error.to_string())
+    }
+
+    fn of(code: &str) -> EventKind {
+        match code {
+            "operation" | "adopted" => EventKind::Resource,
+            "peer_suspected" | "view_installed" | "dc" | "left" | "lost" | "shutdown" | "started"
+            | "detached" => EventKind::Node,
+            "quorum" => EventKind::Quorum,
+            "link" => EventKind::Link,
+            "fence" | "fenced" | "fence_history_cleaned" => EventKind::Fence,
+            "transition" => EventKind::Transition,
+            "attribute" => EventKind::Attribute,
+            "config" | "config_conflict" | "config_damaged" | "corosync_conf" => EventKind::Config,
+            "change" | "command" => EventKind::Audit,
+            _ => EventKind::Other,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+pub struct ClusterEvent {
+    /// For `Last-Event-ID`.
+    pub id: String,
+    pub kind: EventKind,
+    /// What happened, more exactly than `kind`.
+    pub code: String,
+    /// Milliseconds since 1970.
+    pub time_ms: u64,
+    pub text: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub resource: Option<String>,
+    /// The agent's action, such as `start` or `monitor`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub operation: Option<String>,
+    /// `start`, and then `done` for an operation or fencing, or `end` for a transition or failover.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub phase: Option<String>,
+    pub failed: bool,
+    /// Who made the change: an account, or `token:NAME`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failover: Option<Box<Failover>>,
+    /// Further details, which depend on the code and the engine.
+    pub fields: Value,
+}
+
+impl From<Event> for ClusterEvent {
+    fn from(event: Event) -> ClusterEvent {
+        let Event { number, wall_ms, code, text, mut fields, .. } = event;
+        let failed = fields["failed"] == true || fields["result"] == "failed";
+        let mut take = |name: &str| Some(fields.as_object_mut()?.shift_remove(name)?.as_str()?.to_owned());
+        ClusterEvent {
+            id: format!("{wall_ms}-{number}"),
+            kind: EventKind::of(&code),
+            code,
+            time_ms: wall_ms,
+            text,
+            node: take("node"),
+            resource: take("resource"),
+            operation: take("operation"),
+            phase: take("phase"),
+            failed,
+            user: take("user"),
+            failover: None,
+            fields,
+        }
+    }
+}
+
+impl ClusterEvent {
+    pub(super) fn of_failover(failover: Failover, time_ms: u64) -> ClusterEvent {
+        let (phase, text) = match (failover.duration_ms, &failover.resource) {
+            (Some(ms), _) => ("end", format!("the failover ended after {ms} ms")),
+            (None, Some(resource)) => {
+                ("start", format!("resource {resource} has failed on {}", failover.node))
+            }
+            (None, None) => ("start", format!("node {} is lost", failover.node)),
+        };
+        ClusterEvent {
+            id: format!("{}-{phase}", failover.id),
+            kind: EventKind::Failover,
+            code: "failover".to_owned(),
+            time_ms,
+            text,
+            node: Some(failover.node.clone()),
+            resource: failover.resource.clone(),
+            phase: Some(phase.to_owned()),
+            failover: Some(Box::new(failover)),
+            ..Default::default()
+        }
+    }
+
+    pub(super) fn gap(time_ms: u64, reason: &str) -> ClusterEvent {
+        let (id, text) = (format!("{time_ms}-gap"), format!("events may have been missed: {reason}"));
+        ClusterEvent { id, kind: EventKind::Gap, code: "gap".to_owned(), time_ms, text, ..Default::default() }
+    }
+
+    pub(super) fn without(&self, hidden: &BTreeSet<String>) -> ClusterEvent {
+        let mut event = self.clone();
+        let details = event.fields.as_object_mut().into_iter().flat_map(|fields| fields.values_mut());
+        let texts =
+            details.filter_map(|value| if let Value::String(text) = value { Some(text) } else { None });
+        for text in texts.chain([&mut event.text]) {
+            *text = secrets::scrub(std::mem::take(text), hidden);
+        }
+        event
+    }
+
+    /// As a server-sent event. Compact JSON has no line breaks.
+    pub(super) fn frame(&self) -> String {
+        let (kind, data) = (json!(self.kind), serde_json::to_string(self).unwrap_or_default());
+        format!("id: {}\nevent: {}\ndata: {data}\n\n", self.id, kind.as_str().unwrap_or_default())
+    }
+}

@@ -1,0 +1,127 @@
+//! The one subscription to the engine that all listeners share. It starts when it is first needed.
+
+use super::ClusterEvent;
+use super::log::Log;
+use crate::app::App;
+use crate::v1::failovers::{Failover, Tracker};
+use crate::v1::lock;
+use rhapsody_api::core::Event;
+use rhapsody_engine::Subscription;
+use std::cell::Cell;
+use std::sync::{Arc, Mutex, Once};
+use std::time::Duration;
+use tokio::sync::watch;
+
+const TICK: Duration = Duration::from_secs(1);
+
+/// The time and number of an event. Numbers alone do not order events across restarts.
+type Mark = (u64, u64);
+
+pub struct Hub {
+    pub(super) log: Mutex<Log>,
+    /// Notifies of new events. True once the journal has been read.
+    pub(super) published: watch::Sender<bool>,
+    tracker: Mutex<Tracker>,
+    start: Once,
+}
+
+impl Default for Hub {
+    fn default() -> Hub {
+        Hub {
+            log: Mutex::default(),
+            published: Default::default(),
+            tracker: Mutex::default(),
+            start: Once::new(),
+        }
+    }
+}
+
+impl Hub {
+    pub async fn of(app: &Arc<App>) -> &Hub {
+        let hub = &app.v1.events;
+        hub.start.call_once(|| drop(tokio::spawn(feed(app.clone()))));
+        let _ = hub.published.subscribe().wait_for(|ready| *ready).await;
+        hub
+    }
+
+    pub fn failovers(&self) -> Vec<Failover> {
+        lock(&self.tracker).all()
+    }
+
+    pub fn listeners(&self) -> usize {
+        lock(&self.log).listeners()
+    }
+
+    fn push(&self, event: ClusterEvent) {
+        lock(&self.log).push(event);
+        self.published.send_modify(|_| {});
+    }
+
+    fn expire(&self, now_ms: u64) {
+        if let Some(failover) = lock(&self.tracker).expire(now_ms) {
+            self.push(ClusterEvent::of_failover(failover, now_ms));
+        }
+    }
+
+    fn publish(&self, event: Event) {
+        let (time_ms, event) = (event.wall_ms, ClusterEvent::from(event));
+        self.expire(time_ms);
+        let failover = lock(&self.tracker).observe(&event);
+        self.push(event);
+        if let Some(failover) = failover {
+            self.push(ClusterEvent::of_failover(failover, time_ms));
+        }
+    }
+
+    /// Publishes until the subscription ends, and returns the mark of its last event.
+    async fn follow(&self, mut subscription: Subscription, mut last: Mark) -> Mark {
+        let replayed = last;
+        loop {
+            match tokio::time::timeout(TICK, subscription.recv()).await {
+                Ok(Some(event)) if event.wall_ms <= replayed.0 && event.number <= replayed.1 => {}
+                Ok(Some(event)) => {
+                    last = (event.wall_ms, event.number);
+                    self.publish(event);
+                }
+                Ok(None) => return last,
+                Err(_) => self.expire(now_ms()),
+            }
+        }
+    }
+}
+
+fn now_ms() -> u64 {
+    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
+}
+
+async fn feed(app: Arc<App>) {
+    let (hub, mut last) = (&app.v1.events, Mark::default());
+    loop {
+        // Subscribing first leaves no hole between the journal and the subscription.
+        let subscription = app.engine().subscribe(0).await;
+        if subscription.is_ok() || !*hub.published.borrow() {
+            let app = app.clone();
+            last = tokio::task::spawn_blocking(move || replay_journal(&app, last)).await.unwrap_or(last);
+            hub.expire(now_ms());
+            hub.published.send_replace(true);
+        }
+        if let Ok(subscription) = subscription {
+            last = hub.follow(subscription, last).await;
+            hub.push(ClusterEvent::gap(now_ms(), "the connection to the cluster on this node ended"));
+        }
+        tokio::time::sleep(TICK).await;
+    }
+}
+
+fn replay_journal(app: &App, after: Mark) -> Mark {
+    let last = Cell::new(after);
+    // The filter consumes the events, so that the journal is never in memory as a list.
+    app.engine().journal(&(after.0 / 1000..=u64::MAX), &|event| {
+        if (event.wall_ms, event.number) > after {
+            last.set((event.wall_ms, event.number));
+            app.v1.events.publish(event.clone());
+        }
+        false
+    });
+    last.get()
+}

@@ -1,0 +1,113 @@
+//! The recent events, and how far each listener has read. Publishing never waits for a listener.
+
+use super::ClusterEvent;
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+use tokio::sync::Notify;
+
+const EVENTS_MAX: usize = 4096;
+const BATCH_MAX: usize = 64;
+pub const LISTENERS_MAX: usize = 2048;
+const LISTENERS_OF_USER_MAX: usize = 1024;
+
+#[derive(Default)]
+pub struct Log {
+    events: VecDeque<Arc<ClusterEvent>>,
+    /// The position of the oldest event, counted from the first that was ever pushed.
+    first: usize,
+    cursors: HashMap<u64, Cursor>,
+    last_listener: u64,
+}
+
+struct Cursor {
+    position: usize,
+    user: String,
+    /// Closes the listener's connection.
+    cut: Arc<Notify>,
+}
+
+impl Log {
+    pub fn push(&mut self, event: ClusterEvent) {
+        if self.events.len() == EVENTS_MAX {
+            self.events.drain(..BATCH_MAX);
+            self.first += BATCH_MAX;
+            let overtaken = self.cursors.extract_if(|_, cursor| cursor.position < self.first);
+            overtaken.for_each(|(_, cursor)| cursor.cut.notify_one());
+        }
+        self.events.push_back(Arc::new(event));
+    }
+
+    /// Where to continue after an event. An id that is too old, or from another node, is placed by its time, and
+    /// comes with a gap to send first.
+    pub fn position_after(&self, id: Option<&str>) -> (usize, Option<ClusterEvent>) {
+        let Some(id) = id else { return (self.first + self.events.len(), None) };
+        if let Some(at) = self.events.iter().rposition(|event| event.id == id) {
+            return (self.first + at + 1, None);
+        }
+        let time_ms = id.split('-').next().and_then(|time| time.parse().ok()).unwrap_or(0);
+        let at = self.events.iter().position(|event| event.time_ms >= time_ms).unwrap_or(self.events.len());
+        (self.first + at, Some(ClusterEvent::gap(time_ms, "this node does not have the last event")))
+    }
+
+    /// `None` if there are too many listeners.
+    pub fn register(&mut self, position: usize, user: &str, cut: Arc<Notify>) -> Option<u64> {
+        let of_user = self.cursors.values().filter(|cursor| cursor.user == user).count();
+        if self.cursors.len() >= LISTENERS_MAX || of_user >= LISTENERS_OF_USER_MAX {
+            return None;
+        }
+        self.last_listener += 1;
+        self.cursors.insert(self.last_listener, Cursor { position, user: user.to_owned(), cut });
+        Some(self.last_listener)
+    }
+
+    pub fn unregister(&mut self, listener: u64) {
+        self.cursors.remove(&listener);
+    }
+
+    pub fn listeners(&self) -> usize {
+        self.cursors.len()
+    }
+
+    /// The listener's next events; `None` if it has been dropped.
+    pub fn read(&mut self, listener: u64) -> Option<Vec<Arc<ClusterEvent>>> {
+        let cursor = self.cursors.get_mut(&listener)?;
+        let batch: Vec<_> =
+            self.events.range(cursor.position - self.first..).take(BATCH_MAX).cloned().collect();
+        cursor.position += batch.len();
+        Some(batch)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt;
+
+    fn event(time_ms: u64) -> ClusterEvent {
+        ClusterEvent { id: format!("{time_ms}-1"), time_ms, ..Default::default() }
+    }
+
+    #[test]
+    fn a_listener_that_does_not_read_is_cut_off_and_others_miss_nothing() {
+        let (mut log, cut) = (Log::default(), Arc::<Notify>::default());
+        let stalled = log.register(0, "a", cut.clone()).unwrap();
+        let reading = log.register(0, "a", Arc::default()).unwrap();
+        for time_ms in 0..2 * EVENTS_MAX as u64 {
+            log.push(event(time_ms));
+            assert_eq!(log.read(reading).unwrap()[0].time_ms, time_ms);
+        }
+        assert!(log.read(stalled).is_none() && cut.notified().now_or_never().is_some());
+        assert!(log.events.len() <= EVENTS_MAX);
+    }
+
+    #[test]
+    fn only_a_known_id_resumes_without_a_gap() {
+        let mut log = Log::default();
+        [10, 20, 30].into_iter().for_each(|time_ms| log.push(event(time_ms)));
+        let resumed = [None, Some("20-1"), Some("20-7"), Some("junk")].map(|id| log.position_after(id));
+        assert_eq!(
+            resumed.map(|(at, gap)| (at, gap.is_some())),
+            [(3, false), (2, false), (1, true), (0, true)]
+        );
+    }
+}

@@ -1,0 +1,182 @@
+//! Listeners to the cluster's events, and `GET /v1/events`.
+
+mod event;
+mod hub;
+mod log;
+
+pub use event::{ClusterEvent, EventKind};
+pub use hub::Hub;
+pub use log::LISTENERS_MAX;
+
+use super::dispatch::{Answer, Call};
+use super::failovers::Failover;
+use super::problem::Problem;
+use super::{lock, view};
+use crate::admission::{self, header_text};
+use crate::app::App;
+use crate::auth::User;
+use crate::permissions::{Access, Permission};
+use crate::serve::Peer;
+use axum::body::Body;
+use axum::http::{HeaderName, header};
+use axum::response::IntoResponse;
+use futures_util::{StreamExt, stream};
+use rhapsody_api::messages;
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::{Notify, watch};
+
+pub const CONTENT_TYPE: &str = "text/event-stream";
+/// Proxies close idle connections, and only a write reveals a dead one.
+const KEEP_ALIVE: Duration = Duration::from_secs(15);
+/// A change of permissions, ACLs or secrets applies to an open stream after this long.
+const RECHECK: Duration = Duration::from_secs(1);
+/// The time that a client has to read the end of its stream.
+const CLOSE_TIME: Duration = Duration::from_secs(1);
+
+/// The secrets to hide from a user who may see events. Events cover the whole cluster, as the log does.
+async fn authorize(app: &Arc<App>, user: &User) -> Result<Arc<BTreeSet<String>>, Problem> {
+    if user.is_superuser() {
+        return Ok(Arc::default());
+    }
+    if !Access::Needs(Permission::Read).allows(user, &app.paths) {
+        return Err(messages::not_authorized_to_ask(&user.name).into());
+    }
+    let view = view::get(app, user).await?;
+    if view.is_partial {
+        Err(messages::not_authorized_to_see_log(&user.name).into())
+    } else {
+        Ok(view.hidden.clone())
+    }
+}
+
+/// The newest first.
+pub async fn failovers(app: &Arc<App>, user: &User) -> Result<Vec<Failover>, Problem> {
+    authorize(app, user).await?;
+    Ok(Hub::of(app).await.failovers())
+}
+
+pub struct Listener {
+    app: Arc<App>,
+    user: User,
+    id: u64,
+    gap: Option<Arc<ClusterEvent>>,
+    published: watch::Receiver<bool>,
+    hidden: Arc<BTreeSet<String>>,
+    authorized: Instant,
+    cut: Arc<Notify>,
+}
+
+impl Listener {
+    /// From now on the connection counts as a listener and not against its address, and it ends with the listener.
+    pub async fn new(
+        app: &Arc<App>,
+        user: &User,
+        peer: &Peer,
+        last_event_id: Option<&str>,
+    ) -> Result<Listener, Problem> {
+        let hidden = authorize(app, user).await?;
+        let hub = Hub::of(app).await;
+        let (mut log, cut) = (lock(&hub.log), peer.place.cut.clone());
+        let (position, gap) = log.position_after(last_event_id);
+        let id = log.register(position, &user.name, cut.clone());
+        let id = id.ok_or_else(|| Problem::refused(429, "there are too many event listeners"))?;
+        peer.place.release();
+        let (gap, published) = (gap.map(Arc::new), hub.published.subscribe());
+        Ok(Listener {
+            app: app.clone(),
+            user: user.clone(),
+            id,
+            gap,
+            published,
+            hidden,
+            authorized: Instant::now(),
+            cut,
+        })
+    }
+
+    /// The next events, which are none after a quiet period. `None`: it fell behind, or lost its permission.
+    pub async fn next(&mut self) -> Option<Vec<Arc<ClusterEvent>>> {
+        if let Some(gap) = self.gap.take() {
+            return Some(vec![gap]);
+        }
+        let batch = loop {
+            let batch = lock(&self.app.v1.events.log).read(self.id)?;
+            if !batch.is_empty() || tokio::time::timeout(KEEP_ALIVE, self.published.changed()).await.is_err()
+            {
+                break batch;
+            }
+        };
+        if !batch.is_empty() && self.authorized.elapsed() > RECHECK {
+            match Box::pin(authorize(&self.app, &self.user)).await {
+                Ok(hidden) => self.hidden = hidden,
+                Err(problem) if problem.status == 403 => return None,
+                // The cluster is stopping, and the listener should hear of it.
+                Err(_) => {}
+            }
+            self.authorized = Instant::now();
+        }
+        Some(if self.hidden.is_empty() {
+            batch
+        } else {
+            batch.iter().map(|event| Arc::new(event.without(&self.hidden))).collect()
+        })
+    }
+}
+
+impl Drop for Listener {
+    fn drop(&mut self) {
+        lock(&self.app.v1.events.log).unregister(self.id);
+        let cut = self.cut.clone();
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            runtime.spawn(async move {
+                tokio::time::sleep(CLOSE_TIME).await;
+                cut.notify_one();
+            });
+        }
+    }
+}
+
+struct Stream {
+    listener: Listener,
+    /// Empty: all kinds.
+    kinds: Vec<EventKind>,
+    /// The stream ends when this is revoked or expires.
+    token: Option<String>,
+}
+
+impl Stream {
+    async fn next(&mut self) -> Option<String> {
+        let started = Instant::now();
+        loop {
+            let batch = self.listener.next().await?;
+            if let Some(token) = &self.token {
+                admission::owner(&self.listener.app, token).await?;
+            }
+            let is_wanted =
+                |kind| self.kinds.is_empty() || kind == EventKind::Gap || self.kinds.contains(&kind);
+            let frames: String =
+                batch.iter().filter(|event| is_wanted(event.kind)).map(|event| event.frame()).collect();
+            if !frames.is_empty() {
+                return Some(frames);
+            }
+            if started.elapsed() >= KEEP_ALIVE {
+                return Some(":\n\n".to_owned());
+            }
+        }
+    }
+}
+
+pub(super) async fn stream(call: Call) -> Answer {
+    let last =
+        header_text(&call.headers, HeaderName::from_static("last-event-id")).filter(|id| !id.is_empty());
+    let listener = Listener::new(&call.app, &call.user, &call.peer, last).await?;
+    let token = admission::token(&call.headers).filter(|_| call.peer.user.is_none()).map(str::to_owned);
+    let state = Stream { listener, kinds: call.query.kinds(), token };
+    let frames = stream::unfold(state, |mut state| async move { Some((state.next().await?, state)) });
+    let body = stream::iter(["retry: 1000\n\n".to_owned()]).chain(frames).map(Ok::<_, Infallible>);
+    Ok(([(header::CONTENT_TYPE, CONTENT_TYPE), (header::CONNECTION, "close")], Body::from_stream(body))
+        .into_response())
+}

@@ -1,0 +1,43 @@
+//! Health checks. Load balancers send no token, so these reveal nothing but the verdict.
+
+use super::dispatch::{Answer, Call};
+use super::reads::Instances;
+use super::view::{self, View};
+use crate::auth::User;
+use rhapsody_ops::resource::tree;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+#[derive(Serialize, JsonSchema)]
+pub struct HealthCheck {
+    healthy: bool,
+}
+
+pub async fn node(call: Call) -> Answer {
+    check(&call, |view| {
+        let local = view.status.nodes.iter().find(|node| node.name == view.members.local);
+        view.quorum.quorate && local.is_some_and(|node| node.online)
+    })
+    .await
+}
+
+pub async fn resource(call: Call) -> Answer {
+    check(&call, |view| {
+        let Some(resource) = tree::find(&view.cib, &call.id) else { return false };
+        let (placement, local) = (Instances::of(view).placement(resource), view.members.local.as_str());
+        let (is_running, is_promoted) =
+            (placement.running_on.contains(local), placement.promoted_on.contains(local));
+        match call.query.text("role") {
+            Some("started") => is_running,
+            Some("unpromoted") => is_running && !is_promoted,
+            None if !tree::is_promotable(&view.cib, tree::top(&view.cib, resource)) => is_running,
+            _ => is_promoted,
+        }
+    })
+    .await
+}
+
+async fn check(call: &Call, is_healthy: impl FnOnce(&View) -> bool) -> Answer {
+    let healthy = view::get(&call.app, &User::superuser()).await.is_ok_and(|view| is_healthy(&view));
+    Ok(call.json(if healthy { 200 } else { 503 }, &HealthCheck { healthy }))
+}

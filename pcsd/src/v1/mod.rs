@@ -1,0 +1,37 @@
+//! The `/v1` API, with `/health`, `/metrics` and its own description.
+//!
+//! [`table`] has a row for each route. The router, the validation of requests and the OpenAPI document are all
+//! made from those rows, so they cannot disagree. Every change is a command of the tables, run by [`execute`].
+
+mod dispatch;
+mod docs_page;
+pub mod events;
+pub mod execute;
+pub mod failovers;
+mod health;
+mod metrics;
+mod openapi;
+pub mod problem;
+mod query;
+mod reads;
+mod route;
+mod schema;
+mod table;
+mod tasks;
+mod validation;
+pub mod view;
+
+pub use dispatch::router;
+
+/// What the API keeps between requests.
+#[derive(Default)]
+pub struct State {
+    views: view::Cache,
+    events: events::Hub,
+    requests: metrics::Requests,
+}
+
+/// No update under these locks leaves its data inconsistent, so poisoning is ignored.
+fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+}

@@ -1,0 +1,143 @@
+//! The OpenAPI 3.1 document, generated from the route table and the types.
+
+use super::dispatch::{Answer, Call};
+use super::problem::{self, Problem};
+use super::route::{Action, Route};
+use super::{events, schema, table, tasks::Task};
+use crate::http::JSON;
+use crate::permissions::Access;
+use axum::http::Method;
+use schemars::transform::{RecursiveTransform, Transform};
+use schemars::{Schema, SchemaGenerator};
+use serde_json::{Value, json};
+use std::sync::LazyLock;
+
+const DESCRIPTION: &str = "Every node serves this API on port 2224. Create a token with `rhapsody token create`, and \
+    send it as `Authorization: Bearer TOKEN`. Errors are problem details (RFC 9457).";
+
+pub async fn serve(call: Call) -> Answer {
+    static TEXT: LazyLock<String> = LazyLock::new(text);
+    Ok(call.reply(200, JSON, TEXT.as_str().into()))
+}
+
+/// The document with one line for each operation and schema, which keeps it short and its diffs local.
+fn text() -> String {
+    fn write(value: &Value, depth: usize) -> String {
+        if depth == 3 || !value.is_object() {
+            return value.to_string();
+        }
+        let indent = "  ".repeat(depth);
+        let line = |(name, value)| format!("{indent}  {}: {}", json!(name), write(value, depth + 1));
+        format!("{{\n{}\n{indent}}}", schema::fields(value).map(line).collect::<Vec<_>>().join(",\n"))
+    }
+    write(&document(), 0) + "\n"
+}
+
+pub fn document() -> Value {
+    let generator = &mut schema::generator();
+    let mut paths = json!({});
+    for route in table::ROUTES.iter() {
+        paths[&route.path][route.method.as_str().to_lowercase()] = operation(route, generator);
+    }
+    let responses = json!({
+        "Problem": response("An error", problem::CONTENT_TYPE, schema::of::<Problem>(generator)),
+        "Task": response("The task, which `Location` names", JSON, schema::of::<Task>(generator)),
+    });
+    let mut schemas = generator.take_definitions(true);
+    schemas.sort_keys();
+    schemas.values_mut().for_each(|schema| *schema = portable(schema.take()));
+    json!({
+        "openapi": "3.1.0",
+        "info": {"title": "Rhapsody", "version": "1", "description": DESCRIPTION},
+        "security": [{"token": []}],
+        "paths": paths,
+        "components": {
+            "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
+            "responses": responses,
+            "schemas": schemas,
+        },
+    })
+}
+
+fn response(description: &str, content_type: &str, schema: Value) -> Value {
+    let media_type = content_type.split(';').next().unwrap_or_default();
+    json!({"description": description, "content": {media_type: {"schema": portable(schema)}}})
+}
+
+fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
+    let text = |name: &str, place: &str| json!({"name": name, "in": place, "required": place == "path", "schema": {"type": "string"}});
+    let mut parameters = Vec::from_iter(route.path.contains("{id}").then(|| text("id", "path")));
+    parameters.extend(route.query.iter().map(|parameter| parameter.openapi(generator)));
+    let content_type = if let Action::Serve(_, content_type, _) = route.action { content_type } else { JSON };
+    let body = route.response_schema(generator);
+    let mut responses = json!({"200": response("Success", content_type, body.clone())});
+    match route.action {
+        Action::Run(_) => {
+            parameters.push(text("If-Match", "header"));
+            if route.creates() {
+                responses["201"] = response("Created", JSON, body);
+            }
+            responses["202"] = json!({"$ref": "#/components/responses/Task"});
+        }
+        Action::Serve(_, events::CONTENT_TYPE, _) => {
+            parameters.push(text("Last-Event-ID", "header"));
+            responses["200"]["description"] = json!("Server-sent events; the data of each is a ClusterEvent");
+            responses["200"]["content"][content_type]["x-data-schema"] =
+                schema::of::<events::ClusterEvent>(generator);
+        }
+        Action::Serve(..) if route.path.ends_with("/health") => {
+            responses["503"] = response("Not healthy", JSON, body)
+        }
+        Action::Serve(..) => {}
+        Action::List(_) | Action::Get(_) | Action::View(..) => {
+            responses["200"]["headers"]["ETag"] =
+                json!({"description": "The configuration's version", "schema": {"type": "string"}});
+        }
+    }
+    responses["default"] = json!({"$ref": "#/components/responses/Problem"});
+    let tag = route.path.strip_prefix("/v1/").and_then(|path| path.split('/').next()).unwrap_or("service");
+    let mut operation =
+        json!({"operationId": route.name, "summary": route.summary, "tags": [tag], "parameters": parameters});
+    match route.access {
+        Access::Needs(permission) => {
+            operation["x-permission"] = json!(format!("{permission:?}").to_lowercase())
+        }
+        Access::Public => operation["security"] = json!([]),
+        Access::Token => {}
+    }
+    if let Some(schema) = route.request_schema(generator) {
+        let required = route.method != Method::POST || !schema::items(&schema["required"]).is_empty();
+        operation["requestBody"] =
+            json!({"required": required, "content": {JSON: {"schema": portable(schema)}}});
+    }
+    operation["responses"] = responses;
+    operation
+}
+
+/// Removes what client generators cannot use: the schema `true`, and defaults that are empty or of a named type.
+fn portable(mut value: Value) -> Value {
+    let mut transform = RecursiveTransform(|schema: &mut Schema| {
+        if schema.as_bool() == Some(false) {
+            return;
+        }
+        let keywords = schema.ensure_object();
+        let is_plain =
+            |default: &Value| default == true || default.as_str().is_some_and(|text| !text.is_empty());
+        if keywords.contains_key("$ref") || !keywords.get("default").is_some_and(is_plain) {
+            keywords.shift_remove("default");
+        }
+    });
+    if let Ok(schema) = <&mut Schema>::try_from(&mut value) {
+        transform.transform(schema);
+    }
+    value
+}
+
+#[test]
+fn the_checked_in_document_is_current() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/openapi.json");
+    if std::env::var_os("UPDATE").is_some() {
+        std::fs::write(path, text()).unwrap();
+    }
+    assert!(std::fs::read_to_string(path).unwrap() == text(), "docs/openapi.json is old; run: make openapi");
+}

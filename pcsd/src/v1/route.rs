@@ -1,0 +1,169 @@
+//! A row of the route table, and the schemas of its request and response.
+
+use super::dispatch::{Answer, Call};
+use super::execute::Outcome;
+use super::problem::Problem;
+use super::query::{ASYNC, DRY_RUN, FORCE, Parameter, WAIT};
+use super::schema::{self, SchemaFn};
+use super::{reads, view::View};
+use crate::commands::{self, preview};
+use crate::permissions::{Access, Permission};
+use axum::http::Method;
+use rhapsody_ops::objects::Kind;
+use rhapsody_ops::{Schemas, conf, table};
+use schemars::{JsonSchema, SchemaGenerator};
+use serde_json::{Value, json};
+use std::pin::Pin;
+
+pub type Handler = fn(Call) -> Pin<Box<dyn Future<Output = Answer> + Send>>;
+
+pub struct Route {
+    pub method: Method,
+    pub path: String,
+    /// OpenAPI's `operationId`.
+    pub name: String,
+    pub summary: String,
+    pub access: Access,
+    pub query: Vec<Parameter>,
+    pub action: Action,
+}
+
+#[derive(Clone, Copy)]
+pub enum Action {
+    List(Kind),
+    Get(Kind),
+    View(fn(&View) -> Result<Value, Problem>, SchemaFn),
+    Run(Run),
+    /// A handler with the content type and the schema of its response.
+    Serve(Handler, &'static str, SchemaFn),
+}
+
+/// How a request becomes a command.
+#[derive(Clone, Copy)]
+pub struct Run {
+    pub command: &'static str,
+    pub subject: Subject,
+    /// The fields of the command that follow from the path's `{id}`.
+    pub bound: fn(&str) -> Value,
+    pub body: Body,
+}
+
+/// What the path's `{id}` must name, or the answer is 404.
+#[derive(Clone, Copy)]
+pub enum Subject {
+    Unchecked,
+    Object(Kind),
+    /// A primitive, group, clone or bundle.
+    AnyResource,
+}
+
+#[derive(Clone, Copy)]
+pub enum Body {
+    None,
+    /// The command's other fields.
+    Fields,
+    Spec(Kind),
+}
+
+/// pcsd's own commands come first: they replace operations of the same name.
+pub fn all_commands() -> impl Iterator<Item = &'static Schemas> {
+    [rhapsody_rest::SCHEMAS, table::READ_SCHEMAS, table::CHANGE_SCHEMAS, conf::SCHEMAS].into_iter().flatten()
+}
+
+fn schemas(command: &str) -> &'static Schemas {
+    all_commands().find(|schemas| schemas.name == command).expect("routes name commands by their rows")
+}
+
+impl Route {
+    pub fn new(method: Method, path: &str, name: &str, summary: &str, action: Action) -> Route {
+        let (mut access, mut query) = (Access::Needs(Permission::Read), Vec::new());
+        if let Action::Run(Run { command, body, .. }) = action {
+            access = commands::access(command).unwrap_or(Access::Needs(Permission::Superuser));
+            if preview::is_supported(command) {
+                query.extend([DRY_RUN, WAIT]);
+            }
+            let takes_flags = || {
+                (schemas(command).request)(&mut schema::generator())
+                    .pointer("/properties/force_flags")
+                    .is_some()
+            };
+            if !matches!(body, Body::Fields) && takes_flags() {
+                query.push(FORCE);
+            }
+            query.push(ASYNC);
+        }
+        Route {
+            method,
+            path: path.to_owned(),
+            name: name.to_owned(),
+            summary: summary.to_owned(),
+            access,
+            query,
+            action,
+        }
+    }
+
+    pub fn public(self) -> Route {
+        Route { access: Access::Public, ..self }
+    }
+
+    pub fn with(mut self, parameter: Parameter) -> Route {
+        self.query.push(parameter);
+        self
+    }
+
+    /// `None` if it takes no body.
+    pub fn request_schema(&self, generator: &mut SchemaGenerator) -> Option<Value> {
+        let Action::Run(run) = self.action else { return None };
+        Some(match run.body {
+            Body::None => return None,
+            Body::Spec(kind) if self.method == Method::PATCH => schema::merge_patch(
+                schema::resolve(&kind.schema(generator).into(), generator.definitions()).clone(),
+            ),
+            Body::Spec(kind) => kind.schema(generator).into(),
+            Body::Fields => {
+                let (mut schema, bound) =
+                    (Value::from((schemas(run.command).request)(generator)), (run.bound)(""));
+                if let Some(Value::Object(fields)) = schema.get_mut("properties") {
+                    fields.retain(|name, _| bound.get(name).is_none());
+                }
+                if let Some(Value::Array(required)) = schema.get_mut("required") {
+                    required.retain(|name| name.as_str().and_then(|name| bound.get(name)).is_none());
+                }
+                // pcsd takes this field out before the operation sees its request.
+                let changes_conf =
+                    conf::permission(run.command).is_some_and(|needed| needed != Permission::Read);
+                if changes_conf && rhapsody_rest::find(run.command).is_none() {
+                    schema["properties"]["skip_offline"] = json!({"type": "boolean"});
+                }
+                schema["additionalProperties"] = false.into();
+                schema
+            }
+        })
+    }
+
+    pub fn response_schema(&self, generator: &mut SchemaGenerator) -> Value {
+        match self.action {
+            Action::List(kind) => json!({"type": "array", "items": reads::object_schema(generator, kind)}),
+            Action::Get(kind) => reads::object_schema(generator, kind),
+            Action::View(_, schema) | Action::Serve(_, _, schema) => schema(generator),
+            Action::Run(run) => {
+                let mut result = Value::from((schemas(run.command).result)(generator));
+                if result["type"] == "null" || matches!(run.body, Body::Spec(_)) {
+                    return schema::of::<Outcome>(generator);
+                }
+                if preview::is_supported(run.command) {
+                    result = json!({"anyOf": [result, {"type": "null"}]});
+                }
+                let mut outcome = Value::from(Outcome::json_schema(generator));
+                outcome["properties"]["result"] = result;
+                outcome
+            }
+        }
+    }
+
+    /// Whether a PUT or POST may answer 201.
+    pub fn creates(&self) -> bool {
+        matches!(self.action, Action::Run(run) if [table::OBJECT_PUT.name, rhapsody_rest::TOKEN_CREATE.name].contains(&run.command))
+    }
+}

@@ -1,0 +1,72 @@
+//! JSON schemas as the OpenAPI document has them.
+
+use schemars::generate::SchemaSettings;
+use schemars::{JsonSchema, SchemaGenerator};
+use serde_json::{Map, Value, json};
+
+pub const PREFIX: &str = "#/components/schemas/";
+
+pub type SchemaFn = fn(&mut SchemaGenerator) -> Value;
+
+pub fn generator() -> SchemaGenerator {
+    SchemaSettings::draft2020_12()
+        .with(|settings| settings.definitions_path = "/components/schemas".into())
+        .into_generator()
+}
+
+pub fn of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Value {
+    generator.subschema_for::<T>().into()
+}
+
+/// Gives a schema a name, and returns a reference to it.
+pub fn define(generator: &mut SchemaGenerator, name: &str, schema: Value) -> Value {
+    generator.definitions_mut().insert(name.to_owned(), schema);
+    json!({"$ref": format!("{PREFIX}{name}")})
+}
+
+/// The name of the schema that this one refers to.
+pub fn referenced(schema: &Value) -> Option<&str> {
+    schema["$ref"].as_str()?.strip_prefix(PREFIX)
+}
+
+pub fn resolve<'a>(schema: &'a Value, definitions: &'a Map<String, Value>) -> &'a Value {
+    referenced(schema).and_then(|name| definitions.get(name)).unwrap_or(schema)
+}
+
+pub fn fields(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    value.as_object().into_iter().flatten()
+}
+
+/// The values of a keyword that takes either one value or a list.
+pub fn items(value: &Value) -> &[Value] {
+    match value {
+        Value::Null => &[],
+        Value::Array(items) => items,
+        one => std::slice::from_ref(one),
+    }
+}
+
+/// The alternatives of an enum or of an optional value.
+pub fn alternatives(schema: &Value) -> &[Value] {
+    items(schema.get("oneOf").unwrap_or(&schema["anyOf"]))
+}
+
+/// The schema of a JSON merge patch: no field is required, and `null` removes one.
+pub fn merge_patch(mut schema: Value) -> Value {
+    let nullable = |field: &mut Value| {
+        *field = merge_patch(field.take());
+        if field["type"].is_string() {
+            field["type"] = json!([field["type"], "null"]);
+        }
+    };
+    let Some(keywords) = schema.as_object_mut() else { return schema };
+    keywords.retain(|keyword, _| !matches!(keyword.as_str(), "required" | "default"));
+    keywords
+        .get_mut("properties")
+        .and_then(Value::as_object_mut)
+        .into_iter()
+        .flat_map(Map::values_mut)
+        .for_each(nullable);
+    keywords.get_mut("additionalProperties").into_iter().for_each(nullable);
+    schema
+}

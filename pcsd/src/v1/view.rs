@@ -1,0 +1,127 @@
+//! The cluster as one user may see it. It is computed once for each state of the CIB and shared by all reads.
+
+use super::lock;
+use super::problem::Problem;
+use crate::acl_filter;
+use crate::app::App;
+use crate::auth::User;
+use crate::commands::versions;
+use axum::body::Bytes;
+use rhapsody_api::core::Quorum;
+use rhapsody_api::messages;
+use rhapsody_cib::{Cib, acl, secrets};
+use rhapsody_engine::VersionKey;
+use rhapsody_rest::state::Members;
+use rhapsody_status::Status;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+/// Rules and link states change without a change of the CIB.
+const AGE_MAX: Duration = Duration::from_secs(1);
+const VIEWS_MAX: usize = 4;
+
+pub struct View {
+    pub cib: Cib,
+    pub status: Status,
+    pub quorum: Quorum,
+    pub members: Members,
+    /// Of the configuration: the ETag without its quotes.
+    pub version: String,
+    /// ACLs hide a part of the CIB from this user.
+    pub is_partial: bool,
+    /// The secrets that this user must not see.
+    pub hidden: Arc<BTreeSet<String>>,
+    key: Option<VersionKey>,
+    made: Instant,
+    with_secrets: bool,
+    /// Set while ACLs are enabled, because each user then has another view.
+    only_for: Option<User>,
+    /// Response bodies by path.
+    rendered: Mutex<HashMap<String, Bytes>>,
+}
+
+impl View {
+    pub(super) fn rendered(
+        &self,
+        path: &str,
+        render: impl FnOnce() -> Result<Bytes, Problem>,
+    ) -> Result<Bytes, Problem> {
+        let mut rendered = lock(&self.rendered);
+        if let Some(body) = rendered.get(path) {
+            return Ok(body.clone());
+        }
+        Ok(rendered.entry(path.to_owned()).or_insert(render()?).clone())
+    }
+}
+
+#[derive(Default)]
+pub struct Cache {
+    views: Mutex<Vec<Arc<View>>>,
+    /// One request computes a view; the others wait for it.
+    computing: tokio::sync::Mutex<()>,
+}
+
+/// The view includes every change that this node knew of when it was asked for.
+pub async fn get(app: &Arc<App>, user: &User) -> Result<Arc<View>, Problem> {
+    let (cache, asked) = (&app.v1.views, Instant::now());
+    let with_secrets = acl_filter::knows_secrets(app, user);
+    let key = app.engine().version().await?;
+    let is_current =
+        |view: &View| view.made >= asked || (key.is_some() && view.key == key && view.made + AGE_MAX > asked);
+    let is_for_user = |view: &View| {
+        view.with_secrets == with_secrets && view.only_for.as_ref().is_none_or(|only| only == user)
+    };
+    let find = || lock(&cache.views).iter().find(|view| is_current(view) && is_for_user(view)).cloned();
+    if let Some(view) = find() {
+        return Ok(view);
+    }
+    let _computing = cache.computing.lock().await;
+    if let Some(view) = find() {
+        return Ok(view);
+    }
+    lock(&cache.views).retain(|view| is_current(view));
+    let view = Arc::new(Box::pin(compute(app.clone(), user.clone(), with_secrets)).await?);
+    let mut views = lock(&cache.views);
+    views.insert(0, view.clone());
+    views.truncate(VIEWS_MAX);
+    Ok(view)
+}
+
+async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, Problem> {
+    let (engine, made) = (app.engine(), Instant::now());
+    let (snapshot, fencing, quorum, members) =
+        tokio::try_join!(engine.snapshot(), engine.fence_history(), engine.quorum(), engine.members())?;
+    let computing = tokio::task::spawn_blocking(move || {
+        let whole = Cib::parse(&snapshot.cib).map_err(messages::cib_load_error)?;
+        let (elements, only_for) = (acl_filter::elements(&whole), acl::enabled(&whole).then(|| user.clone()));
+        let hidden = Arc::new(if with_secrets { BTreeSet::new() } else { secrets::hide(&mut whole.clone()) });
+        let mut cib =
+            acl_filter::of(&app, &user, whole).ok_or_else(|| messages::not_authorized_to_see(&user.name))?;
+        if !with_secrets {
+            // Other readers share this view, even if this user has just been given more permissions.
+            secrets::hide(&mut cib);
+        }
+        let mut status = Status { fencing, ..Status::new(&cib, rhapsody_host::unix_seconds() as i64) };
+        let is_partial = acl_filter::elements(&cib) < elements;
+        if is_partial {
+            status.seen_in_part();
+        }
+        let (version, key, rendered) = (versions::of(&cib), snapshot.key, Mutex::default());
+        Ok(View {
+            cib,
+            status,
+            quorum,
+            members,
+            version,
+            is_partial,
+            hidden,
+            key,
+            made,
+            with_secrets,
+            only_for,
+            rendered,
+        })
+    });
+    computing.await.map_err(|_| messages::internal_error())?
+}
