@@ -20,6 +20,7 @@ mod join_refusals;
 mod known_hosts;
 mod local_node;
 mod log_line;
+mod mirror;
 mod outbox;
 mod passwd;
 mod pcs_defaults;
@@ -50,7 +51,7 @@ const HELP: &str = "\
 Usage: rhapsody-pcsd            serve in the foreground until SIGTERM
        rhapsody-pcsd passwd USER          set USER's password, read from stdin
        rhapsody-pcsd passwd --lock USER   refuse USER from now on
-       rhapsody-pcsd --version | --help
+       rhapsody-pcsd --version [--full] | --help
 
 Settings: /etc/rhapsody/pcsd.toml (port, addresses, [limits]).
 RHAPSODY_ROOT=DIR moves all files below DIR.
@@ -68,6 +69,10 @@ fn main() -> ExitCode {
         }
         ["--version" | "-V"] => {
             println!("rhapsody-pcsd {}", env!("CARGO_PKG_VERSION"));
+            Ok(())
+        }
+        ["--version", "--full"] | ["--full", "--version"] => {
+            println!("{}\n{}", rhapsody_rest::capabilities::PCS_VERSION, host_info::CAPABILITIES.join(" "));
             Ok(())
         }
         ["passwd", "--lock", user] => passwd::lock(user),
@@ -130,8 +135,10 @@ fn serve() -> anyhow::Result<()> {
     let result = runtime.block_on(async {
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
+        let pcs_files = mirror::PcsFiles::load(&paths, settings.port);
         let app = app::App::new(paths, settings)?;
         let listeners = serve::Listeners::bind(&app)?;
+        mirror::start(app.clone(), pcs_files);
         for address in listeners.addresses() {
             tracing::info!("listening on {address}");
         }

@@ -8,6 +8,7 @@ use crate::auth::User;
 use anyhow::Context;
 use rhapsody_host::{Paths, files};
 use rhapsody_rest::permissions::Entry;
+use rhapsody_text::input::{self, Kind};
 use serde_json::{Value, json};
 
 pub use rhapsody_ops::Permission;
@@ -127,6 +128,19 @@ fn parse(bytes: &[u8]) -> List {
     let entries = value["permissions"]["local_cluster"].as_array().cloned().unwrap_or_default();
     let permissions = entries.into_iter().filter_map(|entry| serde_json::from_value(entry).ok()).collect();
     List { permissions, data_version: value["data_version"].as_u64().unwrap_or(0) }
+}
+
+/// Applies a file that another program has written. Such programs do not keep `data_version`, so it is raised:
+/// otherwise the other nodes would bring the previous list back.
+pub fn import(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
+    let text = input::stream(bytes, Kind::Settings)?;
+    rhapsody_host::format::check_json(text.as_bytes(), FORMAT)?;
+    let file: Value = serde_json::from_str(&text)?;
+    anyhow::ensure!(file["permissions"].is_object(), "it has no 'permissions'");
+    let (mut new, old) = (parse(text.as_bytes()), list(paths)?);
+    let raised = old.data_version.saturating_add(u64::from(new.permissions != old.permissions));
+    new.data_version = new.data_version.max(raised);
+    write(paths, &new).map(drop)
 }
 
 /// Whether a file counts where there is another one already.

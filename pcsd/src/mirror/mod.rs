@@ -1,0 +1,79 @@
+//! Files that other programs expect at the paths of pcs and Pacemaker.
+//!
+//! Ours stay below `/var/lib/rhapsody`, and these are copies: purging Debian's packages deletes their directories,
+//! which must not reset a cluster's permissions or certificates.
+
+pub mod cib;
+mod pcs;
+
+pub use pcs::PcsFiles;
+
+use crate::app::App;
+use rhapsody_host::Paths;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
+use std::os::fd::OwnedFd;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How soon a directory that did not exist is noticed, and any change where inotify is unavailable.
+const RESCAN: Timespec = Timespec { tv_sec: 2, tv_nsec: 0 };
+/// Lets a burst of writes, such as a key and its certificate, count as one change.
+const DEBOUNCE: Duration = Duration::from_millis(20);
+
+/// Whether the original pcs is installed; its pcsd comes in the same package.
+fn has_original_pcs(paths: &Paths) -> bool {
+    ["/usr/share/pcsd/pcsd.rb", "/usr/lib/pcsd/pcsd.rb"].iter().any(|path| paths.at(path).exists())
+}
+
+/// Synchronizes once, so that no request is served with outdated permissions, and then after every change.
+pub fn start(app: Arc<App>, pcs: PcsFiles) {
+    let mut mirror = Mirror { app, pcs, logged: Vec::new() };
+    let events = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC).ok();
+    mirror.watch(events.as_ref());
+    mirror.synchronize();
+    std::thread::spawn(move || {
+        loop {
+            await_change(events.as_ref());
+            mirror.watch(events.as_ref());
+            mirror.synchronize();
+        }
+    });
+}
+
+fn await_change(events: Option<&OwnedFd>) {
+    let mut waits = Vec::from_iter(events.map(|events| PollFd::new(events, PollFlags::IN)));
+    let _ = poll(&mut waits, Some(&RESCAN));
+    std::thread::sleep(DEBOUNCE);
+    // Which file it was does not matter. Events that do not fit cause one more pass.
+    let _ = events.map(|events| rustix::io::read(events, &mut [0_u8; 16384]));
+}
+
+struct Mirror {
+    app: Arc<App>,
+    pcs: PcsFiles,
+    /// The errors of the last pass; one that persists is logged once.
+    logged: Vec<String>,
+}
+
+impl Mirror {
+    fn watch(&self, events: Option<&OwnedFd>) {
+        let Some(events) = events else { return };
+        let paths = &self.app.paths;
+        let cib = cib::is_wanted(paths).then(|| paths.cib());
+        for directory in [paths.pcsd(""), paths.at(pcs::DIRECTORY)].into_iter().chain(cib) {
+            let changes = WatchFlags::CLOSE_WRITE | WatchFlags::MOVED_TO | WatchFlags::DELETE;
+            let _ = inotify::add_watch(events, &directory, changes);
+        }
+    }
+
+    fn synchronize(&mut self) {
+        let mut errors = self.pcs.synchronize(&self.app);
+        errors.extend(cib::export(&self.app.paths, self.app.engine()).err());
+        let errors: Vec<String> = errors.iter().map(|error| format!("{error:#}")).collect();
+        for error in errors.iter().filter(|error| !self.logged.contains(error)) {
+            tracing::error!("{error}");
+        }
+        self.logged = errors;
+    }
+}

@@ -1,0 +1,257 @@
+//! `/var/lib/pcsd`, where pcs and configuration management read and write permissions, known hosts and the certificate.
+//!
+//! The side that has changed since the last pass is copied to the other. A file that was imported is not rewritten
+//! until ours changes, so that a second run of a playbook finds nothing to do.
+
+use crate::app::App;
+use crate::known_hosts::HostsFile;
+use crate::pcs_defaults::PcsDefaults;
+use crate::permissions;
+use anyhow::{Context, bail};
+use rhapsody_host::known_hosts::DEFAULT_PORT;
+use rhapsody_host::{Paths, files};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::SystemTime;
+
+pub const DIRECTORY: &str = "/var/lib/pcsd";
+const STATE: &str = "mirror.json";
+const CERTIFICATE: &str = "pcsd.crt";
+
+/// Files that only make sense together.
+struct Group {
+    names: &'static [&'static str],
+    /// Checks their contents, in the order of `names`, and puts them into effect.
+    import: fn(&App, &[&[u8]]) -> anyhow::Result<()>,
+}
+
+const GROUPS: [Group; 3] = [
+    Group { names: &["pcs_settings.conf"], import: |app, files| permissions::import(&app.paths, files[0]) },
+    Group { names: &["known-hosts"], import: |app, files| import_hosts(app, files[0]) },
+    Group { names: &[CERTIFICATE, "pcsd.key"], import: |app, files| app.tls.replace(files[0], files[1]) },
+];
+
+fn import_hosts(app: &App, bytes: &[u8]) -> anyhow::Result<()> {
+    let mut file = HostsFile::parse(str::from_utf8(bytes)?)?;
+    file.data_version = file.data_version.max(app.known_hosts.load()?.data_version);
+    app.known_hosts.accept(file, true).map(drop)
+}
+
+/// Of both sides after the last pass.
+#[derive(PartialEq, Serialize, Deserialize)]
+struct Digests {
+    ours: String,
+    theirs: String,
+}
+
+pub struct PcsFiles {
+    /// By the first name of each group.
+    seen: BTreeMap<String, Digests>,
+    /// A certificate that is generated at this start gives way to one that pcs has left.
+    had_certificate: bool,
+    /// The original pcsd may be serving on another port, and then the directory is its own.
+    is_foreign: bool,
+}
+
+impl PcsFiles {
+    /// To be called before the first certificate is generated.
+    pub fn load(paths: &Paths, port: u16) -> PcsFiles {
+        // Without the state, the newer side wins.
+        let state = files::read_optional(&paths.pcsd(STATE)).ok().flatten().unwrap_or_default();
+        let pcs_port = || PcsDefaults::load(paths).ok()?.port().ok()?;
+        PcsFiles {
+            seen: serde_json::from_slice(&state).unwrap_or_default(),
+            had_certificate: paths.pcsd(CERTIFICATE).exists(),
+            is_foreign: super::has_original_pcs(paths) && pcs_port().unwrap_or(DEFAULT_PORT) != port,
+        }
+    }
+
+    pub(super) fn synchronize(&mut self, app: &App) -> Vec<anyhow::Error> {
+        if self.is_foreign || !app.paths.at(DIRECTORY).is_dir() {
+            return Vec::new();
+        }
+        GROUPS.iter().filter_map(|group| self.synchronize_group(app, group).err()).collect()
+    }
+
+    fn synchronize_group(&mut self, app: &App, group: &Group) -> anyhow::Result<()> {
+        let (own, directory, name) = (app.paths.pcsd(""), app.paths.at(DIRECTORY), group.names[0]);
+        let (ours, theirs) = (Snapshot::read(&own, group)?, Snapshot::read(&directory, group)?);
+        let mut now = Digests { ours: ours.digest(), theirs: theirs.digest() };
+        let seen = self.seen.get(name);
+        if seen == Some(&now) {
+            return Ok(());
+        }
+        let theirs_changed = theirs.modified.is_some() && seen.is_none_or(|seen| seen.theirs != now.theirs);
+        let ours_changed =
+            seen.map_or(name != CERTIFICATE || self.had_certificate, |seen| seen.ours != now.ours);
+        if now.ours != now.theirs {
+            if theirs_changed && (!ours_changed || theirs.modified >= ours.modified) {
+                let path = directory.join(name);
+                theirs.import(app, group).with_context(|| format!("{} is not applied", path.display()))?;
+                tracing::info!("{} is applied", path.display());
+                now.ours = Snapshot::read(&own, group)?.digest();
+            } else {
+                if theirs_changed {
+                    theirs.write(&directory, group, ".replaced")?;
+                    tracing::warn!(
+                        "{name} in {DIRECTORY} is older than ours, and is kept as {name}.replaced"
+                    );
+                }
+                ours.write(&directory, group, "")?;
+                now.theirs.clone_from(&now.ours);
+            }
+        }
+        self.seen.insert(name.to_owned(), now);
+        let state = own.join(STATE);
+        files::write_whole(&state, &serde_json::to_vec(&self.seen)?, 0o600)
+            .with_context(|| format!("cannot write {}", state.display()))
+    }
+}
+
+/// The files of a group in one directory.
+#[derive(Default)]
+struct Snapshot {
+    contents: Vec<Option<Vec<u8>>>,
+    /// Of the newest; `None` if there is no file.
+    modified: Option<SystemTime>,
+}
+
+impl Snapshot {
+    fn read(directory: &Path, group: &Group) -> anyhow::Result<Snapshot> {
+        let mut snapshot = Snapshot::default();
+        for path in group.names.iter().map(|name| directory.join(name)) {
+            let metadata = path.metadata().ok();
+            if metadata.as_ref().is_some_and(|metadata| !metadata.is_file()) {
+                bail!("{} is not a regular file", path.display());
+            }
+            let bytes =
+                files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
+            snapshot.contents.push(bytes);
+            snapshot.modified = snapshot.modified.max(metadata.and_then(|metadata| metadata.modified().ok()));
+        }
+        Ok(snapshot)
+    }
+
+    fn digest(&self) -> String {
+        let digest =
+            |bytes: &Option<Vec<u8>>| bytes.as_deref().map(rhapsody_tls::fingerprint).unwrap_or_default();
+        self.contents.iter().map(digest).collect::<Vec<_>>().join(",")
+    }
+
+    fn import(&self, app: &App, group: &Group) -> anyhow::Result<()> {
+        let contents = self.contents.iter().zip(group.names);
+        let contents =
+            contents.map(|(bytes, name)| bytes.as_deref().with_context(|| format!("{name} is missing")));
+        (group.import)(app, &contents.collect::<anyhow::Result<Vec<_>>>()?)
+    }
+
+    fn write(&self, directory: &Path, group: &Group, suffix: &str) -> anyhow::Result<()> {
+        for (bytes, name) in self.contents.iter().zip(group.names) {
+            let path = directory.join(format!("{name}{suffix}"));
+            let written = match bytes {
+                Some(bytes) => files::write_whole(&path, bytes, 0o600),
+                None => files::remove(&path).map(drop),
+            };
+            written.with_context(|| format!("cannot write {}", path.display()))?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::Settings;
+    use std::fs;
+    use std::sync::Arc;
+
+    const READ_ONLY: &str = r#"{"format_version": 2, "data_version": 1, "clusters": [], "permissions":
+        {"local_cluster": [{"type": "group", "name": "haclient", "allow": ["read"]}]}}"#;
+
+    fn host(name: &str) -> Paths {
+        let paths = Paths::below(crate::testing::folder(name));
+        fs::create_dir_all(paths.at(DIRECTORY)).unwrap();
+        paths
+    }
+
+    fn start(paths: &Paths) -> (PcsFiles, Arc<App>) {
+        let mut mirror = PcsFiles::load(paths, DEFAULT_PORT);
+        let app = App::new(paths.clone(), Settings::default()).unwrap();
+        assert!(mirror.synchronize(&app).is_empty());
+        (mirror, app)
+    }
+
+    fn levels(paths: &Paths) -> Vec<String> {
+        permissions::list(paths).unwrap().permissions.remove(0).allow
+    }
+
+    #[tokio::test]
+    async fn written_permissions_apply_and_outrank_those_of_other_nodes() {
+        let paths = host("mirror-permissions");
+        let file = paths.at(DIRECTORY).join("pcs_settings.conf");
+        let before = permissions::List { data_version: 7, ..permissions::list(&paths).unwrap() };
+        permissions::write(&paths, &before).unwrap();
+        let (mut mirror, app) = start(&paths);
+        fs::write(&file, READ_ONLY).unwrap();
+        assert!(mirror.synchronize(&app).is_empty());
+        assert_eq!(levels(&paths), ["read"]);
+        assert_eq!(permissions::list(&paths).unwrap().data_version, 8);
+        start(&paths);
+        assert_eq!(
+            fs::read_to_string(&file).unwrap(),
+            READ_ONLY,
+            "a restart leaves the file as it was written"
+        );
+
+        fs::remove_file(&file).unwrap();
+        mirror.synchronize(&app);
+        assert_eq!(levels(&paths), ["read"], "purging pcs must not widen access");
+    }
+
+    #[tokio::test]
+    async fn a_truncated_file_is_reported_and_changes_nothing() {
+        let paths = host("mirror-truncated");
+        let file = paths.at(DIRECTORY).join("pcs_settings.conf");
+        fs::write(&file, READ_ONLY).unwrap();
+        let (mut mirror, app) = start(&paths);
+        for length in 0..READ_ONLY.len() {
+            fs::write(&file, &READ_ONLY[..length]).unwrap();
+            assert!(mirror.synchronize(&app)[0].to_string().ends_with("pcs_settings.conf is not applied"));
+            assert_eq!(levels(&paths), ["read"]);
+        }
+    }
+
+    #[tokio::test]
+    async fn known_hosts_are_copied_both_ways() {
+        let paths = host("mirror-hosts");
+        let file = paths.at(DIRECTORY).join("known-hosts");
+        fs::write(&file, r#"{"format_version":1,"known_hosts":{"a":{"token":"t"},"b":{"token":"u"}}}"#)
+            .unwrap();
+        let (mut mirror, app) = start(&paths);
+        assert_eq!(app.known_hosts.get("a").unwrap().token, "t");
+        app.known_hosts.change(|hosts| drop(hosts.remove("a"))).unwrap();
+        mirror.synchronize(&app);
+        assert_eq!(Vec::from_iter(HostsFile::read(&file).unwrap().known_hosts.into_keys()), ["b"]);
+    }
+
+    #[tokio::test]
+    async fn an_old_certificate_is_taken_over_only_at_the_first_start() {
+        let (certificate, key) =
+            (include_str!("../../testdata/v1.crt"), include_str!("../../testdata/v1.key"));
+        for is_first in [true, false] {
+            let paths = host(&format!("mirror-certificate-{is_first}"));
+            for (name, text) in [(CERTIFICATE, certificate), ("pcsd.key", key)] {
+                let path = paths.at(DIRECTORY).join(name);
+                fs::write(&path, text).unwrap();
+                fs::File::open(path).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
+            }
+            if !is_first {
+                App::new(paths.clone(), Settings::default()).unwrap();
+            }
+            let (_, app) = start(&paths);
+            assert_eq!(app.tls.pair().unwrap().0 == certificate, is_first);
+            assert_eq!(paths.at(DIRECTORY).join("pcsd.key.replaced").exists(), !is_first);
+        }
+    }
+}
