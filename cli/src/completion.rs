@@ -11,7 +11,7 @@ mod tables;
 use crate::live::Live;
 use rhapsody_api::core::{Request, Response};
 use rhapsody_cib::Cib;
-use rhapsody_client::Client;
+use rhapsody_engine::session::Session;
 use rhapsody_rest as rest;
 use rhapsody_rest::state::CibOf;
 use std::collections::BTreeSet;
@@ -80,10 +80,10 @@ fn cib(file: Option<&str>) -> Option<Cib> {
     Cib::parse(&file.map_or_else(live, |path| rhapsody_host::text_file::read(path.as_ref()).ok())?).ok()
 }
 
-/// The core is the quickest to ask, but only root may.
+/// The engine is the quickest to ask, but only root may.
 fn live() -> Option<String> {
     if crate::live::is_root()
-        && let Ok(mut core) = Client::connect("rhapsody completion")
+        && let Ok(mut core) = Session::connect("rhapsody completion")
     {
         core.set_timeout(TIMEOUT).ok()?;
         if let Ok(Response::Snapshot { cib }) = core.request(Request::Snapshot) {

@@ -19,6 +19,7 @@ const TEXTS: &[&str] = &[
     include_str!("explain/configuration.txt"),
     include_str!("explain/constraints.txt"),
     include_str!("explain/daemons.txt"),
+    include_str!("explain/engines.txt"),
     include_str!("explain/files.txt"),
     include_str!("explain/nodes.txt"),
     include_str!("explain/resources.txt"),

@@ -47,6 +47,7 @@ pub const OPTIONS: &[(&str, Option<char>, Takes)] = &[
     ("--defaults", None, Nothing),
     ("--disabled", None, Nothing),
     ("--enable", None, Nothing),
+    ("--engine", None, Value),
     ("--expired", None, Nothing),
     ("--from", None, Value),
     ("--future", None, Nothing),

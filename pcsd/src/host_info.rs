@@ -2,6 +2,7 @@
 
 use crate::app::App;
 use crate::daemons::Daemon;
+use rhapsody_engine::EngineKind;
 use serde_json::{Value, json};
 use std::io::ErrorKind;
 use std::net::{IpAddr, UdpSocket};
@@ -86,6 +87,7 @@ pub async fn check_host(app: &App, addresses: &str) -> Value {
             "booth": absent,
         },
         "cluster_configuration_exists": configuration_exists(app),
+        "engines": engines(app),
         "addresses_elsewhere": addresses.split_whitespace().filter(|a| is_elsewhere(a)).collect::<Vec<_>>(),
     })
 }
@@ -94,6 +96,20 @@ async fn service(app: &App, daemon: Daemon) -> Value {
     let mut state = json!(daemon.state(app).await);
     state["version"] = Value::Null;
     state
+}
+
+/// For each engine `true`, or why it cannot run here.
+fn engines(app: &App) -> Value {
+    let state = |engine| {
+        app.engines
+            .get(engine)
+            .check_installed()
+            .map_or_else(|error| json!(error.to_string()), |()| json!(true))
+    };
+    [EngineKind::Embedded, EngineKind::Pacemaker]
+        .into_iter()
+        .map(|engine| (engine.to_string(), state(engine)))
+        .collect()
 }
 
 /// Names are not looked up for this.

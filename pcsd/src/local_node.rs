@@ -79,6 +79,17 @@ pub async fn destroy(app: &App) -> Result<(), String> {
     })
 }
 
+/// Chooses the engine of the cluster that this host is about to join.
+pub fn select_engine(app: &App, name: &str) -> Result<(), String> {
+    let engine = name.parse()?;
+    // It may still have the CIB of a cluster that was switched away from it.
+    app.engines
+        .get(engine)
+        .erase()
+        .and_then(|()| app.engines.record(engine))
+        .map_err(|error| format!("{error:#}"))
+}
+
 /// This host joins a cluster that is there: with other such hosts alone it is to have no quorum.
 pub fn note_added(app: &App) -> Result<(), String> {
     let path = app.paths.added();
@@ -106,7 +117,7 @@ pub async fn status(app: &App) -> Result<Value, String> {
         return Ok(json!({"offline": false, "online": false, "pending": true, "name": members.local}));
     };
     let attribute = |name: &str| cib.attr(state, name).unwrap_or_default();
-    let online = is_true(attribute("in_ccm")) && is_true(attribute("crmd"));
+    let online = rhapsody_engine::node_state::is_online(&cib, state);
     let joined = attribute("join") == "member";
     Ok(json!({
         "offline": false,
@@ -124,11 +135,6 @@ pub async fn status(app: &App) -> Result<Value, String> {
         "is_dc": members.dc.as_deref() == Some(members.local.as_str()),
         "resources_running": 0,
     }))
-}
-
-/// Booleans of node_state, and the times that newer writers put there.
-fn is_true(text: &str) -> bool {
-    matches!(text, "true" | "online") || text.parse::<u64>().is_ok_and(|time| time > 0)
 }
 
 /// What corosync-quorumtool prints.

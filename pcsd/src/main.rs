@@ -16,7 +16,6 @@ mod daemons;
 mod host_info;
 mod host_names;
 mod http;
-mod join_refusals;
 mod known_hosts;
 mod local_node;
 mod log_line;
@@ -34,6 +33,7 @@ mod routes;
 mod serve;
 mod settings;
 mod status;
+mod stdio;
 mod tasks;
 #[cfg(test)]
 mod testing;
@@ -51,6 +51,7 @@ const HELP: &str = "\
 Usage: rhapsody-pcsd            serve in the foreground until SIGTERM
        rhapsody-pcsd passwd USER          set USER's password, read from stdin
        rhapsody-pcsd passwd --lock USER   refuse USER from now on
+       rhapsody-pcsd --stdio              serve one rhapsody command that has started it
        rhapsody-pcsd --version [--full] | --help
 
 Settings: /etc/rhapsody/pcsd.toml (port, addresses, [limits]).
@@ -63,6 +64,7 @@ fn main() -> ExitCode {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let result = match words.as_slice() {
         [] => serve(),
+        ["--stdio"] => stdio::serve(),
         ["--help" | "-h" | "help"] => {
             print!("{HELP}");
             Ok(())

@@ -85,13 +85,14 @@ pub async fn get(
     if let Some(rendered) = find(app.engine().version().await?) {
         return Ok(rendered);
     }
-    let refusals = crate::join_refusals::warnings(app).await;
-    let snapshot = app.engine().snapshot().await?;
-    let fencing = app.engine().fence_history().await?;
+    let mut warnings = app.engine().warnings().await?;
+    warnings.extend(crate::commands::engine::warning(app));
+    let all_settings = app.engine().capabilities().all_settings;
+    let (snapshot, fencing) = tokio::try_join!(app.engine().snapshot(), app.engine().fence_history())?;
     let quorum = if options.full { app.engine().quorum().await.ok() } else { None };
     let mut around = Surroundings {
         cluster_name: cluster_files::cluster_name(app),
-        local_node: app.engine().members().await.ok().map(|members| members.local),
+        local_node: app.engine().local_node().await.ok(),
         daemons: daemons(enabled),
         pcsd: pcsd.clone(),
         quorum,
@@ -113,7 +114,8 @@ pub async fn get(
             })?,
         };
         let mut status = Status { fencing, ..Status::new(&cib, second) };
-        status.warnings.splice(..0, refusals);
+        status.warnings.retain(|warning| !(all_settings && warning.code == "SETTING_NOT_SUPPORTED"));
+        status.warnings.splice(..0, warnings);
         if acl_filter::elements(&cib) < elements {
             status.seen_in_part();
         }
@@ -146,7 +148,7 @@ pub async fn get(
     Ok(rendered)
 }
 
-/// It answers, so it runs; all three names are one program of ours and this one.
+/// The engine answers, so it runs. The embedded core goes by both of the first two names.
 fn daemons(enabled: bool) -> Vec<Daemon> {
     let daemon = |name: &str, enabled| Daemon { name: name.to_owned(), active: true, enabled };
     vec![daemon("corosync", enabled), daemon("pacemaker", enabled), daemon("pcsd", true)]

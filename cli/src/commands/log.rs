@@ -9,7 +9,7 @@ use crate::target_file::now;
 use rhapsody_api::core::Event;
 use rhapsody_cib::time::{civil, local_offset_s, parse_local};
 use rhapsody_cib::{Cib, duration};
-use rhapsody_client::Client;
+use rhapsody_engine::session::Session;
 use rhapsody_rest as rest;
 use rhapsody_rest::journal::{Log, OfNode};
 use rhapsody_story::{Line, Story};
@@ -101,7 +101,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     let failed = |error: rhapsody_client::ClientError| {
         Failure::Message(format!("cannot follow: {error}\nOnly root on a node of a running cluster can"))
     };
-    let mut events = Client::connect("rhapsody log").and_then(|core| core.events(last)).map_err(failed)?;
+    let mut events = Session::connect("rhapsody log").and_then(|core| core.events(last)).map_err(failed)?;
     loop {
         let Some(event) = events.next(Duration::from_secs(3600)).map_err(failed)? else { continue };
         for line in story.tell(&event) {

@@ -5,7 +5,8 @@ use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::xml::{add, answer};
 use rhapsody_api::core::{CoreError, Request};
-use rhapsody_client::{Client, ClientError};
+use rhapsody_client::ClientError;
+use rhapsody_engine::session::Session;
 use rhapsody_status::{Node, NodeKind, Status};
 
 const OPTIONS: &[Opt] = &[
@@ -126,7 +127,7 @@ pub fn run(given: &[String]) -> Outcome {
 
 /// Scripts wait for `S_IDLE`. A cluster that is only a file has nothing to do.
 fn state_of_coordinator() -> &'static str {
-    match Client::connect("crmadmin").and_then(|mut core| core.request(Request::Wait { timeout_ms: 0 })) {
+    match Session::connect("crmadmin").and_then(|mut core| core.request(Request::Wait { timeout_ms: 0 })) {
         Err(ClientError::Core(CoreError::Timeout)) => "S_TRANSITION_ENGINE",
         _ => "S_IDLE",
     }

@@ -1,4 +1,4 @@
-//! Where a tool reads and writes: the core of this node, or the file that `CIB_file` names. The core
+//! Where a tool reads and writes: the engine of this node, or the file that `CIB_file` names. The engine
 //! speaks to root alone; for other users pcsd does, and asks it what they may.
 
 pub use super::cib_file::shadow_path;
@@ -9,7 +9,8 @@ use rhapsody_api::core::{ConfigVersion, CoreError, FenceEvent, Request, Response
 use rhapsody_api::messages;
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, patch, secrets};
-use rhapsody_client::{Client, ClientError};
+use rhapsody_client::ClientError;
+use rhapsody_engine::session::Session;
 use rhapsody_host::{Paths, text_file};
 use rhapsody_ops::property::set::risk_of_quorum_policy;
 use rhapsody_rest as rest;
@@ -24,7 +25,7 @@ const PATIENCE: Duration = Duration::from_secs(24 * 3600);
 
 pub enum Store {
     File(PathBuf),
-    Core(Box<Client>),
+    Engine(Box<Session>),
     /// For who is not root.
     Pcsd(Live),
 }
@@ -51,11 +52,11 @@ impl Store {
     pub fn real(program: &str) -> Result<Store, Problem> {
         match std::env::var_os("CIB_file") {
             Some(path) if !path.is_empty() => Ok(Store::File(PathBuf::from(path))),
-            _ => match Client::connect(program) {
+            _ => match Session::connect(program) {
                 Err(ClientError::Connect { .. }) if !crate::live::is_root() => {
                     Ok(Store::Pcsd(Live::Socket(Paths::from_env().pcsd_socket())))
                 }
-                core => Ok(Store::Core(Box::new(core?))),
+                session => Ok(Store::Engine(Box::new(session?))),
             },
         }
     }
@@ -83,7 +84,7 @@ impl Store {
             Store::File(path) => super::cib_file::read(path).map_err(|e| {
                 Problem::new(Exit::NoSuch, format!("Could not read CIB from {}: {e}", path.display()))
             }),
-            Store::Core(_) | Store::Pcsd(_) => match self.request(Request::Snapshot)? {
+            Store::Engine(_) | Store::Pcsd(_) => match self.request(Request::Snapshot)? {
                 Response::Snapshot { cib } => Ok(cib),
                 other => Err(unexpected(&other)),
             },
@@ -156,7 +157,7 @@ impl Store {
                     replace(path, &new.to_xml())?;
                     return Ok(result);
                 }
-                Store::Core(_) | Store::Pcsd(_) => {
+                Store::Engine(_) | Store::Pcsd(_) => {
                     let version = old.version();
                     let base = ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch };
                     let (user, groups) = (user.clone(), groups.clone());
@@ -202,7 +203,7 @@ impl Store {
             return Ok(node);
         }
         match self {
-            Store::Core(core) => Ok(core.hello().name.clone()),
+            Store::Engine(engine) => Ok(engine.local_node()?),
             Store::Pcsd(_) => match self.request(Request::Members)? {
                 Response::Members { local, .. } => Ok(local),
                 other => Err(unexpected(&other)),
@@ -223,7 +224,7 @@ impl Store {
     fn ask(&mut self, request: Request) -> Result<Response, ClientError> {
         let odd = |text: String| ClientError::Protocol(text);
         match self {
-            Store::Core(core) => core.request(request),
+            Store::Engine(engine) => engine.request(request),
             Store::Pcsd(pcsd) => {
                 let task = pcsd
                     .run_for(rest::CORE_REQUEST, &Asked { request }, PATIENCE)

@@ -9,6 +9,7 @@ mod error;
 mod http;
 mod https;
 pub mod known_hosts;
+mod private;
 mod unix;
 
 pub use error::LiveError;

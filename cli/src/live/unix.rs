@@ -1,13 +1,20 @@
 //! The local pcsd by its unix socket.
 
-use super::LiveError;
 use super::http::{self, Answer, Post};
+use super::{LiveError, private};
 use std::io;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
 pub fn post(socket: &Path, path: &str, body: &[u8], timeout: Duration) -> Result<Answer, LiveError> {
+    match post_to_daemon(socket, path, body, timeout) {
+        Err(LiveError::NotRunning { .. }) if private::is_possible() => private::run(body, timeout),
+        answer => answer,
+    }
+}
+
+fn post_to_daemon(socket: &Path, path: &str, body: &[u8], timeout: Duration) -> Result<Answer, LiveError> {
     let stream = UnixStream::connect(socket).map_err(|e| match e.kind() {
         io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused => {
             LiveError::NotRunning { socket: socket.to_owned() }
@@ -32,7 +39,8 @@ mod tests {
 
     #[test]
     fn a_missing_socket_says_what_to_type() {
-        let e = post(Path::new("/nonexistent/pcsd.sock"), "/", b"{}", Duration::from_secs(1)).unwrap_err();
+        let e = post_to_daemon(Path::new("/nonexistent/pcsd.sock"), "/", b"{}", Duration::from_secs(1))
+            .unwrap_err();
         let text = e.to_string();
         assert!(text.contains("systemctl start rhapsody-pcsd"), "{text}");
         assert!(text.contains("-f FILE"), "{text}");

@@ -13,6 +13,7 @@ pub enum Feature {
     CorosyncApi,
     /// A corosync.conf without a nodelist.
     NodeDiscovery,
+    LegacyAgents,
 }
 
 impl Feature {
@@ -23,6 +24,7 @@ impl Feature {
             Feature::RemoteNodes => "remote and guest nodes",
             Feature::Bundles => "bundles",
             Feature::CorosyncApi => "DLM and cluster file systems",
+            Feature::LegacyAgents => "nagios and upstart resources",
             Feature::NodeDiscovery => "clusters without a nodelist",
         }
     }
@@ -39,6 +41,8 @@ pub struct Capabilities {
     pub all_settings: bool,
     /// Membership passes a token around, so its timeout has to grow with the number of nodes.
     pub token_ring: bool,
+    /// Otherwise the cluster may run without our pcsd, and root's commands start a private one.
+    pub needs_pcsd: bool,
     pub nodes_max: Option<usize>,
 }
 
@@ -48,6 +52,7 @@ const EMBEDDED: Capabilities = Capabilities {
     external_daemons: false,
     all_settings: false,
     token_ring: false,
+    needs_pcsd: true,
     nodes_max: Some(32),
 };
 
@@ -59,10 +64,12 @@ const PACEMAKER: Capabilities = Capabilities {
         Feature::RemoteNodes,
         Feature::Bundles,
         Feature::CorosyncApi,
+        Feature::LegacyAgents,
     ],
     external_daemons: true,
     all_settings: true,
     token_ring: true,
+    needs_pcsd: false,
     nodes_max: None,
 };
 
@@ -80,5 +87,62 @@ impl Capabilities {
 
     pub fn require(&self, feature: Feature) -> Result<()> {
         if self.has(feature) { Ok(()) } else { Err(EngineError::Unsupported(self.engine, feature)) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const COMMANDS: &[(&str, Option<Feature>)] = &[
+        ("`status`, `config`, `log`, `resource why`, `simulate -L`", None),
+        ("`resource`, `constraint`, `stonith`, `property`, `node`, `acl`, `alert`, `tag`", None),
+        ("`plan`, `apply`, `batch`, `--dry-run`, `--wait`, checkpoints, backups", None),
+        ("`cluster setup`, `start`, `stop`, `enable`, `node add`, `node remove`", None),
+        ("`crm`, `rhapsody tools`, the REST API", None),
+        ("`quorum device`", Some(Feature::QuorumDevice)),
+        ("`stonith sbd enable`", Some(Feature::WatchdogFencing)),
+        ("`cluster node add-remote`, `add-guest`", Some(Feature::RemoteNodes)),
+        ("`resource bundle`", Some(Feature::Bundles)),
+        ("`resource create ID ocf:pacemaker:controld`", Some(Feature::CorosyncApi)),
+        ("`resource create ID nagios:NAME`", Some(Feature::LegacyAgents)),
+        ("`cluster config write`", Some(Feature::NodeDiscovery)),
+    ];
+
+    fn table() -> String {
+        let row = |label: &str, cell: &dyn Fn(&Capabilities) -> String| {
+            format!("| {label} | {} | {} |\n", cell(&EMBEDDED), cell(&PACEMAKER))
+        };
+        let yes = |is_true: bool| if is_true { "yes" } else { "no" }.to_owned();
+        let mut table = row("commands", &|of| of.engine.to_string()) + "|---|---|---|\n";
+        for (commands, feature) in COMMANDS {
+            let purpose = feature.map(|feature| format!(": {}", feature.description())).unwrap_or_default();
+            table += &row(&format!("{commands}{purpose}"), &|of| {
+                yes(feature.is_none_or(|feature| of.has(feature)))
+            });
+        }
+        table += &row("root's commands without `rhapsody-pcsd`", &|of| yes(!of.needs_pcsd));
+        table +=
+            &row(
+                "[options](reference/options.md) that are listed as unsupported",
+                &|of| yes(of.all_settings),
+            );
+        table
+            + &row("nodes", &|of| {
+                of.nodes_max.map_or("Corosync's limit".to_owned(), |max| format!("up to {max}"))
+            })
+    }
+
+    #[test]
+    fn the_reference_table_is_current() {
+        const MARK: &str = "<!-- generated from the capabilities -->\n";
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/engines.md");
+        let page = std::fs::read_to_string(path).unwrap();
+        let parts: Vec<&str> = page.split(MARK).collect();
+        let expected = format!("{}{MARK}\n{}\n{MARK}{}", parts[0], table(), parts[2]);
+        if std::env::var_os("UPDATE").is_some() {
+            return std::fs::write(path, expected).unwrap();
+        }
+        assert_eq!(page, expected, "run 'make reference'");
     }
 }

@@ -7,25 +7,34 @@ mod capabilities;
 mod embedded;
 mod error;
 pub mod files;
-mod kind;
+pub mod migration;
+pub mod node_state;
+mod pacemaker;
 pub mod programs;
 pub mod protocol;
 mod selection;
+pub mod session;
 pub mod systemd;
 #[cfg(test)]
 mod testing;
+mod timeout;
 mod tool;
 mod types;
 
 pub use capabilities::{Capabilities, Feature};
 pub use error::EngineError;
-pub use kind::EngineKind;
-pub use selection::Engines;
+pub use rhapsody_rest::cluster::engine::EngineKind;
+pub use selection::{Engines, detect};
+pub use timeout::with_request_timeout;
 pub use types::*;
 
 use rhapsody_api::core::{AttributeValue, ConfigVersion, Event, FenceAction, FenceEvent, Quorum};
+use rhapsody_cib::Cib;
+use rhapsody_host::Paths;
+use rhapsody_host::fence_marks::FenceMarks;
 use rhapsody_rest::files::Checkpoint;
 use rhapsody_rest::state::Members;
+use rhapsody_status::Warning;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -47,7 +56,15 @@ pub trait Engine: Service + Storage + Send + Sync {
     fn subscribe(&self, since: u64) -> Pending<'_, Subscription>;
     /// Returns when the cluster has nothing left to do, or fails with `CoreError::Timeout`.
     fn wait_idle(&self, timeout: Duration) -> Pending<'_, ()>;
+    /// For the status: problems that the CIB does not show.
+    fn warnings(&self) -> Pending<'_, Vec<Warning>>;
 
+    /// What its scheduler would do, in the format of `crm_simulate`. The engine need not run.
+    fn simulate(&self, cib: Cib) -> Pending<'_, String>;
+    /// Why it could not run this CIB as `node` on this host, beyond its capabilities. It need not run.
+    fn obstacles(&self, cib: Cib, node: String) -> Pending<'_, Vec<String>>;
+
+    fn local_node(&self) -> Pending<'_, String>;
     fn members(&self) -> Pending<'_, Members>;
     fn quorum(&self) -> Pending<'_, Quorum>;
     fn link_statistics(&self) -> Pending<'_, LinkStatistics>;
@@ -125,4 +142,12 @@ pub trait Storage {
     fn log_directories(&self) -> Vec<PathBuf>;
     /// The logged events of a period (in seconds since 1970) that `filter` accepts, oldest first.
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event>;
+}
+
+/// Without the fencing operations that an administrator has hidden on this node.
+fn without_hidden(paths: &Paths, mut events: Vec<FenceEvent>) -> Vec<FenceEvent> {
+    let marks = FenceMarks::read(paths);
+    let ended_ms = |event: &FenceEvent| u64::try_from(event.completed?).ok()?.checked_mul(1000);
+    events.retain(|event| !ended_ms(event).is_some_and(|at| marks.hides(&event.target, at)));
+    events
 }

@@ -1,6 +1,7 @@
 //! Which engine this host uses.
 
 use crate::embedded::Embedded;
+use crate::pacemaker::{self, Pacemaker};
 use crate::{Engine, EngineKind};
 use anyhow::{Context, anyhow};
 use rhapsody_host::{Paths, files};
@@ -10,17 +11,26 @@ use std::path::PathBuf;
 pub struct Engines {
     paths: Paths,
     embedded: Embedded,
+    pacemaker: Pacemaker,
 }
 
 impl Engines {
     /// Fails if the recorded engine is unknown to this version.
     pub fn new(paths: &Paths) -> anyhow::Result<Engines> {
         recorded(paths)?;
-        Ok(Engines { paths: paths.clone(), embedded: Embedded::new(paths) })
+        Ok(Engines { paths: paths.clone(), embedded: Embedded::new(paths), pacemaker: Pacemaker::new(paths) })
     }
 
     pub fn current(&self) -> &dyn Engine {
-        &self.embedded
+        self.get(detect(&self.paths))
+    }
+
+    /// For setting up a cluster, and for the switch.
+    pub fn get(&self, engine: EngineKind) -> &dyn Engine {
+        match engine {
+            EngineKind::Embedded => &self.embedded,
+            EngineKind::Pacemaker => &self.pacemaker,
+        }
     }
 
     /// Makes it this host's engine.
@@ -44,6 +54,27 @@ impl Engines {
     }
 }
 
+/// The engine that runs; else the recorded one; else the one whose files are here.
+pub fn detect(paths: &Paths) -> EngineKind {
+    let is_installed = || pacemaker::check_installed(paths).is_ok();
+    let is_pacemaker = match recorded(paths).ok().flatten() {
+        // Installing a package starts its daemons, also on a host where our core has the cluster.
+        _ if pacemaker::is_running() && is_installed() => !crate::embedded::is_running(paths),
+        // Our replacement packages are a decision for the embedded core.
+        Some(engine) => engine == EngineKind::Pacemaker && !pacemaker::is_replaced(),
+        None => has_foreign_cluster(paths) && is_installed(),
+    };
+    if is_pacemaker { EngineKind::Pacemaker } else { EngineKind::Embedded }
+}
+
+/// A cluster that our core has never run, and that Pacemaker has, or that pcs's own daemon has set up.
+fn has_foreign_cluster(paths: &Paths) -> bool {
+    let traces = [pacemaker::cib_path(paths), paths.at("/var/lib/pcsd/pcs_users.conf")];
+    paths.corosync_conf().exists()
+        && traces.iter().any(|path| path.exists())
+        && crate::files::names_in(&paths.cib()).is_empty()
+}
+
 fn record_path(paths: &Paths) -> PathBuf {
     paths.state().join("engine")
 }
@@ -55,5 +86,32 @@ fn recorded(paths: &Paths) -> anyhow::Result<Option<EngineKind>> {
         // A power cut may leave an empty file.
         "" => Ok(None),
         name => name.parse().map(Some).map_err(|error| anyhow!("{}: {error}", path.display())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stopped_pacemaker_cluster_is_known_by_its_files() {
+        let paths = Paths::below(crate::testing::folder("foreign"));
+        for (path, expected) in [
+            (paths.corosync_conf(), false),
+            (pacemaker::cib_path(&paths), true),
+            (paths.cib().join("1.xml"), false),
+        ] {
+            files::write_volatile(&path, b"", 0o600).unwrap();
+            assert_eq!(has_foreign_cluster(&paths), expected, "{}", path.display());
+        }
+    }
+
+    #[test]
+    fn an_unknown_engine_is_refused_by_name() {
+        let paths = Paths::below(crate::testing::folder("unknown"));
+        files::write_volatile(&record_path(&paths), b"steam\n", 0o600).unwrap();
+        assert!(
+            Engines::new(&paths).is_err_and(|error| error.to_string().contains("'steam' is not an engine"))
+        );
     }
 }

@@ -1,5 +1,7 @@
 //! The cluster as a whole: making it, starting and stopping it, nodes that come and go.
 
+pub mod engine;
+
 use crate::wait::Wait;
 use rhapsody_ops::cluster::setup;
 use rhapsody_ops::options::Options;
@@ -37,6 +39,9 @@ pub struct Setup {
     pub no_keys_sync: bool,
     #[serde(default)]
     pub no_cluster_uuid: bool,
+    /// The default is the embedded core.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub engine: Option<engine::EngineKind>,
     #[serde(default)]
     pub force_flags: ForceFlags,
 }

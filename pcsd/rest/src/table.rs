@@ -1,5 +1,6 @@
 //! The table of pcsd's own commands: name, who may call it, request, answer.
 
+use crate::cluster::engine;
 use crate::{
     Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, resource, state, tokens, wait,
 };
@@ -65,6 +66,10 @@ commands! {
     CLUSTER_DESTROY "rhapsody.cluster.destroy" Full alone: cluster::Where => ();
 
     CLUSTER_KILL "rhapsody.cluster.kill" Superuser: Nothing => ();
+
+    ENGINE "rhapsody.cluster.engine" Read: Nothing => engine::EngineInfo;
+    ENGINE_SWITCH "rhapsody.cluster.engine_switch" Superuser alone: engine::EngineSwitch => engine::SwitchProgress;
+    ENGINE_SWITCH_PART "rhapsody.cluster.engine_switch_part" Superuser: engine::SwitchPart => Value;
 
     // Between nodes.
     CLUSTER_TURN "rhapsody.cluster.turn" Read: cluster::Holder => Option<cluster::Holder>;

@@ -2,9 +2,9 @@
 //! its row says does not compile.
 
 use super::{
-    Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, history,
-    hosts, lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd, scsi, services, setup,
-    stored_cib, sync_options, tokens, transitions, wait,
+    Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, engine,
+    history, hosts, lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd, scsi,
+    services, setup, stored_cib, sync_options, tokens, transitions, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -78,6 +78,10 @@ handlers! {
     CLUSTER_DESTROY => lifecycle::destroy;
 
     CLUSTER_KILL => lifecycle::kill;
+
+    ENGINE => engine::show;
+    ENGINE_SWITCH => engine::switch;
+    ENGINE_SWITCH_PART => engine::node::part;
 
     CLUSTER_TURN => cluster_lock::at_this_node;
     CLUSTER_ADD_NODES => conf::nodes::add;

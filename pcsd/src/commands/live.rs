@@ -15,7 +15,7 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{Change, EngineError};
 use rhapsody_host::unix_seconds;
-use rhapsody_ops::table::{CIB_REMOVE_ELEMENTS, CONFIGURATION_GET};
+use rhapsody_ops::table::{CIB_REMOVE_ELEMENTS, CLUSTER_NODE_FORGET, CONFIGURATION_GET};
 use rhapsody_ops::work::NodeNames;
 use rhapsody_ops::{Env, Outcome};
 use rhapsody_rest::wait::Wait;
@@ -56,6 +56,15 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
         reports.into_iter().for_each(|report| ctx.report(report));
         if !done {
             return Err(Stop);
+        }
+        if name == CLUSTER_NODE_FORGET.name && !dry_run {
+            for node in params["node_list"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+                ctx.app
+                    .engine()
+                    .purge_node(node.to_owned())
+                    .await
+                    .map_err(|error| cluster::refused(ctx, &error))?;
+            }
         }
         if !dry_run && wait != Wait::No {
             wait::idle(ctx, wait).await?;

@@ -12,6 +12,7 @@ mod conf;
 mod config;
 mod core;
 mod dr;
+pub mod engine;
 mod handlers;
 mod history;
 pub mod hosts;
@@ -232,6 +233,7 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     }
     let note = audit::note(&app, &user, &command_name, access);
     let time = ctx.request_time(peers::REQUEST_TIME);
+    let requested = ctx.options.request_timeout.map(|_| time);
     let work = async {
         match handlers::find(&command_name) {
             Some(handler) => handler(ctx, params).await,
@@ -242,7 +244,9 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
             None => live::run(&ctx, &command_name, params).await,
         }
     };
-    let done = peers::COMMANDS_REQUEST_TIME.scope(time, work).await;
+    let done = peers::COMMANDS_REQUEST_TIME
+        .scope(time, rhapsody_engine::with_request_timeout(requested, work))
+        .await;
     note.write(done.is_ok()).await;
     match done {
         Ok(value) if !reports.list().iter().any(Report::is_error) => (TaskFinish::Success, value),

@@ -11,6 +11,7 @@ use crate::peers::{self, Ask};
 use base64::Engine as _;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
+use rhapsody_engine::{Capabilities, EngineKind};
 use rhapsody_ops::cluster::setup;
 use rhapsody_ops::conf::Env;
 use rhapsody_ops::reports::Reports;
@@ -33,7 +34,7 @@ pub async fn run(ctx: &Ctx, params: Setup) -> Done {
     let nodes: Vec<String> = plan.nodes.iter().map(|node| node.name.clone()).collect();
 
     let conf = plan.build();
-    check_hosts(ctx, &nodes, &conf, forced).await?;
+    check_hosts(ctx, &nodes, &conf, params.engine.unwrap_or_default(), forced).await?;
     if prepare(ctx, &nodes, &known, &params, &conf.to_text()).await.is_err() {
         roll_back(ctx, &nodes).await;
         return Err(Stop);
@@ -70,7 +71,8 @@ async fn plan(
     }
     let mut request = params.file();
     let totem_options = &mut request.totem_options;
-    if !totem_options.contains_key("token") {
+    let short_token = !Capabilities::of(params.engine.unwrap_or_default()).token_ring;
+    if short_token && !totem_options.contains_key("token") {
         // Nothing of ours travels a ring: the time does not grow with the number of nodes.
         totem_options.insert("token".to_owned(), ctx.app.settings.setup.token_ms.to_string());
         totem_options.entry("token_coefficient".to_owned()).or_insert_with(|| "0".to_owned());
@@ -86,7 +88,7 @@ async fn plan(
     };
     reports.into_list().into_iter().for_each(|report| ctx.report(report));
     let Ok(plan) = plan else { return Err(Stop) };
-    if failed { Err(Stop) } else { Ok(rhapsody_conf::Setup { short_token: true, ..plan }) }
+    if failed { Err(Stop) } else { Ok(rhapsody_conf::Setup { short_token, ..plan }) }
 }
 
 pub fn unknown_hosts(unknown: &[&str]) -> Report {
@@ -94,7 +96,13 @@ pub fn unknown_hosts(unknown: &[&str]) -> Report {
 }
 
 /// All must answer, have what it takes and the addresses that `conf` gives them, and be in no cluster.
-pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, forced: bool) -> Result<(), Stop> {
+pub async fn check_hosts(
+    ctx: &Ctx,
+    nodes: &[String],
+    conf: &Conf,
+    engine: EngineKind,
+    forced: bool,
+) -> Result<(), Stop> {
     let settings = conf.settings();
     let addresses_of = |name: &str| {
         let node = settings.nodes.iter().find(|node| node.name == name);
@@ -130,6 +138,10 @@ pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, forced: bool)
             ctx.report(Report::unless_forced(forced, message).on_node(&*node));
             failed |= !forced;
         }
+        if let Some(reason) = lacks_engine(&answer, engine) {
+            ctx.report(Report::error(messages::cluster_request_failed(reason)).on_node(&*node));
+            failed = true;
+        }
         let missing: Vec<&str> = ["corosync", "pacemaker"]
             .into_iter()
             .filter(|service| services[*service]["installed"] != Value::Bool(true))
@@ -161,6 +173,17 @@ pub async fn check_hosts(ctx: &Ctx, nodes: &[String], conf: &Conf, forced: bool)
     if failed || (taken && !forced) { Err(Stop) } else { Ok(()) }
 }
 
+/// Why a host cannot run an engine, from its answer to `check_host`.
+fn lacks_engine(answer: &Value, engine: EngineKind) -> Option<&str> {
+    // Older versions of ours have only the default engine. pcs's pcsd sends neither field.
+    let is_older = answer["engines"].is_null() && answer["addresses_elsewhere"].is_array();
+    match engine {
+        _ if engine == EngineKind::default() => None,
+        _ if is_older => Some("this version of rhapsody-pcsd has only the embedded engine"),
+        _ => answer["engines"][engine.to_string()].as_str(),
+    }
+}
+
 /// From the first change up to the commit point.
 async fn prepare(
     ctx: &Ctx,
@@ -170,7 +193,8 @@ async fn prepare(
     conf: &str,
 ) -> Result<(), Stop> {
     ctx.info(messages::cluster_destroy_started(nodes));
-    let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(DESTROY_TIME);
+    let engine = params.engine.unwrap_or_default().to_string();
+    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, &[("engine", &engine)]).within(DESTROY_TIME);
     stop_unless(lifecycle::everywhere(ctx, nodes, &destroy, "CLUSTER_DESTROY_SUCCESS").await)?;
 
     let hosts: Map<String, Value> = nodes

@@ -18,9 +18,11 @@ pub async fn destroy(call: Call) -> Reply {
     {
         return Reply::refused(error);
     }
+    let select =
+        |()| call.form().get("engine").map_or(Ok(()), |name| local_node::select_engine(&call.app, name));
     let note =
         |()| if call.form().get("added").is_some() { local_node::note_added(&call.app) } else { Ok(()) };
-    match local_node::destroy(&call.app).await.and_then(note) {
+    match local_node::destroy(&call.app).await.and_then(select).and_then(note) {
         Ok(()) => Reply::text("Successfully destroyed cluster"),
         Err(error) => Reply::refused(error),
     }

@@ -7,6 +7,7 @@ mod config_text;
 mod corosync;
 mod destroy;
 mod edit;
+mod engine;
 mod everywhere;
 mod link;
 mod node;
@@ -30,6 +31,8 @@ pub const NOUN: Noun = Noun {
         Verb { words: "enable", options: &["--all"], run: nodes::enable },
         Verb { words: "disable", options: &["--all"], run: nodes::disable },
         Verb { words: "destroy", options: &["--all", "--force", "--yes"], run: destroy::run },
+        Verb { words: "engine", options: &[], run: engine::show },
+        Verb { words: "engine switch", options: &["--dry-run", "--force"], run: engine::switch },
         Verb { words: "auth", options: &["-u", "-p", "--force"], run: auth::run },
         Verb { words: "cib", options: &["-f", "--config"], run: cib::show },
         Verb {

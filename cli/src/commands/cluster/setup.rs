@@ -13,6 +13,7 @@ use rhapsody_rest::cluster::Setup;
 pub const OPTIONS: &[&str] = &[
     "--start",
     "--enable",
+    "--engine",
     "--wait",
     "--force",
     "--skip-offline",
@@ -34,6 +35,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         words.insert(0, name);
     }
     let mut request = request(&words)?;
+    request.engine =
+        context.options.value("--engine").map(str::parse).transpose().map_err(Failure::Message)?;
     request.force_flags = context.force_flags();
     request.no_cluster_uuid = context.options.has("--no-cluster-uuid");
     if let Some(path) = context.options.value("--corosync_conf").map(str::to_owned) {

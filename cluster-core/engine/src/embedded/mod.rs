@@ -1,6 +1,7 @@
 //! Our own core, over its local socket.
 
 mod checkpoints;
+mod join_refusals;
 mod link;
 mod process;
 mod service;
@@ -16,7 +17,9 @@ use process::CoreProcess;
 use rhapsody_api::core::{
     AttributeValue, ConfigVersion, CoreError, FenceAction, FenceEvent, Quorum, Request, Response,
 };
+use rhapsody_cib::Cib;
 use rhapsody_host::Paths;
+use rhapsody_status::{Warning, effects};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -101,6 +104,10 @@ impl Embedded {
     async fn call(&self, request: Request, time: Duration) -> Result<Response, EngineError> {
         self.link().await?.call(request, time).await
     }
+}
+
+pub fn is_running(paths: &Paths) -> bool {
+    CoreProcess::new(paths.clone()).is_running()
 }
 
 fn unexpected(response: &Response) -> EngineError {
@@ -201,18 +208,36 @@ impl Engine for Embedded {
     fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>> {
         Box::pin(async move {
             match self.call(Request::FenceHistory, READ_TIME).await {
-                Ok(Response::FenceHistory { mut events }) => {
-                    let marks = rhapsody_host::fence_marks::FenceMarks::read(&self.paths);
-                    let ended_ms =
-                        |event: &FenceEvent| u64::try_from(event.completed?).ok()?.checked_mul(1000);
-                    events.retain(|event| !ended_ms(event).is_some_and(|at| marks.hides(&event.target, at)));
-                    Ok(events)
-                }
+                Ok(Response::FenceHistory { events }) => Ok(crate::without_hidden(&self.paths, events)),
                 // While the machine is upgraded, an older core knows of none.
                 Err(EngineError::Core(CoreError::Unsupported)) => Ok(Vec::new()),
                 other => Err(unexpected(&other?)),
             }
         })
+    }
+
+    fn warnings(&self) -> Pending<'_, Vec<Warning>> {
+        Box::pin(async move { Ok(join_refusals::warnings(self).await) })
+    }
+
+    fn simulate(&self, cib: Cib) -> Pending<'_, String> {
+        Box::pin(async move {
+            let simulated =
+                tokio::task::spawn_blocking(move || effects::of(&cib, rhapsody_host::unix_seconds() as i64))
+                    .await;
+            simulated
+                .unwrap_or_else(|error| Err(error.to_string()))
+                .map(|effects| effects.text)
+                .map_err(EngineError::Failed)
+        })
+    }
+
+    fn obstacles(&self, cib: Cib, _node: String) -> Pending<'_, Vec<String>> {
+        Box::pin(async move { Ok(cib.errors().iter().map(ToString::to_string).collect()) })
+    }
+
+    fn local_node(&self) -> Pending<'_, String> {
+        Box::pin(async move { Ok(self.members().await?.local) })
     }
 
     fn members(&self) -> Pending<'_, Members> {

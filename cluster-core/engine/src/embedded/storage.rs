@@ -50,7 +50,7 @@ impl Storage for Embedded {
     }
 }
 
-fn journal(folder: &Path, time: &RangeInclusive<u64>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
+pub fn journal(folder: &Path, time: &RangeInclusive<u64>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
     let mut names: Vec<String> =
         names_in(folder).into_iter().filter(|name| name.starts_with("journal.jsonl")).collect();
     // The newest has no number, the oldest the highest.

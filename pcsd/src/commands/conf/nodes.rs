@@ -54,7 +54,7 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
         nodes::Add { nodes: params.nodes.iter().map(NewNode::member).collect(), force_flags: flags.clone() };
     let after = changed(ctx, conf::CLUSTER_NODE_ADD, &request, &before).await?;
     let there = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
-    check_hosts(ctx, &new, &after, forced).await?;
+    check_hosts(ctx, &new, &after, ctx.app.engine().capabilities().engine, forced).await?;
     quorum_device::check_installed(ctx, &after, &new).await?;
     let sbd_plan = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
     let after = sbd::safety::keep_tie_breaker(ctx, &before, after, &there.running).await?;
@@ -90,7 +90,9 @@ async fn prepare(
     known: &BTreeMap<String, crate::known_hosts::Host>,
 ) -> Result<(), Stop> {
     ctx.report(Report::info(messages::cluster_destroy_started(new)));
-    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, &[("added", "1")]).within(DESTROY_TIME);
+    let engine = ctx.app.engine().capabilities().engine.to_string();
+    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, &[("added", "1"), ("engine", &engine)])
+        .within(DESTROY_TIME);
     if !lifecycle::everywhere(ctx, new, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
     }

@@ -1,7 +1,8 @@
 //! What wakes a watching crm_mon: the cluster, keys, signals.
 
 use crate::compat::exit::{Exit, Problem};
-use rhapsody_client::{Client, ClientError};
+use rhapsody_client::ClientError;
+use rhapsody_engine::session::Session;
 use signal_hook::consts::{SIGCONT, SIGHUP, SIGINT, SIGTERM, SIGWINCH};
 use signal_hook::iterator::Signals;
 use std::io::Read;
@@ -64,7 +65,7 @@ pub fn listen(cluster: bool, keys: bool) -> Result<Receiver<News>, Problem> {
 
 /// As long as the connection lasts.
 fn follow(tell: &Sender<News>) -> Result<(), ClientError> {
-    let mut events = Client::connect("crm_mon")?.events(0)?;
+    let mut events = Session::connect("crm_mon")?.events(0)?;
     // The first news is that it is there: what has happened before this connection is told by no event.
     while tell.send(News::Changed).is_ok() {
         while events.next(PATIENCE)?.is_none() {}

@@ -1,19 +1,19 @@
 //! Why this node has joined no cluster. Without a view there is no shared status that could carry the reason, so
 //! it is taken from the journal.
 
-use crate::app::App;
+use super::{Embedded, storage};
+use crate::Engine;
 use rhapsody_api::core::Event;
 use rhapsody_status::Warning;
-use std::sync::Arc;
 
 /// Empty once the node has a view.
-pub async fn warnings(app: &Arc<App>) -> Vec<Warning> {
-    if !app.engine().members().await.is_ok_and(|members| members.view == 0) {
+pub async fn warnings(engine: &Embedded) -> Vec<Warning> {
+    if !engine.members().await.is_ok_and(|members| members.view == 0) {
         return Vec::new();
     }
-    let app = app.clone();
+    let directory = engine.paths.log();
     let is_relevant = |event: &Event| matches!(event.code.as_str(), "started" | "view_installed" | "refused");
-    let read = move || app.engine().journal(&(0..=u64::MAX), &is_relevant);
+    let read = move || storage::journal(&directory, &(0..=u64::MAX), is_relevant);
     current(tokio::task::spawn_blocking(read).await.unwrap_or_default())
 }
 

@@ -1,0 +1,42 @@
+//! `cluster engine`, and the switch to the other one.
+
+use crate::Done;
+use crate::commands::usage;
+use crate::context::Context;
+use crate::failure::Failure;
+use rhapsody_rest::cluster::engine::EngineSwitch;
+use rhapsody_rest::{self as rest, Nothing};
+
+/// Far more than a switch has. Two commands that switch in opposite directions would never end.
+const STEPS_MAX: usize = 20;
+
+pub fn show(context: &mut Context, words: &[String]) -> Done {
+    if !words.is_empty() {
+        return Err(usage());
+    }
+    let info = context.run(rest::ENGINE, &Nothing {})?;
+    if let Some(target) = info.switching_to {
+        eprintln!(
+            "Warning: A switch is not finished; 'rhapsody cluster engine switch {target}' continues it"
+        );
+    }
+    context.line(info.engine.to_string());
+    Ok(())
+}
+
+/// Step by step, so that each one's reports are shown as it is taken.
+pub fn switch(context: &mut Context, words: &[String]) -> Done {
+    let [engine] = words else { return Err(usage()) };
+    let request = EngineSwitch {
+        engine: engine.parse().map_err(Failure::Message)?,
+        dry_run: context.options.has("--dry-run"),
+        one_step: true,
+        force_flags: context.force_flags(),
+    };
+    for _ in 0..STEPS_MAX {
+        if context.run(rest::ENGINE_SWITCH, &request)?.finished {
+            return Ok(());
+        }
+    }
+    Err(Failure::message("the switch makes no progress; is somebody switching in the other direction?"))
+}

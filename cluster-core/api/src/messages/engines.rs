@@ -1,0 +1,46 @@
+//! The switch between engines.
+
+use crate::Message;
+use std::fmt::Display;
+
+fn about(code: &str, engine: impl Display + Copy, text: String) -> Message {
+    Message::new(code, text).with("engine", engine.to_string())
+}
+
+pub fn engine_switch_refused(engine: impl Display + Copy, reason: &str) -> Message {
+    about("ENGINE_SWITCH_REFUSED", engine, format!("Cannot switch to {engine}: {reason}"))
+        .with("reason", reason)
+}
+
+pub fn engine_switch_caveat(engine: impl Display + Copy, text: String) -> Message {
+    about("ENGINE_SWITCH_CAVEAT", engine, text)
+}
+
+pub fn engine_switch_possible(engine: impl Display + Copy) -> Message {
+    about(
+        "ENGINE_SWITCH_POSSIBLE",
+        engine,
+        format!("All checks passed. The switch to {engine} would take these steps:"),
+    )
+}
+
+pub fn engine_switch_step(
+    engine: impl Display + Copy,
+    number: usize,
+    count: usize,
+    description: &str,
+) -> Message {
+    about("ENGINE_SWITCH_STEP", engine, format!("[{number}/{count}] {description}")).with("step", number)
+}
+
+pub fn engine_switch_unfinished(engine: impl Display + Copy, previous: impl Display + Copy) -> Message {
+    let text = format!(
+        "The switch is not finished, and resources may be unmanaged. Run 'rhapsody cluster engine switch {engine}' to continue, \
+         or 'rhapsody cluster engine switch {previous}' to go back"
+    );
+    about("ENGINE_SWITCH_UNFINISHED", engine, text)
+}
+
+pub fn engine_in_use(engine: impl Display + Copy) -> Message {
+    about("ENGINE_IN_USE", engine, format!("The cluster runs on the {engine} engine"))
+}

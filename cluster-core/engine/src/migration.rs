@@ -1,0 +1,247 @@
+//! What a move from one engine to another has to check and to carry over. These are functions of the CIB and
+//! corosync.conf; pcsd takes the steps.
+
+use crate::{AttributeUpdate, Capabilities, Feature, TicketValues, node_state};
+use rhapsody_cib::{Cib, Element, Version, nvpair, unsupported};
+use rhapsody_conf::Conf;
+use std::collections::BTreeSet;
+
+pub const MAINTENANCE: &str = "maintenance-mode";
+/// Other names with `#` are private to an engine. Without these, unfencing would restart every resource.
+const UNFENCING: [&str; 3] = ["#node-unfenced", "#digests-all", "#digests-secure"];
+/// Corosync's default.
+const TOKEN_RING_MS: u64 = 3000;
+
+#[derive(Debug, Default, PartialEq)]
+pub struct Findings {
+    pub obstacles: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
+/// What the target cannot run, or would ignore. `conf` is the file as written.
+pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
+    let settings = conf.settings();
+    let mut needs: Vec<(String, Feature)> =
+        resource_elements(cib).filter_map(|element| feature_of(cib, element)).collect();
+    for (is_used, subject, feature) in [
+        (settings.quorum.device.is_some(), "corosync.conf", Feature::QuorumDevice),
+        (!conf.searches().is_empty(), "corosync.conf", Feature::NodeDiscovery),
+        (
+            cib.property("have-watchdog").is_some_and(rhapsody_cib::boolean::is_true),
+            "have-watchdog",
+            Feature::WatchdogFencing,
+        ),
+    ] {
+        needs.extend(is_used.then(|| (subject.to_owned(), feature)));
+    }
+    let mut found = Findings::default();
+    for (subject, feature) in needs.into_iter().filter(|(_, feature)| !target.has(*feature)) {
+        found.obstacles.push(format!(
+            "{subject}: the {} engine does not support {}",
+            target.engine,
+            feature.description()
+        ));
+    }
+    if let Some(max) = target.nodes_max.filter(|max| settings.nodes.len() > *max) {
+        found.obstacles.push(format!("the {} engine supports at most {max} nodes", target.engine));
+    }
+    if !target.all_settings {
+        let of_cib =
+            unsupported::all(cib).into_iter().map(|setting| (setting.affects_safety, setting.to_string()));
+        let of_conf =
+            conf.ignored().into_iter().map(|option| (option.affects_safety, option.problem().to_string()));
+        for (affects_safety, text) in of_cib.chain(of_conf) {
+            if affects_safety { found.obstacles.push(text) } else { found.warnings.push(text) }
+        }
+    }
+    if target.token_ring && settings.token_ms < TOKEN_RING_MS {
+        found.warnings.push(format!("The token timeout is short for Corosync; consider 'rhapsody cluster config update totem token={TOKEN_RING_MS}'"));
+    }
+    found
+}
+
+fn resource_elements(cib: &Cib) -> impl Iterator<Item = Element> {
+    cib.resources().into_iter().flat_map(|section| cib.descendants(section))
+}
+
+fn feature_of(cib: &Cib, element: Element) -> Option<(String, Feature)> {
+    let attribute = |name| cib.attr(element, name).unwrap_or_default();
+    let feature = match (attribute("class"), attribute("provider"), attribute("type")) {
+        _ if cib.name(element) == "bundle" => Feature::Bundles,
+        _ if nvpair::value(cib, element, "meta_attributes", "remote-node").is_some() => Feature::RemoteNodes,
+        ("ocf", "pacemaker", "remote") => Feature::RemoteNodes,
+        ("ocf", "pacemaker", "controld")
+        | ("ocf", _, "o2cb" | "clvm")
+        | ("systemd" | "service", _, "dlm" | "dlm.service") => Feature::CorosyncApi,
+        ("nagios" | "upstart", ..) => Feature::LegacyAgents,
+        _ => return None,
+    };
+    Some((format!("resource '{}'", attribute("id")), feature))
+}
+
+/// Sets the property wherever it occurs, or removes it.
+pub fn set_maintenance(cib: &mut Cib, value: Option<&str>) {
+    let section = cib.crm_config_mut();
+    let mut sets: Vec<Element> =
+        cib.children(section).filter(|set| nvpair::find(cib, *set, MAINTENANCE).is_some()).collect();
+    if sets.is_empty() && value.is_some() {
+        let usual = cib.children(section).find(|set| cib.attr(*set, "id") == Some("cib-bootstrap-options"));
+        sets.push(usual.unwrap_or_else(|| {
+            nvpair::new_block(cib, section, "cluster_property_set", "cib-bootstrap-options")
+        }));
+    }
+    sets.into_iter().for_each(|set| nvpair::set_or_remove(cib, set, MAINTENANCE, value.unwrap_or_default()));
+}
+
+pub fn is_in_maintenance(cib: &Cib) -> bool {
+    cib.property(MAINTENANCE).is_some_and(rhapsody_cib::boolean::is_true)
+}
+
+/// The CIB from which the new engine starts.
+pub fn without_status(mut cib: Cib) -> Cib {
+    let (root, status) = (cib.root(), cib.status_mut());
+    cib.clear(status);
+    cib.remove_attr(root, "dc-uuid");
+    cib.remove_attr(root, "have-quorum");
+    cib.set_version(Version { num_updates: 0, ..cib.version() });
+    cib
+}
+
+/// The CIB as if every node had been told to stop, to see that maintenance protects every resource.
+pub fn shutting_down(mut cib: Cib) -> Cib {
+    for state in node_state::all(&cib).map(|(_, state)| state).collect::<Vec<_>>() {
+        let transient = nvpair::block_mut(&mut cib, state, "transient_attributes");
+        let set = nvpair::block_mut(&mut cib, transient, "instance_attributes");
+        nvpair::set(&mut cib, set, "shutdown", "1");
+    }
+    cib
+}
+
+/// The CIB without the failed operations that the new engine will not know of; `on-fail=stop` depends on them.
+pub fn without_failures(mut cib: Cib) -> Cib {
+    let is_failure = |entry: &Element| {
+        let is_record = cib.attr(*entry, "id").is_some_and(|id| id.ends_with("_last_failure_0"));
+        // A probe that finds a resource running is recorded in the same way.
+        is_record && !matches!(cib.attr(*entry, "rc-code"), Some("0" | "8"))
+    };
+    let failures: Vec<Element> =
+        cib.status().into_iter().flat_map(|status| cib.descendants(status)).filter(is_failure).collect();
+    failures.into_iter().for_each(|entry| cib.remove(entry));
+    cib
+}
+
+/// Fail counts and promotion scores are among them.
+pub fn attributes(cib: &Cib) -> Vec<AttributeUpdate> {
+    let is_carried = |name: &str| {
+        UNFENCING.contains(&name)
+            || !(name.starts_with('#') || matches!(name, "shutdown" | "terminate" | "probe_complete"))
+    };
+    let online = node_state::all(cib).filter(|(_, state)| node_state::is_online(cib, *state));
+    let all = online.flat_map(|(node, state)| {
+        node_state::attributes(cib, state).map(move |(name, value)| (node, name, value))
+    });
+    all.filter(|(_, name, _)| is_carried(name))
+        .map(|(node, name, value)| AttributeUpdate {
+            node: Some(node.to_owned()),
+            name: name.to_owned(),
+            value: Some(value.to_owned()),
+            dampen_ms: None,
+        })
+        .collect()
+}
+
+pub fn tickets(cib: &Cib) -> Vec<(String, TicketValues)> {
+    let section = cib.status().and_then(|status| cib.child(status, "tickets"));
+    let ticket = |state| {
+        let values = cib.attrs(state).filter(|(name, _)| *name != "id");
+        Some((
+            cib.attr(state, "id")?.to_owned(),
+            values.map(|(name, value)| (name.to_owned(), Some(value.to_owned()))).collect(),
+        ))
+    };
+    section.into_iter().flat_map(|section| cib.children(section)).filter_map(ticket).collect()
+}
+
+/// The full names of the systemd units that resources may stand for.
+pub fn units(cib: &Cib) -> Vec<String> {
+    const SUFFIXES: [&str; 6] = [".service", ".socket", ".mount", ".timer", ".path", ".target"];
+    resource_elements(cib)
+        .filter(|element| matches!(cib.attr(*element, "class"), Some("systemd" | "service")))
+        .filter_map(|element| cib.attr(element, "type").filter(|name| !name.contains('/')))
+        .map(|name| {
+            if SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) {
+                name.to_owned()
+            } else {
+                format!("{name}.service")
+            }
+        })
+        .collect()
+}
+
+/// The lines of a simulation's transition summary, except those about fence devices, which every engine starts anew.
+pub fn planned_actions(cib: &Cib, simulation: &str) -> Vec<String> {
+    let class = |element| {
+        cib.attr(cib.attr(element, "template").and_then(|id| cib.by_id(id)).unwrap_or(element), "class")
+    };
+    let devices: BTreeSet<&str> = resource_elements(cib)
+        .filter(|element| class(*element) == Some("stonith"))
+        .filter_map(|device| cib.attr(device, "id"))
+        .collect();
+    let summary = simulation.lines().skip_while(|line| !line.starts_with("Transition Summary")).skip(1);
+    summary
+        .map_while(|line| Some(line.trim_start().strip_prefix("* ")?.split_whitespace().collect::<Vec<_>>()))
+        .filter(|words| {
+            !words
+                .get(1)
+                .and_then(|instance| instance.split(':').next())
+                .is_some_and(|id| devices.contains(id))
+        })
+        .map(|words| words.join(" "))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::EngineKind;
+
+    fn cib(resources: &str, status: &str) -> Cib {
+        Cib::parse(&format!("<cib><configuration><resources>{resources}</resources></configuration><status>{status}</status></cib>")).unwrap()
+    }
+
+    #[test]
+    fn what_the_target_cannot_run_is_named() {
+        for resource in [
+            "<bundle id='x'/>",
+            "<primitive id='x' class='ocf' provider='pacemaker' type='remote'/>",
+            "<clone id='c'><primitive id='x' class='ocf' provider='pacemaker' type='controld'/></clone>",
+            "<primitive id='x'><meta_attributes><nvpair name='remote-node' value='g'/></meta_attributes></primitive>",
+        ] {
+            let obstacles =
+                |engine| check(Capabilities::of(engine), &cib(resource, ""), &Conf::new()).obstacles;
+            assert!(obstacles(EngineKind::Embedded)[0].starts_with("resource 'x'"), "{resource}");
+            assert!(obstacles(EngineKind::Pacemaker).is_empty(), "{resource}");
+        }
+    }
+
+    #[test]
+    fn an_engines_own_attributes_stay_behind() {
+        let pairs = ["fail-count-a#start_0", "shutdown", "#feature-set", "#node-unfenced"]
+            .map(|name| format!("<nvpair name='{name}' value='1'/>"));
+        let state = format!(
+            "<node_state uname='n1' in_ccm='true' crmd='online'><transient_attributes>{}</transient_attributes></node_state>",
+            pairs.concat()
+        );
+        let names: Vec<String> = attributes(&cib("", &state)).into_iter().map(|update| update.name).collect();
+        assert_eq!(names, ["fail-count-a#start_0", "#node-unfenced"]);
+    }
+
+    #[test]
+    fn only_fence_devices_may_start() {
+        let simulation = "  * Online: n1\n\nTransition Summary:\n  * Start  f:0 ( n1 )\n  * Stop   a  ( n2 )\n\nRevised:\n  * a\n";
+        assert_eq!(
+            planned_actions(&cib("<primitive id='f' class='stonith'/>", ""), simulation),
+            ["Stop a ( n2 )"]
+        );
+    }
+}

@@ -1,0 +1,258 @@
+//! Describes how two states of the CIB differ, with the codes and fields of the embedded core's journal.
+
+use crate::node_state;
+use rhapsody_api::core::Event;
+use rhapsody_cib::{Cib, Document, Element, Version};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A description of a change names no more elements than this.
+const CHANGES_MAX: usize = 5;
+/// An `op-status`.
+const PENDING: i64 = -1;
+
+pub struct State {
+    pub version: Version,
+    quorate: bool,
+    dc: Option<String>,
+    online: BTreeSet<String>,
+    /// Nodes that have announced their shutdown.
+    leaving: BTreeSet<String>,
+    /// Nodes that are lost, and not yet known to be down.
+    unclean: BTreeSet<String>,
+    /// By node and name.
+    attributes: BTreeMap<(String, String), String>,
+    /// A set, because a failure is recorded twice.
+    operations: BTreeSet<Operation>,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Operation {
+    node: String,
+    call_id: i64,
+    resource: String,
+    task: String,
+    interval_ms: i64,
+    status: i64,
+    rc: i64,
+    target_rc: i64,
+    exec_ms: i64,
+    reason: String,
+}
+
+impl State {
+    pub fn has_pending(&self) -> bool {
+        self.operations.iter().any(|operation| operation.status == PENDING)
+    }
+
+    pub fn of(cib: &Cib) -> State {
+        let names = |matches: &dyn Fn(Element) -> bool| {
+            node_state::all(cib)
+                .filter(|(_, state)| matches(*state))
+                .map(|(name, _)| name.to_owned())
+                .collect()
+        };
+        let (mut attributes, mut operations) = (BTreeMap::new(), BTreeSet::new());
+        for (node, state) in node_state::all(cib) {
+            for (name, value) in node_state::attributes(cib, state) {
+                attributes.insert((node.to_owned(), name.to_owned()), value.to_owned());
+            }
+            let entries = cib.descendants(state).filter(|entry| cib.name(*entry) == "lrm_rsc_op");
+            operations.extend(entries.map(|entry| Operation::read(cib, node, entry)));
+        }
+        let is_leaving = |state| {
+            cib.attr(state, "expected") == Some("down")
+                || node_state::attributes(cib, state).any(|(name, value)| name == "shutdown" && value != "0")
+        };
+        State {
+            version: cib.version(),
+            quorate: cib.have_quorum(),
+            dc: node_state::dc(cib).map(str::to_owned),
+            online: names(&|state| node_state::is_online(cib, state)),
+            unclean: names(&|state| {
+                !node_state::is_online(cib, state)
+                    && cib.attr(state, "expected") == Some("member")
+                    && !is_leaving(state)
+            }),
+            leaving: names(&is_leaving),
+            attributes,
+            operations,
+        }
+    }
+}
+
+impl Operation {
+    fn read(cib: &Cib, node: &str, entry: Element) -> Operation {
+        let text = |name| cib.attr(entry, name).unwrap_or_default();
+        let number = |name| text(name).parse().unwrap_or(0);
+        Operation {
+            node: node.to_owned(),
+            call_id: number("call-id"),
+            resource: cib
+                .parent(entry)
+                .and_then(|resource| cib.attr(resource, "id"))
+                .unwrap_or_default()
+                .to_owned(),
+            task: text("operation").to_owned(),
+            interval_ms: number("interval"),
+            status: number("op-status"),
+            rc: number("rc-code"),
+            target_rc: text("transition-key").split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0),
+            exec_ms: number("exec-time"),
+            reason: text("exit-reason").to_owned(),
+        }
+    }
+
+    fn event(&self) -> Event {
+        let Operation { node, resource, task, interval_ms, rc, target_rc, .. } = self;
+        let mut fields =
+            json!({"node": node, "resource": resource, "operation": task, "interval_ms": interval_ms});
+        if self.status == PENDING {
+            fields["phase"] = json!("start");
+            return event("operation", format!("{task} of {resource} begins on {node}"), fields);
+        }
+        let is_probe_result = task == "monitor" && *interval_ms == 0 && matches!(rc, 0 | 7 | 8);
+        fields["phase"] = json!("done");
+        fields["rc"] = json!(rc);
+        fields["target_rc"] = json!(target_rc);
+        fields["exec_ms"] = json!(self.exec_ms);
+        fields["failed"] = json!(rc != target_rc && !is_probe_result);
+        fields["reason"] = json!(self.reason);
+        event("operation", format!("{task} of {resource} on {node} returned {rc}"), fields)
+    }
+}
+
+/// Without number and time.
+pub fn event(code: &str, text: impl Into<String>, fields: Value) -> Event {
+    Event { number: 0, wall_ms: 0, mono_ms: 0, code: code.to_owned(), text: text.into(), fields }
+}
+
+pub fn command(user: &str, command: &str) -> Event {
+    event("command", format!("{user}: {command}"), json!({"user": user, "command": command}))
+}
+
+pub fn attribute(node: &str, name: &str, value: Option<&str>) -> Event {
+    let text = format!("{name} of {node} is {}", value.unwrap_or("deleted"));
+    event("attribute", text, json!({"node": node, "name": name, "value": value}))
+}
+
+pub fn quorum(quorate: bool) -> Event {
+    event("quorum", if quorate { "quorum gained" } else { "quorum lost" }, json!({"quorate": quorate}))
+}
+
+pub fn dc(node: &str) -> Event {
+    event("dc", format!("{node} is the DC"), json!({"node": node}))
+}
+
+pub fn transition(phase: &str) -> Event {
+    event("transition", format!("{phase} of a transition"), json!({"phase": phase}))
+}
+
+pub fn left(node: &str) -> Event {
+    event("left", format!("{node} leaves"), json!({"node": node}))
+}
+
+pub fn view(before: &BTreeSet<String>, members: &BTreeSet<String>) -> Event {
+    let names: Vec<&str> = members.iter().map(String::as_str).collect();
+    event(
+        "view_installed",
+        format!("members: {}", names.join(" ")),
+        json!({"members": members, "before": before}),
+    )
+}
+
+/// Names the elements and leaves out their values, which may be secrets.
+pub fn change(user: Option<&str>, diff: Option<&Document>) -> Event {
+    let describe = |diff: &Document, change: Element| {
+        let path = diff.attr(change, "path")?.strip_prefix("/cib/configuration")?;
+        let created = diff.children(change).find_map(|child| diff.attr(child, "id"));
+        Some(format!("{} {}", diff.attr(change, "operation")?, created.unwrap_or(last_id(path))))
+    };
+    let all = diff
+        .into_iter()
+        .flat_map(|diff| diff.children(diff.root()).filter_map(move |change| describe(diff, change)));
+    let changes: Vec<String> = all.take(CHANGES_MAX).collect();
+    let changes = if changes.is_empty() { "a new version".to_owned() } else { changes.join(", ") };
+    let user = user.unwrap_or("(unknown)");
+    event("change", format!("{user}: {changes}"), json!({"user": user, "changes": changes}))
+}
+
+/// Of a path such as `/resources/primitive[@id='a']`; the path itself if it has none.
+pub fn last_id(path: &str) -> &str {
+    path.rsplit('\'').nth(1).unwrap_or(path.trim_start_matches('/'))
+}
+
+/// At least one, so that a subscriber hears of every change.
+pub fn between(old: &State, new: &State) -> Vec<Event> {
+    let mut events = Vec::new();
+    if old.online != new.online {
+        events.extend(
+            old.online
+                .difference(&new.online)
+                .filter(|node| old.leaving.contains(*node))
+                .map(|node| left(node)),
+        );
+        events.push(view(&old.online, &new.online));
+    }
+    for node in old.unclean.intersection(&new.leaving).filter(|node| !new.online.contains(*node)) {
+        events.push(event("fenced", format!("{node} was fenced"), json!({"node": node})));
+    }
+    if old.quorate != new.quorate {
+        events.push(quorum(new.quorate));
+    }
+    events.extend(new.dc.as_deref().filter(|_| old.dc != new.dc).map(dc));
+    events.extend(new.operations.difference(&old.operations).map(Operation::event));
+    for key in old.attributes.keys().chain(new.attributes.keys()).collect::<BTreeSet<_>>() {
+        let value = new.attributes.get(key);
+        if old.attributes.get(key) != value {
+            events.push(attribute(&key.0, &key.1, value.map(String::as_str)));
+        }
+    }
+    if events.is_empty() || old.version.base() != new.version.base() {
+        let Version { admin_epoch, epoch, num_updates } = new.version;
+        let fields = json!({"admin_epoch": admin_epoch, "epoch": epoch, "num_updates": num_updates});
+        events.push(event("config", format!("the CIB is at {}", new.version), fields));
+    }
+    events
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn state(attributes: &str, history: &str) -> State {
+        let text = format!(
+            "<cib><configuration/><status><node_state id='1' uname='n1' crmd='online' {attributes}>\
+             <lrm><lrm_resources><lrm_resource id='a'>{history}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+        );
+        State::of(&Cib::parse(&text).unwrap())
+    }
+
+    #[test]
+    fn a_failure_is_reported_once_and_a_probe_result_is_none() {
+        for (interval, failed) in [(2000, true), (0, false)] {
+            let entry = format!(
+                "<lrm_rsc_op operation='monitor' interval='{interval}' rc-code='7' transition-key='3:0:0:u'/>"
+            );
+            let events = between(&state("", ""), &state("", &entry.repeat(2)));
+            assert_eq!(events.len(), 1);
+            assert_eq!(
+                (&events[0].fields["resource"], &events[0].fields["failed"]),
+                (&json!("a"), &json!(failed))
+            );
+        }
+    }
+
+    #[test]
+    fn a_shutdown_differs_from_a_loss() {
+        let codes = |before: &str| -> Vec<String> {
+            between(&state(before, ""), &state("in_ccm='false'", ""))
+                .into_iter()
+                .map(|event| event.code)
+                .collect()
+        };
+        assert_eq!(codes("in_ccm='true'"), ["view_installed"]);
+        assert_eq!(codes("in_ccm='true' expected='down'"), ["left", "view_installed"]);
+        assert_eq!(codes("in_ccm='false'"), ["config"]);
+    }
+}

@@ -1,0 +1,94 @@
+//! Fencing and its history, through pacemaker-fenced.
+
+use super::ipc::{Client, Daemon};
+use super::tools::{self, Tool};
+use crate::{EngineError, Result, timeout};
+use rhapsody_api::core::{CoreError, FenceAction, FenceEvent, FenceState};
+use rhapsody_xml::{Document, Element};
+use std::cmp::Reverse;
+use std::time::Duration;
+
+pub static FENCED: Daemon = Daemon {
+    name: "pacemaker-fenced",
+    server: c"stonith-ng",
+    message_bytes: 128 << 10,
+    registration: r#"<stonith_command t="stonith-ng" st_op="register" st_clientname="rhapsody"/>"#,
+};
+const HISTORY: &str = r#"<stonith_command t="stonith-ng" st_op="st_fence_history" st_callid="2" st_callopt="4098" st_timeout="120"/>"#;
+const READ_TIME: Duration = Duration::from_secs(30);
+/// A fence device may have to power-cycle a machine.
+const FENCE_TIME: Duration = Duration::from_secs(600);
+
+pub async fn fence(node: String, action: FenceAction) -> Result<()> {
+    let option = match action {
+        FenceAction::Reboot => "--reboot",
+        FenceAction::Off => "--fence",
+        FenceAction::On => "--unfence",
+    };
+    let output =
+        Tool::new("stonith_admin", &[]).option(option, Some(node)).timeout(FENCE_TIME).output().await?;
+    if output.code == Some(0) {
+        Ok(())
+    } else {
+        Err(EngineError::Core(CoreError::FenceFailed { text: output.reason() }))
+    }
+}
+
+pub async fn history(fencer: &Client) -> Result<Vec<FenceEvent>> {
+    let answer = match tools::use_ipc() {
+        true => fencer.call(HISTORY.to_owned(), timeout::or(READ_TIME)).await?.document,
+        // Without --verbose it shows the last success only.
+        false => Tool::new("stonith_admin", &["--history=*", "--verbose", "--output-as=xml"]).xml().await?,
+    };
+    Ok(events(&answer))
+}
+
+fn events(answer: &Document) -> Vec<FenceEvent> {
+    let mut events: Vec<FenceEvent> =
+        answer.descendants(answer.root()).filter_map(|entry| event(answer, entry)).collect();
+    events.sort_by_key(|event| Reverse(event.completed.unwrap_or(i64::MAX)));
+    events
+}
+
+/// Each attribute has one name in the daemon's reply and one in the tool's output.
+fn event(answer: &Document, entry: Element) -> Option<FenceEvent> {
+    let text =
+        |ipc: &str, tool: &str| answer.attr(entry, ipc).or(answer.attr(entry, tool)).map(str::to_owned);
+    let state = match text("st_state", "status")?.as_str() {
+        "2" | "success" => FenceState::Success,
+        "4" | "failed" => FenceState::Failed,
+        _ => FenceState::Pending,
+    };
+    let completed = text("st_date", "completed").filter(|_| state != FenceState::Pending);
+    Some(FenceEvent {
+        target: text("st_target", "target")?,
+        action: text("st_device_action", "action")?,
+        state,
+        client: text("st_clientname", "client").unwrap_or_default(),
+        origin: text("st_origin", "origin").unwrap_or_default(),
+        delegate: text("st_delegate", "delegate"),
+        completed: completed.and_then(|time| time.parse().ok().or_else(|| seconds(&time))),
+        reason: text("exit-reason", "exit-reason"),
+    })
+}
+
+/// The tool prints local time, which may be followed by a fraction and the offset.
+fn seconds(time: &str) -> Option<i64> {
+    rhapsody_cib::time::parse_local(time.get(.."2026-01-01 00:00:00".len())?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_formats_are_read_and_pending_comes_first() {
+        let answer = "<all><st_execute st_target='a' st_device_action='off' st_date='5' st_state='4'/>\
+            <fence_event action='off' target='b' status='success' completed='2026-12-28 03:38:05.28Z'/>\
+            <st_execute st_target='c' st_device_action='off' st_date='0' st_state='1'/><status code='0'/></all>";
+        let events = events(&Document::parse(answer).unwrap());
+        let found: Vec<_> =
+            events.iter().map(|e| (e.target.as_str(), e.state.as_str(), e.completed.is_some())).collect();
+        assert_eq!(found, [("c", "pending", false), ("b", "success", true), ("a", "failed", true)]);
+    }
+}

@@ -1,0 +1,79 @@
+//! Waits until Pacemaker has nothing left to do. `crm_resource --wait` polls, and takes two seconds at best.
+
+use super::Pacemaker;
+use super::tools::Tool;
+use crate::{EngineError, Result, node_state};
+use rhapsody_api::core::CoreError;
+use rhapsody_cib::{Cib, Version, duration};
+use rhapsody_scheduler::{Options, schedule_document};
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The DC's state is not in the CIB, so it is asked again after this long.
+const RECHECK: Duration = Duration::from_millis(250);
+/// A DC that stays idle this long has seen the CIB, whatever our scheduler would do with it.
+const SETTLE: Duration = Duration::from_secs(3);
+
+/// What is known about one version of the CIB. It outlives a call, because callers wait in short slices.
+#[derive(Clone)]
+pub struct Observation {
+    version: Version,
+    dc: Option<String>,
+    /// From then on, an idle DC means an idle cluster. Before, it may not have noticed the last change.
+    conclusive_at: Instant,
+}
+
+impl Pacemaker {
+    pub(super) async fn await_idle(&self, timeout: Duration) -> Result<()> {
+        let deadline = Instant::now() + timeout;
+        loop {
+            let mirror = self.mirror().await?;
+            let Observation { version, dc, conclusive_at } = self.observe().await?;
+            if let Some(dc) = dc
+                && Instant::now() >= conclusive_at
+                && is_idle(&dc).await?
+            {
+                return Ok(());
+            }
+            if Instant::now() >= deadline {
+                return Err(EngineError::Core(CoreError::Timeout));
+            }
+            let _ =
+                tokio::time::timeout_at(deadline.min(Instant::now() + RECHECK), mirror.changed_from(version))
+                    .await;
+        }
+    }
+
+    async fn observe(&self) -> Result<Observation> {
+        let mut last = self.observation.lock().await;
+        let header = self.client.header().await?;
+        if let Some(last) = last.as_ref().filter(|last| last.version == header.version()) {
+            return Ok(last.clone());
+        }
+        let cib = self.cib_at(&header).await?;
+        let observed = tokio::task::spawn_blocking(move || observe(&cib)).await;
+        Ok(last.insert(observed.map_err(|error| EngineError::Failed(error.to_string()))?).clone())
+    }
+}
+
+/// By our scheduler.
+pub fn has_work(cib: &Cib) -> bool {
+    let options = Options { now: rhapsody_host::unix_seconds() as i64, ..Options::default() };
+    schedule_document(cib, &options).transition.actions.iter().any(|action| action.node.is_some())
+}
+
+fn observe(cib: &Cib) -> Observation {
+    let delay_ms = cib.property("transition-delay").and_then(duration::parse_ms).unwrap_or(0);
+    let settle = if has_work(cib) { SETTLE + Duration::from_millis(delay_ms) } else { Duration::ZERO };
+    Observation {
+        version: cib.version(),
+        dc: node_state::dc(cib).map(str::to_owned),
+        conclusive_at: Instant::now() + settle,
+    }
+}
+
+/// A DC that has just died does not answer, and is not idle.
+async fn is_idle(dc: &str) -> Result<bool> {
+    let output = Tool::new("crmadmin", &["--timeout=3s"]).option("--status", Some(dc)).output().await?;
+    Ok(output.stdout.contains(" S_IDLE"))
+}

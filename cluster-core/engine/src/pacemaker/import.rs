@@ -1,0 +1,87 @@
+//! A CIB that another engine has written, as the installed Pacemaker needs it.
+
+use super::patch::former_name;
+use super::tools::{self, Tool};
+use crate::{Result, node_state};
+use rhapsody_cib::{Cib, Element, nvpair};
+use std::collections::BTreeMap;
+
+pub fn prepare(mut cib: Cib) -> Cib {
+    let root = cib.root();
+    // Pacemaker refuses a feature set above its own, and its DC fills in a missing one.
+    cib.remove_attr(root, "crm_feature_set");
+    if !cib.schema().is_some_and(tools::has_schema)
+        && let Some(schema) =
+            (0..=10).rev().map(|minor| format!("pacemaker-3.{minor}")).find(|name| tools::has_schema(name))
+    {
+        cib.set_attr(root, "validate-with", &schema);
+    }
+    use_former_names(&mut cib);
+    cib
+}
+
+/// Every Pacemaker knows `stonith-enabled`, but only the newest knows `fencing-enabled`.
+fn use_former_names(cib: &mut Cib) {
+    let sets: Vec<Element> = cib.crm_config().into_iter().flat_map(|section| cib.children(section)).collect();
+    let pairs = sets.iter().flat_map(|set| cib.children_named(*set, "nvpair"));
+    let renamed: Vec<_> =
+        pairs.filter_map(|pair| Some((pair, former_name(cib.attr(pair, "name")?)?))).collect();
+    // The newer name had precedence.
+    for (_, former) in &renamed {
+        sets.iter().for_each(|set| _ = nvpair::remove(cib, *set, former));
+    }
+    renamed.into_iter().for_each(|(pair, former)| cib.set_attr(pair, "name", former));
+}
+
+pub async fn obstacles(cib: Cib, node: &str) -> Result<Vec<String>> {
+    let mut found = Vec::new();
+    for (agent, resource) in agents_in_use(&cib, node) {
+        if Tool::new("crm_resource", &[]).option("--show-metadata", Some(&agent)).output().await?.code
+            != Some(0)
+        {
+            found.push(format!("Pacemaker does not find the agent {agent} of '{resource}'"));
+        }
+    }
+    let mut cib = prepare(cib);
+    let status = cib.status_mut();
+    cib.clear(status);
+    let verdict = Tool::new("crm_verify", &["--xml-pipe", "--verbose"]).input(cib.to_xml()).output().await?;
+    // Warnings give the same exit status.
+    if verdict.code != Some(0) && verdict.reason().to_lowercase().contains("error") {
+        found.push(verdict.reason());
+    }
+    Ok(found)
+}
+
+/// The agents that have run on a node, each with one of its resources. The embedded core has some built in.
+fn agents_in_use(cib: &Cib, node: &str) -> BTreeMap<String, String> {
+    const NOT_INSTALLED: &str = "5";
+    let states = node_state::all(cib).filter(|(name, _)| *name == node);
+    let histories = states.flat_map(|(_, state)| cib.descendants(state)).filter(|history| {
+        matches!(cib.attr(*history, "class"), Some("ocf" | "stonith"))
+            && cib.children(*history).any(|entry| cib.attr(entry, "rc-code") != Some(NOT_INSTALLED))
+    });
+    let agent = |history| {
+        let parts: Vec<&str> =
+            ["class", "provider", "type"].iter().filter_map(|name| cib.attr(history, name)).collect();
+        let id = cib.attr(history, "id")?.split(':').next()?;
+        // The history of a deleted resource stays for a while.
+        cib.descendants(cib.resources()?).find(|element| cib.attr(*element, "id") == Some(id))?;
+        Some((parts.join(":"), id.to_owned()))
+    };
+    histories.filter_map(agent).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_value_under_the_newer_name_wins() {
+        let text = "<cib><configuration><crm_config><cluster_property_set id='s'>\
+            <nvpair id='a' name='stonith-enabled' value='false'/><nvpair id='b' name='fencing-enabled' value='true'/>\
+            </cluster_property_set></crm_config></configuration></cib>";
+        let xml = prepare(Cib::parse(text).unwrap()).to_xml();
+        assert!(xml.contains(r#"name="stonith-enabled" value="true""#) && !xml.contains("false"), "{xml}");
+    }
+}

@@ -1,0 +1,156 @@
+//! Requests to Pacemaker 2's daemons. libqb blocks, so each connection has its own thread, and a daemon that
+//! hangs holds up only that one.
+
+use super::frame;
+use super::qb::{Connection, Queue};
+use crate::{EngineError, Result};
+use rhapsody_xml::Document;
+use std::ffi::CStr;
+use std::io;
+use std::sync::OnceLock;
+use std::time::Duration;
+use tokio::sync::{mpsc, oneshot};
+
+/// How often a thread that waits for a reply checks that its caller still wants it.
+const REPLY_SLICE_MS: i32 = 200;
+const EVENT_SLICE_MS: i32 = 60_000;
+const QUEUE_MAX: usize = 64;
+
+pub struct Daemon {
+    pub name: &'static str,
+    pub server: &'static CStr,
+    pub message_bytes: usize,
+    /// The first request on a connection.
+    pub registration: &'static str,
+}
+
+struct Session {
+    daemon: &'static Daemon,
+    connection: Connection,
+    last_id: u32,
+}
+
+impl Session {
+    fn open(daemon: &'static Daemon, is_cancelled: &dyn Fn() -> bool) -> Result<Session> {
+        let connection =
+            Connection::open(daemon.server, daemon.message_bytes).map_err(|error| match error.kind() {
+                io::ErrorKind::ConnectionRefused | io::ErrorKind::NotFound => EngineError::NotRunning,
+                _ => EngineError::Lost(format!("{}: {error}", daemon.name)),
+            })?;
+        let mut session = Session { daemon, connection, last_id: 0 };
+        session.call(daemon.registration, is_cancelled)?;
+        Ok(session)
+    }
+
+    fn call(&mut self, request: &str, is_cancelled: &dyn Fn() -> bool) -> Result<Document> {
+        self.last_id = self.last_id % i32::MAX as u32 + 1;
+        let sent = frame::encode(self.last_id, request).and_then(|message| self.connection.send(&message));
+        sent.map_err(|error| EngineError::Failed(format!("cannot send to {}: {error}", self.daemon.name)))?;
+        self.receive(Queue::Replies, REPLY_SLICE_MS, is_cancelled)
+    }
+
+    /// After an error the session is dropped, so a late reply cannot be taken for that of the next request.
+    fn receive(&mut self, queue: Queue, slice_ms: i32, is_cancelled: &dyn Fn() -> bool) -> Result<Document> {
+        let lost =
+            |error: &dyn std::fmt::Display| EngineError::Lost(format!("{}: {error}", self.daemon.name));
+        while !is_cancelled() {
+            if let Some(message) = self.connection.receive(queue, slice_ms).map_err(|error| lost(&error))? {
+                let (_, xml) = frame::decode(message).map_err(|error| lost(&error))?;
+                return Document::parse(&xml).map_err(|error| lost(&error));
+            }
+        }
+        Err(lost(&"the request was cancelled"))
+    }
+}
+
+pub struct Reply {
+    pub document: Document,
+    /// Changes with each new connection, so also when the daemon has restarted.
+    pub generation: u64,
+}
+
+type Job = (String, oneshot::Sender<Result<Reply>>);
+
+/// Connects at the first request, and again after the daemon has gone away.
+pub struct Client {
+    daemon: &'static Daemon,
+    jobs: OnceLock<mpsc::Sender<Job>>,
+}
+
+impl Client {
+    pub fn new(daemon: &'static Daemon) -> Client {
+        Client { daemon, jobs: OnceLock::new() }
+    }
+
+    pub async fn call(&self, request: String, timeout: Duration) -> Result<Reply> {
+        let daemon = self.daemon;
+        let jobs = self.jobs.get_or_init(|| {
+            let (jobs, queue) = mpsc::channel(QUEUE_MAX);
+            spawn(move || serve(daemon, queue));
+            jobs
+        });
+        let (sender, reply) = oneshot::channel();
+        let exchange = async {
+            let _ = jobs.send((request, sender)).await;
+            reply.await
+        };
+        within(daemon, timeout, exchange).await
+    }
+}
+
+fn serve(daemon: &'static Daemon, mut queue: mpsc::Receiver<Job>) {
+    let (mut idle, mut generation) = (None::<Session>, 0);
+    while let Some((request, reply)) = queue.blocking_recv() {
+        let is_cancelled = || reply.is_closed();
+        if is_cancelled() {
+            continue;
+        }
+        let session = idle.take().filter(|session| !session.connection.is_closed());
+        generation += u64::from(session.is_none());
+        let result =
+            session.map_or_else(|| Session::open(daemon, &is_cancelled), Ok).and_then(|mut session| {
+                let document = session.call(&request, &is_cancelled)?;
+                idle = Some(session);
+                Ok(Reply { document, generation })
+            });
+        let _ = reply.send(result);
+    }
+}
+
+/// The notifications that `request` asks for, until the daemon goes away.
+pub async fn listen(
+    daemon: &'static Daemon,
+    request: &'static str,
+    timeout: Duration,
+) -> Result<mpsc::Receiver<Document>> {
+    let (sender, notifications) = mpsc::channel(QUEUE_MAX);
+    let (confirm, confirmed) = oneshot::channel();
+    spawn(move || {
+        let is_cancelled = || sender.is_closed();
+        let subscribed = Session::open(daemon, &is_cancelled)
+            .and_then(|mut session| session.call(request, &is_cancelled).map(|_| session));
+        let _ = confirm.send(subscribed.as_ref().map(drop).map_err(Clone::clone));
+        let Ok(mut session) = subscribed else { return };
+        while let Ok(notification) = session.receive(Queue::Events, EVENT_SLICE_MS, &is_cancelled) {
+            let _ = sender.blocking_send(notification);
+        }
+    });
+    within(daemon, timeout, confirmed).await.map(|()| notifications)
+}
+
+/// If there is no thread, the caller finds its channel closed.
+fn spawn(work: impl FnOnce() + Send + 'static) {
+    let _ = std::thread::Builder::new().name("pacemaker-ipc".to_owned()).spawn(work);
+}
+
+async fn within<T>(
+    daemon: &Daemon,
+    timeout: Duration,
+    answer: impl Future<Output = std::result::Result<Result<T>, oneshot::error::RecvError>>,
+) -> Result<T> {
+    match tokio::time::timeout(timeout, answer).await {
+        Ok(Ok(result)) => result,
+        Ok(Err(_)) => Err(EngineError::Failed(format!("there is no thread to talk to {}", daemon.name))),
+        Err(_) => Err(EngineError::Unresponsive(daemon.name.to_owned(), timeout)),
+    }
+}

@@ -1,0 +1,197 @@
+//! Reads events from Pacemaker's detail log, which is complete also when no pcsd of ours was running.
+//!
+//! Its messages are no stable interface. Errors are passed on as they are; other unknown lines are skipped.
+
+use super::events::{self, event};
+use rhapsody_api::core::Event;
+use rhapsody_cib::time;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+
+const MONTHS: [&str; 12] =
+    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+
+#[derive(Default)]
+pub struct Reader {
+    members: BTreeSet<String>,
+    /// When the running operation of each resource began.
+    began_ms: BTreeMap<String, u64>,
+}
+
+impl Reader {
+    /// `written`: when the file was last modified, in seconds since 1970. Its lines have no year.
+    pub fn read(&mut self, text: &str, written: i64) -> Vec<Event> {
+        let read_line = |line: &str| {
+            let (head, rest) = line.split_once('\t')?;
+            let (level, message) = rest.split_once(": ")?;
+            if level == "info" && !message.contains(" /cib/configuration") && !message.starts_with("Set DC") {
+                return None;
+            }
+            let wall_ms = timestamp(head, written)?;
+            // What follows the bar is detail for developers.
+            let (message, detail) = message.split_once(" | ").unwrap_or((message, ""));
+            let found = self
+                .operation(message, detail, wall_ms)
+                .or_else(|| self.membership(head, message))
+                .or_else(|| other(level, message))?;
+            Some(Event { wall_ms, ..found })
+        };
+        text.lines().filter_map(read_line).collect()
+    }
+
+    fn operation(&mut self, message: &str, detail: &str, wall_ms: u64) -> Option<Event> {
+        if let Some([task, resource, node]) =
+            capture(message, "Requesting local execution of * operation for * on *")
+        {
+            self.began_ms.insert(resource.to_owned(), wall_ms);
+            let fields = json!({"phase": "start", "operation": task, "resource": resource, "node": node});
+            return Some(event("operation", message, fields));
+        }
+        let [task, resource, node, result] = capture(message, "Result of * operation for * on *: *")?;
+        if result.starts_with("Cancelled") {
+            return None;
+        }
+        let field = |name: &str| detail.split(' ').find_map(|word| word.strip_prefix(name));
+        let rc: i64 = field("rc=").and_then(|rc| rc.parse().ok()).unwrap_or(1);
+        let interval_ms = field("key=").and_then(|key| key.rsplit('_').next()?.parse::<u64>().ok());
+        let (task, target_rc) = if task == "probe" { ("monitor", 7) } else { (task, 0) };
+        let failed = rc != 0 && rc != target_rc && (task, rc) != ("monitor", 8);
+        let fields = json!({
+            "phase": "done", "operation": task, "resource": resource, "node": node, "interval_ms": interval_ms,
+            "rc": rc, "target_rc": target_rc, "failed": failed, "reason": failed.then_some(result),
+            "exec_ms": self.began_ms.remove(resource).map(|began| wall_ms.saturating_sub(began)),
+        });
+        Some(event("operation", message, fields))
+    }
+
+    fn membership(&mut self, head: &str, message: &str) -> Option<Event> {
+        if head.contains(" pacemakerd") && message.starts_with("Starting Pacemaker") {
+            self.members.clear();
+            return Some(event("started", message, json!({})));
+        }
+        // Every daemon logs it.
+        let [node, state] =
+            capture(message, "Node * state is now *").filter(|_| head.contains("pacemaker-controld"))?;
+        let mut before = self.members.clone();
+        if state == "member" {
+            self.members.insert(node.to_owned());
+        } else {
+            // It may have joined before this file begins.
+            before.insert(node.to_owned());
+            self.members.remove(node);
+        }
+        Some(events::view(&before, &self.members))
+    }
+}
+
+fn other(level: &str, message: &str) -> Option<Event> {
+    let with = |code, fields| Some(event(code, message, fields));
+    if let Some([name, node, _, value]) = capture(message, "Setting *[*]* -> *") {
+        let value = Some(value).filter(|value| *value != "(unset)");
+        let is_leaving = name == "shutdown" && value.is_some_and(|time| time != "0");
+        return Some(if is_leaving { events::left(node) } else { events::attribute(node, name, value) });
+    }
+    if let Some([action, node]) = capture(message, "Requesting peer fencing (*) targeting *") {
+        return with("fence", json!({"phase": "start", "node": node, "action": action}));
+    }
+    if let Some([node, _]) = capture(message, "Peer * was terminated *") {
+        return with("fenced", json!({"node": node}));
+    }
+    if let Some([node, _]) = capture(message, "Peer * was not terminated *") {
+        return with("fence", json!({"result": "failed", "node": node}));
+    }
+    if let Some([node, _]) = capture(message, "Set DC to * *") {
+        return Some(events::dc(node));
+    }
+    if let Some([sign @ ("++" | "--" | "+ "), rest]) = capture(message, "* /cib/configuration*") {
+        // The rest of the line has values, which may be secrets.
+        let (path, content) = rest.split_once(":  ").unwrap_or((rest, ""));
+        let (id, verb) = match (sign, capture(content, "<* id=\"*\"*")) {
+            ("++", Some([_, id, _])) => (id, "added"),
+            ("--", _) => (events::last_id(path), "removed"),
+            _ => (events::last_id(path), "changed"),
+        };
+        return Some(event(
+            "configuration",
+            format!("configuration: {id} was {verb}"),
+            json!({"resource": id}),
+        ));
+    }
+    match message {
+        "Quorum acquired" => Some(events::quorum(true)),
+        "Quorum lost" => Some(events::quorum(false)),
+        _ if message.starts_with("Calculated transition") => with("transition", json!({"phase": "start"})),
+        _ if message.ends_with("-> S_IDLE") => with("transition", json!({"phase": "end"})),
+        _ if matches!(level, "error" | "crit") => {
+            Some(event("engine", format!("Pacemaker {level}: {message}"), json!({})))
+        }
+        _ => None,
+    }
+}
+
+/// What the stars of a pattern stand for, each as short as possible. The pattern ends with a star.
+fn capture<'a, const N: usize>(text: &'a str, pattern: &str) -> Option<[&'a str; N]> {
+    let mut literals = pattern.split('*');
+    let mut rest = text.strip_prefix(literals.next()?)?;
+    let mut found = [""; N];
+    for (slot, literal) in found.iter_mut().zip(literals) {
+        (*slot, rest) = if literal.is_empty() { (rest, "") } else { rest.split_once(literal)? };
+    }
+    Some(found)
+}
+
+/// Of `Dec 28 03:38:03.094 ...`, in milliseconds since 1970.
+fn timestamp(head: &str, written: i64) -> Option<u64> {
+    let mut words = head.split_whitespace();
+    let (month, day, clock) = (words.next()?, words.next()?, words.next()?);
+    let month = MONTHS.iter().position(|name| *name == month)? as i8 + 1;
+    let (clock, ms) = clock.split_once('.').unwrap_or((clock, "0"));
+    let last = time::civil(written, time::local_offset_s(written))?;
+    let year = last.year() - i16::from(month > last.month());
+    let seconds = time::parse_local(&format!("{year}-{month}-{day} {clock}"))?;
+    Some(u64::try_from(seconds).ok()? * 1000 + u64::from(ms.parse::<u16>().ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn log() -> String {
+        let messages = [
+            "notice: Requesting local execution of start operation for a on n1 | op_key=a_start_0",
+            "notice: Result of start operation for a on n1: ok | call=6 key=a_start_0 rc=0",
+            "notice: Result of monitor operation for a on n1: not running | call=7 key=a_monitor_2000 rc=7",
+            "notice: Node n2 state is now lost | nodeid=2",
+            "info: +  /cib/configuration/resources/primitive[@id='f']/nvpair[@id='f-password']:  @value=secret",
+            "notice: something else",
+        ];
+        let line =
+            |(index, text)| format!("Dec 31 03:38:03.{index}00 n1 pacemaker-controld  [30] (f) \t{text}\n");
+        messages.iter().enumerate().map(line).collect()
+    }
+
+    #[test]
+    fn lines_become_events_of_the_right_year() {
+        let events = Reader::default().read(&log(), time::parse_local("2027-1-2").unwrap());
+        assert_eq!(events.len(), 5);
+        assert_eq!(events[0].wall_ms as i64, time::parse_local("2026-12-31 3:38:03").unwrap() * 1000);
+        assert_eq!((&events[1].fields["exec_ms"], &events[1].fields["failed"]), (&json!(100), &json!(false)));
+        assert_eq!(
+            (&events[2].fields["interval_ms"], &events[2].fields["failed"]),
+            (&json!(2000), &json!(true))
+        );
+        assert_eq!(events[3].fields["before"], json!(["n2"]));
+        assert_eq!(events[4].text, "configuration: f-password was changed");
+    }
+
+    #[test]
+    fn damage_costs_only_its_own_lines() {
+        let mut random = fastrand::Rng::with_seed(2);
+        for _ in 0..500 {
+            let mut bytes = log().into_bytes();
+            let at = random.usize(..bytes.len());
+            bytes[at] = random.u8(..);
+            assert!(Reader::default().read(&String::from_utf8_lossy(&bytes), 1_800_000_000).len() >= 3);
+        }
+    }
+}

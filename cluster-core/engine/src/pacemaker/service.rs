@@ -1,0 +1,196 @@
+//! Starts and stops Corosync and Pacemaker through their systemd units.
+
+use super::{Pacemaker, tools};
+use crate::systemd::{self, ANSWER_TIME, systemctl};
+use crate::{Engine, EngineError, Leftovers, Pending, Result, Service};
+use anyhow::Context;
+use rhapsody_host::{Paths, Process, files, system};
+use std::path::Path;
+use std::time::Duration;
+use tokio::time::Instant;
+
+pub const COROSYNC: &str = "corosync.service";
+pub const PACEMAKER: &str = "pacemaker.service";
+const QDEVICE: &str = "corosync-qdevice.service";
+/// Pacemaker's own name for it, so that it removes the file when it stops the unit.
+const DROP_IN: &str = "50-pacemaker.conf";
+
+const START_TIME: Duration = Duration::from_secs(120);
+const START_POLL: Duration = Duration::from_millis(100);
+/// Resources may take their time.
+const STOP_TIME: Duration = Duration::from_secs(3600);
+
+pub fn check_installed(paths: &Paths) -> Result<()> {
+    for (program, package, unit) in [
+        ("corosync", "corosync", COROSYNC),
+        ("pacemakerd", "pacemaker", PACEMAKER),
+        ("cibadmin", "pacemaker-cli-utils", PACEMAKER),
+    ] {
+        if !tools::is_installed(program) {
+            return Err(EngineError::Failed(format!(
+                "the pacemaker engine needs the distribution's package '{package}'"
+            )));
+        }
+        if !systemd::is_installed(paths, unit) {
+            return Err(EngineError::Failed(format!(
+                "the pacemaker engine needs systemd and its unit {unit}"
+            )));
+        }
+    }
+    Ok(())
+}
+
+pub fn is_running() -> bool {
+    systemd::is_active(COROSYNC) || systemd::is_active(PACEMAKER)
+}
+
+impl Service for Pacemaker {
+    fn check_installed(&self) -> Result<()> {
+        check_installed(&self.paths)
+    }
+
+    fn start(&self) -> Pending<'_, ()> {
+        Box::pin(async move {
+            self.check_installed()?;
+            // Corosync does not start without the directory of its log file.
+            let _ = std::fs::create_dir_all(self.paths.at(super::storage::COROSYNC_LOGS));
+            for unit in self.units()? {
+                if let Err(error) = systemd::start(unit, START_TIME).await {
+                    return Err(start_failure(unit, &error).await);
+                }
+            }
+            let deadline = Instant::now() + START_TIME;
+            // The fencer is started after the CIB manager, and a status needs both.
+            while let Err(error) =
+                self.fence_history().await.and(self.version().await).and(self.local_node().await)
+            {
+                if Instant::now() >= deadline || !systemd::is_active(PACEMAKER) {
+                    return Err(start_failure(PACEMAKER, &error).await);
+                }
+                tokio::time::sleep(START_POLL).await;
+            }
+            Ok(())
+        })
+    }
+
+    /// systemd orders the jobs of a unit.
+    fn starts_ended(&self) -> Pending<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn stop(&self) -> Pending<'_, ()> {
+        Box::pin(self.stop_unit(PACEMAKER))
+    }
+
+    fn stop_membership(&self) -> Pending<'_, ()> {
+        Box::pin(async move {
+            self.stop_unit(QDEVICE).await?;
+            self.stop_unit(COROSYNC).await
+        })
+    }
+
+    fn kill(&self) -> Pending<'_, ()> {
+        Box::pin(async move {
+            let daemons =
+                [daemons(PACEMAKER, "pacemaker").await?, daemons(COROSYNC, "corosync").await?].concat();
+            // Frozen first, so that none reacts to the end of another.
+            for signal in [rustix::process::Signal::STOP, rustix::process::Signal::KILL] {
+                daemons.iter().for_each(|daemon| daemon.signal(signal));
+            }
+            // systemd would restart them as after a crash.
+            systemctl(&["stop", PACEMAKER, COROSYNC], START_TIME).await.map(drop)
+        })
+    }
+
+    fn is_running(&self) -> bool {
+        is_running()
+    }
+
+    fn uptime(&self) -> Option<Duration> {
+        systemd::uptime(PACEMAKER)
+    }
+
+    /// Its unit pulls in Corosync.
+    fn is_enabled(&self) -> bool {
+        systemd::is_enabled(PACEMAKER)
+    }
+
+    fn set_enabled(&self, enabled: bool) -> Pending<'_, ()> {
+        Box::pin(async move {
+            let units = match enabled {
+                true => self.units()?,
+                false => [COROSYNC, QDEVICE, PACEMAKER]
+                    .into_iter()
+                    .filter(|unit| systemd::is_enabled(unit))
+                    .collect(),
+            };
+            if units.is_empty() { Ok(()) } else { systemd::set_enabled(&units, enabled).await }
+        })
+    }
+
+    /// Pacemaker keeps no record of them.
+    fn leftovers(&self) -> Leftovers {
+        Leftovers::None
+    }
+
+    fn release_units(&self) -> Pending<'_, ()> {
+        Box::pin(systemd::remove_drop_ins(DROP_IN))
+    }
+
+    /// Pacemaker writes its drop-in only for units that it starts itself.
+    fn adopt_units(&self, units: Vec<String>) -> Pending<'_, ()> {
+        Box::pin(async move {
+            for unit in units.iter().filter(|unit| systemd::is_active(unit)) {
+                let service = if unit.ends_with(".service") { "[Service]\nRestart=no\n" } else { "" };
+                let path = Path::new(system::RUNTIME_UNITS).join(format!("{unit}.d")).join(DROP_IN);
+                files::write_volatile(
+                    &path,
+                    format!("[Unit]\nBefore={PACEMAKER}\n{service}").as_bytes(),
+                    0o644,
+                )
+                .with_context(|| format!("cannot write {}", path.display()))?;
+            }
+            systemctl(&["daemon-reload"], ANSWER_TIME).await.map(drop)
+        })
+    }
+}
+
+impl Pacemaker {
+    /// In the order of their start.
+    fn units(&self) -> Result<Vec<&'static str>> {
+        let has_device = self.conf()?.settings().quorum.device.is_some();
+        Ok([COROSYNC, QDEVICE, PACEMAKER].into_iter().filter(|unit| has_device || *unit != QDEVICE).collect())
+    }
+
+    async fn stop_unit(&self, unit: &str) -> Result<()> {
+        if systemd::is_installed(&self.paths, unit) {
+            systemctl(&["stop", unit], STOP_TIME).await?;
+        }
+        Ok(())
+    }
+}
+
+async fn start_failure(unit: &str, error: &EngineError) -> EngineError {
+    let log = systemd::journal_tail(unit).await;
+    let lines: Vec<&str> = log.lines().collect();
+    EngineError::Failed(format!(
+        "{unit} did not start: {error}\n{}",
+        lines[lines.len().saturating_sub(6)..].join("\n")
+    ))
+}
+
+/// The processes of a unit whose names begin so. What OCF agents have started is in Pacemaker's unit too.
+async fn daemons(unit: &str, prefix: &str) -> Result<Vec<Process>> {
+    let group = systemctl(&["show", "--value", "-p", "ControlGroup", unit], ANSWER_TIME).await?;
+    if group.trim().is_empty() {
+        return Ok(Vec::new());
+    }
+    let read = |mount: &str| std::fs::read_to_string(format!("{mount}{}/cgroup.procs", group.trim()));
+    let pids = read("/sys/fs/cgroup")
+        .or_else(|_| read("/sys/fs/cgroup/systemd"))
+        .with_context(|| format!("cannot list the processes of {unit}"))?;
+    let is_daemon = |pid: &&str| {
+        std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.starts_with(prefix))
+    };
+    Ok(pids.lines().filter(is_daemon).filter_map(|pid| Process::of(pid.parse().ok()?)).collect())
+}

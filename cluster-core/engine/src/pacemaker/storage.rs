@@ -1,0 +1,106 @@
+//! Pacemaker's files.
+
+use super::{Pacemaker, import, log};
+use crate::files::{modified, names_in, remove_tree, tail};
+use crate::{Checkpoint, Storage};
+use anyhow::Context;
+use rhapsody_api::core::Event;
+use rhapsody_cib::Cib;
+use rhapsody_host::{Paths, files};
+use std::ops::RangeInclusive;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
+const LOGS: &str = "/var/log/pacemaker";
+pub const COROSYNC_LOGS: &str = "/var/log/corosync";
+
+pub fn cib_path(paths: &Paths) -> PathBuf {
+    paths.at(CIB_DIRECTORY).join("cib.xml")
+}
+
+impl Storage for Pacemaker {
+    fn checkpoints(&self) -> anyhow::Result<Vec<Checkpoint>> {
+        let directory = self.paths.at(CIB_DIRECTORY);
+        let checkpoint = |name: String| {
+            let number = name.strip_prefix("cib-")?.strip_suffix(".raw")?.parse().ok()?;
+            Some(Checkpoint { number, written: modified(&directory.join(name))? })
+        };
+        let mut found: Vec<Checkpoint> = names_in(&directory).into_iter().filter_map(checkpoint).collect();
+        // The numbers wrap around.
+        found.sort_by_key(|checkpoint| (checkpoint.written, checkpoint.number));
+        Ok(found)
+    }
+
+    fn checkpoint(&self, number: u64) -> anyhow::Result<Option<String>> {
+        read(&self.paths.at(CIB_DIRECTORY).join(format!("cib-{number}.raw")))
+    }
+
+    fn stored_cib(&self) -> anyhow::Result<Option<String>> {
+        read(&cib_path(&self.paths))
+    }
+
+    fn store_cib(&self, xml: &str) -> anyhow::Result<()> {
+        let mut cib = import::prepare(Cib::parse(xml).context("the CIB cannot be read")?);
+        // Otherwise the copy of a node that was away would win.
+        if let Some(stored) = self.stored_cib()?.and_then(|xml| Cib::parse(&xml).ok())
+            && stored.version().base() >= cib.version().base()
+        {
+            let (admin_epoch, epoch) = stored.version().base();
+            cib.set_version(rhapsody_cib::Version::new(admin_epoch, epoch + 1, 0));
+        }
+        let path = cib_path(&self.paths);
+        let write = || {
+            let owner = self.paths.at(CIB_DIRECTORY).metadata()?;
+            // Pacemaker accepts a file without a signature, but none with a wrong one.
+            files::remove(&path.with_extension("xml.sig"))?;
+            files::write_whole(&path, cib.to_xml().as_bytes(), 0o600)?;
+            std::os::unix::fs::chown(&path, Some(owner.uid()), Some(owner.gid()))
+        };
+        write().with_context(|| format!("cannot write {}", path.display()))
+    }
+
+    fn erase(&self) -> anyhow::Result<()> {
+        for (directory, prefix) in
+            [(self.paths.at(CIB_DIRECTORY), "cib"), (self.transitions_directory(), "pe-")]
+        {
+            for name in names_in(&directory).into_iter().filter(|name| name.starts_with(prefix)) {
+                remove_tree(&directory.join(name))?;
+            }
+        }
+        remove_tree(&self.paths.node_name())
+    }
+
+    fn transitions_directory(&self) -> PathBuf {
+        self.paths.at("/var/lib/pacemaker/pengine")
+    }
+
+    fn log_directories(&self) -> Vec<PathBuf> {
+        vec![self.paths.log(), self.paths.at(LOGS), self.paths.at(COROSYNC_LOGS)]
+    }
+
+    fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event> {
+        let (current, mut reader, mut events) = (log_file(&self.paths), log::Reader::default(), Vec::new());
+        for path in [format!("{current}.1"), current].map(|path| self.paths.at(&path)) {
+            if let Some(written) = modified(&path).filter(|written| written >= period.start()) {
+                events.extend(
+                    reader.read(&String::from_utf8_lossy(&tail(&path).unwrap_or_default()), written as i64),
+                );
+            }
+        }
+        events.retain(|event| period.contains(&(event.wall_ms / 1000)) && filter(event));
+        events
+    }
+}
+
+fn log_file(paths: &Paths) -> String {
+    let settings = paths.agent_environment().iter().find_map(|path| read(path).ok()?).unwrap_or_default();
+    let configured = settings.lines().rev().find_map(|line| line.trim().strip_prefix("PCMK_logfile="));
+    configured
+        .map_or_else(|| format!("{LOGS}/pacemaker.log"), |path| path.trim_matches(['"', '\'']).to_owned())
+}
+
+fn read(path: &Path) -> anyhow::Result<Option<String>> {
+    let bytes = files::read_optional(path).with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+}

@@ -1,0 +1,117 @@
+//! Blocking access to this node's engine, for the low-level tools, `crm` and completion.
+
+use crate::pacemaker::Pacemaker;
+use crate::{
+    Engine, EngineError, EngineKind, Pending, Subscription, protocol, selection, with_request_timeout,
+};
+use rhapsody_api::core::{CoreError, Event, Request, Response};
+use rhapsody_client::{Client, ClientError};
+use rhapsody_host::Paths;
+use std::io;
+use std::time::Duration;
+use tokio::runtime::Runtime;
+
+type Result<T> = std::result::Result<T, ClientError>;
+
+pub struct Session(Backend);
+
+enum Backend {
+    /// Agents call the tools in every monitor, so the embedded core is reached without starting a runtime.
+    Socket(Client),
+    Driven(Driver),
+}
+
+struct Driver {
+    engine: Box<dyn Engine>,
+    runtime: Runtime,
+    timeout: Option<Duration>,
+}
+
+impl Session {
+    /// Only root may. Other users get [`ClientError::Connect`], and have to go through pcsd.
+    pub fn connect(program: &str) -> Result<Session> {
+        let paths = Paths::from_env();
+        match Client::connect(program) {
+            Err(ClientError::NotRunning { path, .. })
+                if selection::detect(&paths) == EngineKind::Pacemaker =>
+            {
+                if !rustix::process::geteuid().is_root() {
+                    return Err(ClientError::Connect { path, error: io::ErrorKind::PermissionDenied.into() });
+                }
+                let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+                Ok(Session(Backend::Driven(Driver {
+                    engine: Box::new(Pacemaker::new(&paths)),
+                    runtime,
+                    timeout: None,
+                })))
+            }
+            client => Ok(Session(Backend::Socket(client?))),
+        }
+    }
+
+    pub fn set_timeout(&mut self, timeout: Duration) -> Result<()> {
+        match &mut self.0 {
+            Backend::Socket(client) => client.set_timeout(timeout)?,
+            Backend::Driven(driver) => driver.timeout = Some(timeout),
+        }
+        Ok(())
+    }
+
+    pub fn local_node(&self) -> Result<String> {
+        match &self.0 {
+            Backend::Socket(client) => Ok(client.hello().name.clone()),
+            Backend::Driven(driver) => driver.run(driver.engine.local_node()),
+        }
+    }
+
+    pub fn request(&mut self, request: Request) -> Result<Response> {
+        match &mut self.0 {
+            Backend::Socket(client) => client.request(request),
+            Backend::Driven(driver) => driver.run(Box::pin(protocol::dispatch(&*driver.engine, request))),
+        }
+    }
+
+    /// The events after number `since` (0: from now on).
+    pub fn events(self, since: u64) -> Result<Events> {
+        Ok(Events(match self.0 {
+            Backend::Socket(client) => Source::Socket(client.events(since)?),
+            Backend::Driven(driver) => Source::Driven(driver.run(driver.engine.subscribe(since))?, driver),
+        }))
+    }
+}
+
+pub struct Events(Source);
+
+enum Source {
+    Socket(rhapsody_client::Events),
+    Driven(Subscription, Driver),
+}
+
+impl Events {
+    /// `None` if none came in time.
+    pub fn next(&mut self, wait: Duration) -> Result<Option<Event>> {
+        match &mut self.0 {
+            Source::Socket(events) => events.next(wait),
+            Source::Driven(subscription, driver) => driver.run(Box::pin(async {
+                match tokio::time::timeout(wait, subscription.recv()).await {
+                    Ok(None) => Err(EngineError::NotRunning),
+                    received => Ok(received.ok().flatten()),
+                }
+            })),
+        }
+    }
+}
+
+impl Driver {
+    fn run<T>(&self, call: Pending<'_, T>) -> Result<T> {
+        self.runtime.block_on(with_request_timeout(self.timeout, call)).map_err(|error| match error {
+            EngineError::Core(error) => ClientError::Core(error),
+            EngineError::NotRunning => ClientError::NotRunning {
+                path: self.engine.capabilities().engine.to_string().into(),
+                error: io::ErrorKind::NotConnected.into(),
+            },
+            EngineError::Lost(reason) => ClientError::Io(io::Error::other(reason)),
+            other => ClientError::Core(CoreError::Refused { text: other.to_string() }),
+        })
+    }
+}

@@ -1,0 +1,91 @@
+//! `cluster engine` and `cluster engine switch`. These alone deal with both engines.
+
+pub mod node;
+mod preflight;
+mod state;
+mod steps;
+
+use super::{Ctx, Done};
+use crate::app::App;
+use node::{Facts, Task};
+use rhapsody_api::messages;
+use rhapsody_rest::Nothing;
+use rhapsody_rest::cluster::engine::{EngineInfo, EngineSwitch, SwitchProgress};
+use rhapsody_status::Warning;
+use state::{State, Step};
+
+pub async fn show(ctx: &Ctx, _: Nothing) -> Done<EngineInfo> {
+    let state =
+        state::load(&ctx.app.paths).map_err(|error| ctx.stop(messages::cluster_request_failed(error)))?;
+    Ok(EngineInfo {
+        engine: ctx.app.engine().capabilities().engine,
+        switching_to: state.map(|state| state.to),
+    })
+}
+
+/// For the status, while a switch is not finished.
+pub fn warning(app: &App) -> Option<Warning> {
+    let state = state::load(&app.paths).ok()??;
+    Some(Warning {
+        code: "ENGINE_SWITCH_UNFINISHED",
+        text: messages::engine_switch_unfinished(state.to, state.from).message,
+    })
+}
+
+pub async fn switch(ctx: &Ctx, request: EngineSwitch) -> Done<SwitchProgress> {
+    let (to, forced) = (request.engine, request.force_flags.force());
+    let mut facts = node::on::<Facts>(ctx, &ctx.nodes()?, Task::Describe).await.map_err(|_| {
+        ctx.stop(messages::engine_switch_refused(
+            to,
+            "every node must run rhapsody-pcsd and be authenticated with 'rhapsody host auth'",
+        ))
+    })?;
+    let recorded =
+        facts.iter_mut().filter_map(|(_, facts)| facts.state.take()).max_by_key(|state| state.serial);
+    let continues = recorded.as_ref().is_some_and(|state| state.to == to);
+    let mut state = match recorded {
+        Some(state) if continues => state,
+        Some(state) => state.reversed(),
+        None if facts.iter().all(|(_, facts)| facts.engine == to) => {
+            ctx.info(messages::engine_in_use(to));
+            return Ok(SwitchProgress { finished: true });
+        }
+        None => preflight::check(ctx, to, &facts, forced).await?,
+    };
+    if request.dry_run {
+        ctx.info(messages::engine_switch_possible(to));
+        Step::ALL.into_iter().filter(|step| *step >= state.step).for_each(|step| ctx.info(step.message(to)));
+        return Ok(SwitchProgress { finished: true });
+    }
+    let from = state.from;
+    let finished = advance(ctx, &mut state, continues, &request).await;
+    Ok(SwitchProgress {
+        finished: finished.map_err(|_| ctx.stop(messages::engine_switch_unfinished(to, from)))?,
+    })
+}
+
+/// Takes steps, and returns whether none is left. A step is announced when it is recorded as the next one, so that
+/// a client which takes one at a time shows it while it runs.
+async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &EngineSwitch) -> Done<bool> {
+    loop {
+        if is_recorded {
+            steps::take(ctx, state, request.force_flags.force()).await?;
+            let Some(next) = state.step.next() else { break };
+            state.step = next;
+        }
+        record(ctx, state).await?;
+        is_recorded = true;
+        ctx.info(state.step.message(state.to));
+        if request.one_step {
+            return Ok(false);
+        }
+    }
+    node::everywhere(ctx, Task::Record(None)).await?;
+    ctx.info(messages::engine_in_use(state.to));
+    Ok(true)
+}
+
+async fn record(ctx: &Ctx, state: &mut State) -> Done {
+    state.serial += 1;
+    node::everywhere(ctx, Task::Record(Some(state.clone()))).await
+}

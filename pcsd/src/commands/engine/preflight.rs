@@ -1,0 +1,69 @@
+//! Everything that is checked before a switch changes anything.
+
+use super::node::{self, Facts, Task};
+use super::state::{State, Step};
+use super::steps;
+use crate::commands::{Ctx, Done, cib, wait};
+use rhapsody_api::{Report, messages};
+use rhapsody_cib::Cib;
+use rhapsody_conf::Conf;
+use rhapsody_engine::{Capabilities, EngineKind, migration};
+use rhapsody_rest::wait::Wait;
+use std::time::Duration;
+
+const IDLE_TIME: Duration = Duration::from_secs(120);
+
+/// The state with which the switch begins.
+pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced: bool) -> Done<State> {
+    let (from, nodes, cib) = (ctx.app.engine().capabilities().engine, ctx.nodes()?, cib::whole(ctx).await?);
+    let written = rhapsody_host::text_file::read(&ctx.app.paths.corosync_conf()).unwrap_or_default();
+    let conf = Conf::parse(&written).unwrap_or_default();
+    let migration::Findings { mut obstacles, warnings } = migration::check(Capabilities::of(to), &cib, &conf);
+    warnings.into_iter().for_each(|text| ctx.warning(messages::engine_switch_caveat(to, text)));
+    obstacles.extend(steps::absent(&cib, &nodes).iter().map(|node| format!("node '{node}' is not online")));
+    for (node, facts) in facts {
+        if facts.engine != from {
+            obstacles.push(format!("node '{node}' uses the {} engine, unlike this one", facts.engine));
+        }
+        if !Conf::parse(&facts.corosync_conf).is_ok_and(|theirs| theirs.canonical() == conf.canonical()) {
+            obstacles
+                .push(format!("node '{node}' has a different corosync.conf; see 'rhapsody cluster sync'"));
+        }
+    }
+    for (node, reasons) in node::on::<Vec<String>>(ctx, &nodes, Task::Check(to, cib.to_xml())).await? {
+        obstacles.extend(reasons.into_iter().map(|reason| format!("on node '{node}', {reason}")));
+    }
+    refuse(ctx, to, obstacles)?;
+
+    wait::quietly(ctx, Wait::For(IDLE_TIME)).await?;
+    let cib = cib::whole(ctx).await?;
+    check_maintenance(ctx, to, cib.clone()).await?;
+    let planned = steps::planned(ctx, to, migration::without_failures(cib.clone())).await?;
+    steps::refuse_plan(ctx, to, &planned, forced)?;
+    Ok(State {
+        serial: 0,
+        from,
+        to,
+        step: Step::Freeze,
+        maintenance: cib.property(migration::MAINTENANCE).map(str::to_owned),
+        enabled: facts.iter().filter(|(_, facts)| facts.enabled).map(|(node, _)| node.clone()).collect(),
+        cib: String::new(),
+    })
+}
+
+/// Rules and meta attributes can exempt a resource from maintenance mode.
+async fn check_maintenance(ctx: &Ctx, to: EngineKind, mut cib: Cib) -> Done {
+    migration::set_maintenance(&mut cib, Some("true"));
+    let planned =
+        steps::planned(ctx, ctx.app.engine().capabilities().engine, migration::shutting_down(cib)).await?;
+    let touched = planned.iter().filter(|action| !action.starts_with("Shutdown"));
+    refuse(ctx, to, touched.map(|action| format!("maintenance mode would not prevent: {action}")).collect())
+}
+
+fn refuse(ctx: &Ctx, to: EngineKind, obstacles: Vec<String>) -> Done {
+    let mut outcome = Ok(());
+    for reason in obstacles {
+        outcome = Err(ctx.fail(Report::error(messages::engine_switch_refused(to, &reason))));
+    }
+    outcome
+}

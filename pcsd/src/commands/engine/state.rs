@@ -1,0 +1,93 @@
+//! How far a switch has come. Every node stores it, so that any of them can continue.
+
+use anyhow::Context;
+use rhapsody_api::{Message, messages};
+use rhapsody_engine::EngineKind;
+use rhapsody_host::{Paths, files};
+use serde::{Deserialize, Serialize};
+use std::path::PathBuf;
+
+/// Each can be repeated after an interruption.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Step {
+    Freeze,
+    Stop,
+    Install,
+    Start,
+    Restore,
+    Resume,
+}
+
+impl Step {
+    pub const ALL: [Step; 6] =
+        [Step::Freeze, Step::Stop, Step::Install, Step::Start, Step::Restore, Step::Resume];
+
+    pub fn next(self) -> Option<Step> {
+        Step::ALL.get(self as usize + 1).copied()
+    }
+
+    pub fn message(self, target: EngineKind) -> Message {
+        messages::engine_switch_step(target, self as usize + 1, Step::ALL.len(), self.description())
+    }
+
+    fn description(self) -> &'static str {
+        match self {
+            Step::Freeze => "Entering maintenance mode and saving the cluster's state",
+            Step::Stop => "Stopping the old engine; resources keep running",
+            Step::Install => "Handing the configuration and the systemd units to the new engine",
+            Step::Start => "Starting the new engine and waiting for its probes",
+            Step::Restore => "Restoring node attributes, fail counts and tickets",
+            Step::Resume => "Simulating, and leaving maintenance mode if nothing would change",
+        }
+    }
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct State {
+    /// Of the nodes' copies, the one with the highest number is current.
+    pub serial: u64,
+    pub from: EngineKind,
+    pub to: EngineKind,
+    /// The step to take next.
+    pub step: Step,
+    /// The administrator's own value of `maintenance-mode`.
+    pub maintenance: Option<String>,
+    /// The nodes that start the cluster at boot.
+    pub enabled: Vec<String>,
+    /// With its status; empty before the first step.
+    pub cib: String,
+}
+
+impl State {
+    /// The way back from where the switch is now.
+    pub fn reversed(self) -> State {
+        let step = match self.step {
+            Step::Freeze => Step::Resume,
+            Step::Resume => Step::Freeze,
+            // The saved state is still the only complete one.
+            _ => Step::Stop,
+        };
+        State { from: self.to, to: self.from, step, ..self }
+    }
+}
+
+fn path(paths: &Paths) -> PathBuf {
+    paths.state().join("engine-switch.json")
+}
+
+pub fn load(paths: &Paths) -> anyhow::Result<Option<State>> {
+    let what = || format!("cannot read {}", path(paths).display());
+    let bytes = files::read_optional(&path(paths)).with_context(what)?;
+    bytes.map(|bytes| serde_json::from_slice(&bytes).with_context(what)).transpose()
+}
+
+/// `None`: the switch is finished.
+pub fn store(paths: &Paths, state: Option<&State>) -> anyhow::Result<()> {
+    let path = path(paths);
+    let stored = match state {
+        Some(state) => files::write_whole(&path, &serde_json::to_vec(state)?, 0o600),
+        None => files::remove(&path).map(drop),
+    };
+    stored.with_context(|| format!("cannot write {}", path.display()))
+}

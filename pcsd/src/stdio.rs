@@ -1,0 +1,81 @@
+//! `rhapsody-pcsd --stdio`: runs root's commands for one `rhapsody` process, on a cluster where our daemon does not
+//! run. It listens on nothing. Each line of stdin is a command, and each line of stdout its result.
+
+use crate::app::App;
+use crate::auth::User;
+use crate::commands::{self, Sink};
+use crate::known_hosts::KnownHosts;
+use crate::settings::Settings;
+use anyhow::{Context, ensure};
+use rhapsody_api::task::Command;
+use rhapsody_host::{Paths, files};
+use std::io::Write;
+use std::sync::Arc;
+use tokio::sync::{mpsc, watch};
+
+pub fn serve() -> anyhow::Result<()> {
+    ensure!(rustix::process::geteuid().is_root(), "only root can use --stdio");
+    let (sender, mut lines) = mpsc::channel(1);
+    let (present, client) = watch::channel(());
+    std::thread::spawn(move || {
+        let _ =
+            std::io::stdin().lines().map_while(Result::ok).try_for_each(|line| sender.blocking_send(line));
+        drop(present);
+    });
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let result = runtime.block_on(async {
+        let app = open(Paths::from_env())?;
+        while let Some(line) = lines.recv().await {
+            let command = serde_json::from_str(&line).context("the input is not a command")?;
+            let Some(answer) = answer(&app, command, client.clone()).await? else { break };
+            writeln!(std::io::stdout(), "{answer}")?;
+        }
+        Ok(())
+    });
+    runtime.shutdown_background();
+    result
+}
+
+fn open(paths: Paths) -> anyhow::Result<Arc<App>> {
+    // The first of several processes creates pcsd's files.
+    files::private_folder(&paths.state())?;
+    let lock = std::fs::File::open(paths.state())?;
+    rustix::fs::flock(&lock, rustix::fs::FlockOperation::LockExclusive)?;
+    let mut app = App::new(paths.clone(), Settings::load(&paths)?)?;
+    if let Some((app, hosts)) = Arc::get_mut(&mut app).zip(hosts_of_pcs(&paths)?) {
+        app.known_hosts = hosts;
+    }
+    Ok(app)
+}
+
+/// pcs's tokens reach its pcsd on the other nodes. We use a copy, because we add certificate pins to it.
+fn hosts_of_pcs(paths: &Paths) -> anyhow::Result<Option<KnownHosts>> {
+    let (original, copy) = (paths.at("/var/lib/pcsd/known-hosts"), paths.pcsd("known-hosts.pcs"));
+    if paths.known_hosts().exists() || !original.exists() {
+        return Ok(None);
+    }
+    let [changed, copied] =
+        [&original, &copy].map(|path| path.metadata().and_then(|file| file.modified()).ok());
+    if changed > copied {
+        std::fs::read(&original)
+            .and_then(|bytes| files::write_whole(&copy, &bytes, 0o600))
+            .with_context(|| format!("cannot copy {}", original.display()))?;
+    }
+    Ok(Some(KnownHosts::new(copy)))
+}
+
+/// `None`: the client has gone. A change is completed even then.
+async fn answer(
+    app: &Arc<App>,
+    command: Command,
+    mut client: watch::Receiver<()>,
+) -> anyhow::Result<Option<String>> {
+    let (reports, shown) = (Sink::read_by(client.clone()), commands::without_secrets(&command));
+    let is_question = commands::is_question(&command.command_name);
+    let (finish, result) = tokio::select! {
+        done = commands::run(app.clone(), User::root(), command, reports.clone()) => done,
+        _ = client.changed(), if is_question => return Ok(None),
+    };
+    let result = reports.ready().map_or(Ok(result), |json| serde_json::from_str(&json))?;
+    Ok(Some(serde_json::to_string(&commands::task_result(String::new(), shown, reports, finish, result))?))
+}
