@@ -12,7 +12,7 @@ RELEASE := target/release
 SHARED  := ../shared
 
 .DEFAULT_GOAL := help
-.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes clients soak fuzz completions rest reference man docs install install-files deb clean
+.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes clients engines soak fuzz completions rest reference man docs install install-files deb clean
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -57,7 +57,7 @@ test-unit: ## unit tests, cli sessions, three thousand simulated worlds and the 
 test-live: programs ## real processes in namespaces
 	$(CARGO) test -q -p rhapsody-tests
 
-bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|machines|reboots; OLDER=PROGRAM)
+bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|machines|reboots|engines; OLDER=PROGRAM)
 	@tests/bench $(RELEASE) $(SHARED)
 
 conformance: programs ## scores by every yardstick that is beside this tree (ONLY='scheduler pcs tools crm live promises')
@@ -71,6 +71,9 @@ recipes: programs ## docs/recipes.md in labs, with a switchover and a power cut 
 
 clients: programs ## Debian's pcs, crmsh and exporter, and Ansible, against a lab; installs them (root; ONLY='pcs ansible')
 	@tests/clients/run $(BIN) $(ONLY)
+
+engines: setup programs ## ten switches to the embedded core and back under an address, nginx and Redis (root)
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live engines:: -- --ignored
 
 soak: ## many simulated worlds (SEEDS=50000)
 	RHAPSODY_SEEDS=$(SEEDS) $(CARGO) test --release -p rhapsody-sim -- --nocapture
@@ -87,7 +90,7 @@ rest: ## writes the tables of docs/rest.md anew from the commands
 	UPDATE=1 $(CARGO) test -q -p rhapsody-rest documentation
 
 reference: ## regenerates docs/reference and the tables of docs/rest.md from the code
-	UPDATE=1 $(CARGO) test -q -p rhapsody-options -p rhapsody-text -p rhapsody-rest --lib
+	UPDATE=1 $(CARGO) test -q -p rhapsody-options -p rhapsody-text -p rhapsody-rest -p rhapsody-engine --lib
 	UPDATE=1 $(CARGO) test -q -p rhapsody-cli --bin rhapsody help::reference
 
 man: ## writes the manual pages to target/man

@@ -1,7 +1,7 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|machines|reboots] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|machines|reboots|engines] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
 //! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`.
 
@@ -11,6 +11,8 @@ mod clusters;
 mod commands;
 #[path = "bench/crm.rs"]
 mod crm;
+#[path = "bench/engines.rs"]
+mod engines;
 #[path = "bench/large_input.rs"]
 mod large_input;
 #[path = "bench/live.rs"]
@@ -55,6 +57,9 @@ fn main() {
         return;
     }
     live::measure(&mut table, runs, wanted("ours"), wanted("peer"));
+    if wanted("engines") {
+        engines::measure(&mut table, runs);
+    }
     if wanted("machines") {
         machines::measure(&mut table, runs);
     } else if wanted("reboots") {

@@ -5,6 +5,7 @@ mod awaited;
 mod bad_input;
 mod corosync_conf;
 mod crm;
+mod engines;
 mod fencing;
 mod guides;
 mod its_word;
