@@ -31,6 +31,7 @@ pub mod simulate;
 pub mod status;
 pub mod stonith;
 pub mod tag;
+pub mod token;
 pub mod wait;
 
 use crate::Done;
@@ -90,6 +91,7 @@ pub const NOUNS: &[Noun] = &[
     status::NOUN,
     stonith::NOUN,
     tag::NOUN,
+    token::NOUN,
 ];
 
 /// Nouns that are whole commands: what follows them is their arguments.
