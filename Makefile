@@ -57,7 +57,7 @@ test-unit: ## unit tests, cli sessions, three thousand simulated worlds and the 
 test-live: programs ## real processes in namespaces
 	$(CARGO) test -q -p rhapsody-tests
 
-bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|machines|reboots|engines; OLDER=PROGRAM)
+bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|api|machines|reboots|engines; OLDER=PROGRAM)
 	@tests/bench $(RELEASE) $(SHARED)
 
 conformance: programs ## scores by every yardstick that is beside this tree (ONLY='scheduler pcs tools crm live promises')
@@ -75,6 +75,16 @@ clients: programs ## Debian's pcs, crmsh and exporter, and Ansible, against a la
 engines: setup programs ## ten switches to the embedded core and back under an address, nginx and Redis (root)
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live engines:: -- --ignored
 
+.PHONY: api-fuzz api-example openapi
+api-fuzz: programs ## schemathesis over the OpenAPI document, against a lab (root; EXAMPLES=20 SEED=1)
+	@tests/api/fuzz $(BIN)
+
+api-example: programs ## generates the Python client and runs examples/python in a lab (root)
+	@tests/api/example $(BIN)
+
+openapi: ## regenerates docs/openapi.json from the routes and types
+	UPDATE=1 $(CARGO) test -q -p rhapsody-pcsd --bins openapi
+
 soak: ## many simulated worlds (SEEDS=50000)
 	RHAPSODY_SEEDS=$(SEEDS) $(CARGO) test --release -p rhapsody-sim -- --nocapture
 
@@ -89,7 +99,7 @@ completions: ## writes completions/ anew from the commands
 rest: ## writes the tables of docs/rest.md anew from the commands
 	UPDATE=1 $(CARGO) test -q -p rhapsody-rest documentation
 
-reference: ## regenerates docs/reference and the tables of docs/rest.md from the code
+reference: openapi ## regenerates docs/reference and the tables of docs/rest.md from the code
 	UPDATE=1 $(CARGO) test -q -p rhapsody-options -p rhapsody-text -p rhapsody-rest -p rhapsody-engine --lib
 	UPDATE=1 $(CARGO) test -q -p rhapsody-cli --bin rhapsody help::reference
 

@@ -1,10 +1,12 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|machines|reboots|engines] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|api|machines|reboots|engines] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
 //! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`.
 
+#[path = "bench/api.rs"]
+mod api;
 #[path = "bench/clusters.rs"]
 mod clusters;
 #[path = "bench/commands.rs"]
@@ -59,6 +61,9 @@ fn main() {
     live::measure(&mut table, runs, wanted("ours"), wanted("peer"));
     if wanted("engines") {
         engines::measure(&mut table, runs);
+    }
+    if wanted("api") {
+        api::measure(&mut table, runs);
     }
     if wanted("machines") {
         machines::measure(&mut table, runs);

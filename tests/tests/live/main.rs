@@ -1,6 +1,7 @@
 //! Whole clusters of real processes on this machine. One program runs them all, because most of each test is
 //! waiting for a cluster: so two of them wait at the same time.
 
+mod api;
 mod awaited;
 mod bad_input;
 mod corosync_conf;

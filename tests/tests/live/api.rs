@@ -1,0 +1,127 @@
+//! docs/api.md as printed, and the parts of the `/v1` API that need a running cluster.
+
+use rhapsody_tests::{Cluster, can_run_live, has};
+use serde_json::{Value, json};
+
+fn tutorial() -> Vec<&'static str> {
+    let block =
+        include_str!("../../../docs/api.md").split("<!-- api: ").nth(1).expect("the page has the tutorial");
+    block.lines().filter_map(|line| line.strip_prefix("    ")).collect()
+}
+
+struct Api<'a> {
+    cluster: &'a Cluster,
+    token: String,
+}
+
+impl Api<'_> {
+    /// The certificate is checked against the node's name.
+    fn curl(&self, node: &str, path: &str) -> String {
+        format!(
+            "curl -sSN -m 90 --cacert /var/lib/rhapsody/pcsd/pcsd.crt --oauth2-bearer {} 'https://{node}:2224{path}'",
+            self.token
+        )
+    }
+
+    fn get(&self, node: &str, path: &str) -> Value {
+        serde_json::from_str(&self.cluster.ok(node, &self.curl(node, path))).unwrap()
+    }
+
+    fn send(&self, method: &str, path: &str, body: &Value) -> Value {
+        self.cluster.write("n1", "/run/body", body.to_string());
+        let command = format!("{} --fail-with-body -X {method} --json @/run/body", self.curl("n1", path));
+        serde_json::from_str(&self.cluster.ok("n1", &command)).unwrap()
+    }
+
+    fn healthy_on(&self, path: &str) -> Vec<&'static str> {
+        ["n1", "n3"].into_iter().filter(|node| self.get(node, path)["healthy"] == true).collect()
+    }
+}
+
+#[test]
+fn the_tutorial_works_as_printed_and_monitoring_follows_the_cluster() {
+    if !can_run_live() || !has("curl") {
+        return;
+    }
+    let c = Cluster::boot_with("api", 3, &["--cluster"]);
+    assert!(tutorial().len() <= 10);
+    c.write("n1", "/run/tutorial", tutorial().join("\n"));
+    // To a file, because the curl of the event stream outlives the script.
+    let out =
+        c.ok("n1", "timeout 120 bash -eu /run/tutorial >/run/out 2>&1; code=$?; cat /run/out; exit $code");
+    assert!(out.contains("Move vip ( n2 -> ") && out.contains("event: failover"), "{out}");
+    c.shows("n1", "rhapsody log", &["User token:tutorial changed the configuration"]);
+    c.shows("n3", "rhapsody token list", &["tutorial: write, created by root"]);
+
+    let api =
+        Api { cluster: &c, token: c.ok("n3", "rhapsody token create test scope=full").trim().to_owned() };
+    let holder = c.started_elsewhere("n1", "vip", "n2");
+    let failover = &api.get("n1", "/v1/failovers")[0];
+    assert!(failover["node"] == "n2" && failover["recovered"]["vip"] == holder, "{failover}");
+    assert_eq!(api.healthy_on("/health"), ["n1", "n3"]);
+    assert_eq!(api.healthy_on("/v1/resources/vip/health"), [&holder]);
+    events_resume(&api, failover["id"].as_str().unwrap());
+    shipped_rules_use_existing_metrics(&api);
+    only_the_promoted_instance_is_healthy(&api);
+    a_whole_configuration_is_applied(&api);
+    acls_apply_to_tokens(&api);
+}
+
+fn events_resume(api: &Api, failover: &str) {
+    let curl = api.curl("n1", "/v1/events?kind=failover");
+    let resumed =
+        format!("bash -c \"grep -m1 ^id: <({curl} -H 'Last-Event-ID: {failover}-start' 2>&1)\" 2>/dev/null");
+    assert_eq!(api.cluster.ok("n1", &resumed).trim(), format!("id: {failover}-end"));
+}
+
+fn shipped_rules_use_existing_metrics(api: &Api) {
+    let metrics = api.cluster.ok("n1", &api.curl("n1", "/metrics"));
+    let shipped = [
+        include_str!("../../../packaging/monitoring/alerts.yml"),
+        include_str!("../../../packaging/monitoring/grafana.json"),
+    ]
+    .concat();
+    let words = shipped.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+    let names = words.filter(|word| word.starts_with("rhapsody_") || word.starts_with("ha_cluster_"));
+    let samples = [
+        r#"ha_cluster_pacemaker_nodes{node="n2",status="online",type="member"} 0"#,
+        r#"rhapsody_link_up{link="0",node="n3"} 1"#,
+        "ha_cluster_pacemaker_config_last_change ",
+    ];
+    for start in names.chain(samples) {
+        assert!(metrics.lines().any(|line| line.starts_with(start)), "no {start} in {metrics}");
+    }
+}
+
+fn only_the_promoted_instance_is_healthy(api: &Api) {
+    api.send(
+        "PUT",
+        "/v1/resources/db",
+        &json!({"agent": "ocf:heartbeat:Stateful", "meta": {"target-role": "Stopped"}}),
+    );
+    api.send("PUT", "/v1/clones/dbs", &json!({"resource": "db", "meta": {"promotable": "true"}}));
+    api.send("POST", "/v1/resources/db/enable?wait=60", &json!({}));
+    api.cluster.shows("n1", "rhapsody status", &["Promoted: [", "Unpromoted: ["]);
+    let promoted = api.healthy_on("/v1/resources/db/health");
+    assert_eq!(json!(promoted), api.get("n1", "/v1/clones/dbs")["status"]["promoted_on"]);
+    assert_eq!((promoted.len(), api.healthy_on("/v1/resources/db/health?role=started").len()), (1, 2));
+}
+
+fn a_whole_configuration_is_applied(api: &Api) {
+    let saved = api.get("n1", "/v1/config");
+    api.send("PUT", "/v1/resources/extra?wait=60", &json!({"agent": "ocf:heartbeat:Dummy"}));
+    let preview = &api.send("PUT", "/v1/config?dry_run=true", &saved)["preview"];
+    assert!(preview["actions"].to_string().contains("Stop extra"), "{preview}");
+    for changed in [true, false] {
+        assert_eq!(api.send("PUT", "/v1/config", &saved)["changed"], changed);
+    }
+    assert_eq!(api.get("n1", "/v1/resources/extra")["status"], 404);
+}
+
+fn acls_apply_to_tokens(api: &Api) {
+    api.cluster.ok("n1", "rhapsody acl role create vip-only read id vip && rhapsody acl enable");
+    assert_eq!(api.get("n1", "/v1/resources")["status"], 403);
+    api.cluster.ok("n1", "rhapsody acl user create token:test vip-only");
+    assert_eq!(api.get("n1", "/v1/resources").as_array().map(Vec::len), Some(1));
+    assert_eq!(api.get("n1", "/v1/events")["status"], 403);
+}
