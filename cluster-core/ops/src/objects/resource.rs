@@ -64,7 +64,6 @@ fn comparable<'a>(options: impl Iterator<Item = (&'a str, &'a str)>) -> Operatio
 }
 
 pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ResourceSpec) -> Result<(), Stop> {
-    check_operation_names(work, &spec)?;
     if target.existing.is_some() {
         let agent = agent::find(work, &spec.agent)?;
         update(work, target, &agent, &spec)?;
@@ -92,7 +91,6 @@ pub(super) fn write_fence_device(
     target: &Target<'_>,
     mut spec: ResourceSpec,
 ) -> Result<(), Stop> {
-    check_operation_names(work, &spec)?;
     if let Some(device) = target.existing {
         let agent = agent::stonith(work, &spec.agent)?;
         // Creation adds this unasked, and the same spec must not remove it again.
@@ -118,13 +116,6 @@ pub(super) fn write_fence_device(
         stonith::create::run(work, request)?;
     }
     set_description_and_utilization(work, target, &spec)
-}
-
-fn check_operation_names(work: &mut Work<'_>, spec: &ResourceSpec) -> Result<(), Stop> {
-    if spec.operations.iter().any(|operation| !operation.contains_key("name")) {
-        return work.stop(messages::required_options_are_missing("resource operation", &["name"]));
-    }
-    Ok(())
 }
 
 fn update(

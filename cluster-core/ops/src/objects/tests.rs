@@ -102,6 +102,7 @@ fn bad_specs_are_refused_with_their_cause() {
     for (kind, id, spec, cause) in [
         (Kind::Resource, "a", json!({"agent": "ocf:t:Other"}), "ocf:t:D"),
         (Kind::Resource, "r", json!({"agent": "ocf:t:D", "operations": [{}]}), "'name'"),
+        (Kind::Resource, "a", json!({"agent": "ocf:t:D", "operations": [{}]}), "'name'"),
         (Kind::FenceDevice, "a", json!({"agent": "fence_x"}), "already exists"),
         (Kind::Group, "g", json!({"members": ["a", "ghost"]}), "ghost"),
         (Kind::Group, "g", json!({"members": ["a", "a"]}), "'a'"),

@@ -95,6 +95,9 @@ fn check_names(names: &[String], allowed: &[&str], force: bool, reports: &mut Re
 }
 
 fn check_options(operation: &OperationOptions, reports: &mut Reports) {
+    if !operation.contains_key("name") {
+        reports.error(messages::required_options_are_missing("resource operation", &["name"]));
+    }
     let invalid: Vec<String> =
         operation.keys().filter(|name| !OPTIONS.contains(&name.as_str())).cloned().collect();
     if !invalid.is_empty() {
