@@ -8,19 +8,25 @@ use rhapsody_cib::Cib;
 pub struct Versions {
     /// The first change must be made from one of these.
     pub required: Option<Vec<String>>,
+    /// The hash of the configuration that had a required version.
+    matched: Option<String>,
     /// The version after the last change, including one that turned out to be empty.
     pub produced: Option<String>,
     pub changed: bool,
 }
 
 impl Versions {
-    pub fn check(&self, base: &Cib) -> Result<(), Message> {
-        match &self.required {
-            Some(required) if !self.changed && !required.contains(&of(base)) => {
-                Err(messages::config_version_mismatch(&of(base)))
-            }
-            _ => Ok(()),
+    /// Once a version has matched, later ones with the same content do too: on Pacemaker, stopping a resource
+    /// before its deletion raises the version.
+    pub fn check(&mut self, base: &Cib) -> Result<(), Message> {
+        let Some(required) = self.required.as_ref().filter(|_| !self.changed) else { return Ok(()) };
+        let content = base.configuration().map(|section| base.compact(section)).unwrap_or_default();
+        let content = Some(rhapsody_tls::fingerprint(content.as_bytes()));
+        if !required.contains(&of(base)) && content != self.matched {
+            return Err(messages::config_version_mismatch(&of(base)));
         }
+        self.matched = content;
+        Ok(())
     }
 
     pub fn record(&mut self, version: ConfigVersion, changed: bool) {

@@ -37,17 +37,23 @@ async fn a_resource_is_previewed_created_hidden_from_readers_and_deleted() {
 async fn if_match_also_catches_a_change_that_races_with_the_request() {
     let (_pcsd, core, api) = start("v1-etag").await;
     assert_eq!(api.request("GET /v1/properties").send().await.unwrap().headers()["etag"], "\"0.5\"");
+    let limit = std::cell::Cell::new(0);
     let put = |etag: &str| {
+        limit.set(limit.get() + 1);
         answer(
             api.request("PUT /v1/properties/batch-limit")
                 .header("if-match", etag)
-                .json(&json!({"value": "3"})),
+                .json(&json!({"value": limit.get().to_string()})),
         )
     };
     assert_eq!((put("\"0.4\"").await.0, put("*").await.0), (412, 412));
+    // A version that rises during the request without a change is no conflict.
     core.state.lock().unwrap().stale = 1;
-    assert_eq!(put("\"0.5\"").await.0, 412);
-    assert_eq!(put("\"0.1\", \"0.6\"").await.0, 201);
+    assert_eq!(put("\"0.1\", \"0.5\"").await.0, 201);
+    let racing: tokio::task::JoinSet<_> = (0..8).map(|_| put("\"0.7\"")).collect();
+    let mut statuses: Vec<u16> = racing.join_all().await.into_iter().map(|(status, _)| status).collect();
+    statuses.sort_unstable();
+    assert_eq!(statuses, [200, 412, 412, 412, 412, 412, 412, 412]);
 }
 
 #[tokio::test]
