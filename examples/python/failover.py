@@ -30,8 +30,8 @@ def running_on(client: AuthenticatedClient) -> list[str]:
 def create(client: AuthenticatedClient, address: str) -> None:
     spec = models.ResourceSpec(
         agent="ocf:heartbeat:IPaddr2",
-        parameters=models.ResourceSpecParameters.from_dict({"ip": address, "cidr_netmask": "24"}),
-        meta=models.ResourceSpecMeta.from_dict({"resource-stickiness": "100"}),
+        parameters=models.Attributes.from_dict({"ip": address, "cidr_netmask": "24"}),
+        meta=models.Attributes.from_dict({"resource-stickiness": "100"}),
     )
     expect(models.Outcome, put_resource.sync("vip", client=client, body=spec, wait=60))
 

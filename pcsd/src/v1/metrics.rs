@@ -4,6 +4,8 @@ use super::dispatch::{Answer, Call};
 use super::events::Hub;
 use super::route::Route;
 use super::view::{self, View};
+use crate::admission::header_text;
+use axum::http::header;
 use indexmap::IndexMap;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
@@ -16,7 +18,9 @@ use rhapsody_status::{Entry, Instance, Resource};
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+/// Browsers and generated clients know only this type, and the text is valid in both formats.
+pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 type Labels = Vec<(&'static str, String)>;
 type Value = Gauge<f64, AtomicU64>;
@@ -88,7 +92,12 @@ pub async fn scrape(call: Call) -> Answer {
     );
     registry.register("rhapsody_api_responses", "Responses by HTTP status", requests.responses.clone());
     encode(&mut text, &registry).map_err(|_| messages::internal_error())?;
-    Ok(call.reply(200, CONTENT_TYPE, text.into()))
+    let accepted = header_text(&call.headers, header::ACCEPT).unwrap_or_default();
+    Ok(call.reply(
+        200,
+        if accepted.contains("openmetrics") { OPEN_METRICS } else { CONTENT_TYPE },
+        text.into(),
+    ))
 }
 
 /// A score or fail count, where a million is infinite.

@@ -9,7 +9,7 @@ use crate::permissions::Access;
 use axum::http::Method;
 use schemars::transform::{RecursiveTransform, Transform};
 use schemars::{Schema, SchemaGenerator};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use std::sync::LazyLock;
 
 const DESCRIPTION: &str = "Every node serves this API on port 2224. Create a token with `rhapsody token create`, and \
@@ -44,8 +44,11 @@ pub fn document() -> Value {
         "Task": response("The task, which `Location` names", JSON, schema::of::<Task>(generator)),
     });
     let mut schemas = generator.take_definitions(true);
-    schemas.sort_keys();
     schemas.values_mut().for_each(|schema| *schema = portable(schema.take()));
+    for (name, values) in string_maps() {
+        schemas.insert(name.to_owned(), json!({"type": "object", "additionalProperties": values}));
+    }
+    schemas.sort_keys();
     json!({
         "openapi": "3.1.0",
         "info": {"title": "Rhapsody", "version": "1", "description": DESCRIPTION},
@@ -114,6 +117,24 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
     operation
 }
 
+/// Maps that get a name, with the schema of their values. Generators would otherwise make a class for each use.
+fn string_maps() -> [(&'static str, Value); 2] {
+    [("Attributes", json!({"type": "string"})), ("AttributesPatch", json!({"type": ["string", "null"]}))]
+}
+
+fn name_string_map(keywords: &mut Map<String, Value>) {
+    let values = keywords.get("additionalProperties");
+    let Some((name, _)) = string_maps().into_iter().find(|(_, known)| values == Some(known)) else { return };
+    let reference = json!(format!("{}{name}", schema::PREFIX));
+    keywords.shift_remove("additionalProperties");
+    match keywords.shift_remove("type") {
+        Some(Value::Array(_)) => {
+            keywords.insert("anyOf".to_owned(), json!([{"$ref": reference}, {"type": "null"}]))
+        }
+        _ => keywords.insert("$ref".to_owned(), reference),
+    };
+}
+
 /// Removes what client generators cannot use: the schema `true`, and defaults that are empty or of a named type.
 fn portable(mut value: Value) -> Value {
     let mut transform = RecursiveTransform(|schema: &mut Schema| {
@@ -121,6 +142,7 @@ fn portable(mut value: Value) -> Value {
             return;
         }
         let keywords = schema.ensure_object();
+        name_string_map(keywords);
         let is_plain =
             |default: &Value| default == true || default.as_str().is_some_and(|text| !text.is_empty());
         if keywords.contains_key("$ref") || !keywords.get("default").is_some_and(is_plain) {

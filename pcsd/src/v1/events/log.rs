@@ -37,10 +37,13 @@ impl Log {
         self.events.push_back(Arc::new(event));
     }
 
-    /// Where to continue after an event. An id that is too old, or from another node, is placed by its time, and
-    /// comes with a gap to send first.
+    /// Where to continue after an event; `0` asks for all. An id that is too old, or from another node, is placed
+    /// by its time, and comes with a gap to send first.
     pub fn position_after(&self, id: Option<&str>) -> (usize, Option<ClusterEvent>) {
         let Some(id) = id else { return (self.first + self.events.len(), None) };
+        if id == "0" {
+            return (self.first, None);
+        }
         if let Some(at) = self.events.iter().rposition(|event| event.id == id) {
             return (self.first + at + 1, None);
         }
@@ -104,10 +107,11 @@ mod tests {
     fn only_a_known_id_resumes_without_a_gap() {
         let mut log = Log::default();
         [10, 20, 30].into_iter().for_each(|time_ms| log.push(event(time_ms)));
-        let resumed = [None, Some("20-1"), Some("20-7"), Some("junk")].map(|id| log.position_after(id));
+        let resumed =
+            [None, Some("20-1"), Some("20-7"), Some("junk"), Some("0")].map(|id| log.position_after(id));
         assert_eq!(
             resumed.map(|(at, gap)| (at, gap.is_some())),
-            [(3, false), (2, false), (1, true), (0, true)]
+            [(3, false), (2, false), (1, true), (0, true), (0, false)]
         );
     }
 }
