@@ -4,10 +4,13 @@ use crate::context::Context;
 use rhapsody_rest::capabilities;
 use std::path::Path;
 
+pub fn is_called_pcs() -> bool {
+    std::env::args_os().next().is_some_and(|program| Path::new(&program).ends_with("pcs"))
+}
+
 /// With `--full`, a second line lists the capabilities.
 pub fn print(context: &mut Context) {
-    let is_pcs = std::env::args_os().next().is_some_and(|program| Path::new(&program).ends_with("pcs"));
-    context.line(if is_pcs { capabilities::PCS_VERSION } else { env!("CARGO_PKG_VERSION") });
+    context.line(if is_called_pcs() { capabilities::PCS_VERSION } else { env!("CARGO_PKG_VERSION") });
     if context.options.has("--full") {
         context.line(capabilities::of_commands().collect::<Vec<_>>().join(" "));
     }

@@ -7,6 +7,9 @@ play() {
     python3 -m ansible playbook -e ansible_python_interpreter=/usr/bin/python3 playbook.yml "$@"
 }
 
+ours/pcs node attribute n2 rack=7 hall=b
+prints '^ n2: hall=b rack=7' ours/pcs node attribute
+
 prints 'changed=3 ' play --tags configure -e state=present
 runs_on mailer 'n[12]'
 prints 'haclient.* read$' rhapsody permission

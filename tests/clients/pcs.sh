@@ -3,7 +3,7 @@
 pcs -f offline.xml resource op defaults set create meta timeout=45s rule op monitor
 grep -q op_expression offline.xml
 
-pcs resource create address ocf:heartbeat:IPaddr2 ip=10.77.0.120 --wait=60
+pcs resource create address IPaddr2 ip=10.77.0.120 --wait=60
 fails pcs property set no-quorum-policy=perhaps
 pcs resource ban address n1 --wait=60
 runs_on address n2
@@ -17,6 +17,8 @@ for token in 8500 9000; do
   grep -q "token: $token" /run/rhapsody/corosync.conf
 done
 
+prints 'Resource: address' pcs config
+pcs stonith history show
 pcs config backup saved
 prints 10.77.0.120 tar -xOf saved.tar.bz2 cib.xml
 pcs resource delete address

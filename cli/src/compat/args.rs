@@ -71,6 +71,13 @@ impl Args {
     }
 }
 
+/// For a tool's help. pcs searches it for the long options that it needs.
+pub fn long_options(table: &[Opt]) -> String {
+    let names: Vec<String> = table.iter().map(|(_, name, _)| format!("--{name}")).collect();
+    let lines: Vec<String> = names.chunks(5).map(|names| names.join(" ")).collect();
+    format!("Long options:\n  {}", lines.join("\n  "))
+}
+
 /// Stands for a value that was not given.
 const MISSING: &str = "\0";
 /// All words that belong to no option.

@@ -15,10 +15,8 @@ pub fn shadow_path(name: &str) -> PathBuf {
     }
     let own =
         std::env::var_os("HOME").map(|home| Path::new(&home).join(".cib")).unwrap_or_default().join(&file);
-    // The original crmsh looks for root's copies in Pacemaker's directory. Ours is a link.
-    let serves_crmsh = super::install::replaces_originals(&paths)
-        && paths.at("/usr/sbin/crm").symlink_metadata().is_ok_and(|program| program.is_file());
-    if serves_crmsh && crate::live::is_root() && !own.exists() {
+    // The original crmsh looks for root's copies in Pacemaker's directory.
+    if super::install::serves_original(&paths, "crm") && crate::live::is_root() && !own.exists() {
         return paths.at("/var/lib/pacemaker/cib").join(file);
     }
     own

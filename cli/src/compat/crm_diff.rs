@@ -25,6 +25,8 @@ const HELP: &str = "Usage: crm_diff -o FILE | -O XML   -n FILE | -N XML   [-c | 
        crm_diff -o FILE | -O XML   -p PATCH
 The exit code is 1 where there is a difference. -c: for a CIB (with its digest), -u: without versions.";
 
+const VERSION: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
+
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
@@ -48,7 +50,15 @@ pub fn run(words: &[String]) -> Outcome {
         let failed = |error| Problem::new(Exit::DataError, format!("Failed to parse {which} XML: {error}"));
         Document::parse(text).map_err(failed)
     };
-    let (old, new) = (document(&original, "original")?, document(&new, "target")?);
+    let (mut old, mut new) = (document(&original, "original")?, document(&new, "target")?);
+    if no_version {
+        for document in [&mut old, &mut new] {
+            let root = document.root();
+            for counter in VERSION {
+                document.remove_attr(root, counter);
+            }
+        }
+    }
     let Some(mut found) = difference(&old, &new, !as_cib) else { return Ok(Exit::Ok) };
     let root = found.root();
     if as_cib {
@@ -105,10 +115,13 @@ pub fn apply_to(cib: &mut Cib, changes: &str) -> Result<(), String> {
     let version = cib.version();
     patch::apply(cib, changes).map_err(|error| error.to_string())?;
     // The version is what the changes make of it.
-    if !wanted
-        .children_named(wanted.root(), "change")
-        .any(|change| wanted.attr(change, "path") == Some("/cib"))
-    {
+    let sets_version = |change: Element| {
+        wanted.attr(change, "path") == Some("/cib")
+            && wanted
+                .descendants(change)
+                .any(|result| VERSION.iter().any(|name| wanted.attr(result, name).is_some()))
+    };
+    if !wanted.children_named(wanted.root(), "change").any(sets_version) {
         cib.set_version(version);
     }
     match wanted.attr(wanted.root(), "digest") {

@@ -11,6 +11,12 @@ pub fn replaces_originals(paths: &Paths) -> bool {
     std::fs::read_link(paths.at("/usr/sbin/crm_mon")).is_ok_and(|target| target.ends_with("rhapsody"))
 }
 
+/// Whether they are called by the original `pcs` or `crm`, in whose place ours would be a link.
+pub fn serves_original(paths: &Paths, client: &str) -> bool {
+    replaces_originals(paths)
+        && paths.at("/usr/sbin").join(client).symlink_metadata().is_ok_and(|file| file.is_file())
+}
+
 /// Links every name in `dir` to `program` (a staged installation names where it will be), else to
 /// this program; what is a right link already is left alone.
 pub fn run(dir: &Path, program: Option<&Path>, tools: &[(&str, Tool)]) -> Outcome {

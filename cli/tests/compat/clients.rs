@@ -51,6 +51,18 @@ fn the_first_shadow_copy_creates_its_directory() {
 }
 
 #[test]
+fn versions_alone_are_no_difference_with_no_version() {
+    let [old, new] = [3, 8].map(|epoch| format!("<cib epoch='{epoch}'><configuration/></cib>"));
+    assert_eq!(call(Path::new("/nonexistent"), "crm_diff", &["--no-version", "-O", &old, "-N", &new]), "");
+}
+
+#[test]
+fn help_names_the_options_that_pcs_looks_for() {
+    let help = call(Path::new("/nonexistent"), "stonith_admin", &["--help-all"]);
+    assert!(["--history", "--broadcast", "--cleanup"].iter().all(|option| help.contains(option)), "{help}");
+}
+
+#[test]
 fn status_is_valid_by_the_installed_schema() {
     let schemas = Path::new("/usr/share/pacemaker");
     if !schemas.join("api").exists() || !Path::new("/usr/bin/xmllint").exists() {

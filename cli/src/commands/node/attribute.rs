@@ -101,6 +101,14 @@ fn as_command(node: &Node, utilization: bool) -> Option<String> {
     (!pairs.is_empty()).then(|| format!("rhapsody -- node {verb} {} {}", quote(&node.uname), pairs.join(" ")))
 }
 
+fn one_line(node: &Node, name: Option<&str>, utilization: bool) -> Option<String> {
+    let pairs = blocks(node, utilization).first()?.nvpairs.iter();
+    let pairs = pairs.filter(|pair| name.is_none_or(|name| pair.name == name));
+    let mut pairs: Vec<String> = pairs.map(|pair| format!("{}={}", pair.name, pair.value)).collect();
+    pairs.sort();
+    (!pairs.is_empty()).then(|| format!(" {}: {}", node.uname, pairs.join(" ")))
+}
+
 fn print(
     context: &mut Context,
     found: &Nodes,
@@ -117,6 +125,12 @@ fn print(
     let mut nodes: Vec<&Node> =
         found.nodes.iter().filter(|node| only.is_none_or(|only| node.uname == *only)).collect();
     nodes.sort_by(|left, right| left.uname.cmp(&right.uname));
+    // Automation parses the older form, with one line for each node.
+    if crate::version::is_called_pcs() && !context.options.has("-f") {
+        context.line(format!("Node {title}:"));
+        nodes.iter().filter_map(|node| one_line(node, name, utilization)).for_each(|line| context.line(line));
+        return Ok(());
+    }
     for node in nodes {
         let mut lines = Vec::new();
         for block in blocks(node, utilization) {

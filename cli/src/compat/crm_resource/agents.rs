@@ -3,11 +3,12 @@
 use crate::agents_dir::RecordedAgents;
 use crate::compat::args::Args;
 use crate::compat::exit::{Exit, Outcome, Problem};
-use crate::compat::option_lists;
 use crate::compat::xml::{add, answer, answer_with, is_wanted};
+use crate::compat::{install, option_lists};
 use crate::{settings, target_file};
 use rhapsody_agents_catalog::{AgentName, Agents, Described, Validation};
 use rhapsody_agents_run::installed::Installed;
+use rhapsody_host::Paths;
 
 /// `None`: it was not asked for any of that.
 pub fn answer_about(args: &Args, words: &[String]) -> Option<Outcome> {
@@ -28,7 +29,12 @@ pub fn answer_about(args: &Args, words: &[String]) -> Option<Outcome> {
         return Some(list(words, ("standards", &[]), "standard", agents().standards(), ""));
     }
     if args.has("list-ocf-providers") {
-        let found = providers(|_| true);
+        let mut found = providers(|_| true);
+        // pcs refuses a short name such as IPaddr2 that two providers have. Our agents keep their full names.
+        if found.iter().any(|name| name == "heartbeat") && install::serves_original(&Paths::from_env(), "pcs")
+        {
+            found.retain(|name| name != "rhapsody");
+        }
         return Some(list(words, ("providers", &[("standard", "ocf")]), "provider", found, ""));
     }
     if let Some(kind) = one("list-ocf-alternatives") {

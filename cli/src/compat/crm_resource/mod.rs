@@ -171,7 +171,7 @@ impl Call<'_> {
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
-        say!("{HELP}");
+        say!("{HELP}\n\n{}", super::args::long_options(OPTIONS));
         return Ok(Exit::Ok);
     }
     if !args.rest.iter().all(|word| args.has("digests") && word.contains('=')) {

@@ -67,7 +67,7 @@ Devices and levels are those of the configuration: 'rhapsody stonith create', 'r
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
-        say!("{HELP}");
+        say!("{HELP}\n\n{}", super::args::long_options(OPTIONS));
         return Ok(Exit::Ok);
     }
     if args.has("list-installed") {
