@@ -15,6 +15,7 @@ const QUESTIONS: &[(&str, &[&str])] = &[
             "config get",
             "config show",
             "corosync",
+            "engine",
             "pcsd-status",
             "status",
             "uidgid",
