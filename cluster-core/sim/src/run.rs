@@ -96,6 +96,9 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
             break;
         }
     }
+    if let Some(fingerprint) = &world.fingerprint {
+        fingerprint.record(seed);
+    }
     let violations = std::mem::take(&mut world.checks.violations);
     let failure = (!violations.is_empty()).then_some(Failure { violations });
     Report {

@@ -10,6 +10,7 @@ mod queue;
 mod rack;
 
 use crate::checks::Checks;
+use crate::fingerprint::Fingerprint;
 use crate::log::Log;
 use crate::machine::Machine;
 use crate::network::Network;
@@ -139,6 +140,7 @@ pub struct World {
     pub sent_bytes: u64,
     /// The longest that a node took for one input, in processor time; `None`: nobody wants to know.
     pub longest_step: Option<Duration>,
+    pub(crate) fingerprint: Option<Fingerprint>,
     queue: Queue,
     /// Changes under way: request id -> marker.
     pub(crate) asked: BTreeMap<(usize, u64), String>,
@@ -173,6 +175,7 @@ impl World {
             end_of_faults: false,
             sent_bytes: 0,
             longest_step: None,
+            fingerprint: Fingerprint::from_env().filter(|_| plan.bug.is_none()),
             queue: Queue::default(),
             asked: BTreeMap::new(),
             next_request: 1,

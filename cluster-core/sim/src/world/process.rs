@@ -133,6 +133,9 @@ impl World {
         while let Some(output) = process.node.next_output() {
             outputs.push(output);
         }
+        if let Some(fingerprint) = &mut self.fingerprint {
+            fingerprint.add(self.now, m, &outputs, process.deadline);
+        }
         Checks::look(self, m);
         let words = dies_after.filter(|words| *words < outputs.len());
         for output in outputs.into_iter().take(words.unwrap_or(usize::MAX)) {

@@ -1,0 +1,63 @@
+//! A hash of everything that the nodes of a run put out, to show that a refactoring changes no behaviour.
+//!
+//! With `RHAPSODY_HASHES=FILE`, each run without a planted bug appends `SEED HASH` to the file. With `RHAPSODY_TRACE=1`
+//! as well, every output is printed to stderr, so that `diff` finds where two builds diverge.
+
+use rhapsody_node::Output;
+use std::fs::OpenOptions;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::Write;
+use std::path::PathBuf;
+
+pub struct Fingerprint {
+    file: PathBuf,
+    traces: bool,
+    hasher: DefaultHasher,
+}
+
+impl Fingerprint {
+    pub fn from_env() -> Option<Fingerprint> {
+        let file = std::env::var_os("RHAPSODY_HASHES")?.into();
+        let traces = std::env::var_os("RHAPSODY_TRACE").is_some();
+        Some(Fingerprint { file, traces, hasher: DefaultHasher::new() })
+    }
+
+    /// Adds one step of machine `m`: its outputs in order, and its next deadline.
+    pub fn add(&mut self, now: u64, m: usize, outputs: &[Output], deadline: u64) {
+        for output in outputs {
+            match output {
+                Output::Datagram { to, bytes } => self.write(&to.to_string(), bytes),
+                Output::Remember { key, value: Some(value) } => self.write(key, value),
+                Output::Persist { seq, document } => {
+                    self.write(&format!("persist {seq} {}", document.xml), &document.meta);
+                }
+                Output::Schedule { request, picture, now, .. } => {
+                    let input = picture.clone().write().to_xml();
+                    self.write(&format!("schedule {request} {now}"), input.as_bytes());
+                }
+                Output::Spent(_) => self.write("spent", &[]),
+                other => self.write(&format!("{other:?}"), &[]),
+            }
+        }
+        (now, m, deadline).hash(&mut self.hasher);
+        if self.traces {
+            eprintln!("-- n{} at {now}, next at {deadline}", m + 1);
+        }
+    }
+
+    fn write(&mut self, label: &str, bytes: &[u8]) {
+        (label, bytes).hash(&mut self.hasher);
+        if self.traces {
+            eprintln!("{label} {}", bytes.escape_ascii());
+        }
+    }
+
+    pub fn record(&self, seed: u64) {
+        // One write, because runs on other threads append to the same file.
+        let line = format!("{seed} {:016x}\n", self.hasher.finish());
+        let file = OpenOptions::new().create(true).append(true).open(&self.file);
+        if let Err(error) = file.and_then(|mut file| file.write_all(line.as_bytes())) {
+            panic!("cannot write {}: {error}", self.file.display());
+        }
+    }
+}
