@@ -1,10 +1,10 @@
 //! How many operations a node is given at once: `node-action-limit`, or twice its processors, and fewer while its
 //! load is above `load-threshold`.
 
-use crate::wire::Message;
-use crate::{Node, NodeId};
+use crate::{Config, NodeId};
 use rhapsody_cib::ClusterOptions;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capacity {
@@ -14,6 +14,10 @@ pub struct Capacity {
 }
 
 impl Capacity {
+    pub(crate) fn new(config: &Config, load: u32) -> Capacity {
+        Capacity { cores: config.cores.max(1), load }
+    }
+
     fn limit(self, options: &ClusterOptions<'_>) -> u32 {
         let most = option(options, "node-action-limit").unwrap_or(2 * self.cores);
         // Only where it is set: a node is most likely to be busy when it has to take over.
@@ -33,48 +37,33 @@ fn option(options: &ClusterOptions<'_>, name: &str) -> Option<u32> {
     options.configured(name)?.trim().trim_end_matches('%').parse().ok().filter(|number| *number > 0)
 }
 
-impl Node {
-    /// Of a machine that has not said it, too: it will be much like this one.
-    fn idle_capacity(&self) -> Capacity {
-        Capacity { cores: self.config.cores.max(1), load: 0 }
+/// The capacity of this machine, and what members have reported of theirs.
+#[derive(Default)]
+pub(crate) struct Capacities(BTreeMap<NodeId, Capacity>);
+
+impl Capacities {
+    pub fn get(&self, node: NodeId) -> Option<Capacity> {
+        self.0.get(&node).copied()
     }
 
-    pub(crate) fn take_load(&mut self, load: u32) {
-        self.take_capacity(self.me(), Capacity { load, ..self.idle_capacity() });
-        self.tell_capacity();
+    pub fn set(&mut self, node: NodeId, capacity: Capacity) {
+        self.0.insert(node, capacity);
     }
 
-    pub(crate) fn tell_capacity(&mut self) {
-        let dc = self.view().map(|view| view.dc).filter(|dc| *dc != self.me());
-        if let Some((dc, own)) = dc.zip(self.capacities.get(&self.me()).copied()) {
-            self.send(dc, &Message::Capacity(own));
-        }
-    }
-
-    pub(crate) fn take_capacity(&mut self, of: NodeId, capacity: Capacity) {
-        self.capacities.insert(of, capacity);
-        self.limit_actions();
-    }
-
-    pub(crate) fn limit_actions(&mut self) {
-        let (idle, now) = (self.idle_capacity(), self.wall_s());
-        let Some(runner) = self.dc.as_mut().and_then(|dc| dc.runner.as_mut()) else { return };
-        let options = ClusterOptions::at(&self.replica.held.cib, now);
-        runner.limit(|node| {
-            let said = self.config.id_of(node).and_then(|id| self.capacities.get(&id));
-            said.unwrap_or(&idle).limit(&options)
-        });
+    /// A machine that has not reported is assumed to be like this one, and idle.
+    pub fn limit(&self, config: &Config, node: &str, options: &ClusterOptions<'_>) -> u32 {
+        config.id_of(node).and_then(|id| self.get(id)).unwrap_or(Capacity::new(config, 0)).limit(options)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use crate::Input;
-    use crate::testing::{One, action};
+    use crate::testing::{SingleNode, action};
 
     /// The node has eight processors.
     #[test]
-    fn a_node_is_given_what_its_limit_and_its_load_allow() {
+    fn action_limit_and_load_throttle_a_node() {
         for (name, value, load, at_once, when_idle) in [
             ("other", "1", 5000, 16, 16),
             ("node-action-limit", "3", 0, 3, 3),
@@ -83,7 +72,7 @@ mod tests {
             ("load-threshold", "50%", 700, 4, 16),
             ("load-threshold", "50%", 900, 1, 16),
         ] {
-            let mut one = One::new(&format!(
+            let mut one = SingleNode::new(&format!(
                 "<crm_config><cluster_property_set id='s'><nvpair id='p' name='{name}' value='{value}'/>\
                  </cluster_property_set></crm_config><resources/>"
             ));

@@ -5,7 +5,7 @@ use crate::{Bug, Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Everything but [`CorosyncConf`] does not change while the node runs.
+/// Only the [`CorosyncConf`] changes while the node runs.
 #[derive(Debug, Clone)]
 pub struct Config {
     pub id: NodeId,
@@ -14,20 +14,20 @@ pub struct Config {
     /// milliseconds does, the shell takes the maximum with what it remembers plus one).
     pub incarnation: Incarnation,
     pub corosync: CorosyncConf,
-    /// Text of the program, for `dc-version`.
+    /// The program's version, for `dc-version`.
     pub version: String,
     /// A watchdog device is in use (`have-watchdog`).
     pub have_watchdog: bool,
     /// What it understands of other nodes: [`SPEAKS`](crate::format::SPEAKS), except where the simulation
     /// has nodes of other versions.
     pub speaks: Versions,
-    /// Of the machine's processors.
+    /// The number of processors.
     pub cores: u32,
     /// A deliberate defect, for the simulation only.
     pub bug: Option<Bug>,
 }
 
-/// What of corosync.conf may change while the node runs: see [`crate::membership::corosync_conf`].
+/// The settings that may change at run time; see [`crate::membership::corosync_conf`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CorosyncConf {
@@ -35,12 +35,12 @@ pub struct CorosyncConf {
     pub version: u64,
     /// All nodes of the nodelist, this one too, in any order.
     pub nodes: Vec<Peer>,
-    /// Silence for so long means lost.
+    /// A peer that is silent for this long is lost.
     pub token_ms: u64,
     pub quorum: QuorumConfig,
-    /// Its nodes were found and may not be all: different lists of one version are made one by the shell.
+    /// The nodelist was discovered and may be incomplete. The daemon merges different lists of one version.
     pub found: bool,
-    /// The whole file, for those who do not have it; opaque to the machine.
+    /// The whole file, to be sent to nodes that lack it. It is not parsed here.
     pub text: String,
 }
 
@@ -57,7 +57,7 @@ pub struct Peer {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct QuorumConfig {
-    /// No provider: nobody asks for quorum, one vote is enough.
+    /// There is no quorum provider, so one vote is enough.
     pub unasked: bool,
     /// 0: the sum of the nodelist's votes.
     pub expected_votes: u32,
@@ -83,9 +83,8 @@ pub enum TieBreaker {
 }
 
 impl CorosyncConf {
-    /// A number for what decides who is quorate; never 0. Files that were edited by hand may differ in that
-    /// and have one `config_version`. It is shown to nodes of other versions: what comes to be counted here
-    /// counts only where somebody has set it.
+    /// A hash of the quorum settings, never 0. Manually edited files may differ in it and share a `config_version`.
+    /// Nodes of other versions compare it, so a new setting may enter the hash only where it is set.
     pub fn mark(&self) -> u16 {
         let mut nodes: Vec<(NodeId, u32)> = self.nodes.iter().map(|peer| (peer.id, peer.votes)).collect();
         nodes.sort_unstable();
@@ -95,6 +94,11 @@ impl CorosyncConf {
             format!("{nodes:?} {} {} {} {standing:?}", q.expected_votes, q.two_node, q.waits_for_all());
         let digest = rhapsody_cib::digest::md5_hex(counted.as_bytes());
         u16::from_str_radix(&digest[..4], 16).unwrap_or(0).max(1)
+    }
+
+    /// The mark for heartbeats; 0 for a discovered nodelist, which may differ between nodes.
+    pub(crate) fn advertised_mark(&self) -> u16 {
+        if self.found { 0 } else { self.mark() }
     }
 
     /// Whether the same partitions are quorate by both.

@@ -8,9 +8,9 @@ use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-pub use crate::dc::basis::Basis;
-pub use crate::dc::runner::Runner;
-pub use crate::replica::picture::Picture;
+pub use crate::replica::snapshot::{CibSnapshot, Picture};
+pub use crate::transition::basis::Basis;
+pub use crate::transition::runner::Runner;
 pub use rhapsody_cib::Cib;
 
 /// The time of an input.
@@ -40,9 +40,9 @@ pub enum Input {
     Load(u32),
     /// A datagram of a peer's [`Output::Datagram`].
     Datagram { from: NodeId, bytes: Vec<u8> },
-    /// The plan for an [`Output::Schedule`].
+    /// The transition for an [`Output::Schedule`].
     Scheduled { request: u64, transition: Result<Box<Runner>, String> },
-    /// The document of an [`Output::Persist`] is on disk (file and folder synced), or is not.
+    /// The document of an [`Output::Persist`] is on disk (file and directory synced), or is not.
     Persisted { seq: u64, result: Result<(), String> },
     /// An [`Output::Execute`] ended.
     Executed(Executed),
@@ -53,15 +53,15 @@ pub enum Input {
     Agent(Agent),
     /// A client asks. `Events` and `Reload` are the shell's own and never come here.
     Request { id: u64, request: Request },
-    /// Nobody waits for the answer to a request any more. What was begun goes on.
+    /// The client has gone. Work that was begun continues.
     Abandoned { id: u64 },
     /// A client wants the file of this node, which the shell has read, to be in force.
     Reload { id: u64, corosync: Box<CorosyncConf> },
-    /// Nodes that no file lists have found each other: this is in force as soon as it is known.
+    /// A discovered nodelist, which is in force at once.
     Found(Box<CorosyncConf>),
 }
 
-/// What survived from earlier lives.
+/// What survived from earlier incarnations.
 #[derive(Debug, Clone, Default)]
 pub struct Start {
     /// What is on disk; `None` on a new node (or after a bad file was set aside).
@@ -93,14 +93,14 @@ pub enum Output {
     },
     /// Give this to the heartbeat ([`crate::Heartbeat::advertise`]).
     Advertise(Beacon),
-    /// Run the scheduler on this CIB, to be written elsewhere, at this time (seconds since 1970).
+    /// Render this CIB and run the scheduler on it, off the event loop. `now` is in seconds since 1970.
     Schedule {
         request: u64,
-        picture: Box<Picture>,
+        picture: Box<CibSnapshot>,
         basis: Box<Basis>,
         now: i64,
     },
-    /// Drop this elsewhere: to free a large one takes long.
+    /// Drop this off the event loop, because freeing a large one is slow.
     Spent(Box<Runner>),
     /// Put this on disk, whole. A later one replaces an earlier one that is not done yet; that one
     /// may then be answered together with the later one.
@@ -118,12 +118,12 @@ pub enum Output {
     Execute(Box<Operation>),
     /// End an operation early (its process group is killed; it is still answered).
     Cancel(OperationId),
-    /// It may run on, and is the cluster's no longer.
+    /// The cluster no longer manages this resource, which may keep running.
     LeftAlone(Box<ActionResource>),
     /// Run a fence agent.
     Fence(Box<FenceRequest>),
     /// To be kept by the executor process until the machine or the executor ends; `None` forgets. What
-    /// begins with [`KEPT`] is also there for the next life after an orderly leave.
+    /// begins with [`KEPT`] is also there for the next incarnation after an orderly leave.
     Remember {
         key: String,
         value: Option<Vec<u8>>,
@@ -134,7 +134,7 @@ pub enum Output {
     },
     /// A line of the journal. The shell numbers and stores it and feeds `Events` streams (`number` is 0).
     Event(Event),
-    /// This corosync.conf is in force now: keep it on disk where another one is, beat and link by it.
+    /// This corosync.conf is in force now: store it, and configure the heartbeat and the links by it.
     CorosyncConf(Box<CorosyncConf>),
     /// The node process should end.
     Exit(Exit),
@@ -184,7 +184,7 @@ pub struct Operation {
     pub params: BTreeMap<String, String>,
     /// The name of this node (`OCF_RESKEY_CRM_meta_on_node`).
     pub node: String,
-    /// Life and view in which it was ordered, for the journal.
+    /// Incarnation and view in which it was ordered, for the journal.
     pub incarnation: Incarnation,
     pub view: u64,
     /// On the monotonic clock. Start and promote must not be executed later than this.
@@ -227,7 +227,7 @@ pub enum OpStatus {
     NotExecuted,
     /// The agent is not there.
     NotInstalled,
-    /// It ran, and nobody saw how it ended (an executor was lost). The node looks with a monitor.
+    /// It ran, but its result was lost with an executor. The node probes the resource.
     Lost,
     /// Ended by [`Output::Cancel`].
     Cancelled,

@@ -1,7 +1,7 @@
-//! What is kept for another process of this node: beside the configuration on disk, and with the executor
-//! while resources run. That process may be of another version, so it is JSON: what one version does not
-//! know changes nothing for the other. `testdata/kept/` has what earlier versions wrote; a new field has
-//! a default, and none changes its meaning.
+//! The encoding of state for a later process of this node, on disk or with the executor.
+//!
+//! That process may be of another version, so this is JSON, in which unknown fields are ignored. A new field has a
+//! default, and none changes its meaning. `testdata/kept/` has what earlier versions wrote.
 
 use crate::format::tree::Tree;
 use serde::{Serialize, de::DeserializeOwned};
@@ -18,8 +18,8 @@ pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 
 #[cfg(test)]
 mod tests {
-    use crate::replica::config::{Held, Meta};
-    use crate::testing::{One, action};
+    use crate::replica::config::{Configuration, Meta};
+    use crate::testing::{SingleNode, action};
     use serde_json::{Map, Value, json};
     use std::path::{Path, PathBuf};
 
@@ -31,8 +31,8 @@ mod tests {
         <primitive id='vip' class='ocf' provider='heartbeat' type='Dummy'/></resources><constraints/>";
 
     /// A node that runs a resource, and is just starting another.
-    fn busy() -> One {
-        let mut one = One::new(RESOURCES);
+    fn busy() -> SingleNode {
+        let mut one = SingleNode::new(RESOURCES);
         one.plan(vec![action(1, "start", "vip", "ip=10.0.0.1")]);
         one.ends(0);
         one.plan(vec![action(2, "monitor 10000", "vip", "ip=10.0.0.1"), action(3, "start", "d", "state=x")]);
@@ -41,13 +41,13 @@ mod tests {
         one
     }
 
-    fn as_json(one: &One) -> Value {
+    fn as_json(one: &SingleNode) -> Value {
         let text = |bytes: &Vec<u8>| {
             serde_json::from_slice(bytes).unwrap_or_else(|_| json!(String::from_utf8_lossy(bytes)))
         };
         let remembered: Map<String, Value> =
             one.remembered.iter().map(|(key, value)| (key.clone(), text(value))).collect();
-        let meta = one.node.replica.held.document(&one.node.replica.disk.beside).meta;
+        let meta = one.cluster().replica.committed().document(one.cluster().replica.persistent()).meta;
         json!({ "remembered": remembered, "meta": text(&meta) })
     }
 
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn what_earlier_versions_have_kept_is_understood() {
+    fn state_of_earlier_versions_is_restored() {
         for entry in std::fs::read_dir(file("x").parent().unwrap()).unwrap() {
             let path = entry.unwrap().path();
             let kept: Value = serde_json::from_str(&std::fs::read_to_string(&path).unwrap()).unwrap();
@@ -72,8 +72,8 @@ mod tests {
             assert_ne!(read, Meta::default());
             let document =
                 crate::Document { xml: busy().node.configuration().to_xml(), meta, admin_epoch: 0, epoch: 1 };
-            let (_, beside) = Held::load(&document).unwrap();
-            assert!(beside.since.counter > 0 && beside.holders.contains(&1), "{}", path.display());
+            let (_, persistent) = Configuration::load(&document).unwrap();
+            assert!(persistent.since.counter > 0 && persistent.holders.contains(&1), "{}", path.display());
 
             let mut before = busy();
             before.remembered = kept["remembered"]
@@ -87,9 +87,9 @@ mod tests {
                 .collect();
             let running = before.executes[0].id;
             let after = before.crash(&[running]);
-            let local = &after.node.local;
-            assert_eq!(local.started["vip"].params["ip"], "10.0.0.1", "{}", path.display());
-            assert_eq!((local.running.len(), local.recurring.len()), (1, 1), "{}", path.display());
+            let tended = after.node.tended();
+            assert_eq!(tended["vip"].started_with.as_ref().unwrap()["ip"], "10.0.0.1", "{}", path.display());
+            assert!(tended["d"].is_busy && tended["vip"].monitors.len() == 1, "{}", path.display());
             let history = after.history("vip_monitor_10000").expect("what ran is known");
             assert_eq!(history["rc-code"], "0");
             // Nothing is lost between the two.

@@ -1,16 +1,16 @@
-//! Who may act: votequorum's arithmetic.
+//! votequorum's arithmetic.
 //!
-//! [`judge`] is a pure function of the configuration, what is remembered from earlier views and the
-//! members of this one.
+//! [`judge`] is a pure function of the configuration, the [`Memory`] of earlier views, and the members.
 
-pub mod standing;
-
-use crate::config::{CorosyncConf, QuorumConfig, TieBreaker};
+use crate::bugs::planted;
+use crate::config::{CorosyncConf, TieBreaker};
 use crate::membership::view::ViewId;
-use crate::{Bug, Config, NodeId};
+use crate::{Config, NodeId, QuorumConfig};
 use rhapsody_cib::{ClusterOptions, NoQuorumPolicy};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+
+pub mod standing;
 
 /// What is remembered between views.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,29 +27,29 @@ pub struct Memory {
     /// Later views that this node has promised and not seen, with their tie breakers: others may have installed them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unseen: Vec<(ViewId, NodeId)>,
-    /// The tie breaker was taken from a node that is away, and not all disks here have that. A member that boots
-    /// could make a half with that node: so no half of these is quorate yet.
+    /// The tie breaker has moved from an absent node, and not all members' disks have that. A member that reboots could
+    /// form a half with the old holder, so no half is quorate yet.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub tie_unnoted: bool,
-    /// Who was in a view with this node, or with one that was, in this boot.
+    /// Nodes that shared a view with this one in this boot, directly or indirectly.
     pub met: BTreeSet<NodeId>,
-    /// last_man_standing: whose votes still count; empty: everybody's. A number would not do: of four
-    /// nodes two that were given up and two that went on are both two of three.
+    /// `last_man_standing`: the nodes whose votes count; empty for all. A number would not do: of four nodes, two that
+    /// were dropped and two that continued are both two of three.
     pub standing: BTreeSet<NodeId>,
-    /// Whose votes alone are about to count, and may do so elsewhere already: a quorum needs most of them, too.
+    /// The set that is about to replace it, and may have elsewhere. Quorum needs a majority of both.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub next_standing: BTreeSet<NodeId>,
-    /// last_man_standing: a member's disk tells of a change of those who stand that no member remembers. The last man
-    /// may stand elsewhere: all are waited for, as with `wait_for_all`.
+    /// A member's disk records a change of that set which no member remembers. A quorum may exist elsewhere, so all
+    /// nodes are awaited.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub standing_unknown: bool,
     /// Version of the corosync.conf that a quorate view counted by last.
     #[serde(rename = "layout")]
     pub corosync: u64,
-    /// What the corosync.conf in force replaces, as long as nobody here knows that a quorum of the old
-    /// one has it: then both must agree who is quorate.
+    /// Earlier versions of corosync.conf. They must give quorum too, until a quorum of theirs is known to have the new
+    /// one.
     pub before: Vec<CorosyncConf>,
-    /// Hands have replaced those, here and perhaps nowhere else: whom they wait for is waited for.
+    /// They were replaced manually, perhaps only here, so their `wait_for_all` still applies.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub edited: bool,
 }
@@ -77,7 +77,7 @@ impl QuorumConfig {
         self.wait_for_all.unwrap_or(self.two_node)
     }
 
-    /// The time after which last_man_standing counts anew.
+    /// The time after which last_man_standing counts again.
     pub fn window_ms(&self) -> u64 {
         if self.last_man_standing_window_ms == 0 { 10_000 } else { self.last_man_standing_window_ms }
     }
@@ -98,7 +98,7 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
     let options = &config.corosync.quorum;
     let count = Count::of(&config.corosync, memory, members);
     let agreed = memory.before.iter().all(|old| {
-        // New nodes know nothing: they do not stand in for those whom the old file waits for.
+        // Added nodes have no data, and do not replace those that the old file waits for.
         let has_new = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
         let has_new = has_new || memory.edited;
         let lacks = old.nodes.iter().any(|peer| !members.contains(&peer.id));
@@ -108,8 +108,8 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
     let by_next = || Memory { standing: memory.next_standing.clone(), ..memory.clone() };
     let agreed = agreed
         && (memory.next_standing.is_empty() || Count::of(&config.corosync, &by_next(), members).enough);
-    let unseen =
-        (waits(config) || memory.standing_unknown) && !memory.waited && count.total < count.configured;
+    let waits = options.waits_for_all() && !planted!(config, IgnoresWaitForAll);
+    let unseen = (waits || memory.standing_unknown) && !memory.waited && count.total < count.configured;
     let waiting = unseen || (count.enough && !agreed) || count.lacks_the_standing;
     let quorate = count.enough && !waiting;
     let mut flags = Vec::new();
@@ -142,7 +142,7 @@ struct Count {
     total: u32,
     quorum: u32,
     enough: bool,
-    /// A majority of all, but for last_man_standing: those who stood last may go on elsewhere.
+    /// A majority of all nodes, but not of the `last_man_standing` set, which may be quorate elsewhere.
     lacks_the_standing: bool,
 }
 
@@ -154,7 +154,7 @@ impl Count {
         };
         let configured = match (memory.ordered, options.expected_votes) {
             (0, 0) => votes(&|_| true),
-            // Once more were here, fewer are no quorum by themselves: votequorum never goes below that.
+            // As in votequorum, expected votes never fall below the votes that were seen.
             (0, wanted) if !options.unasked => wanted.max(votes(&|id| memory.met.contains(id))),
             (0, votes) | (votes, _) => votes,
         };
@@ -167,7 +167,7 @@ impl Count {
             (total, configured.max(total))
         };
         let expected = voters.max(total);
-        // Whatever their votes: votequorum(5) sets the quorum of such a pair to 1.
+        // Whatever their votes: votequorum(5) sets the quorum of such a two-node cluster to 1.
         let is_pair = expected == 2 || (corosync.nodes.len() == 2 && expected == votes(&|_| true));
         let two_node = options.is_two_node() && is_pair;
         let tie = options.auto_tie_breaker
@@ -182,7 +182,7 @@ impl Count {
         } else {
             expected / 2 + 1
         };
-        // The other half of those who stood has no quorum by itself, nor a majority of all beside this one.
+        // The other half of the set can have neither a majority of it nor one of all nodes.
         let are_most = some_stand && total * 2 > configured;
         let outnumbers = are_most && here * 2 == voters && !options.auto_tie_breaker;
         let enough = total > 0 && (two_node || tie || outnumbers || here * 2 > voters);
@@ -213,13 +213,6 @@ impl Verdict {
         self.waiting = true;
         self.flags.retain(|flag| flag != "Quorate");
     }
-}
-
-fn waits(config: &Config) -> bool {
-    if config.has_bug(Bug::IgnoresWaitForAll) {
-        return false;
-    }
-    config.corosync.quorum.waits_for_all()
 }
 
 /// The node that decides an even split: of the last quorate view, as votequorum does, so that two
@@ -271,7 +264,7 @@ pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosyn
         all.waited |= memory.waited;
         all.met.extend(&memory.met);
         all.unseen.extend(&memory.unseen);
-        // Of different orders the later view's counts.
+        // Of different manual settings, that of the later view wins.
         if last >= last_order {
             (last_order, all.ordered) = (last, memory.ordered);
         }
@@ -313,7 +306,7 @@ pub fn remember(
     next.waited |= are_all && verdict.total >= verdict.highest_expected;
     next.met.extend(members);
     if next.ordered > 0 {
-        // Who has come back counts again, also when it is gone the next time.
+        // A returned node raises the expected votes for good.
         next.ordered = next.ordered.max(verdict.total);
     }
     if verdict.quorate {

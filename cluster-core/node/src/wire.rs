@@ -1,6 +1,4 @@
-//! What nodes say to each other over their channels.
-//!
-//! Written by [`format`](crate::format), which says what may change here. API values travel as JSON text.
+//! The messages between nodes. [`format`](crate::format) encodes them and says what may change; API values are JSON.
 
 use crate::capacity::Capacity;
 use crate::config::CorosyncConf;
@@ -8,53 +6,53 @@ use crate::fencing::wire::{Call, End};
 use crate::membership::exchange::Known;
 use crate::membership::view::{View, ViewId};
 use crate::quorum::Memory;
-use crate::replica::config::{Beside, Lineage, Stamp};
+use crate::replica::config::{Lineage, PersistentState, Stamp};
 use crate::replica::entry::Entry;
-use crate::replica::status::{Part, Status};
+use crate::replica::status::{NodeState, Status};
 use crate::{Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Message {
-    /// A coordinator wants this view. Whoever promises it leaves the one it is in.
+    /// Proposes a view. A node that promises it leaves its current one.
     Propose(Box<Proposal>),
-    /// No: a higher view was promised already, or I do not reach one of the members.
+    /// The sender has promised a higher view, or is not connected to all members.
     Refuse { view: ViewId, promised: ViewId, unreachable: Vec<NodeId> },
-    /// Yes, and this is what I have.
+    /// The promise, with the sender's state.
     Flush { view: ViewId, state: Box<FlushState> },
-    /// This is the view, and what is true in it.
+    /// The agreed view, with its configuration and status.
     Install(Box<Install>),
-    /// To the coordinator of the view: please order this.
+    /// To the DC.
     Submit { view: ViewId, submission: Submission },
-    /// From the coordinator: number `number` of the view.
+    /// From the DC: a sequenced entry.
     Ordered { view: ViewId, number: u64, entry: Entry },
-    /// This configuration is on my disk, or cannot be put there.
+    /// The sender's disk has this configuration, or has failed to write it.
     Stored { view: ViewId, stamp: Stamp, ok: bool },
     /// The answer to a forwarded request (JSON of `api::core::Response`).
     Answer { request: u64, response: String },
-    /// That request came when I had left this view, and nothing was done with it.
+    /// The request arrived after the sender left this view, and was not handled.
     NotTaken { view: ViewId, request: u64 },
-    /// Say it when you have the entries of this view up to that one.
+    /// Asks for a receipt for the view's entries up to `number`.
     Have { view: ViewId, number: u64 },
-    /// I have them.
+    /// The receipt.
     Has { view: ViewId, number: u64 },
-    /// I leave in order, or leave my resources running and have your word to wait.
+    /// The sender shuts down or detaches.
     Leave,
-    /// The cluster holds this life of yours for fenced.
+    /// This incarnation of the receiver is declared fenced.
     YouWereFenced { incarnation: Incarnation },
-    /// Your corosync.conf is older than this one.
+    /// The receiver should adopt this corosync.conf.
     #[serde(rename = "Layout")]
     CorosyncConf(Box<CorosyncConf>),
-    /// While this life of yours is away, what it left running is not touched.
+    /// The sender agrees to the receiver's detaching.
     WillWait { view: ViewId, incarnation: Incarnation },
-    /// To the coordinator: what my machine has to work with.
+    /// To the DC: the sender's processors and load.
     Capacity(Capacity),
-    /// Use this fence device.
+    /// From the owner of a fencing operation to its delegate.
     FenceCall(Box<Call>),
-    /// What came of a call.
+    /// The result of a call.
     FenceEnd { id: u64, end: End },
-    /// For the journal only: it begins with so many actions, or has ended and left so many.
+    /// For the journal: a transition starts with this many actions, or ends with this many left.
     Transition { number: u32, actions: usize, ended: bool },
 }
 
@@ -88,26 +86,28 @@ pub struct FlushState {
     pub was_quorate: bool,
     /// It could change the configuration until then: it was quorate, or needs no quorum.
     pub was_active: bool,
-    /// It was the coordinator of that view.
+    /// It was the DC of that view.
     pub was_dc: bool,
     pub quorum: Memory,
     pub cannot_persist: bool,
     pub stamp: Stamp,
     /// The configuration is on its disk.
     pub stored: bool,
-    pub beside: Beside,
+    #[serde(rename = "beside")]
+    pub persistent: PersistentState,
     pub lineage: Lineage,
     /// The configuration, if it is not the one that the proposer has.
     pub xml: Option<String>,
-    /// My own part of the status, of which I am the authority, as what the proposer does not have.
-    pub part: Part,
-    /// What I last knew of the others, likewise.
+    /// Its own state, as a difference to the proposer's copy.
+    #[serde(rename = "part")]
+    pub state: NodeState,
+    /// Its copy of the status, likewise.
     pub others: Status,
     pub shutting_down: bool,
-    /// No operation of its part is under way: the coordinator need not search all histories for one.
+    /// It has no pending operation, so the DC need not search its histories.
     #[serde(default)]
     pub at_rest: bool,
-    /// The last change that it has coordinated, if it has told somebody that this is not made.
+    /// The last change that it prepared as DC, if it rolled that back.
     #[serde(default)]
     pub withdrawn: Option<Stamp>,
     /// Its disk does not have the number of the new view.
@@ -122,7 +122,7 @@ pub struct Install {
     pub lineage: Lineage,
     /// Missing where the receiver has this configuration.
     pub xml: Option<String>,
-    /// As what the receiver does not have.
+    /// As a difference to what the receiver flushed.
     pub status: Status,
     /// Members whose configuration lost, and which it was.
     pub losers: Vec<(NodeId, Stamp)>,
@@ -139,11 +139,11 @@ pub struct Install {
     #[serde(default)]
     pub at_rest: BTreeSet<NodeId>,
     /// Too few disks have its number.
-    #[serde(default)]
-    pub unnoted: bool,
+    #[serde(default, rename = "unnoted")]
+    pub awaits_disks: bool,
 }
 
-/// What a member asks of the coordinator.
+/// What a member asks of the DC.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Submission {
     Entry(Entry),
@@ -151,7 +151,7 @@ pub enum Submission {
     Request {
         request: u64,
         json: String,
-        /// A change that is asked for again: what an earlier coordinator has prepared of it.
+        /// A change that is asked for again: what an earlier DC has prepared of it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         made: Option<Stamp>,
     },

@@ -1,5 +1,5 @@
-//! `cargo run -p rhapsody-sim --example seed -- FROM [COUNT] [first]`: runs worlds; of a single one it prints
-//! the log. With `first` they are drawn without the topics, as the worlds of old are known.
+//! `cargo run -p rhapsody-sim --example seed -- FROM [COUNT] [first]`: runs runs; of a single one it prints
+//! the log. With `first` they are drawn without the topics, as the runs of old are known.
 
 use rhapsody_sim::{Plan, run, tally::Tally};
 

@@ -35,7 +35,7 @@ fn measure(nodes: usize, resources: usize, stickiness: usize) -> [(u64, u64); 2]
     tell(&mut world, &mut since, "from power-on until all runs");
     let is_idle = |world: &World| {
         let idle = |m: usize| world.machines[m].process.as_ref().is_some_and(|p| p.node.belief().idle);
-        world.coordinator().is_some_and(idle)
+        world.dc().is_some_and(idle)
     };
     world.change(1, |cib| {
         let Some(configuration) = cib.configuration() else { return };

@@ -2,7 +2,7 @@
 
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::format::{SPEAKS, Versions};
-use rhapsody_node::replica::picture::Picture;
+use rhapsody_node::replica::snapshot::CibSnapshot;
 use rhapsody_node::{Document, Executed, Heartbeat, Node, NodeId, Operation, OperationId, Tended};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,9 +19,9 @@ pub struct Machine {
     pub booted_at: u64,
     /// Nothing runs here until then.
     pub paused_until: u64,
-    /// Only the node process stands still until then.
+    /// Only the node process stalls until then.
     pub process_paused_until: u64,
-    /// Until then its beats say what they did when the process began.
+    /// Until then its heartbeats say what they did when the process began.
     pub advertises_from: u64,
     pub wall_skew: i64,
     pub process: Option<Process>,
@@ -53,7 +53,7 @@ pub struct Machine {
     pub sends_guest: bool,
     /// What they were started with.
     pub values: BTreeMap<String, String>,
-    /// When a beat of each peer last arrived at a process that could read it.
+    /// When a heartbeat of each peer last arrived at a process that could read it.
     pub heard: BTreeMap<usize, u64>,
     /// Events that wait for the end of a pause.
     pub deferred: Vec<crate::world::Event>,
@@ -67,7 +67,7 @@ pub struct Process {
     /// When the node wants to be called, by its own clock.
     pub deadline: u64,
     /// Its CIB when it was last looked at, under the key that this had.
-    pub known: Option<((u64, u64, u64, u64), Picture)>,
+    pub known: Option<((u64, u64, u64, u64), CibSnapshot)>,
 }
 
 pub struct Running {
@@ -87,7 +87,7 @@ pub struct Disk {
     pub lost: bool,
     /// It was emptied for a cluster to which its machine is added.
     pub added: bool,
-    /// Its corosync.conf was written by hands, not by a command.
+    /// Its corosync.conf was written manuallys, not by a command.
     pub edited: bool,
     /// Written but not synced.
     pub pending: usize,

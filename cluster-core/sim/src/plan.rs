@@ -1,4 +1,4 @@
-//! What is in a world and what happens there, from its seed.
+//! What is in a run and what happens there, from its seed.
 
 use crate::rng::Rng;
 use crate::tally::Fault;
@@ -9,7 +9,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
 
-/// One world.
+/// One run.
 #[derive(Debug, Clone)]
 pub struct Plan {
     pub nodes: usize,
@@ -34,7 +34,7 @@ pub struct Plan {
     pub constraints: String,
     /// The agent can reload all parameters but `state` and `value`.
     pub reloads: bool,
-    /// Beats travel as bytes. To write and read them takes longer than all else, so most worlds do without.
+    /// Heartbeats travel as bytes. To write and read them takes longer than all else, so most runs do without.
     pub writes_beats: bool,
     /// When all has settled a process crashes, which nothing may come of (S8).
     pub ends_with_a_crash: bool,
@@ -119,7 +119,7 @@ impl Plan {
         plan
     }
 
-    /// The first kinds of faults. Nothing is drawn anew here: worlds that once failed are known by
+    /// The first kinds of faults. Nothing is drawn again here: runs that once failed are known by
     /// these seeds. What is new is a [topic](crate::topics).
     pub fn first(seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
@@ -177,7 +177,7 @@ impl Plan {
                 fault.at = *rng.pick(&clients) + rng.between(1, 14);
             }
         }
-        // With numbers of their own: the worlds are otherwise those from before there was this.
+        // With numbers of their own: the runs are otherwise those from before there was this.
         let mut own = Rng::new(seed ^ 0xC0F);
         for _ in 0..*own.pick(&[0, 0, 1, 1, 2]) {
             let machine = own.below(nodes as u64) as usize;

@@ -1,4 +1,4 @@
-//! One world from power-on to its end.
+//! One run from power-on to its end.
 
 use crate::checks::Checks;
 use crate::plan::{LAST_MS, Plan};
@@ -33,7 +33,7 @@ const CALM_MS: u64 = 1_000;
 /// By then the checks have seen what the last fault has begun.
 const NOTICED_MS: u64 = 200;
 
-/// Runs one world. With `log` the readable log of a failure is kept (slower).
+/// Runs one run. With `log` the readable log of a failure is kept (slower).
 pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
     let mut world = World::new(seed, plan, log);
     let head = format!(
@@ -73,7 +73,7 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         if world.now > LAST_MS + NOTICED_MS
             && world.checks.calm_for(world.now) >= CALM_MS
             && world.insisting == 0
-            && world.now > world.checks.blow_at
+            && world.now > world.checks.fence_acts_at
             && Checks::settled(&world).is_ok()
         {
             if !std::mem::take(&mut world.plan.ends_with_a_crash) {

@@ -1,4 +1,4 @@
-//! Nodes of several versions in one cluster. With `--features bugs` those of the next one also say what
+//! Nodes of several versions in one cluster. In a debug build those of the next one also say what
 //! today's does not know: a field more in everything, and messages of another kind.
 
 use rhapsody_node::QuorumConfig;
@@ -117,7 +117,7 @@ fn refuse(seed: u64, nodes: usize, goes: Goes, other: Versions) {
         let members: Vec<usize> = (0..nodes).map(|m| view(m).map_or(0, |view| view.members.len())).collect();
         let mut expected = vec![nodes - 1; nodes];
         expected[m] = 0;
-        // After a power cut a pair has no quorum until both understand each other.
+        // After a power cut a two-node cluster has no quorum until both understand each other.
         let waits = nodes == 2 && matches!(goes, Goes::WithoutPower);
         if members != expected && !waits {
             Checks::fail(world, format!("views of {members:?} members"));
@@ -132,7 +132,7 @@ fn refuse(seed: u64, nodes: usize, goes: Goes, other: Versions) {
 }
 
 #[test]
-fn who_is_not_understood_is_refused_and_not_fenced() {
+fn incompatible_node_is_refused_and_not_fenced() {
     for goes in [Goes::InOrder, Goes::Detached, Goes::Killed, Goes::WithoutPower] {
         for (seed, nodes) in (1..=6).flat_map(|seed| [(seed, 2), (seed, 3)]) {
             refuse(seed, nodes, goes, Versions(SPEAKS.1 + 1, SPEAKS.1 + 2));

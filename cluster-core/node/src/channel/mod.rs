@@ -1,11 +1,8 @@
-//! A reliable, ordered stream of messages to one peer, over datagrams that may be lost, doubled
-//! and reordered.
+//! A reliable, ordered message stream to one peer, over datagrams that may be lost, duplicated and reordered.
 //!
-//! Sliding window with cumulative and selective acknowledgements. Every datagram names both
-//! incarnations, so what was sent in an earlier life is worth nothing, and a session number, so
-//! that the sender can drop everything unsent and begin anew when the peer was lost. Whoever
-//! resets a session inside a view has lost messages of that view and must leave it; the channel
-//! only tells what happened.
+//! It uses a sliding window with cumulative and selective acknowledgements. Each datagram names both incarnations, so
+//! data from an earlier one is dropped. A session number lets the sender discard its queue when the peer is lost. A
+//! node that resets a session has lost messages of its view, and must leave that view.
 
 use crate::{DATAGRAM_MAX, Incarnation, format};
 use serde::{Deserialize, Serialize};
@@ -15,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 const WINDOW: usize = 256;
 /// Bytes of payload in a datagram: what is left after the longest header.
 const PAYLOAD: usize = DATAGRAM_MAX - 96;
-/// What may wait for a peer; more means that it does not take anything any more.
+/// A peer with a longer backlog is treated as not receiving.
 const QUEUE_BYTES_MAX: usize = 128 << 20;
 /// No message is longer.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
@@ -38,7 +35,7 @@ pub struct Counters {
     pub stale: u64,
 }
 
-/// With one letter for a name: it is the head of everything that is sent.
+/// Field names have one letter, because this header is in every datagram.
 #[derive(Serialize, Deserialize)]
 struct Packet {
     #[serde(rename = "f")]
@@ -76,7 +73,6 @@ struct InFlight {
     tries: u32,
 }
 
-/// See the module.
 #[derive(Default)]
 pub struct Channel {
     mine: Incarnation,
@@ -87,7 +83,7 @@ pub struct Channel {
     queue: VecDeque<Segment>,
     queued_bytes: usize,
     in_flight: BTreeMap<u64, InFlight>,
-    /// Nothing of that is to be sent again before this.
+    /// The earliest time for a retransmission.
     resend_at: u64,
     rtt_ms: u64,
     // Receiving.
@@ -105,7 +101,7 @@ impl Channel {
         Channel { mine, session: 1, ..Channel::default() }
     }
 
-    /// The peer is in this life now; a new one begins with empty streams.
+    /// A new incarnation of the peer starts with empty streams.
     pub fn set_peer(&mut self, peer: Incarnation) {
         if self.peer != peer {
             self.peer = peer;

@@ -63,7 +63,7 @@ fn messages_arrive_once_in_order_whatever_the_net_does() {
 }
 
 #[test]
-fn an_earlier_life_is_not_heard() {
+fn earlier_incarnation_is_ignored() {
     let (mut a, mut b) = pair();
     a.send(b"old").unwrap();
     let old = a.poll(0);
@@ -76,7 +76,7 @@ fn an_earlier_life_is_not_heard() {
 }
 
 #[test]
-fn a_reset_drops_the_unsent_and_begins_anew() {
+fn reset_drops_unsent_messages() {
     let (mut a, mut b) = pair();
     a.send(b"lost").unwrap();
     let old = a.poll(0);

@@ -1,13 +1,13 @@
-//! What a fence agent says about itself, as far as fencing depends on it.
+//! The parts of a fence agent's metadata that fencing uses.
 
 use rhapsody_agents_catalog::Metadata;
 
-/// The default is an agent of which nothing is known: better ask it than not.
+/// The default, for an agent without metadata, assumes that it has all actions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Agent {
     pub reboots: bool,
     pub lists: bool,
-    pub tells_status: bool,
+    pub has_status: bool,
     /// It knows its machines by `plug` and no longer by `port`.
     pub plug: bool,
     /// Its `on` is for the node where it runs.
@@ -21,7 +21,7 @@ impl Default for Agent {
         Agent {
             reboots: true,
             lists: true,
-            tells_status: true,
+            has_status: true,
             plug: false,
             on_target: false,
             aliases: Vec::new(),
@@ -39,7 +39,7 @@ impl Agent {
         Agent {
             reboots: metadata.has_action("reboot"),
             lists: metadata.has_action("list"),
-            tells_status: metadata.has_action("status"),
+            has_status: metadata.has_action("status"),
             plug: has("plug") && !has("port"),
             on_target: metadata.actions.iter().any(|action| action.name == "on" && action.on_target),
             aliases: metadata
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_an_agent_offers() {
+    fn capabilities_come_from_metadata() {
         let text = |parameters: &str, actions: &str| {
             format!(
                 "<resource-agent name='f'><parameters>{parameters}</parameters><actions>{actions}</actions></resource-agent>"
@@ -73,7 +73,7 @@ mod tests {
             "<parameter name='port'/><parameter name='plug'/>",
             "<action name='off'/><action name='list'/>",
         );
-        let want = Agent { reboots: false, lists: true, tells_status: false, ..Agent::default() };
+        let want = Agent { reboots: false, lists: true, has_status: false, ..Agent::default() };
         assert_eq!(Agent::read(&old), want);
         let new = text(
             "<parameter name='plug'/>",

@@ -1,13 +1,12 @@
-//! Members that a location constraint keeps away from a device do not use it either.
+//! A member that a location constraint bans from a device is not its delegate.
 //!
-//! Only the configuration counts: a rule about an attribute that it does not give the node bans nobody. Better to
-//! try a device in vain than to fence nobody.
+//! A rule about an attribute that is not in the configuration bans no member: a useless attempt is better than none.
 
-use super::{devices, levels};
+use super::{devices, topology};
 use crate::Cib;
 use rhapsody_cib::{Element, RuleContext, Score, nvpair, rules};
 
-pub(super) fn is_banned(cib: &Cib, device: &str, node: &str, now: i64) -> bool {
+pub(crate) fn is_banned(cib: &Cib, device: &str, node: &str, now: i64) -> bool {
     let device = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(device));
     let with_its_parents = std::iter::successors(device, |e| cib.parent(*e));
     let ids: Vec<&str> = with_its_parents.filter_map(|e| cib.attr(e, "id")).collect();
@@ -31,7 +30,7 @@ pub(super) fn is_banned(cib: &Cib, device: &str, node: &str, now: i64) -> bool {
 
 fn is_about(cib: &Cib, location: Element, id: &str) -> bool {
     cib.attr(location, "rsc") == Some(id)
-        || cib.attr(location, "rsc-pattern").is_some_and(|pattern| levels::fits(pattern, id))
+        || cib.attr(location, "rsc-pattern").is_some_and(|pattern| topology::fits(pattern, id))
         || cib.descendants(location).any(|e| cib.name(e) == "resource_ref" && cib.attr(e, "id") == Some(id))
 }
 

@@ -1,9 +1,9 @@
-//! Fence devices as they are configured: whom they fence, and in which words they are told.
+//! Configured fence devices: their targets, parameters and limits.
 
 use super::agents::Agent;
 use super::bans;
-use crate::fencing::wire::Word;
-use crate::{Cib, Node};
+use super::wire::FenceAction;
+use crate::Cib;
 use rhapsody_cib::{Element, RuleContext, duration, nvpair};
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub(crate) struct Device {
     pub id: String,
     pub agent: String,
     pub params: BTreeMap<String, String>,
-    /// It lets nodes in (`provides=unfencing`): whoever was fenced needs its `on` before it may work.
+    /// `provides=unfencing`: a fenced node needs its `on` before it may run resources.
     pub unfences: bool,
 }
 
@@ -25,9 +25,9 @@ pub(crate) struct Device {
 pub(crate) enum Check {
     Yes,
     No,
-    /// Its own list of machines tells.
+    /// By its `list` action.
     List,
-    /// It does if it can say how the machine is.
+    /// By its `status` action.
     Status,
 }
 
@@ -48,38 +48,7 @@ pub(crate) fn device(cib: &Cib, id: &str, node: &str, now: i64) -> Option<Device
     (!disabled(cib, e, &RuleContext::at(now))).then(|| read(cib, e, &context))
 }
 
-impl Node {
-    /// The devices as this node would use them.
-    pub(super) fn own_devices(&self) -> Vec<Device> {
-        devices(&self.replica.held.cib, &self.name(self.me()), self.wall_s())
-    }
-
-    pub(super) fn own_device(&self, id: &str) -> Option<Device> {
-        device(&self.replica.held.cib, id, &self.name(self.me()), self.wall_s())
-    }
-
-    /// The devices to choose from for `target`. Rules can give a device another host list on each node, so one
-    /// that excludes the target here is taken as it is on a member where it does not.
-    pub(super) fn devices_for(&self, target: &str) -> Vec<Device> {
-        let cib = &self.replica.held.cib;
-        let has_rules = |id: &str| {
-            let e = elements(cib).find(|e| cib.attr(*e, "id") == Some(id));
-            let mut parts = e.into_iter().flat_map(|e| [e, kind(cib, e)]).flat_map(|e| cib.descendants(e));
-            parts.any(|e| cib.name(e) == "rule" || cib.attr(e, "id-ref").is_some())
-        };
-        let members = self.view().map(|view| view.ids()).unwrap_or_default();
-        let elsewhere = |id: &str| {
-            let mut all = members.iter().filter_map(|m| device(cib, id, &self.name(*m), self.wall_s()));
-            all.find(|device| !device.excludes(target))
-        };
-        let choose = |own: Device| {
-            if own.excludes(target) && has_rules(&own.id) { elsewhere(&own.id).unwrap_or(own) } else { own }
-        };
-        self.own_devices().into_iter().map(choose).collect()
-    }
-}
-
-pub(super) fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
+pub(crate) fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
     cib.resources()
         .into_iter()
         .flat_map(|resources| cib.descendants(resources))
@@ -87,7 +56,7 @@ pub(super) fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
 }
 
 /// What names the agent of a resource: its template, or itself.
-pub(super) fn kind(cib: &Cib, e: Element) -> Element {
+pub(crate) fn kind(cib: &Cib, e: Element) -> Element {
     let template =
         |id| cib.children_named(cib.resources()?, "template").find(|t| cib.attr(*t, "id") == Some(id));
     cib.attr(e, "template").and_then(template).unwrap_or(e)
@@ -162,7 +131,7 @@ impl Device {
             Some("status") => Check::Status,
             _ if has_static => known(),
             _ if agent.lists => Check::List,
-            _ if agent.tells_status => Check::Status,
+            _ if agent.has_status => Check::Status,
             _ => Check::Yes,
         }
     }
@@ -172,7 +141,7 @@ impl Device {
         self.check(node, &Agent::default()) == Check::No
     }
 
-    /// Without its list saying so the device is asked how the machine is, unless that was ruled out.
+    /// Whether `status` is ruled out as the fallback for a failed `list`.
     pub fn must_list(&self) -> bool {
         self.param("pcmk_host_check") == Some("dynamic-list")
     }
@@ -210,9 +179,9 @@ impl Device {
         let map = pairs(self.param("pcmk_host_map").unwrap_or_default());
         let is_of_another =
             |value: &str| value != self.port(node) && map.iter().any(|(_, port)| port == value);
-        let gives_way = |value: &str| is_placeholder(value) || is_of_another(value);
-        params.retain(|name, value| !(is_argument(name) && gives_way(value)));
-        if !self.params.iter().any(|(name, value)| is_argument(name) && !gives_way(value)) {
+        let is_replaced = |value: &str| is_placeholder(value) || is_of_another(value);
+        params.retain(|name, value| !(is_argument(name) && is_replaced(value)));
+        if !self.params.iter().any(|(name, value)| is_argument(name) && !is_replaced(value)) {
             params.insert(argument.to_owned(), self.port(node));
         }
     }
@@ -236,7 +205,6 @@ impl Device {
         }
     }
 
-    /// Somebody has said how long fencing by this device is to wait.
     pub fn has_delay(&self) -> bool {
         self.param("pcmk_delay_base").or(self.param("pcmk_delay_max")).is_some()
     }
@@ -291,9 +259,9 @@ fn pairs(text: &str) -> Vec<(String, String)> {
     }
 }
 
-/// An agent without `reboot` switches off, as with Pacemaker; what it has for the rest it is told.
-pub(crate) fn told(word: Word, agent: &Agent) -> &'static str {
-    if word == Word::Reboot && !agent.reboots { Word::Off.as_str() } else { word.as_str() }
+/// As with Pacemaker, an agent without `reboot` gets `off`.
+pub(crate) fn agent_action(word: FenceAction, agent: &Agent) -> &'static str {
+    if word == FenceAction::Reboot && !agent.reboots { FenceAction::Off.as_str() } else { word.as_str() }
 }
 
 #[cfg(test)]
@@ -314,8 +282,8 @@ mod tests {
     }
 
     #[test]
-    fn who_can_be_fenced() {
-        let silent = Agent { lists: false, tells_status: false, ..agent() };
+    fn host_check_selects_targets() {
+        let silent = Agent { lists: false, has_status: false, ..agent() };
         let no_list = Agent { lists: false, ..agent() };
         for (params, agent, node, want) in [
             (&[("pcmk_host_list", "n1 n2")][..], agent(), "n2", Check::Yes),
@@ -335,7 +303,7 @@ mod tests {
 
     /// As recorded from pacemaker-fenced 2.1.5.
     #[test]
-    fn what_the_agent_is_told() {
+    fn agent_parameters_follow_the_pcmk_settings() {
         let plug = Agent { plug: true, ..agent() };
         let own = [
             ("ip", "10.0.0.9"),
@@ -406,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_has_what_its_template_says() {
+    fn device_inherits_from_its_template() {
         let cib = Cib::parse(
             "<cib><configuration><resources><template id='t' class='stonith' type='fence_x'><instance_attributes id='ti'>\
              <nvpair name='user' value='all'/><nvpair name='ip' value='any'/></instance_attributes></template>\

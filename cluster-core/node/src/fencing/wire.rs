@@ -1,72 +1,86 @@
-//! What the owner of a fencing and the member that uses a device say to each other.
+//! The messages between the owner of a fencing operation and its delegate.
 
 use crate::Incarnation;
 use crate::membership::view::ViewId;
+use rhapsody_transition::Action;
 use serde::{Deserialize, Serialize};
 
 /// What is done to a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Word {
+pub enum FenceAction {
     Reboot,
     Off,
     On,
 }
 
-impl Word {
-    /// `stonith_action` of a graph; whatever is not known there is a reboot, as ever.
-    pub fn read(text: &str) -> Word {
+pub type Word = FenceAction;
+
+impl FenceAction {
+    #[deprecated = "use `is_off_or_reboot`"]
+    pub fn ends_a_life(self) -> bool {
+        self.is_off_or_reboot()
+    }
+
+    /// Parses `stonith_action`; an unknown value means reboot.
+    pub fn read(text: &str) -> FenceAction {
         match text {
-            "on" => Word::On,
-            "off" | "poweroff" => Word::Off,
-            _ => Word::Reboot,
+            "on" => FenceAction::On,
+            "off" | "poweroff" => FenceAction::Off,
+            _ => FenceAction::Reboot,
         }
+    }
+
+    /// What a fencing action of a transition does.
+    pub(crate) fn of(action: &Action) -> FenceAction {
+        FenceAction::read(action.meta("stonith_action").unwrap_or("reboot"))
     }
 
     pub fn as_str(self) -> &'static str {
         match self {
-            Word::Reboot => "reboot",
-            Word::Off => "off",
-            Word::On => "on",
+            FenceAction::Reboot => "reboot",
+            FenceAction::Off => "off",
+            FenceAction::On => "on",
         }
     }
 
-    /// What the node is afterwards, for people.
+    /// The past participle, for the log.
     pub fn done(self) -> &'static str {
-        if self == Word::On { "let in" } else { "fenced" }
+        if self == FenceAction::On { "let in" } else { "fenced" }
     }
 
-    /// Nothing is left of the life that this is done to.
-    pub fn ends_a_life(self) -> bool {
-        self != Word::On
+    pub fn is_off_or_reboot(self) -> bool {
+        self != FenceAction::On
     }
 }
 
-/// Use this device.
+/// Asks the delegate to run a device.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {
-    /// The owner's number for it: asked twice, it is done once.
+    /// Chosen by the owner. A repeated call runs once.
     pub id: u64,
-    /// The view in which it was asked. Who is in another one does not know what he would do.
+    /// A delegate in another view refuses the call.
     pub view: ViewId,
     pub device: String,
-    pub word: Word,
+    #[serde(rename = "word")]
+    pub action: FenceAction,
     pub target: String,
-    /// The life of the target that this is about.
-    pub life: Incarnation,
-    /// Not if the target is back by then.
+    /// The incarnation of the target that this is about.
+    #[serde(rename = "life")]
+    pub incarnation: Incarnation,
+    /// Skip it if the target has rejoined.
     pub unless_back: bool,
-    /// Nothing else is needed for this life to be over.
+    /// The target is fenced if this call succeeds.
     pub decides: bool,
     /// The devices to switch on again after that, should the owner not be there to ask for it.
     #[serde(default)]
     pub then_on: Vec<String>,
 }
 
-/// What came of it.
+/// The result of a [`Call`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum End {
     Done,
-    /// The device was told, and failed.
+    /// The agent ran and failed.
     Failed(String),
     /// Nothing was done: this member cannot use the device for this.
     Cannot(String),

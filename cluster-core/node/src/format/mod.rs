@@ -30,7 +30,7 @@ pub(crate) const VERSION_0: Versions = Versions(0, 0);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Versions(pub u16, pub u16);
 
-/// Who does not say it speaks the first.
+/// A node that names no version has version 1.
 impl Default for Versions {
     fn default() -> Versions {
         Versions(1, 1)

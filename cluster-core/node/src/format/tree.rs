@@ -1,7 +1,7 @@
 //! What was written, read before it is known what it should be.
 //!
 //! Our types read from this alone, whatever the bytes were. Code that reads a type is made for each format
-//! anew, and with a visitor that takes everything it was half of all code in this crate; so each method here
+//! again, and with a visitor that takes everything it was half of all code in this crate; so each method here
 //! gives a visitor only the one kind that it asks for.
 
 use serde::de::value::{Error, MapDeserializer, SeqDeserializer};

@@ -1,18 +1,18 @@
-//! What beats carry, and what a node makes of them: the matrix of who hears whom.
+//! The content of heartbeats, and the connectivity matrix built from them.
 
+use crate::coverage::cover;
 use crate::format::{self, Versions};
-use crate::membership::corosync_conf::CorosyncConfs;
-use crate::{Bug, Config, Incarnation, NodeId};
+use crate::{Config, Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What a node tells about itself with each beat.
+/// What a node advertises about itself in each heartbeat.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Beacon {
     #[serde(rename = "i")]
     pub incarnation: Incarnation,
-    /// The installed view (counter, coordinator), (0, 0) if none.
+    /// The installed view (counter, DC), (0, 0) if none.
     #[serde(rename = "v", default, skip_serializing_if = "format::is_default")]
     pub view: (u64, NodeId),
     /// The view that it has left, while it is in none.
@@ -21,7 +21,7 @@ pub struct Beacon {
     /// It needs a new view, even one of the same members.
     #[serde(rename = "b", default, skip_serializing_if = "format::is_default")]
     pub broken: bool,
-    /// The coordinator of its view.
+    /// The DC of its view.
     #[serde(rename = "d", default, skip_serializing_if = "format::is_default")]
     pub dc: NodeId,
     #[serde(rename = "q", default, skip_serializing_if = "format::is_default")]
@@ -32,22 +32,22 @@ pub struct Beacon {
     /// And its [mark](crate::config::CorosyncConf::mark); 0 where the version of a program does not show it.
     #[serde(rename = "m", default, skip_serializing_if = "format::is_default")]
     pub mark: u16,
-    /// A quorate view has counted by it in this life, be it the present one or not.
+    /// The node has had quorum in this incarnation.
     #[serde(rename = "c", default, skip_serializing_if = "format::is_default")]
     pub counted: bool,
-    /// No quorum has ever agreed on it, as far as the node knows.
+    /// As far as the node knows, no quorum has accepted its corosync.conf.
     #[serde(rename = "u", default, skip_serializing_if = "format::is_default")]
     pub unagreed: bool,
-    /// What it understands.
+    /// Its protocol versions.
     #[serde(rename = "w", default, skip_serializing_if = "format::is_default")]
     pub speaks: Versions,
     /// It is in no view, and nothing of the cluster's runs there.
     #[serde(rename = "e", default, skip_serializing_if = "format::is_default")]
     pub empty: bool,
-    /// Nodes that beat in an earlier life than it knows of them, with that later one.
+    /// Peers that advertise an outdated incarnation, with the highest known one.
     #[serde(rename = "o", default, skip_serializing_if = "format::is_default")]
     pub later_lives: BTreeMap<NodeId, Incarnation>,
-    /// Its disk does not have the number of its view yet, or that the tie breaker or those who stand change in it.
+    /// Its disk lacks the view's number, or the view's change of tie breaker or `last_man_standing` set.
     #[serde(rename = "n", default, skip_serializing_if = "format::is_default")]
     pub owes_note: bool,
     /// It knows that it was fenced, and is in no view before it has stopped everything.
@@ -56,20 +56,21 @@ pub struct Beacon {
 }
 
 impl Beacon {
-    /// Beats begin before the node has looked at its disk: these claim nothing that only the disk knows.
+    /// Heartbeats start before the disk is read, so the first ones claim nothing that depends on it.
     pub(crate) fn first(config: &Config) -> Beacon {
+        cover!(FirstHeartbeatIsUnagreed, !config.corosync.found);
         Beacon {
             incarnation: config.incarnation,
             corosync: config.corosync.version,
-            mark: CorosyncConfs::of(config).mark,
-            unagreed: !config.corosync.found && !config.has_bug(Bug::VouchesAtOnce),
+            mark: config.corosync.advertised_mark(),
+            unagreed: !config.corosync.found,
             speaks: config.speaks,
             ..Beacon::default()
         }
     }
 }
 
-/// One row of the matrix: a node and whom it hears.
+/// A node, and the peers whose heartbeats it receives.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
     pub beacon: Beacon,
@@ -82,11 +83,11 @@ pub struct Connectivity {
     /// This node's own row and every row heard within `token`, directly or through others.
     pub rows: BTreeMap<NodeId, Arc<Row>>,
     /// When each peer was last heard directly, monotonic. Not over a link that has yet to prove itself: the peer
-    /// must be able to know this time, and has only the echo of its beats.
+    /// must be able to know this time, and has only the echo of its heartbeats.
     pub last_heard: BTreeMap<NodeId, u64>,
-    /// Until when beats went both ways, as the peer can know it too; with few peers only.
+    /// Until when heartbeats went both ways, as the peer can know it too; with few peers only.
     pub in_touch: BTreeMap<NodeId, u64>,
-    /// Peers whose last beat was of an earlier life than has been heard, with that later one.
+    /// Peers whose last heartbeat was of an earlier incarnation than has been heard, with that later one.
     pub later_lives: BTreeMap<NodeId, Incarnation>,
     /// The longest time this machine did not run since the last report; 0 if it was on time.
     pub late_ms: u64,

@@ -1,38 +1,35 @@
-//! Who hears whom, found out by small datagrams at a steady beat.
+//! Failure detection by heartbeats.
 //!
-//! A machine of its own, so that the shell can run it on a thread with real-time priority that
-//! touches neither disk nor XML. It decides nothing but "I hear it" and "I do not": each beat
-//! carries the row of peers that the sender hears and the rows it got from others, so that every
-//! node of a mesh with one-way or missing links sees the same matrix and draws the same
-//! conclusion ([`crate::membership`]).
+//! This is a separate state machine, so that the daemon can run it on a real-time thread that touches neither disk nor
+//! XML. Each heartbeat carries the sender's row of the connectivity matrix and the rows that it has received. All nodes
+//! therefore see the same matrix, even with missing or one-way links.
 //!
-//! A late observer does not accuse at once: after a time in which this machine itself did not run (it
-//! was paused or starved) every peer gets the time of three beats to be heard, for what it sent may wait
-//! in a queue or be lost. No more than that: the own standstill hides no lost quorum.
+//! After a local stall, each peer gets three heartbeat intervals before it is suspected, since its packets may be
+//! queued or dropped. It gets no more, so that a stall cannot hide a loss of quorum.
 //!
-//! Who has no [version](crate::format) in common with this node is not heard, whatever it says: to
-//! everybody else it is a link that is missing, and no view is disturbed by it.
+//! A peer with no [protocol version](crate::format) in common counts as disconnected, and disturbs no view.
 
 mod matrix;
 mod touch;
 mod version0;
 mod wire;
 
+use crate::bugs::planted;
 use crate::config::CorosyncConf;
-use crate::{Bug, Config, Incarnation, NodeId};
-pub use matrix::{Beacon, Connectivity, Row};
+use crate::coverage::cover;
+use crate::{Config, Incarnation, NodeId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use touch::Touch;
+
+pub use matrix::{Beacon, Connectivity, Row};
 pub use wire::Beat;
 
-/// With more peers a beat passes on only the rows of nodes that somebody does not hear himself: all rows to all
-/// nodes grow with the third power of their number.
+/// With more peers, only rows that some node does not receive directly are relayed. Relaying all grows cubically.
 const FEW_PEERS: usize = 7;
-/// Of so many of its own beats a node knows when they were sent.
+/// For how many heartbeats the sending time is kept.
 const SENT_MAX: usize = 64;
 
-/// See the module.
 #[derive(Debug)]
 pub struct Heartbeat {
     id: NodeId,
@@ -41,14 +38,10 @@ pub struct Heartbeat {
     interval_ms: u64,
     /// [`Bug::ExcusesSilence`].
     excuses_silence: bool,
-    /// [`Bug::CountsTurnsAnew`].
-    believes_at_once: bool,
-    /// [`Bug::CountsFromGaps`].
-    jumps_gaps: bool,
     /// What this node says of itself.
     own: Arc<Row>,
     sequence: u64,
-    /// When the last beats were sent, the latest first.
+    /// When the last heartbeats were sent, the latest first.
     sent: VecDeque<u64>,
     next_beat: u64,
     last_poll: Option<u64>,
@@ -56,7 +49,7 @@ pub struct Heartbeat {
     reported: Option<BTreeMap<NodeId, Arc<Row>>>,
     /// Something may differ from what was reported.
     dirty: bool,
-    /// Rows of others, with the number of the beat that they came from and when they changed here.
+    /// Rows of others, with the number of the heartbeat that they came from and when they changed here.
     rows: BTreeMap<NodeId, HeardRow>,
     /// See [`Connectivity::later_lives`].
     later_lives: BTreeMap<NodeId, Incarnation>,
@@ -67,7 +60,7 @@ struct PeerState {
     last_heard: Option<u64>,
     /// The same when it was lost last.
     heard_before_loss: Option<u64>,
-    /// The latest of our beats that it has passed on, and when that was sent.
+    /// The latest of our heartbeats that it has passed on, and when that was sent.
     echo: Option<(u64, u64)>,
     touch: Touch,
     /// Not counted as heard before this: a link that was lost must hold for a while.
@@ -94,7 +87,7 @@ pub fn grace_ms(token_ms: u64) -> u64 {
     3 * interval_ms(token_ms) + 20
 }
 
-/// The time between two beats.
+/// The time between two heartbeats.
 pub fn interval_ms(token_ms: u64) -> u64 {
     (token_ms / 10).clamp(10, 500)
 }
@@ -112,9 +105,7 @@ impl Heartbeat {
                 .collect(),
             token_ms: config.corosync.token_ms,
             interval_ms: interval_ms(config.corosync.token_ms),
-            excuses_silence: config.has_bug(Bug::ExcusesSilence),
-            believes_at_once: config.has_bug(Bug::CountsTurnsAnew),
-            jumps_gaps: config.has_bug(Bug::CountsFromGaps),
+            excuses_silence: planted!(config, ExcusesSilence),
             own: Arc::new(Row { hears: BTreeSet::new(), beacon: Beacon::first(config) }),
             sequence: 0,
             sent: VecDeque::new(),
@@ -158,14 +149,14 @@ impl Heartbeat {
         self.next_beat = 0;
     }
 
-    /// A beat arrived (already authenticated). Anything unreadable is ignored.
+    /// A heartbeat arrived (already authenticated). Anything unreadable is ignored.
     pub fn receive(&mut self, now_ms: u64, from: NodeId, bytes: &[u8]) {
         if let Some(beat) = Beat::read(bytes) {
             self.take(now_ms, from, &beat);
         }
     }
 
-    /// As [`receive`](Self::receive), of a beat that is read already.
+    /// As [`receive`](Self::receive), of a heartbeat that is read already.
     pub fn take(&mut self, now_ms: u64, from: NodeId, beat: &Beat) {
         if !self.peers.contains_key(&from) {
             return;
@@ -195,13 +186,11 @@ impl Heartbeat {
             }
         }
         self.heard(now_ms, from);
+        cover!(UntrustedLinkNotCounted, self.peers.get(&from).is_some_and(|peer| now_ms < peer.trusted_from));
         // Not over a link that has yet to prove itself: the peer gets no echo over that.
-        if let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.heard || self.believes_at_once)
+        if let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.heard)
             && let Some((_, sent)) = peer.echo
         {
-            if self.jumps_gaps {
-                peer.touch.forget_gaps();
-            }
             peer.touch.renew(now_ms.min(sent + self.interval_ms), self.token_ms);
         }
     }
@@ -213,7 +202,7 @@ impl Heartbeat {
         let understood = speaks.is_some_and(|speaks| self.own.beacon.speaks.common(speaks).is_some());
         if let Some(peer) = self.peers.get_mut(&from) {
             if !understood {
-                // Nor does it count that an earlier life was.
+                // This also discards a compatible earlier incarnation.
                 peer.last_heard = None;
                 return;
             }
@@ -225,19 +214,19 @@ impl Heartbeat {
         }
     }
 
-    /// Beats to send now. Call it at [`deadline`](Self::deadline) at the latest, and after
+    /// Heartbeats to send now. Call it at [`deadline`](Self::deadline) at the latest, and after
     /// [`receive`](Self::receive).
     pub fn poll(&mut self, now_ms: u64) -> Vec<(NodeId, Vec<u8>)> {
         let Some(bytes) = self.due(now_ms).map(|beat| beat.write()) else { return Vec::new() };
         self.peers().map(|id| (id, bytes.clone())).collect()
     }
 
-    /// To whom each beat goes.
+    /// To whom each heartbeat goes.
     pub fn peers(&self) -> impl Iterator<Item = NodeId> {
         self.peers.keys().copied()
     }
 
-    /// As [`poll`](Self::poll), with the beat not yet written.
+    /// As [`poll`](Self::poll), with the heartbeat not yet written.
     pub fn due(&mut self, now_ms: u64) -> Option<Beat> {
         self.notice_time(now_ms);
         self.judge(now_ms);
@@ -289,8 +278,7 @@ impl Heartbeat {
         }
         let late_ms = std::mem::take(&mut self.late_ms);
         self.reported = Some(rows.clone());
-        let counted =
-            |p: &PeerState| if p.heard || self.believes_at_once { p.last_heard } else { p.heard_before_loss };
+        let counted = |p: &PeerState| if p.heard { p.last_heard } else { p.heard_before_loss };
         let last_heard = self.peers.iter().filter_map(|(id, p)| Some((*id, counted(p)?))).collect();
         let in_touch = self.peers.iter().filter_map(|(id, p)| Some((*id, p.touch.until()?))).collect();
         Some(Connectivity { rows, last_heard, in_touch, later_lives: self.later_lives.clone(), late_ms })
@@ -305,7 +293,7 @@ impl Heartbeat {
         if row.beacon.incarnation > old.row.beacon.incarnation
             && let Some(peer) = self.peers.get_mut(&id)
         {
-            // A new life has nothing to do with how the link fared in the old one, whoever tells of it first.
+            // A new incarnation does not inherit the flapping penalty.
             peer.trusted_from = peer.trusted_from.min(now_ms);
             peer.touch.forget_gaps();
         }
@@ -319,7 +307,7 @@ impl Heartbeat {
         }
     }
 
-    /// Not having run for more than two beats is our own lateness: the peers get that time back.
+    /// Not having run for more than two heartbeats is our own lateness: the peers get that time back.
     fn notice_time(&mut self, now_ms: u64) {
         let last = self.last_poll.replace(now_ms).unwrap_or(now_ms);
         let gap = now_ms.saturating_sub(last);
@@ -348,13 +336,13 @@ impl Heartbeat {
                 peer.losses = (peer.losses + 1).min(4);
                 // A flapping link has to prove itself for longer each time, up to four tokens.
                 peer.trusted_from = now_ms + self.token_ms / 4 * (1 << peer.losses);
-                // The others should not take our word of a moment ago for the present.
+                // Advertise the change at once.
                 self.next_beat = 0;
             } else if !peer.heard && fresh && now_ms >= peer.trusted_from {
                 peer.heard = true;
                 Arc::make_mut(&mut self.own).hears.insert(*id);
                 self.dirty = true;
-                // The peer waits for nothing more than to be told so.
+                // The peer is waiting for this confirmation.
                 self.next_beat = 0;
             }
         }

@@ -22,7 +22,7 @@ fn config(id: NodeId, n: u32) -> Config {
     }
 }
 
-/// Runs a mesh; `cut(from, to, at)` drops a beat.
+/// Runs a mesh; `cut(from, to, at)` drops a heartbeat.
 fn run(mesh: &mut [Heartbeat], from_ms: u64, to_ms: u64, cut: impl Fn(NodeId, NodeId, u64) -> bool) {
     for now in from_ms..to_ms {
         for i in 0..mesh.len() {
@@ -44,7 +44,7 @@ fn mesh(n: u32) -> Vec<Heartbeat> {
 }
 
 #[test]
-fn all_hear_all_after_a_beat() {
+fn nodes_connect_after_one_heartbeat() {
     let mut m = mesh(3);
     run(&mut m, 0, 300, |_, _, _| false);
     let c = m[0].changed(300).unwrap();
@@ -69,7 +69,7 @@ fn silence_is_noticed_before_token_is_over_and_not_much_before() {
 }
 
 #[test]
-fn who_speaks_no_common_version_is_known_and_not_heard() {
+fn incompatible_peer_is_known_but_disconnected() {
     let mut m = mesh(3);
     m[2] = Heartbeat::new(&Config { speaks: Versions(3, 4), ..config(3, 3) });
     run(&mut m, 0, 300, |_, _, _| false);
@@ -104,7 +104,7 @@ fn a_late_observer_does_not_accuse() {
     let mut m = mesh(2);
     run(&mut m, 0, 300, |_, _, _| false);
     m[0].changed(300);
-    // Node 1 is paused for five seconds; its peer's beats are lost meanwhile.
+    // Node 1 is paused for five seconds; its peer's heartbeats are lost meanwhile.
     m[0].poll(5300);
     let c = m[0].changed(5300).unwrap();
     assert!(c.rows[&1].hears.contains(&2));
@@ -112,10 +112,10 @@ fn a_late_observer_does_not_accuse() {
 }
 
 #[test]
-fn the_own_standstill_hides_no_silence() {
+fn local_stall_does_not_hide_a_lost_peer() {
     let mut m = mesh(2);
     run(&mut m, 0, 300, |_, _, _| false);
-    // Node 2 is dead from here on; node 1 stands still for less than token.
+    // Node 2 is dead from here on; node 1 stalls for less than token.
     run(&mut m[..1], 300, 700, |_, _, _| true);
     m[0].poll(1500);
     assert!(m[0].changed(1500).unwrap().rows[&1].hears.contains(&2), "its beats may wait");
@@ -152,7 +152,7 @@ fn garbage_is_ignored() {
 }
 
 #[test]
-fn beats_of_a_big_cluster_fit_a_datagram() {
+fn heartbeat_of_a_large_cluster_fits_a_datagram() {
     let mut m = mesh(32);
     run(&mut m, 0, 400, |_, _, _| false);
     for (_, bytes) in m[5].poll(1000) {
@@ -162,7 +162,7 @@ fn beats_of_a_big_cluster_fit_a_datagram() {
 }
 
 #[test]
-fn a_new_life_is_heard_at_once_also_where_a_third_node_tells_of_it_first() {
+fn relayed_new_incarnation_is_trusted_at_once() {
     let mut m = mesh(3);
     run(&mut m, 0, 300, |_, _, _| false);
     run(&mut m, 300, 1200, |from, _, _| from == 3);
@@ -192,7 +192,7 @@ fn losses_that_lie_far_apart_are_no_flapping() {
 }
 
 #[test]
-fn beat_of_version_0_identifies_its_sender_and_is_not_heard() {
+fn version_0_peer_is_identified_but_disconnected() {
     // Ids [1, 3], one row: id 0, sequence 300, incarnation 70000, view (5, 3), DC 3, quorate, hears both.
     let beat = [2, 2, 1, 3, 1, 0, 0xac, 0x02, 0xf0, 0xa2, 0x04, 5, 3, 0, 3, 1, 1, 2, 0, 1];
     for cut in 0..11 {
@@ -217,7 +217,7 @@ fn no_cluster_is_formed_beside_a_node_of_version_0() {
         // The old node stops after six seconds.
         if step <= 60 {
             heartbeat.receive(ms, 2, &[2, 0, 1, 0, step, 9, 0, 0, 0, 0, 0, 1, 0]);
-            assert!(node.view().is_none());
+            assert!(node.view_id().is_none());
         }
         heartbeat.poll(ms);
         node.handle(now(ms), heartbeat.changed(ms).map_or(crate::Input::Timer, crate::Input::Connectivity));
@@ -233,5 +233,5 @@ fn no_cluster_is_formed_beside_a_node_of_version_0() {
         }
     }
     assert!(refusals.len() == 1 && refusals[0].contains("cluster stop --all"), "{refusals:?}");
-    assert!(node.view().is_some());
+    assert!(node.view_id().is_some());
 }

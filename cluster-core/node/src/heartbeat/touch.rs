@@ -1,10 +1,10 @@
-//! Until when two nodes were in touch both ways, as each of them can know it.
+//! The last moment of two-way contact, from which a two-node cluster counts its fencing time slots.
 //!
-//! A pair counts its turns to fence from that moment (`fencing::race`). Nobody knows whether his last beat has
-//! arrived, so that the two may differ by what one beat moves the moment on. After a gap, as a short pause leaves it,
-//! that would be the whole gap: it is made up for bit by bit.
+//! Neither node knows whether its last heartbeat arrived, so they may differ by as much as one heartbeat advances that
+//! moment. After a gap, that would be the whole gap, so it is caught up gradually.
 
 use super::interval_ms;
+use crate::coverage::cover;
 
 #[derive(Debug, Default)]
 pub(super) struct Touch {
@@ -16,14 +16,15 @@ pub(super) struct Touch {
 }
 
 impl Touch {
-    /// Beats have gone both ways until `at`.
+    /// Heartbeats have gone both ways until `at`.
     pub fn renew(&mut self, at: u64, token_ms: u64) {
         let step = at.saturating_sub(self.latest.unwrap_or(at));
-        // After so long one has lost the other: both begin anew.
+        // After this long one node has lost the other, and both start over.
         let is_new = self.is_new || step > token_ms + token_ms / 3;
         self.is_new &= step == 0;
         let gap = step.saturating_sub(2 * interval_ms(token_ms));
         self.lag_ms = if is_new { 0 } else { gap.max(self.lag_ms.saturating_sub(step / 2)) };
+        cover!(HeartbeatGapSmoothed, self.lag_ms > 0);
         self.latest = self.latest.max(Some(at));
     }
 

@@ -1,7 +1,7 @@
-//! The bytes of a beat: rows as bit sets over the node numbers they mention.
+//! The bytes of a heartbeat: rows as bit sets over the node numbers they mention.
 //!
-//! All versions read the beats of all others, for they say who understands whom. Names have one letter:
-//! a beat goes to every node ten times in a `token`, and is to hold the rows of as many as possible.
+//! All versions read the heartbeats of all others, for they say who understands whom. Names have one letter:
+//! a heartbeat goes to every node ten times in a `token`, and is to hold the rows of as many as possible.
 
 use super::{Beacon, Row};
 use crate::{DATAGRAM_MAX, NodeId, format};
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The sender's own row, and those that it has heard, each with the number of the beat that it is from.
+/// The sender's own row, and those that it has heard, each with the number of the heartbeat that it is from.
 #[derive(Debug)]
 pub struct Beat {
     pub(super) sequence: u64,

@@ -1,8 +1,11 @@
-//! What agents say about their parameters, and the digests of the history that follow from it.
+//! The digests in the history that depend on an agent's metadata.
 
+use super::LocalOperations;
+use crate::Agent;
+use crate::coverage::cover;
+use crate::ocf::Task;
 use crate::replica::entry::Intent;
-use crate::replica::status::{Listed, is_reload};
-use crate::{Agent, Bug, Node};
+use crate::replica::status::Listed;
 use rhapsody_cib::digest;
 use rhapsody_transition::ActionResource;
 
@@ -15,19 +18,21 @@ pub fn agent_name(resource: &ActionResource) -> String {
 /// Whether the configuration is compared with this operation: then its history must say what of its
 /// parameters a reload can change.
 pub fn needs_agent(task: &str, interval_ms: u64) -> bool {
+    let task = Task::from(task);
     interval_ms == 0
-        && (matches!(task, "start" | "monitor" | "promote" | "demote" | "migrate_from") || is_reload(task))
+        && (matches!(task, Task::Start | Task::Monitor | Task::Promote | Task::Demote | Task::MigrateFrom)
+            || task.is_reload())
 }
 
-impl Node {
-    pub(crate) fn take_agent(&mut self, agent: Agent) {
-        self.local.agents.insert(agent.name.clone(), agent);
+impl LocalOperations {
+    pub fn handle_agent(&mut self, agent: Agent) {
+        self.agents.insert(agent.name.clone(), agent);
     }
 
     /// (`restart`, `secure`) of a record.
-    pub(crate) fn digests(&self, intent: &Intent) -> (Option<Listed>, Option<Listed>) {
-        let compared = needs_agent(&intent.task, intent.interval_ms);
-        let agent = self.local.agents.get(&agent_name(&intent.resource));
+    pub(super) fn digests(&self, intent: &Intent) -> (Option<Listed>, Option<Listed>) {
+        let compared = needs_agent(intent.task.as_str(), intent.interval_ms);
+        let agent = self.agents.get(&agent_name(&intent.resource));
         let Some(agent) = agent.filter(|_| compared || intent.interval_ms > 0) else { return (None, None) };
         let digest_of = |keep: &dyn Fn(&String) -> bool| {
             let counts = |name: &str| digest::in_op_digest(name, false);
@@ -38,8 +43,9 @@ impl Node {
         let restart = agent
             .fixed
             .as_ref()
-            .filter(|_| compared && !self.has_bug(Bug::NeverReloads))
+            .filter(|_| compared)
             .map(|fixed| Listed { names: list(fixed), digest: digest_of(&|name| fixed.contains(name)) });
+        cover!(RestartDigestRecorded, restart.is_some());
         let secret = &agent.secret;
         let secure = (!secret.is_empty())
             .then(|| Listed { names: list(secret), digest: digest_of(&|name| !secret.contains(name)) });

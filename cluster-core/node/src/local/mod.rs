@@ -1,358 +1,267 @@
-//! What runs on this node: the operations that were ordered for it, its recurring monitors, and its
-//! own part of the status, of which it is the authority.
+//! The operations on this node, its recurring monitors, and its own status.
 //!
-//! One operation of a resource at a time, in the order in which they were ordered. Everything that a
-//! node process needs after a crash is remembered by the executor *before* it is acted on.
+//! Each resource runs one operation at a time, in sequence. Whatever the next process needs after a crash is saved with
+//! the executor *before* it is acted on.
 
 pub(crate) mod agents;
-pub mod queue;
-pub mod recover;
-pub mod recurring;
-pub(crate) mod reported_failure;
+pub(crate) mod inspect;
+mod migration;
+mod no_quorum;
+mod own_status;
+mod queue;
+mod recover;
+mod recurring;
+mod reported_failure;
+mod results;
+mod self_fence;
 pub(crate) mod started;
 mod stderr;
-pub(crate) mod stopping_alone;
-pub(crate) mod tended;
 
+use crate::context::{PartContext, extends};
+use crate::coverage::cover;
+use crate::journal::EventKind;
+use crate::membership::Cluster;
+use crate::membership::view::View;
+use crate::ocf::Task;
 use crate::replica::apply::pending_record;
-use crate::replica::entry::{Entry, Intent, Outcome};
-use crate::replica::status::{OpRecord, Part, slot};
-use crate::{Bug, Config, Executed, Node, OpStatus, OperationId};
-use rhapsody_cib::secrets;
+use crate::replica::entry::{Entry, Intent};
+use crate::replica::migration::ARRIVING;
+use crate::replica::status::{NodeState, OpRecord};
+use crate::{Config, NodeId, OperationId, Output};
+use no_quorum::LocalStop;
+use rhapsody_protocol::REPORT_FAILURE;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use std::collections::{BTreeMap, VecDeque};
 
-/// So long a [blind](Job::blind) probe may hang: starts on all nodes wait for it.
+/// The timeout of a [blind](Job::blind) probe, for which starts on all nodes wait.
 const BLIND_MS: u64 = 3000;
 
 #[derive(Default)]
-pub(crate) struct Local {
-    pub part: Part,
-    /// Attributes that the coordinator is yet to set for failures here.
-    pub uncounted: BTreeMap<String, String>,
-    pub next_operation: OperationId,
+pub(crate) struct LocalOperations {
+    state: NodeState,
+    /// Fail counts that the DC has yet to sequence. If it is lost first, they go into the next view from here.
+    uncounted: BTreeMap<String, String>,
+    next_operation: OperationId,
     /// Last `call-id` given.
-    pub call_id: u32,
-    pub running: BTreeMap<OperationId, Job>,
+    call_id: u32,
+    running: BTreeMap<OperationId, Job>,
     /// By resource (an anonymous clone has one instance on a node).
-    pub queues: BTreeMap<String, VecDeque<Job>>,
+    queues: BTreeMap<String, VecDeque<Job>>,
     /// By (history resource, operation key).
-    pub recurring: BTreeMap<(String, String), recurring::Recurring>,
-    /// What runs here (or may) was started with, by resource.
-    pub started: BTreeMap<String, started::Started>,
-    /// And what has stopped, as long as it has a history.
-    pub stopped: BTreeMap<String, started::Started>,
-    /// What agents have said, by name.
-    pub agents: BTreeMap<String, crate::Agent>,
-    /// Resources are stopped because quorum is lost, before any agreement.
-    pub stopping_alone: Option<crate::local::stopping_alone::StoppingAlone>,
-    pub leaving: bool,
+    recurring: BTreeMap<(String, String), recurring::Recurring>,
+    /// The start parameters of each resource that may be active.
+    started: BTreeMap<String, started::Started>,
+    /// Likewise for stopped resources, while they have a history.
+    stopped: BTreeMap<String, started::Started>,
+    /// Metadata, by agent name.
+    agents: BTreeMap<String, crate::Agent>,
+    mode: Mode,
+    /// This node was asked to shut down.
+    leaving: bool,
+    /// The number of operations that were not executed.
+    refused: u64,
 }
 
-/// One operation from its order to its result.
+#[derive(Default)]
+enum Mode {
+    /// Operations come from the DC.
+    #[default]
+    Managed,
+    /// This node applies `no-quorum-policy` by itself, until a view is installed.
+    QuorumLost(LocalStop),
+    /// This node stops everything, and then restarts.
+    DeclaredFenced {
+        reason: String,
+        stop: LocalStop,
+        /// When to retry the stops that failed.
+        retry_at: Option<u64>,
+    },
+}
+
+pub(crate) struct Reads<'a> {
+    pub cluster: Cluster<'a>,
+    /// The device of each fencing call that runs or waits on this node.
+    pub fence_calls: Vec<&'a str>,
+    /// `start-failure-is-fatal` as the scheduler evaluated it, if this node is the DC.
+    pub start_failure_is_fatal: Option<bool>,
+}
+extends!(Reads, cluster: Cluster<'a>);
+
+#[derive(Debug)]
+pub(crate) enum Effect {
+    /// This node is declared fenced, and must be in no view.
+    LeaveView,
+}
+
+pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+
+/// One operation, from its intent to its result.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Job {
-    pub id: OperationId,
-    pub intent: Intent,
-    pub purpose: Purpose,
-    /// What the history said before, for the case that nothing happens.
-    pub before: Option<OpRecord>,
-    pub queued_at: u64,
-    pub queued_wall_s: i64,
-    pub executed: bool,
-    /// Of a probe: what is asked next if what the resource was started with does not find it.
+    id: OperationId,
+    intent: Intent,
+    purpose: Purpose,
+    /// The history entry to restore if it is not executed.
+    before: Option<OpRecord>,
+    queued_at: u64,
+    queued_wall_s: i64,
+    executed: bool,
+    /// For a probe with the start parameters: the probe with the configured ones that may follow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub instead: Option<Box<Intent>>,
-    /// Of that next one: how the first has ended, if with an error.
+    instead: Option<Box<Intent>>,
+    /// For that second probe: the result of the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub refused: Option<Box<started::Refused>>,
-    /// A probe on a node that does not reach what the resource needs: its error means "not running".
+    refused: Option<Box<started::Refused>>,
+    /// A probe on a node whose unfencing failed. An error counts as "not running".
     #[serde(default, skip_serializing_if = "crate::format::is_default")]
-    pub blind: bool,
+    blind: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Purpose {
-    /// Ordered: its result answers the intent.
+    /// Its result answers an intent.
     Ordered,
     /// A further run of a recurring operation.
     Repeat,
-    /// Nobody saw how the operation ended: this monitor looks.
+    /// A probe that stands in for a lost result.
     Look,
 }
 
-impl Local {
-    pub fn new(config: &Config) -> Local {
-        Local {
-            part: Part {
-                incarnation: config.incarnation,
-                born: config.incarnation,
-                expected: true,
-                ..Part::default()
+impl LocalOperations {
+    pub fn new(config: &Config) -> LocalOperations {
+        let incarnation = config.incarnation;
+        LocalOperations {
+            state: NodeState { incarnation, born: incarnation, expected: true, ..NodeState::default() },
+            ..LocalOperations::default()
+        }
+    }
+
+    pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
+        let me = cx.me();
+        match entry {
+            Entry::Intent(intent) => {
+                if intent.node == me {
+                    self.begin_intent(cx, intent);
+                }
+                self.expect_arrival(cx, intent);
+            }
+            Entry::Outcome(outcome) if outcome.node == me => {
+                self.forget_crossed_result(cx, outcome);
+                self.share_history(cx, &outcome.resource.id);
+            }
+            Entry::Forget { node, resource, slot, .. } if *node == me => match slot.as_deref() {
+                Some(started::SLOT) => self.release(cx, resource),
+                slot => self.forget_history(cx, resource, slot),
             },
-            ..Local::default()
+            // The local value of an arrival may be newer than the sequenced one, so it is not copied back.
+            Entry::Attribute { name, .. } if name.starts_with(ARRIVING) => {
+                self.run_queue(cx, name[ARRIVING.len()..].to_owned())
+            }
+            Entry::Attribute { node, name, value } if *node == me => {
+                self.set_attribute(cx, name, value.as_deref());
+                if let Some(resource) = name.strip_prefix(REPORT_FAILURE).filter(|_| value.is_some()) {
+                    self.record_reported_failure(cx, resource);
+                }
+            }
+            _ => {}
         }
     }
-}
 
-/// Puts the result of an operation into a part, as Pacemaker's controller names the entries: a
-/// failed recurring operation is only kept as the last failure.
-pub(crate) fn record_outcome(part: &mut Part, outcome: &Outcome) {
-    let record = &outcome.record;
-    if outcome.failed && (record.interval_ms > 0 || record.task == reported_failure::TASK) {
-        let name = slot(&record.task, record.interval_ms);
-        if let Some(history) = part.resources.get_mut(&outcome.resource.id)
-            && record.interval_ms > 0
-            && history.ops.get(&name).is_some_and(OpRecord::is_pending)
-        {
-            history.ops.remove(&name);
-        }
-        let history = part
-            .resources
-            .entry(outcome.resource.id.clone())
-            .or_insert_with(|| crate::replica::status::History::of(&outcome.resource).into());
-        history.ops.insert("last_failure_0".to_owned(), record.clone());
-    } else {
-        part.record(&outcome.resource, record.clone(), outcome.failed);
-    }
-}
-
-impl Node {
-    /// An intent for this node, in the view. S5 is checked here and again before each exec.
-    pub(crate) fn begin_intent(&mut self, intent: &Intent) {
-        if intent.incarnation != self.config.incarnation {
-            self.counters.operations_refused += 1;
+    /// Accepts an intent for this node. S5 is checked here, and again before the agent runs.
+    fn begin_intent(&mut self, cx: &mut Context, intent: &Intent) {
+        if intent.incarnation != cx.config.incarnation {
+            self.refused += 1;
             return;
         }
-        if intent.task == "cancel" {
-            self.cancel_recurring(intent);
-            return;
+        if intent.task == Task::Cancel {
+            return self.cancel_recurring(cx, intent);
         }
-        let name = slot(&intent.task, intent.interval_ms);
-        let history = self.local.part.resources.get(&intent.resource.id);
-        let before = history.and_then(|h| h.ops.get(&name)).cloned();
-        let job = self.new_job(intent.clone(), Purpose::Ordered, before);
-        // First of all: a process that dies here must not leave something pending that no job will end.
-        self.remember_job(&job);
+        let history = self.state.resources.get(&intent.resource.id);
+        let before = history.and_then(|h| h.ops.get(&intent.task.slot(intent.interval_ms))).cloned();
+        let job = self.new_job(cx, intent.clone(), Purpose::Ordered, before);
+        // Saved first, so that a crash cannot leave a pending entry without a job to end it.
+        self.remember_job(cx, &job);
         if intent.recorded {
-            self.local.part.record(&intent.resource, pending_record(intent), false);
-            self.remember_history(&intent.resource.id);
+            self.state.record(&intent.resource, pending_record(intent), false);
+            self.remember_history(cx, &intent.resource.id);
         }
         if intent.interval_ms > 0 {
-            self.add_recurring(intent);
+            self.add_recurring(cx, intent);
         }
-        self.enqueue_remembered(job);
+        self.enqueue_remembered(cx, job);
     }
 
-    pub(crate) fn new_job(&mut self, mut intent: Intent, purpose: Purpose, before: Option<OpRecord>) -> Job {
-        let blind =
-            intent.task == "monitor" && intent.interval_ms == 0 && self.is_kept_from(&intent.resource);
+    fn new_job(&mut self, cx: &Reads, mut intent: Intent, purpose: Purpose, before: Option<OpRecord>) -> Job {
+        let blind = intent.task == Task::Monitor
+            && intent.interval_ms == 0
+            && self.probes_blind(cx, &intent.resource);
         if blind {
             intent.timeout_ms = intent.timeout_ms.min(BLIND_MS);
         }
-        self.local.next_operation += 1;
+        self.next_operation += 1;
         Job {
-            id: self.local.next_operation,
+            id: self.next_operation,
             blind,
             intent,
             purpose,
             before,
-            queued_at: self.now.mono_ms,
-            queued_wall_s: self.wall_s(),
+            queued_at: cx.now.mono_ms,
+            queued_wall_s: cx.wall_s(),
             executed: false,
             instead: None,
             refused: None,
         }
     }
 
-    pub(crate) fn take_executed(&mut self, mut executed: Executed) {
-        let Some(mut job) = self.local.running.remove(&executed.id) else { return };
-        if self.has_bug(Bug::ForgetsJobsFirst) {
-            self.forget_job(executed.id);
+    pub fn on_view(&mut self, cx: &mut Context, was: Option<&View>) {
+        self.mode = Mode::Managed;
+        // The view may know shutdown locks of an earlier incarnation.
+        if let Some(known) = cx.state_of(cx.me()) {
+            self.state.inherit_locks(known);
         }
-        let what = job.intent.clone();
-        self.settle_refusal(&mut job, &mut executed);
-        if job.blind
-            && matches!((executed.status, executed.rc), (OpStatus::Done, 1..=6) | (OpStatus::Timeout, _))
-        {
-            (executed.status, executed.rc) = (OpStatus::Done, 7);
-            executed.exit_reason = "it cannot be probed before this node is unfenced".to_owned();
-        }
-        let goes_on = self.probes_instead(&mut job, &executed);
-        match job.purpose {
-            _ if goes_on => {}
-            Purpose::Ordered if executed.status == OpStatus::Lost => self.look_for(job),
-            Purpose::Look => self.looked(job, &executed),
-            Purpose::Repeat => self.repeated(&job, &executed),
-            Purpose::Ordered => self.finish(&job, &executed),
-        }
-        self.forget_job(executed.id);
-        self.run_queue(what.resource.id.clone());
-        if !self.local.part.resources.contains_key(&what.resource.id) {
-            // It may have been deleted while this ran.
-            self.look_for_removed();
-        }
+        self.cancel_queued(cx, "its target has not been informed of the migration", |cx, job| {
+            cx.awaits_target(job)
+        });
+        // It was planned for other members, and must not hold up what is planned for these.
+        self.cancel_queued(cx, "the members have changed during its start-delay", |cx, job| {
+            job.delayed_until().is_some_and(|at| cx.now.mono_ms < at) && job.intent.task != Task::Stop
+        });
+        self.cancel_obsolete_notifications(cx, was);
+        self.probe_removed(cx);
     }
 
-    /// Turns an execution into a result, keeps it, and tells the cluster.
-    pub(crate) fn finish(&mut self, job: &Job, executed: &Executed) {
-        if executed.status == OpStatus::NotExecuted {
-            self.undo(job, &executed.exit_reason);
+    /// An agent that is notified about a lost node may wait for it, and block the resource's other operations.
+    fn cancel_obsolete_notifications(&mut self, cx: &mut Context, was: Option<&View>) {
+        let (Some(was), Some(view)) = (was, cx.view()) else { return };
+        let nodes = &cx.status().nodes;
+        let lost = |id: &NodeId| !view.members.contains_key(id) && nodes.get(id).is_some_and(|p| p.expected);
+        let gone: Vec<String> = was.members.keys().filter(|id| lost(id)).map(|id| cx.name(*id)).collect();
+        if gone.is_empty() {
             return;
         }
-        let mut outcome = self.outcome_of(job, executed, true);
-        outcome.recorded &= !self.is_overtaken(&job.intent) && !self.is_forgotten(job);
-        self.started_after(job, &outcome);
-        if job.intent.task == "stop" && !self.has_bug(Bug::ForgetsWhatFlies) {
-            // Ordered meanwhile, by a coordinator that did not know that this node stops by itself.
-            self.drop_recurring_of(&job.intent.resource.id);
-        }
-        if job.intent.interval_ms > 0 {
-            self.first_result(&job.intent, &outcome);
-        }
-        self.keep_outcome(outcome);
-    }
-
-    /// A probe behind which a start waits, or the like. In the history its result would take the place of that, and a
-    /// new coordinator would not know what is under way here.
-    fn is_overtaken(&self, intent: &Intent) -> bool {
-        let last =
-            self.local.part.resources.get(&intent.resource.id).and_then(|history| history.ops.get("last_0"));
-        intent.task == "monitor"
-            && intent.interval_ms == 0
-            && last.is_some_and(|op| op.is_pending() && op.task != "monitor")
-    }
-
-    /// The first run of a monitor that a refresh has ended meanwhile. With its result nobody would probe the resource,
-    /// and all would rely on a monitor that does not run.
-    fn is_forgotten(&self, job: &Job) -> bool {
-        let Intent { resource, task, interval_ms, .. } = &job.intent;
-        let history = self.local.part.resources.get(&resource.id);
-        let is_listed = history.is_some_and(|history| history.ops.contains_key(&slot(task, *interval_ms)));
-        *interval_ms > 0 && !is_listed && !self.is_asked_for(job)
-    }
-
-    pub(crate) fn outcome_of(&mut self, job: &Job, executed: &Executed, answers: bool) -> Outcome {
-        self.local.call_id += 1;
-        let (status, rc) = match executed.status {
-            OpStatus::Done => (0, executed.rc),
-            OpStatus::Cancelled => (1, 1),
-            OpStatus::Timeout => (2, 1),
-            OpStatus::NotInstalled => (7, 5),
-            OpStatus::NotExecuted | OpStatus::Lost => (4, 1),
+        let is_obsolete = |job: &Job| {
+            let about = |(name, nodes): (&String, &String)| {
+                let named = name.starts_with("CRM_meta_notify_") && name.ends_with("_uname");
+                let named = named && !name.ends_with("_all_uname") && !name.ends_with("_available_uname");
+                named && nodes.split_whitespace().any(|node| gone.iter().any(|gone| gone == node))
+            };
+            job.intent.task == Task::Notify && job.intent.params.iter().any(about)
         };
-        let intent = &job.intent;
-        let failed = status != 0 || rc != intent.target_rc();
-        let as_it_runs = self.as_it_runs(job);
-        let compared = as_it_runs.as_ref().unwrap_or(intent);
-        let (restart, secure) = self.digests(compared);
-        let started = job.queued_wall_s + i64::try_from(executed.queue_ms / 1000).unwrap_or(0);
-        let mut record = OpRecord {
-            key: intent.key.clone(),
-            task: intent.task.clone(),
-            interval_ms: intent.interval_ms,
-            transition_key: intent.transition_key.clone(),
-            call_id: self.local.call_id,
-            rc,
-            status,
-            last_rc_change: started,
-            exec_ms: executed.exec_ms,
-            queue_ms: executed.queue_ms,
-            digest: compared.digest.clone(),
-            restart,
-            secure,
-            migration: intent.migration(),
-            // Here, for it goes into status, journals and reports, and outlives the password.
-            exit_reason: secrets::scrub_given(executed.exit_reason.clone(), &intent.params),
-            stderr: String::new(),
-            shutdown_lock: intent.shutdown_lock(),
-            previous: None,
-        };
-        if record.has_failed() {
-            record.stderr = stderr::excerpt(&executed.stderr, &intent.params);
+        let running: Vec<_> =
+            self.running.iter().filter(|(_, job)| is_obsolete(job)).map(|(id, _)| *id).collect();
+        for id in running {
+            cover!(ObsoleteNotificationCancelled);
+            cx.output(Output::Cancel(id));
         }
-        Outcome {
-            node: self.me(),
-            incarnation: self.config.incarnation,
-            resource: intent.resource.clone(),
-            record,
-            failed,
-            recorded: intent.recorded,
-            answers,
-        }
+        self.cancel_queued(cx, "it is about a node that is gone", |_, job| is_obsolete(job));
     }
 
-    pub(crate) fn keep_outcome(&mut self, outcome: Outcome) {
-        self.operation_event(&outcome);
-        if outcome.recorded {
-            record_outcome(&mut self.local.part, &outcome);
-            // In this order: a process that dies between the two must not give the number again.
-            self.remember_call_id();
-            self.keep_count_ready(&outcome);
-            self.remember_history(&outcome.resource.id);
-            self.settle_arrival(&outcome);
-        }
-        if let Some(stopping_alone) = &mut self.local.stopping_alone {
-            stopping_alone.ended(&outcome);
-        }
-        self.submit(Entry::Outcome(Box::new(outcome)));
-    }
-
-    /// It was not executed: nothing happened, and the history says again what it said before.
-    fn undo(&mut self, job: &Job, why: &str) {
-        self.counters.operations_refused += 1;
-        let intent = &job.intent;
-        let name = slot(&intent.task, intent.interval_ms);
-        if intent.interval_ms > 0 && self.is_asked_for(job) {
-            self.drop_recurring(&intent.resource.id, &intent.key);
-        }
-        // It has waited behind another order, whose result stands there now.
-        let there = self.local.part.resources.get(&intent.resource.id).and_then(|h| h.ops.get(&name));
-        let is_overwritten =
-            job.before.as_ref().is_some_and(OpRecord::is_pending) && !there.is_some_and(OpRecord::is_pending);
-        if intent.recorded && !is_overwritten {
-            // What a probe before it has found is not known: it has to be looked for again.
-            match job.before.as_ref().filter(|before| !before.is_pending() || before.task != "monitor") {
-                Some(before) => {
-                    self.local.part.record(&intent.resource, before.clone(), false);
-                    let outcome = Outcome {
-                        node: self.me(),
-                        incarnation: self.config.incarnation,
-                        resource: intent.resource.clone(),
-                        record: before.clone(),
-                        failed: false,
-                        recorded: true,
-                        answers: false,
-                    };
-                    self.submit(Entry::Outcome(Box::new(outcome)));
-                }
-                None => {
-                    self.local.part.forget(&intent.resource.id, Some(&name));
-                    self.submit(Entry::Forget {
-                        node: self.me(),
-                        resource: intent.resource.id.clone(),
-                        slot: Some(name.clone()),
-                        transition_key: None,
-                    });
-                }
-            }
-            self.remember_history(&intent.resource.id);
-        }
-        let executed = Executed {
-            id: job.id,
-            status: OpStatus::NotExecuted,
-            rc: 1,
-            exit_reason: why.to_owned(),
-            stderr: String::new(),
-            exec_ms: 0,
-            queue_ms: 0,
-        };
-        let mut outcome = self.outcome_of(job, &executed, true);
-        outcome.recorded = false;
-        if let Some(stopping_alone) = &mut self.local.stopping_alone {
-            stopping_alone.ended(&outcome);
-        }
-        self.submit(Entry::Outcome(Box::new(outcome)));
+    pub fn begin_shutdown(&mut self, cx: &mut Context) {
+        self.leaving = true;
+        let value = cx.wall_s().to_string();
+        cx.event(EventKind::Shutdown, "this node was asked to leave", json!({"node": cx.name(cx.me())}));
+        self.publish_attribute(cx, "shutdown", Some(&value));
     }
 }
 

@@ -1,147 +1,203 @@
 //! One operation of a resource at a time, and the last check before it runs.
 
-use super::{Job, Purpose};
-use crate::{Bug, Node, Operation, Output};
+use super::{Context, Job, LocalOperations, Mode, Purpose, Reads};
+use crate::coverage::cover;
+use crate::fencing::{UNFENCED, UNFENCING_FAILED, devices};
+use crate::ocf::Task;
+use crate::resources::base;
+use crate::{Cib, Operation, Output};
+use rhapsody_cib::nvpair;
+use rhapsody_transition::ActionResource;
 
 impl Job {
-    /// When its `start-delay` is over. What is ordered after it waits with it; a recurring operation has its own time.
+    /// When its `start-delay` ends. Later operations queue behind it. Recurring operations have their own timer.
     pub(super) fn delayed_until(&self) -> Option<u64> {
         let waits = self.purpose == Purpose::Ordered && self.intent.interval_ms == 0;
         Some(self.intent.delay_ms()).filter(|ms| waits && *ms > 0).map(|ms| self.queued_at.saturating_add(ms))
     }
 }
 
-impl Node {
-    /// The resources whose next operation only waits for a time, with that.
+impl LocalOperations {
+    /// Resources whose next operation waits only for its `start-delay`, and until when.
     pub(super) fn delays(&self) -> impl Iterator<Item = (&String, u64)> {
-        let next =
-            self.local.queues.iter().filter_map(|(id, queue)| Some((id, queue.front()?.delayed_until()?)));
+        let next = self.queues.iter().filter_map(|(id, queue)| Some((id, queue.front()?.delayed_until()?)));
         next.filter(|(id, _)| !self.busy(id))
     }
 
-    pub(crate) fn enqueue(&mut self, job: Job) {
-        self.remember_job(&job);
-        self.enqueue_remembered(job);
+    pub(super) fn enqueue(&mut self, cx: &mut Context, job: Job) {
+        self.remember_job(cx, &job);
+        self.enqueue_remembered(cx, job);
     }
 
-    pub(super) fn enqueue_remembered(&mut self, job: Job) {
+    pub(super) fn enqueue_remembered(&mut self, cx: &mut Context, job: Job) {
         let key = job.intent.resource.id.clone();
-        self.local.queues.entry(key.clone()).or_default().push_back(job);
-        self.run_queue(key);
+        self.queues.entry(key.clone()).or_default().push_back(job);
+        self.run_queue(cx, key);
     }
 
-    fn busy(&self, key: &str) -> bool {
-        self.local.running.values().any(|j| j.intent.resource.id == key)
+    pub(super) fn busy(&self, key: &str) -> bool {
+        self.running.values().any(|j| j.intent.resource.id == key)
     }
 
-    pub(crate) fn run_queue(&mut self, key: String) {
+    pub(super) fn run_queue(&mut self, cx: &mut Context, key: String) {
         while !self.busy(&key) {
-            let Some(queue) = self.local.queues.get_mut(&key) else { return };
+            let Some(queue) = self.queues.get_mut(&key) else { return };
             let Some(job) = queue.pop_front() else {
-                self.local.queues.remove(&key);
+                self.queues.remove(&key);
                 return;
             };
-            if job.purpose == Purpose::Repeat && !self.is_asked_for(&job) {
-                self.forget_job(job.id);
+            if job.purpose == Purpose::Repeat && !self.is_current_monitor(&job) {
+                self.forget_job(cx, job.id);
                 continue;
             }
-            if let Err(why) = self.may_execute(&job) {
-                self.undo(&job, &why);
-                self.forget_job(job.id);
+            if let Err(why) = self.may_execute(cx, &job) {
+                self.undo(cx, &job, &why);
+                self.forget_job(cx, job.id);
                 continue;
             }
-            if job.delayed_until().is_some_and(|at| self.now.mono_ms < at)
-                || self.awaits_target(&job)
-                || self.awaits_device(&job)
+            if job.delayed_until().is_some_and(|at| cx.now.mono_ms < at)
+                || cx.awaits_target(&job)
+                || cx.awaits_device(&job)
             {
-                return self.local.queues.entry(key).or_default().push_front(job);
+                cover!(MigrationAwaitsTarget, cx.awaits_target(&job));
+                return self.queues.entry(key).or_default().push_front(job);
             }
             if job.purpose == Purpose::Ordered && job.intent.interval_ms > 0 && job.intent.delay_ms() > 0 {
-                self.begin_later(&job);
+                self.begin_later(cx, &job);
                 continue;
             }
-            self.execute(job);
+            self.execute(cx, job);
         }
     }
 
-    /// Orders that wait, and are `vain` by now, are answered as not executed.
-    pub(super) fn give_up_waiting(&mut self, why: &str, vain: impl Fn(&Node, &Job) -> bool) {
-        let waiting = self.local.queues.values().flatten();
-        let jobs: Vec<Job> = waiting.filter(|job| vain(self, job)).cloned().collect();
+    /// Reports obsolete queued operations as not executed.
+    pub(super) fn cancel_queued(
+        &mut self,
+        cx: &mut Context,
+        why: &str,
+        obsolete: impl Fn(&Reads, &Job) -> bool,
+    ) {
+        let waiting = self.queues.values().flatten();
+        let jobs: Vec<Job> = waiting.filter(|job| obsolete(cx, job)).cloned().collect();
         for job in &jobs {
-            if let Some(queue) = self.local.queues.get_mut(&job.intent.resource.id) {
+            if let Some(queue) = self.queues.get_mut(&job.intent.resource.id) {
                 queue.retain(|other| other.id != job.id);
             }
-            self.undo(job, why);
-            self.forget_job(job.id);
+            self.undo(cx, job, why);
+            self.forget_job(cx, job.id);
         }
         for job in jobs {
-            self.run_queue(job.intent.resource.id);
+            self.run_queue(cx, job.intent.resource.id);
         }
     }
 
-    /// S5: what makes a resource active here is only done in an installed view, in this life, and
-    /// while those who are heard carry a quorum (or the view never had one).
-    fn may_execute(&self, job: &Job) -> Result<(), String> {
-        if job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered && !self.is_asked_for(job) {
+    /// S5: a resource is activated only in an installed view, for this incarnation, and if quorum was not lost since.
+    fn may_execute(&self, cx: &Reads, job: &Job) -> Result<(), String> {
+        if job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered && !self.is_current_monitor(job) {
             return Err("the role to monitor changed while it was queued".to_owned());
         }
         let begins_watch = job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered;
-        if begins_watch && self.local.stopping_alone.is_some() && !self.has_bug(Bug::WatchesWithoutQuorum) {
-            // The coordinator does not know what this node stops by itself.
+        if begins_watch && !matches!(self.mode, Mode::Managed) {
+            cover!(MonitorRefusedWithoutQuorum);
+            // The DC does not know what this node stops by itself.
             return Err("quorum was lost".to_owned());
         }
-        let rises = matches!(job.intent.task.as_str(), "start" | "promote" | "migrate_from" | "migrate_to");
-        if !rises || job.purpose != Purpose::Ordered {
+        let activates =
+            matches!(job.intent.task, Task::Start | Task::Promote | Task::MigrateFrom | Task::MigrateTo);
+        if !activates || job.purpose != Purpose::Ordered {
             return Ok(());
         }
-        if job.intent.incarnation != self.config.incarnation {
+        if job.intent.incarnation != cx.config.incarnation {
             return Err("requested in an earlier incarnation".to_owned());
         }
-        if self.view().is_none() {
+        if cx.view().is_none() {
             return Err("no view is installed".to_owned());
         }
-        let has_waited = job.queued_at < self.membership.installed_at;
-        if self.membership.quorum_lost || (has_waited && !self.may_decide()) {
+        let has_waited = job.queued_at < cx.installed_at();
+        if cx.quorum_lost() || (has_waited && !cx.may_decide()) {
             return Err("quorum was lost".to_owned());
         }
         Ok(())
     }
 
-    fn execute(&mut self, mut job: Job) {
+    fn execute(&mut self, cx: &mut Context, mut job: Job) {
         job.executed = true;
-        self.remember_or_give_started(&mut job);
-        self.remember_job(&job);
-        self.counters.operations += 1;
+        self.apply_start_parameters(cx, &mut job);
+        self.remember_job(cx, &job);
         let intent = &job.intent;
         let (task, interval_ms) = match job.purpose {
-            Purpose::Look => ("monitor".to_owned(), 0),
+            Purpose::Look => (Task::Monitor, 0),
             _ => (intent.task.clone(), intent.interval_ms),
         };
-        if matches!(task.as_str(), "stop" | "demote" | "promote" | "migrate_to") {
+        if matches!(task, Task::Stop | Task::Demote | Task::Promote | Task::MigrateTo) {
             // The monitors watched the role that ends here.
             let resource = intent.resource.id.clone();
-            self.drop_recurring_of(&resource);
+            self.drop_recurring_of(cx, &resource);
         }
         let intent = &job.intent;
-        let view = self.membership.view.as_ref().map_or(0, |v| v.id.counter);
-        let node = self.name(self.me());
+        let view = cx.last_view().map_or(0, |v| v.id.counter);
+        let node = cx.name(cx.me());
         if job.purpose != Purpose::Repeat {
-            self.operation_begins(intent, &task, interval_ms);
+            cx.output(cx.operation_start_event(view, intent, &task, interval_ms));
         }
         let operation = Operation {
             id: job.id,
             resource: intent.resource.clone(),
-            task,
+            task: task.to_string(),
             interval_ms,
             timeout_ms: intent.timeout_ms,
             params: intent.params.clone(),
             node,
-            incarnation: self.config.incarnation,
+            incarnation: cx.config.incarnation,
             view,
-            exec_before_ms: self.now.mono_ms + self.config.corosync.token_ms,
+            exec_before_ms: cx.now.mono_ms + cx.token_ms(),
         };
-        self.local.running.insert(job.id, job);
-        self.put(Output::Execute(Box::new(operation)));
+        self.running.insert(job.id, job);
+        cx.output(Output::Execute(Box::new(operation)));
     }
+
+    /// A fencing call has ended, so the device's monitor may run.
+    pub fn on_device_free(&mut self, cx: &mut Context, device: &str) {
+        for id in self.queues.keys().filter(|id| base(id) == device).cloned().collect::<Vec<_>>() {
+            self.run_queue(cx, id);
+        }
+    }
+
+    /// Whether the resource needs an unfencing that has failed on this node, and was not started here.
+    pub(super) fn probes_blind(&self, cx: &Reads, resource: &ActionResource) -> bool {
+        let has = |name| self.state.attributes.contains_key(name);
+        has(UNFENCING_FAILED)
+            && !has(UNFENCED)
+            && resource.class != "stonith"
+            && !self.started.contains_key(&resource.id)
+            && needs_unfencing(cx.cib(), &resource.id)
+    }
+}
+
+impl Reads<'_> {
+    /// Whether a monitor has to wait for fencing. Calls that only wait count too, so that fencing goes first.
+    fn awaits_device(&self, job: &Job) -> bool {
+        let Some(id) = monitored_device(job) else { return false };
+        let calls = self.fence_calls.iter().filter(|device| **device == id).count();
+        calls > 0 && self.own_device(id).is_some_and(|device| calls >= device.limit())
+    }
+}
+
+/// The device of a recurring monitor. Starts do not count: the transition that fences a node also starts the devices
+/// that ran there, and waiting for that would make fencing miss its time slot in a fence race.
+pub(super) fn monitored_device(job: &Job) -> Option<&str> {
+    let resource = &job.intent.resource;
+    (resource.class == "stonith" && job.intent.interval_ms > 0).then(|| base(&resource.id))
+}
+
+/// `requires=unfencing` is the default with an unfencing device. Any setting that may override it counts.
+fn needs_unfencing(cib: &Cib, id: &str) -> bool {
+    let id = Some(base(id));
+    let mut all = cib.resources().into_iter().flat_map(|all| cib.descendants(all));
+    let Some(resource) = all.find(|e| cib.attr(*e, "id") == id) else { return false };
+    let parents = std::iter::successors(Some(resource), |e| cib.parent(*e));
+    let defaults = cib.configuration().and_then(|all| cib.children_named(all, "rsc_defaults").next());
+    let owners = parents.chain([devices::kind(cib, resource)]).chain(defaults);
+    let blocks = owners.flat_map(|owner| cib.children_named(owner, "meta_attributes"));
+    blocks.filter_map(|block| nvpair::get(cib, block, "requires")).all(|value| value == "unfencing")
 }

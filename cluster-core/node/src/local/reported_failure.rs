@@ -1,43 +1,40 @@
 //! Failures that no operation has found: a daemon or an administrator reports them with `crm_resource --fail`.
 
-use crate::Node;
-use crate::replica::entry::{Entry, Outcome};
+use super::{Context, LocalOperations, Reads};
+use crate::ocf::{OcfCode, Task};
+use crate::replica::entry::Outcome;
 use crate::replica::status::OpRecord;
 use rhapsody_protocol::REPORT_FAILURE;
-use rhapsody_transition::ActionResource;
 
-/// The operation's name in the history and in the fail count, as Pacemaker's tools expect it.
-pub(crate) const TASK: &str = "asyncmon";
 /// Belongs to no transition, and expects exit code 0.
 const TRANSITION_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
-impl Node {
+impl LocalOperations {
     /// Handles the attribute that asks this node to record a failure of `resource`.
-    pub(crate) fn record_reported_failure(&mut self, resource: &str) {
-        if let Some(outcome) = self.failure_of(resource) {
-            self.local.call_id = outcome.record.call_id;
-            self.keep_outcome(outcome);
+    pub(super) fn record_reported_failure(&mut self, cx: &mut Context, resource: &str) {
+        if let Some(outcome) = self.failure_of(cx, resource) {
+            self.call_id = outcome.record.call_id;
+            self.publish_outcome(cx, outcome);
         }
         let name = format!("{REPORT_FAILURE}{resource}");
         // At once, so that the next view does not bring the request back.
-        self.set_local_attribute(&name, None);
-        self.submit(Entry::Attribute { node: self.me(), name, value: None });
+        self.publish_attribute(cx, &name, None);
     }
 
     /// `None` if the resource has no history on this node.
-    fn failure_of(&self, name: &str) -> Option<Outcome> {
-        let histories = &self.local.part.resources;
+    fn failure_of(&self, cx: &Reads, name: &str) -> Option<Outcome> {
+        let histories = &self.state.resources;
         // The history of an anonymous clone has no instance number.
         let (id, history) =
             histories.get_key_value(name).or_else(|| histories.get_key_value(name.rsplit_once(':')?.0))?;
         let last = history.ops.get("last_0")?;
         let record = OpRecord {
-            key: format!("{id}_{TASK}_0"),
-            task: TASK.to_owned(),
+            key: format!("{id}_{}_0", Task::ReportedFailure),
+            task: Task::ReportedFailure,
             transition_key: TRANSITION_KEY.to_owned(),
-            call_id: self.local.call_id + 1,
-            rc: 1,
-            last_rc_change: self.wall_s(),
+            call_id: self.call_id + 1,
+            rc: OcfCode::Error,
+            last_rc_change: cx.wall_s(),
             // With other digests the failure would count as one of earlier parameters, and be cleared.
             digest: last.digest.clone(),
             restart: last.restart.clone(),
@@ -45,14 +42,8 @@ impl Node {
             exit_reason: "reported by crm_resource --fail".to_owned(),
             ..OpRecord::default()
         };
-        let resource = ActionResource {
-            id: id.clone(),
-            long_id: None,
-            class: history.class.clone(),
-            provider: history.provider.clone(),
-            agent: history.agent.clone(),
-        };
-        let (node, incarnation) = (self.me(), self.config.incarnation);
+        let resource = history.resource(id);
+        let (node, incarnation) = (cx.me(), cx.config.incarnation);
         Some(Outcome { node, incarnation, resource, record, failed: true, recorded: true, answers: false })
     }
 }
@@ -61,12 +52,12 @@ impl Node {
 mod tests {
     use super::REPORT_FAILURE;
     use crate::Input;
-    use crate::testing::{One, action};
+    use crate::testing::{SingleNode, action};
     use rhapsody_protocol::Request;
 
     #[test]
     fn each_reported_failure_is_recorded_and_counted() {
-        let mut one = One::new(
+        let mut one = SingleNode::new(
             "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
         );
         one.plan(vec![action(1, "start", "a", "")]);
@@ -79,7 +70,7 @@ mod tests {
         let failure = one.history("a_last_failure_0").unwrap();
         assert_eq!((failure["operation"].as_str(), failure["rc-code"].as_str()), ("asyncmon", "1"));
         assert_eq!(one.history("a_last_0").unwrap()["operation"], "start");
-        let attributes = &one.node.local.part.attributes;
+        let attributes = one.local(|local, _| local.state.attributes.clone());
         assert_eq!(attributes["fail-count-a#asyncmon_0"], "2");
         assert!(!attributes.keys().any(|name| name.starts_with(REPORT_FAILURE)));
     }

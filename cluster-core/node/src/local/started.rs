@@ -1,13 +1,14 @@
-//! What a resource was started with. It is stopped with the same, and looked for with the same,
-//! whatever the configuration says since: an address that is configured no more is still on the node.
+//! Start parameters. A resource is stopped and probed with them, whatever is configured now (S9): an address that was
+//! removed from the configuration is still on the node.
 //!
-//! The executor remembers it before the start begins, so that it outlives this process, and forgets
-//! it when the resource has stopped.
+//! They are saved before the start, and deleted when the resource has stopped.
 
-use super::{Job, Purpose};
-use crate::replica::entry::{Intent, Outcome};
-use crate::replica::status::is_reload;
-use crate::{Bug, Executed, Node, OpStatus, Output};
+use super::{Context, Job, LocalOperations, Purpose, Reads};
+use crate::bugs::planted;
+use crate::ocf::{ExecStatus, OcfCode, Task};
+use crate::replica::entry::{Intent, Outcome, digest_of};
+use crate::resources::{has_instance, is_configured};
+use crate::{Executed, OpStatus, Output};
 use rhapsody_cib::{boolean, nvpair};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
@@ -24,26 +25,26 @@ pub(crate) struct Started {
     /// How often the agent has answered them with an error since it last found the resource.
     #[serde(skip)]
     errors: u8,
-    /// The last word of the agent was that it has started it.
+    /// The last operation was a successful start.
     #[serde(skip)]
     is_fresh: bool,
 }
 
-/// The error, or the find, of a probe with what the resource was started with.
+/// The result of a probe with the start parameters.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Refused {
     intent: Intent,
-    rc: i32,
+    rc: OcfCode,
     exit_reason: String,
 }
 
 pub(crate) const KEY: &str = "kept/started/";
-/// Forgotten like a slot of the history, this is given up: the resource is left to itself.
+/// A pseudo slot of the history. Erasing it releases the resource from the cluster.
 pub(crate) const SLOT: &str = "started";
-/// What a monitor may take that no configuration says anything about.
-const LOOK_MS: u64 = 20_000;
-/// After so many errors, as of a start and the stop after it, a probe that fails too gives way to one with what is
-/// configured. Otherwise no correction and no cleanup would help a resource whose parameters the agent does not take.
+/// For a resource that is no longer configured.
+const PROBE_TIMEOUT_MS: u64 = 20_000;
+/// After this many errors, a failed probe is repeated with the configured parameters. Otherwise parameters that the
+/// agent rejects could never be corrected.
 const ERRORS_MAX: u8 = 2;
 
 const UNIQUE: &str = "CRM_meta_globally_unique";
@@ -54,7 +55,7 @@ fn is_unique(intent: &Intent) -> bool {
     intent.params.get(UNIQUE).is_some_and(|unique| unique == "true")
 }
 
-/// What the cluster says about the call, not what the resource is configured with.
+/// Whether a parameter describes the call rather than the resource.
 fn is_meta(name: &str) -> bool {
     name.starts_with("CRM_meta_") || name == "crm_feature_set"
 }
@@ -86,10 +87,10 @@ impl Started {
         intent.resource.agent.clone_from(&self.resource.agent);
     }
 
-    /// The history says so, too: the scheduler sees what has changed since.
-    fn give_and_tell(&self, job: &mut Job) {
+    /// Also updates the digest, so that the scheduler sees what has changed since.
+    fn apply_with_digest(&self, job: &mut Job) {
         self.give(job);
-        job.intent.digest = crate::dc::fire::digest_of(&job.intent.params, 0);
+        job.intent.digest = digest_of(&job.intent.params, 0);
     }
 
     fn is_same_agent(&self, resource: &ActionResource) -> bool {
@@ -98,49 +99,48 @@ impl Started {
     }
 }
 
-impl Node {
+impl LocalOperations {
     /// Directly before an operation is executed.
-    pub(crate) fn remember_or_give_started(&mut self, job: &mut Job) {
+    pub(super) fn apply_start_parameters(&mut self, cx: &mut Context, job: &mut Job) {
         let id = job.intent.resource.id.clone();
-        let known = self.local.started.get(&id);
+        let known = self.started.get(&id);
         let is_bare = job.intent.params.keys().all(|name| is_meta(name));
-        match job.intent.task.as_str() {
+        match job.intent.task {
             _ if job.purpose != Purpose::Ordered || job.refused.is_some() => {}
-            // Two coordinators have each ordered it. With other parameters the second would start a second one.
-            "start" if known.is_some_and(|started| started.is_fresh) => {
-                known.inspect(|started| started.give_and_tell(job));
+            // Two DCs have requested the start. With other parameters the second would create a second instance.
+            Task::Start if known.is_some_and(|started| started.is_fresh) => {
+                known.inspect(|started| started.apply_with_digest(job));
             }
-            "migrate_from" if known.is_some() && self.local.part.arrives_from(&id).is_some() => {
-                // What arrives is what was sent.
-                known.inspect(|started| started.give_and_tell(job));
+            Task::MigrateFrom if known.is_some() && self.state.arrives_from(&id).is_some() => {
+                // A migrated resource keeps the parameters of its source.
+                known.inspect(|started| started.apply_with_digest(job));
             }
-            "start" | "migrate_from" => self.remember_started(&id, Some(Started::by(&job.intent))),
-            task if is_reload(task) => self.remember_started(&id, Some(Started::by(&job.intent))),
-            "stop" if !self.has_bug(Bug::StopsWithTheNew) => {
-                // A node without quorum and its next coordinator may each stop what was deleted.
+            Task::Start | Task::MigrateFrom => self.remember_started(cx, &id, Some(Started::by(&job.intent))),
+            Task::Reload | Task::ReloadAgent => {
+                self.remember_started(cx, &id, Some(Started::by(&job.intent)))
+            }
+            Task::Stop if !planted!(cx.config, StopsWithNewParameters) => {
+                // A node without quorum and its next DC may each stop what was deleted.
                 let before =
-                    self.local.stopped.get(&id).filter(|s| is_bare && s.is_same_agent(&job.intent.resource));
+                    self.stopped.get(&id).filter(|s| is_bare && s.is_same_agent(&job.intent.resource));
                 if let Some(started) = known.or(before) {
                     started.give(job);
                 }
             }
-            // Of what was deleted there is nothing else to give; an agent would not find it.
-            "demote" if is_bare => {
+            // A deleted resource has no other parameters.
+            Task::Demote if is_bare => {
                 if let Some(started) = known {
                     started.give(job);
                 }
             }
-            "monitor" if job.intent.interval_ms == 0 => {
+            Task::Monitor if job.intent.interval_ms == 0 => {
                 if let Some(started) = known {
                     let configured = job.intent.clone();
-                    started.give_and_tell(job);
+                    started.apply_with_digest(job);
                     let is_other = (&configured.params, &configured.resource)
                         != (&job.intent.params, &job.intent.resource);
-                    let cib = &self.replica.held.cib;
-                    if is_other
-                        && crate::cleanup::is_configured(cib, &id)
-                        && crate::cleanup::has_instance(cib, &id)
-                    {
+                    let cib = cx.cib();
+                    if is_other && is_configured(cib, &id) && has_instance(cib, &id) {
                         job.instead = Some(Box::new(configured));
                     }
                 }
@@ -149,50 +149,149 @@ impl Node {
         }
     }
 
-    /// A probe with what the resource was started with has not found it: the same order is carried out with what is
-    /// configured, for hands may have changed the service to that. True then.
+    /// Returns true if the probe is repeated with the configured parameters. That happens when the start parameters did
+    /// not find the resource, because the service may have been changed manually.
     ///
     /// An unmanaged resource is probed again even if it was found. If the configured parameters find it too, they
-    /// count from now on: that is how an administrator changes one without a restart.
-    pub(super) fn probes_instead(&mut self, job: &mut Job, executed: &Executed) -> bool {
+    /// replace the start parameters; that is how an administrator changes one without a restart.
+    pub(super) fn probes_instead(&mut self, cx: &mut Context, job: &mut Job, executed: &Executed) -> bool {
         let Some(intent) = job.instead.take() else { return false };
-        let Some(started) = self.local.started.get(&intent.resource.id) else { return false };
+        let Some(started) = self.started.get(&intent.resource.id) else { return false };
         let is_given_up = started.errors >= ERRORS_MAX || !started.is_same_agent(&intent.resource);
-        let refused = match (executed.status, executed.rc) {
-            (OpStatus::Done, 7) => None,
-            (OpStatus::Done, 1..=6) | (OpStatus::NotInstalled, _) if is_given_up => None,
-            (OpStatus::Done, 0 | 8) if !self.is_unmanaged(&intent.resource.id) => return false,
-            (OpStatus::Done, rc @ (0..=6 | 8)) => {
+        let refused = match executed.code() {
+            Some(OcfCode::NotRunning) => None,
+            Some(rc) if rc.is_error() && is_given_up => None,
+            None if executed.status == OpStatus::NotInstalled && is_given_up => None,
+            Some(rc) if rc.is_active() && !cx.is_unmanaged(&intent.resource.id) => return false,
+            Some(rc) if rc.is_active() || rc.is_error() => {
                 let exit_reason = executed.exit_reason.clone();
                 Some(Box::new(Refused { intent: job.intent.clone(), rc, exit_reason }))
             }
             _ => return false,
         };
         if refused.is_none() {
-            self.remember_started(&intent.resource.id, None);
+            self.remember_started(cx, &intent.resource.id, None);
         }
-        let again = Job { refused, ..self.new_job(*intent, Purpose::Ordered, job.before.take()) };
-        self.remember_job(&again);
-        self.local.queues.entry(again.intent.resource.id.clone()).or_default().push_front(again);
+        let again = Job { refused, ..self.new_job(cx, *intent, Purpose::Ordered, job.before.take()) };
+        self.remember_job(cx, &again);
+        self.queues.entry(again.intent.resource.id.clone()).or_default().push_front(again);
         true
     }
 
     /// The second probe after an error or a find counts only if it finds the resource: the old one may run still.
-    pub(super) fn settle_refusal(&mut self, job: &mut Job, executed: &mut Executed) {
+    pub(super) fn settle_refusal(&mut self, cx: &mut Context, job: &mut Job, executed: &mut Executed) {
         let Some(refused) = job.refused.take().filter(|_| executed.status != OpStatus::NotExecuted) else {
             return;
         };
-        if executed.status == OpStatus::Done && matches!(executed.rc, 0 | 8) {
-            self.remember_started(&job.intent.resource.id, None);
+        if executed.code().is_some_and(OcfCode::is_active) {
+            self.remember_started(cx, &job.intent.resource.id, None);
         } else {
-            (executed.status, executed.rc) = (OpStatus::Done, refused.rc);
+            (executed.status, executed.rc) = (OpStatus::Done, refused.rc.into());
             (job.intent, executed.exit_reason) = (refused.intent, refused.exit_reason);
         }
     }
 
+    /// The intent to record for a promote or demote. It has the start parameters, so that the scheduler still sees a
+    /// change.
+    pub(super) fn as_it_runs(&self, job: &Job) -> Option<Intent> {
+        let changes_role = matches!(job.intent.task, Task::Promote | Task::Demote);
+        let started = self.started.get(&job.intent.resource.id).filter(|_| changes_role)?;
+        let mut job = job.clone();
+        started.apply_with_digest(&mut job);
+        Some(job.intent)
+    }
+
+    /// Another node sends it here with this `migrate_to`.
+    pub(super) fn remember_arrival(&mut self, cx: &mut Context, intent: &Intent) {
+        self.remember_started(cx, &intent.resource.id, Some(Started::by(intent)));
+    }
+
+    /// Probes deleted resources whose history was erased while they run. The scheduler does not, and they would run
+    /// forever.
+    pub fn probe_removed(&mut self, cx: &mut Context) {
+        let busy = |id: &str| self.queues.contains_key(id) || self.busy(id);
+        let unknown = self.started.iter().filter(|(id, started)| {
+            let cib = cx.cib();
+            let is_surplus = || !started.instance.is_empty() && !has_instance(cib, id);
+            !self.state.resources.contains_key(*id) && !busy(id) && (!is_configured(cib, id) || is_surplus())
+        });
+        let unknown: Vec<ActionResource> = unknown.map(|(_, started)| started.resource.clone()).collect();
+        for resource in unknown {
+            let id = &resource.id;
+            let intent = Intent {
+                node: cx.me(),
+                incarnation: cx.config.incarnation,
+                key: format!("{id}_monitor_0"),
+                task: Task::Monitor,
+                interval_ms: 0,
+                timeout_ms: PROBE_TIMEOUT_MS,
+                params: BTreeMap::new(),
+                transition_key: format!("0:0:7:{}", cx.transition_uuid()),
+                digest: String::new(),
+                recorded: true,
+                ordered_at: cx.wall_s(),
+                resource,
+            };
+            self.begin_intent(cx, &intent);
+        }
+    }
+
+    /// Updates the start parameters from a result.
+    pub(super) fn started_after(&mut self, cx: &mut Context, job: &Job, outcome: &Outcome) {
+        let record = &outcome.record;
+        let id = &outcome.resource.id;
+        let known = self.started.contains_key(id);
+        let is_in_doubt = self.started.get(id).is_none_or(|started| started.errors > 0);
+        if let Some(started) = self.started.get_mut(id) {
+            started.is_fresh = record.task == Task::Start && record.rc == OcfCode::Success;
+        }
+        match (&record.task, record.rc) {
+            (Task::Stop, OcfCode::Success) if known && record.status == ExecStatus::Done => {
+                self.stopped.extend(self.started.remove_entry(id));
+                self.remember_started(cx, id, None);
+            }
+            (Task::Monitor, OcfCode::NotRunning) if known && record.interval_ms == 0 => {
+                self.remember_started(cx, id, None)
+            }
+            // Found running: there is no better knowledge of what it was started with.
+            (Task::Monitor, rc) if rc.is_active() && is_in_doubt && record.interval_ms == 0 => {
+                self.remember_started(cx, id, Some(Started::by(&job.intent)));
+            }
+            (Task::Start | Task::Stop | Task::Monitor, rc)
+                if rc.is_error() && record.interval_ms == 0 && record.status == ExecStatus::Done =>
+            {
+                self.started.entry(id.clone()).and_modify(|s| s.errors = s.errors.saturating_add(1));
+            }
+            _ => {}
+        }
+    }
+
+    /// Drops the start parameters. The cluster may still manage the service under another name.
+    pub(super) fn release(&mut self, cx: &mut Context, id: &str) {
+        let Some(resource) = self.started.get(id).map(|started| started.resource.clone()) else {
+            return;
+        };
+        self.remember_started(cx, id, None);
+        let is_renamed = self.started.values().any(|other| other.is_same_agent(&resource));
+        if !is_renamed && !is_configured(cx.cib(), id) {
+            cx.output(Output::LeftAlone(Box::new(resource)));
+        }
+    }
+
+    fn remember_started(&mut self, cx: &mut Context, resource: &str, started: Option<Started>) {
+        let value = started.as_ref().map(crate::kept::write);
+        cx.remember(format!("{KEY}{resource}"), value);
+        match started {
+            Some(started) => self.started.insert(resource.to_owned(), started),
+            None => self.started.remove(resource),
+        };
+    }
+}
+
+impl Reads<'_> {
     /// Whether the cluster, this node or the resource is in maintenance, or the resource has `is-managed=false`.
     fn is_unmanaged(&self, history: &str) -> bool {
-        let cib = &self.replica.held.cib;
+        let cib = self.cib();
         let flag = |owner, kind, name| nvpair::value(cib, owner, kind, name).and_then(boolean::parse);
         let (id, me) = (history.split(':').next(), self.name(self.me()));
         let mut nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
@@ -209,108 +308,11 @@ impl Node {
             || meta("maintenance") == Some(true)
             || meta("is-managed") == Some(false)
     }
-
-    /// For the history of a change of role. It is called with what is configured, and the resource goes on with what it
-    /// was started with: the scheduler has to see whether that is the same.
-    pub(super) fn as_it_runs(&self, job: &Job) -> Option<Intent> {
-        let changes_role = matches!(job.intent.task.as_str(), "promote" | "demote");
-        let started = self.local.started.get(&job.intent.resource.id).filter(|_| changes_role)?;
-        let mut job = job.clone();
-        started.give_and_tell(&mut job);
-        Some(job.intent)
-    }
-
-    /// Another node sends it here with this `migrate_to`.
-    pub(crate) fn remember_arrival(&mut self, intent: &Intent) {
-        self.remember_started(&intent.resource.id, Some(Started::by(intent)));
-    }
-
-    /// Nobody probes for what is not configured any more. Where its history is forgotten while it runs,
-    /// it would run on for ever: this node looks itself, and the scheduler has it stopped.
-    pub(crate) fn look_for_removed(&mut self) {
-        let busy = |local: &super::Local, id: &str| {
-            local.queues.contains_key(id) || local.running.values().any(|job| job.intent.resource.id == id)
-        };
-        let local = &self.local;
-        let unknown = local.started.iter().filter(|(id, started)| {
-            let cib = &self.replica.held.cib;
-            let is_surplus = || !started.instance.is_empty() && !crate::cleanup::has_instance(cib, id);
-            !local.part.resources.contains_key(*id)
-                && !busy(local, id)
-                && (!crate::cleanup::is_configured(cib, id) || is_surplus())
-        });
-        let unknown: Vec<ActionResource> = unknown.map(|(_, started)| started.resource.clone()).collect();
-        for resource in unknown {
-            let id = &resource.id;
-            let intent = Intent {
-                node: self.me(),
-                incarnation: self.config.incarnation,
-                key: format!("{id}_monitor_0"),
-                task: "monitor".to_owned(),
-                interval_ms: 0,
-                timeout_ms: LOOK_MS,
-                params: BTreeMap::new(),
-                transition_key: format!("0:0:7:{}", self.transition_uuid()),
-                digest: String::new(),
-                recorded: true,
-                ordered_at: self.wall_s(),
-                resource,
-            };
-            self.begin_intent(&intent);
-        }
-    }
-
-    /// A result that tells whether there still is something to be stopped.
-    pub(crate) fn started_after(&mut self, job: &Job, outcome: &Outcome) {
-        let record = &outcome.record;
-        let id = &outcome.resource.id;
-        let known = self.local.started.contains_key(id);
-        let is_in_doubt = self.local.started.get(id).is_none_or(|started| started.errors > 0);
-        if let Some(started) = self.local.started.get_mut(id) {
-            started.is_fresh = record.task == "start" && record.rc == 0;
-        }
-        match (record.task.as_str(), record.rc) {
-            ("stop", 0) if known && record.status == 0 => {
-                self.local.stopped.extend(self.local.started.remove_entry(id));
-                self.remember_started(id, None);
-            }
-            ("monitor", 7) if known && record.interval_ms == 0 => self.remember_started(id, None),
-            // Found running: there is no better knowledge of what it was started with.
-            ("monitor", 0 | 8) if is_in_doubt && record.interval_ms == 0 => {
-                self.remember_started(id, Some(Started::by(&job.intent)));
-            }
-            ("start" | "stop" | "monitor", 1..=6) if record.interval_ms == 0 && record.status == 0 => {
-                self.local.started.entry(id.clone()).and_modify(|s| s.errors = s.errors.saturating_add(1));
-            }
-            _ => {}
-        }
-    }
-
-    /// Its [`SLOT`] is forgotten. Under another name it may be the cluster's still.
-    pub(crate) fn give_up_started(&mut self, id: &str) {
-        let Some(resource) = self.local.started.get(id).map(|started| started.resource.clone()) else {
-            return;
-        };
-        self.remember_started(id, None);
-        let is_renamed = self.local.started.values().any(|other| other.is_same_agent(&resource));
-        if !is_renamed && !crate::cleanup::is_configured(&self.replica.held.cib, id) {
-            self.put(Output::LeftAlone(Box::new(resource)));
-        }
-    }
-
-    pub(crate) fn remember_started(&mut self, resource: &str, started: Option<Started>) {
-        let value = started.as_ref().map(crate::kept::write);
-        self.put(Output::Remember { key: format!("{KEY}{resource}"), value });
-        match started {
-            Some(started) => self.local.started.insert(resource.to_owned(), started),
-            None => self.local.started.remove(resource),
-        };
-    }
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::{One, action};
+    use crate::testing::{SingleNode, action};
 
     #[test]
     fn an_unmanaged_resource_adopts_new_parameters_that_find_it() {
@@ -320,7 +322,7 @@ mod tests {
             ("name='maintenance' value='true'", Some(7), "old"),
             ("name='maintenance' value='false'", None, "old"),
         ] {
-            let mut one = One::new(&format!(
+            let mut one = SingleNode::new(&format!(
                 "<resources><group id='g'><meta_attributes id='m'><nvpair id='n' {meta}/></meta_attributes>\
                  <primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></group></resources>"
             ));
@@ -339,7 +341,7 @@ mod tests {
 
     #[test]
     fn a_crash_during_the_second_probe_keeps_what_the_first_found() {
-        let mut one = One::new(
+        let mut one = SingleNode::new(
             "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'><meta_attributes id='m'>\
              <nvpair id='n' name='maintenance' value='true'/></meta_attributes></primitive></resources>",
         );

@@ -1,12 +1,17 @@
-use crate::testing::{One, action};
+use super::{LocalOperations, Reads};
+use crate::Output;
+use crate::context::Emitted;
+use crate::fixture::Fixture;
+use crate::replica::entry::Intent;
+use crate::testing::{SingleNode, action};
 use crate::{Agent, Executed, Input, OpStatus, Operation};
 use rhapsody_protocol::{ConfigVersion, Request, Response};
 
 const CONFIGURATION: &str =
     "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>";
 
-fn started(params: &str) -> One {
-    let mut one = One::new(CONFIGURATION);
+fn started(params: &str) -> SingleNode {
+    let mut one = SingleNode::new(CONFIGURATION);
     one.plan(vec![action(1, "start", "a", params)]);
     one.ends(0);
     one
@@ -17,7 +22,7 @@ fn value<'a>(operation: &'a Operation, name: &str) -> Option<&'a str> {
 }
 
 #[test]
-fn a_resource_is_stopped_with_what_it_was_started_with() {
+fn stop_uses_the_start_parameters() {
     // It has another address by now, or is deleted; and the process that started it has died.
     for now in ["address=new CRM_meta_name=stop", ""] {
         let mut one = started("address=old password=secret CRM_meta_name=start").crash(&[]);
@@ -32,7 +37,7 @@ fn a_resource_is_stopped_with_what_it_was_started_with() {
 }
 
 #[test]
-fn what_was_deleted_is_demoted_with_what_it_was_started_with() {
+fn deleted_resource_is_demoted_with_its_start_parameters() {
     let mut one = started("state=old");
     for (now, given) in [("CRM_meta_name=demote", "old"), ("state=new", "new")] {
         one.plan(vec![action(1, "demote", "a", now)]);
@@ -52,7 +57,7 @@ fn a_stop_that_failed_is_repeated_with_the_same() {
 #[test]
 fn parameters_that_the_agent_does_not_take_can_be_corrected() {
     let probed_with = |ends: &[(&str, i32)]| {
-        let mut one = One::new(CONFIGURATION);
+        let mut one = SingleNode::new(CONFIGURATION);
         for (task, rc) in ends {
             one.plan(vec![action(1, task, "a", "address=old")]);
             one.ends(*rc);
@@ -69,7 +74,7 @@ fn parameters_that_the_agent_does_not_take_can_be_corrected() {
 
 /// In maintenance: another address, or another password.
 #[test]
-fn what_hands_have_changed_is_found_with_the_new_parameters() {
+fn manually_changed_service_is_found_with_new_parameters() {
     for (old, new, stopped_with) in [(7, 0, "new"), (1, 0, "new"), (1, 7, "old")] {
         let mut one = started("address=old");
         one.plan(vec![action(1, "monitor", "a", "address=new")]);
@@ -81,13 +86,13 @@ fn what_hands_have_changed_is_found_with_the_new_parameters() {
 }
 
 #[test]
-fn who_forgets_the_history_looks_for_what_was_started() {
+fn refresh_probes_with_the_start_parameters() {
     let mut one = started("address=old");
     let request = Request::Refresh { resource: Some("a".into()), node: None, strict: false };
     one.give(Input::Request { id: 1, request });
     one.plan(vec![action(1, "monitor", "a", "address=new")]);
     assert_eq!(value(&one.ends(0), "address"), Some("old"));
-    let digest = |one: &One| one.history("a_last_0").unwrap()["op-digest"].clone();
+    let digest = |one: &SingleNode| one.history("a_last_0").unwrap()["op-digest"].clone();
     assert_eq!(digest(&one), digest(&started("address=old")), "the history says what it runs with");
 }
 
@@ -106,9 +111,9 @@ fn nothing_of_a_deleted_resource_is_remembered() {
 }
 
 #[test]
-fn what_was_deleted_is_let_go_when_it_is_refreshed_by_name_in_maintenance() {
+fn refresh_by_name_in_maintenance_releases_a_deleted_resource() {
     for (maintenance, named, is_known) in [(true, true, false), (true, false, true), (false, true, true)] {
-        let mut one = One::new(&format!(
+        let mut one = SingleNode::new(&format!(
             "<crm_config><cluster_property_set id='p'><nvpair id='m' name='maintenance-mode' value='{maintenance}'/>\
              </cluster_property_set></crm_config><resources/>"
         ));
@@ -123,9 +128,9 @@ fn what_was_deleted_is_let_go_when_it_is_refreshed_by_name_in_maintenance() {
 }
 
 #[test]
-fn what_was_found_by_its_new_name_is_let_go_by_any_refresh_in_maintenance() {
+fn refresh_in_maintenance_releases_a_renamed_resource() {
     for (found, is_known) in [("address=old", false), ("address=other", true)] {
-        let mut one = One::new(&format!(
+        let mut one = SingleNode::new(&format!(
             "<crm_config><cluster_property_set id='p'><nvpair id='m' name='maintenance-mode' value='true'/>\
              </cluster_property_set></crm_config>{CONFIGURATION}"
         ));
@@ -142,10 +147,10 @@ fn what_was_found_by_its_new_name_is_let_go_by_any_refresh_in_maintenance() {
 }
 
 #[test]
-fn what_was_deleted_has_the_time_for_its_stop_that_it_had() {
+fn deleted_resource_keeps_its_stop_timeout() {
     let operations = "><operations><op id='o' name='stop' interval='0' timeout='2min'/></operations></primitive>\
         <primitive id='b' class='ocf' provider='heartbeat' type='Dummy'/>";
-    let mut one = One::new(&CONFIGURATION.replace("/>", operations));
+    let mut one = SingleNode::new(&CONFIGURATION.replace("/>", operations));
     one.plan(vec![action(1, "start", "a", "")]);
     one.ends(0);
     // And something else is changed before it has stopped.
@@ -167,7 +172,7 @@ fn what_was_deleted_has_the_time_for_its_stop_that_it_had() {
 }
 
 #[test]
-fn a_unit_is_looked_at_again_soon_after_its_start() {
+fn systemd_unit_is_rechecked_soon_after_start() {
     for (class, looks) in [("systemd", 1), ("ocf", 0)] {
         let mut one = started("");
         let mut monitor = action(1, "monitor 60000", "a", "");
@@ -191,7 +196,7 @@ fn a_monitor_that_waits_does_not_outlive_its_resource() {
 }
 
 #[test]
-fn what_runs_is_later_than_what_has_ended() {
+fn pending_operation_has_no_call_id() {
     let mut one = started("");
     one.plan(vec![action(1, "promote", "a", "")]);
     assert_eq!(one.history("a_last_0").unwrap()["call-id"], "-1");
@@ -200,8 +205,8 @@ fn what_runs_is_later_than_what_has_ended() {
 }
 
 #[test]
-fn the_history_says_what_a_reload_can_change_and_what_is_secret() {
-    let mut one = One::new(CONFIGURATION);
+fn history_has_restart_and_secure_digests() {
+    let mut one = SingleNode::new(CONFIGURATION);
     let names = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
     let agent = Agent {
         name: "ocf:heartbeat:Dummy".into(),
@@ -242,32 +247,25 @@ fn a_migration_is_recorded_with_its_ends_and_is_no_failure_of_the_resource() {
 
 #[test]
 fn a_notification_about_a_node_that_is_lost_is_not_awaited() {
-    let mut one = started("");
-    let mut notify = |id, node: &str| {
-        let all = "CRM_meta_notify_all_uname=n2";
-        let mut notify = action(id, "notify", "a", &format!("CRM_meta_notify_promote_uname={node} {all}"));
-        notify.key = format!("a_post_notify_promoted_{id}");
-        one.plan(vec![notify]);
-        let id = one.executes.pop().unwrap().id;
-        // The view before had n2, too, which did not say good-bye.
-        let mut was = one.node.view().unwrap().clone();
-        was.members.insert(2, 1);
-        one.node.names.insert(2, "n2".into());
-        one.node.replica.status.parts.entry(2).or_default().expected = true;
-        one.node.local_view_began(Some(&was));
-        one.give(Input::Timer);
-        let cancelled = std::mem::take(&mut one.cancelled) == [id];
-        one.ended(id, if cancelled { OpStatus::Cancelled } else { OpStatus::Done }, 0);
-        cancelled
-    };
-    assert!(!notify(1, "n1"));
-    assert!(notify(2, "n2"));
+    let mut fixture = Fixture::new("", &[1, 3]);
+    fixture.replica.status_mut().nodes.entry(2).or_default().expected = true;
+    let before = Fixture::new("", &[1, 2, 3]);
+    for (node, is_cancelled) in [("n1", false), ("n2", true)] {
+        let (mut local, mut cx) = alone(&fixture);
+        let params = format!("CRM_meta_notify_promote_uname={node} CRM_meta_notify_all_uname=n2");
+        local.begin_intent(
+            &mut cx,
+            &Intent::of(&fixture.env, 1, &action(1, "notify", "a", &params), 1, 1).unwrap(),
+        );
+        local.on_view(&mut cx, before.membership.view());
+        assert_eq!(matches!(cx.emitted().last(), Some(Emitted::Output(Output::Cancel(1)))), is_cancelled);
+    }
 }
 
 #[test]
 fn an_agent_that_runs_outside_of_a_view_need_not_wait_with_its_scores() {
     let mut one = started("");
-    one.node.condemn("held for fenced".to_owned());
+    one.local(|local, cx| local.declare_fenced(cx, "declared fenced".to_owned()));
     let set = |node: Option<&str>| Request::SetAttribute {
         node: node.map(str::to_owned),
         name: "master-a".into(),
@@ -278,11 +276,11 @@ fn an_agent_that_runs_outside_of_a_view_need_not_wait_with_its_scores() {
     one.give(Input::Request { id: 7, request: set(None) });
     one.give(Input::Request { id: 8, request: set(Some("n1")) });
     assert!(matches!(one.replies[..], [Response::Done, Response::Done]), "{:?}", one.replies);
-    assert_eq!(one.node.local.part.attributes["master-a"], "5");
+    assert_eq!(one.node.own_attribute("master-a"), Some("5"));
 }
 
 #[test]
-fn who_is_asked_to_leave_again_does_not_begin_anew() {
+fn repeated_shutdown_request_is_ignored() {
     let mut one = started("");
     one.give(Input::Request { id: 1, request: Request::Stop });
     one.plan(vec![]);
@@ -299,7 +297,7 @@ fn who_is_asked_to_leave_again_does_not_begin_anew() {
 
 #[test]
 fn a_start_behind_a_probe_is_known_while_it_runs_and_no_longer() {
-    let mut one = One::new(CONFIGURATION);
+    let mut one = SingleNode::new(CONFIGURATION);
     one.plan(vec![action(1, "monitor", "a", "")]);
     one.plan(vec![action(1, "start", "a", "")]);
     assert_eq!(one.ends(7).task, "monitor");
@@ -322,7 +320,7 @@ fn a_monitor_that_ends_after_a_refresh_does_not_stand_in_for_the_probe() {
 }
 
 #[test]
-fn what_was_deleted_is_never_stopped_without_parameters() {
+fn deleted_resource_is_never_stopped_without_parameters() {
     let mut one = started("address=old");
     for _ in 0..2 {
         one.plan(vec![action(1, "stop", "a", "")]);
@@ -331,7 +329,7 @@ fn what_was_deleted_is_never_stopped_without_parameters() {
 }
 
 #[test]
-fn a_unique_instance_is_stopped_as_the_one_that_it_was() {
+fn unique_instance_is_stopped_with_its_original_number() {
     // There are fewer now, or they are anonymous.
     for now in ["", "CRM_meta_globally_unique=false CRM_meta_clone=0"] {
         let mut one = started("CRM_meta_globally_unique=true CRM_meta_clone=3").crash(&[]);
@@ -343,7 +341,7 @@ fn a_unique_instance_is_stopped_as_the_one_that_it_was() {
 }
 
 #[test]
-fn what_another_agent_has_started_is_looked_for_by_that() {
+fn probe_uses_the_agent_that_started_the_resource() {
     for (rc, then) in [(0, None), (5, Some("Other"))] {
         let mut one = started("");
         let mut probe = action(1, "monitor", "a", "");
@@ -355,8 +353,8 @@ fn what_another_agent_has_started_is_looked_for_by_that() {
 }
 
 #[test]
-fn the_password_that_an_agent_tells_is_in_no_history() {
-    let mut one = One::new(CONFIGURATION);
+fn password_in_an_exit_reason_is_scrubbed() {
+    let mut one = SingleNode::new(CONFIGURATION);
     one.plan(vec![action(1, "start", "a", "password=tiger")]);
     let (id, exit_reason) = (one.executes[0].id, "cannot log in with tiger".to_owned());
     one.give(Input::Executed(Executed {
@@ -372,9 +370,9 @@ fn the_password_that_an_agent_tells_is_in_no_history() {
 }
 
 #[test]
-fn an_instance_that_its_clone_has_no_more_is_looked_for_after_a_refresh() {
+fn surplus_clone_instance_is_probed_after_refresh() {
     for (instance, looks) in [("a:1", false), ("a:2", true)] {
-        let mut one = One::new(
+        let mut one = SingleNode::new(
             "<resources><clone id='c'><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/>\
              <meta_attributes id='m'><nvpair id='u' name='globally-unique' value='true'/>\
              <nvpair id='x' name='clone-max' value='2'/></meta_attributes></clone></resources>",
@@ -406,7 +404,7 @@ fn a_monitor_runs_first_when_its_start_delay_is_over_and_holds_up_nothing() {
 
 #[test]
 fn a_start_waits_for_its_start_delay() {
-    let mut one = One::new(CONFIGURATION);
+    let mut one = SingleNode::new(CONFIGURATION);
     one.plan(vec![action(1, "start", "a", "CRM_meta_start_delay=15000")]);
     one.pass(14_000);
     assert!(one.executes.is_empty());
@@ -428,11 +426,31 @@ fn a_degraded_resource_has_no_fail_count() {
 #[test]
 fn stderr_is_recorded_for_failures_only() {
     for (rc, want) in [(1, Some("no settings")), (0, None)] {
-        let mut one = One::new(CONFIGURATION);
+        let mut one = SingleNode::new(CONFIGURATION);
         one.plan(vec![action(1, "start", "a", "")]);
         let (id, exit_reason, stderr) = (one.executes[0].id, String::new(), "no settings\n".to_owned());
         let status = OpStatus::Done;
         one.give(Input::Executed(Executed { id, status, rc, exit_reason, stderr, exec_ms: 1, queue_ms: 0 }));
         assert_eq!(one.history("a_last_0").unwrap().get("rhapsody-stderr").map(String::as_str), want);
+    }
+}
+
+fn alone(fixture: &Fixture) -> (LocalOperations, super::Context<'_>) {
+    let reads = Reads { cluster: fixture.cluster(), fence_calls: Vec::new(), start_failure_is_fatal: None };
+    (LocalOperations::new(&fixture.env.config), fixture.context(reads))
+}
+
+#[test]
+fn start_needs_an_installed_view_and_the_current_incarnation() {
+    for (has_view, incarnation, runs) in [(true, 1, true), (true, 0, false), (false, 1, false)] {
+        let mut fixture = Fixture::new("", &[1, 2]);
+        if !has_view {
+            fixture.membership.abandon_view();
+        }
+        let (mut local, mut cx) = alone(&fixture);
+        let start = Intent::of(&fixture.env, 1, &action(1, "start", "a", ""), 1, incarnation).unwrap();
+        local.begin_intent(&mut cx, &start);
+        assert_eq!(cx.emitted().iter().any(|one| matches!(one, Emitted::Output(Output::Execute(_)))), runs);
+        assert_eq!(local.check_invariants(&cx), Ok(()));
     }
 }

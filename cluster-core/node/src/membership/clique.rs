@@ -1,23 +1,23 @@
-//! Which nodes should form a view, from the matrix of who hears whom.
+//! Chooses the members of a view from the connectivity matrix.
 //!
-//! Members of a view must all hear each other. From the same beats every node draws the same
-//! partition into such groups: first one in which a majority shares a view already, or that has all of the
-//! quorate one, then by the most votes (the most nodes, the most votes that share a view, the lowest numbers);
-//! then the best group of the rest, and so on. Those who share a view come before the numbers, so that nobody
-//! parts from an established member for a newcomer that not all hear yet. The answer depends on nothing but
-//! what the beats tell, so that a mesh with missing links does not oscillate.
+//! Members must be fully connected, and every node derives the same partition into such groups. The best group is one
+//! in which a majority already shares a view, or that contains the whole quorate view. Ties go to the most votes, the
+//! most nodes, the most votes sharing a view, and the lowest ids. The rest is then partitioned likewise.
+//!
+//! A partly connected newcomer so displaces no member. The result depends only on the heartbeats, so a mesh with
+//! missing links does not oscillate.
 
 use crate::NodeId;
+use crate::coverage::cover;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Steps of the exact search at most; beyond that the best group found so far is taken. Real
 /// meshes need a handful.
 const STEPS_MAX: usize = 20_000;
 
-/// Who hears whom.
+/// For each node, the peers whose heartbeats it receives.
 pub type Matrix = BTreeMap<NodeId, BTreeSet<NodeId>>;
 
-/// What the beats tell.
 pub struct Mesh {
     pub hears: Matrix,
     /// Of the configuration; a node without an entry has one.
@@ -50,7 +50,7 @@ pub fn linked(hears: &Matrix, a: NodeId, b: NodeId) -> bool {
 }
 
 fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
-    // Who hears all and is heard by all belongs to any group: mostly nobody is left to search among.
+    // A fully connected node belongs to every group, so the search is usually empty.
     let has_all =
         |node: &NodeId| mesh.hears.get(node).is_some_and(|row| nodes.difference(row).all(|n| n == node));
     let mut doubtful: BTreeSet<NodeId> = BTreeSet::new();
@@ -70,8 +70,7 @@ fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
 /// Compared field by field.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
-    /// Those who share a view are a majority, or all of the quorate one: for no more votes does a working
-    /// cluster part from a member.
+    /// It contains a majority that shares a view, or the whole quorate view. This outranks more votes.
     goes_on: bool,
     votes: u32,
     nodes: usize,
@@ -102,6 +101,7 @@ impl Search<'_> {
         let established = shares.into_values().max().unwrap_or(0);
         let quorate = &self.mesh.quorate;
         let is_whole = !quorate.is_empty() && quorate.iter().all(|node| group.contains(node));
+        cover!(QuorateHalfStaysTogether, is_whole && 2 * established <= self.all_votes);
         let goes_on = 2 * established > self.all_votes || is_whole;
         Rank { goes_on, votes: self.votes(group), nodes: group.len(), established }
     }
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_that_not_all_hear_displaces_nobody() {
+    fn partly_connected_newcomer_displaces_no_member() {
         let mut m = mesh("1-2 1-3", 3);
         assert_eq!(groups(&m), "12 3");
         m.views = BTreeMap::from([(1, (4, 1)), (3, (4, 1))]);

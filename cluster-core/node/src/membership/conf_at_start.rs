@@ -1,56 +1,54 @@
 //! A corosync.conf that was changed while the node was stopped.
 //!
-//! The others may go on by the one before, so that both must agree who is quorate until the new one has counted.
-//! What a command has written is believed further than what hands have: the command has asked all nodes, or was
-//! told that those which it leaves out are gone. Of hands `quorum unblock` says that.
+//! The other nodes may still use the old file, so both files must give quorum until a quorate view has used the new
+//! one. A file written by a command is trusted further than a manually edited one: the command has reached all nodes,
+//! or was assured that the removed ones are down. For a manual edit, `quorum unblock` gives that assurance.
 
 use super::corosync_conf::OTHER_CONF;
 use super::view::ViewId;
+use super::{Context, Effect, Membership};
+use crate::bugs::planted;
 use crate::config::CorosyncConf;
-use crate::{Bug, Node};
+use crate::coverage::cover;
+use crate::journal::EventKind;
 use serde_json::json;
 
-/// The status knows by this name that a node needs a quorum by the file that it had before.
-const EDITED_CONF: &str = "#edited-corosync-conf";
+/// An attribute: the node also needs quorum by its previous file.
+pub(super) const EDITED_CONF: &str = "#edited-corosync-conf";
 
-impl Node {
+impl Membership {
     /// `edited`: see [`Start`](crate::Start).
-    pub(crate) fn compare_corosync_confs(&mut self, edited: bool) {
-        self.set_local_attribute(OTHER_CONF, None);
-        self.believe_corosync_conf();
-        let Some(counted) = self.replica.disk.beside.corosync.clone() else { return };
-        let corosync = &self.config.corosync;
-        self.corosync_confs.agreed = counted.version == corosync.version;
-        // Who edits it by hand seldom raises its version.
+    pub fn compare_corosync_confs(&mut self, cx: &mut Context, edited: bool) {
+        cx.emit(Effect::Flag(OTHER_CONF, false));
+        cx.emit(Effect::Flag(EDITED_CONF, false));
+        let Some(counted) = cx.replica.persistent().corosync.clone() else { return };
+        let corosync = &cx.config.corosync;
+        self.conf.agreed = counted.version == corosync.version;
+        // A manual edit rarely raises the version.
         let has_counted = self.quorum.latest != ViewId::default() && self.quorum.corosync == corosync.version;
         let is_older = corosync.version < counted.version && !corosync.found;
-        if (counted.version != corosync.version && has_counted)
-            || (is_older && self.has_bug(Bug::TrustsOldFiles))
-        {
+        if counted.version != corosync.version && has_counted {
             return;
         }
-        let edited = is_older || (edited && !corosync.found && !self.has_bug(Bug::TrustsEditedFiles));
+        let edited = is_older || (edited && !corosync.found);
         let mut old = if edited { numbered_as(counted, corosync) } else { counted };
         let is_listed = |id| corosync.nodes.iter().any(|here| here.id == id);
         let is_same_cluster = old.nodes.iter().any(|peer| is_listed(peer.id));
         old.nodes.retain(|peer| edited || is_listed(peer.id));
-        let differs = is_same_cluster && !old.counts_as(corosync) && !self.has_bug(Bug::CountsByAnyFile);
+        let differs = is_same_cluster && !old.counts_as(corosync) && !planted!(cx.config, CountsByAnyFile);
         self.quorum.before = if differs { vec![old] } else { Vec::new() };
         self.quorum.edited = edited && differs;
+        cover!(OlderConfDistrusted, self.quorum.edited && is_older);
+        cover!(EditedConfDistrusted, self.quorum.edited && !is_older);
         if self.quorum.edited {
-            self.set_local_attribute(EDITED_CONF, Some("1"));
+            cx.emit(Effect::Flag(EDITED_CONF, true));
             let text = "corosync.conf has manually edited quorum settings: they apply once the previous file also gives quorum";
-            self.event(
-                "corosync_conf",
+            cx.event(
+                EventKind::CorosyncConf,
                 text,
-                json!({"version": self.config.corosync.version, "taken": false}),
+                json!({"version": cx.config.corosync.version, "taken": false}),
             );
         }
-    }
-
-    /// A quorate view counts by the file.
-    pub(super) fn believe_corosync_conf(&mut self) {
-        self.set_local_attribute(EDITED_CONF, None);
     }
 }
 

@@ -1,16 +1,15 @@
-//! The status that members bring into a view, and that the view gives back to them: to each what it does
-//! not have.
+//! Exchanges the status in a view change, as differences to what the receiver has.
 
+use super::Reads;
+use super::view::ViewId;
+use crate::NodeId;
 use crate::replica::facts::Mark;
-use crate::replica::status::{Freshness, Part, Status};
+use crate::replica::status::{Freshness, NodeState, Status};
 use crate::wire::FlushState;
-use crate::{Node, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-use super::view::ViewId;
-
-/// What a node has of each part.
+/// The version that a node has of each node's state.
 pub type Known = BTreeMap<NodeId, Seen>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,69 +20,71 @@ pub struct Seen {
 
 impl Status {
     pub(crate) fn known(&self) -> Known {
-        let seen = |part: &Part| Seen { freshness: part.freshness(), mark: part.mark };
-        self.parts.iter().map(|(id, part)| (*id, seen(part))).collect()
+        let seen = |state: &NodeState| Seen { freshness: state.freshness(), mark: state.mark };
+        self.nodes.iter().map(|(id, state)| (*id, seen(state))).collect()
     }
 
-    /// For somebody who has those states.
+    /// Encodes the status for a receiver that has these marks.
     pub(crate) fn told_to(&self, has: impl Fn(NodeId) -> Option<Mark>) -> Status {
         let mut told = self.clone();
-        for (id, part) in &mut told.parts {
-            part.facts = part.facts.told_to(has(*id));
+        for (id, state) in &mut told.nodes {
+            state.facts = state.facts.told_to(has(*id));
         }
         told
     }
 
-    /// Whole again with what this node showed. `None`: it has not what that is based on.
+    /// Decodes it against the status that this node flushed. `None`: a base is missing.
     pub(crate) fn heard(mut self, shown: &Status) -> Option<Status> {
-        for (id, part) in &mut self.parts {
-            part.facts = part.facts.heard(shown.parts.get(id).map(|mine| &mine.facts))?;
+        for (id, state) in &mut self.nodes {
+            state.facts = state.facts.heard(shown.nodes.get(id).map(|mine| &mine.facts))?;
         }
         Some(self)
     }
 }
 
-impl Node {
-    /// Its own part, of which it is the authority, and what it knows of all.
-    pub(super) fn shown(&self, view: ViewId) -> (Part, Status) {
+impl Reads<'_> {
+    /// This node's own state and its copy of the whole status, each with a mark.
+    pub(super) fn shown(&self, view: ViewId) -> (NodeState, Status) {
         let me = self.me();
         let mark = (view, u64::MAX - u64::from(me));
-        let mut others = self.replica.status.clone();
-        others.parts.values_mut().for_each(|part| part.seal(mark));
-        let mut part = self.local.part.clone();
-        let before = others.parts.get(&me).map(|known| known.facts.clone()).unwrap_or_default();
-        part.facts = if before.mark.is_some() && part.facts == before {
+        let mut others = self.status().clone();
+        others.nodes.values_mut().for_each(|state| state.seal(mark));
+        let mut state = self.own_state.clone();
+        // No DC will receive these failures as new results, so they are counted here.
+        self.uncounted.iter().for_each(|(name, value)| state.set_attribute(name, Some(value)));
+        let before = others.nodes.get(&me).map(|known| known.facts.clone()).unwrap_or_default();
+        state.facts = if before.mark.is_some() && state.facts == before {
             before
         } else {
-            part.facts.after(&before, mark)
+            state.facts.after(&before, mark)
         };
-        (part, others)
+        (state, others)
     }
 }
 
 impl FlushState {
-    /// For a proposer that has this. Of what it knows better itself it is told only that it is there.
+    /// Encodes the flush for a proposer. States of which that has a newer version are reduced to their marks.
     pub(super) fn shorten(&mut self, known: &Known, me: NodeId) {
         let mark = |id: &NodeId| known.get(id).and_then(|seen| seen.mark);
-        self.part.facts = self.part.facts.told_to(mark(&me));
-        for (id, part) in &mut self.others.parts {
-            let newer = known.get(id).is_none_or(|seen| part.freshness() > seen.freshness);
-            part.facts = if newer { part.facts.told_to(mark(id)) } else { part.facts.named() };
+        self.state.facts = self.state.facts.told_to(mark(&me));
+        for (id, state) in &mut self.others.nodes {
+            let newer = known.get(id).is_none_or(|seen| state.freshness() > seen.freshness);
+            state.facts = if newer { state.facts.told_to(mark(id)) } else { state.facts.named() };
         }
     }
 
-    /// Whole again with what the proposer has; false if it does not have what this is based on.
+    /// Decodes the flush at the proposer. Returns false if a base is missing.
     pub(super) fn complete(&mut self, from: NodeId, proposer: &FlushState) -> bool {
-        let mine = |id: &NodeId| proposer.others.parts.get(id).map(|part| &part.facts);
-        for (id, part) in &mut self.others.parts {
-            // What stays a name is older than what the proposer knows, which will be taken.
-            if let Some(facts) = part.facts.heard(mine(id)) {
-                part.facts = facts;
+        let mine = |id: &NodeId| proposer.others.nodes.get(id).map(|state| &state.facts);
+        for (id, state) in &mut self.others.nodes {
+            // A state that stays a bare mark is older than the proposer's, which wins.
+            if let Some(facts) = state.facts.heard(mine(id)) {
+                state.facts = facts;
             }
         }
-        let Some(facts) = self.part.facts.heard(mine(&from)) else { return false };
-        // A member that began anew tells everything, and it is mostly what the others have.
-        self.part.facts = match (mine(&from), facts.mark) {
+        let Some(facts) = self.state.facts.heard(mine(&from)) else { return false };
+        // A restarted member sends its whole state, most of which the others have.
+        self.state.facts = match (mine(&from), facts.mark) {
             (Some(before), Some(mark)) if facts.is_whole_only() && before.mark != Some(mark) => {
                 facts.after(before, mark)
             }
@@ -92,15 +93,15 @@ impl FlushState {
         true
     }
 
-    /// All that it brings, to be compared with what comes back.
+    /// The base for decoding the view's status.
     pub(super) fn shown(&self, me: NodeId) -> Status {
         let mut shown = self.others.clone();
-        shown.parts.insert(me, self.part.clone());
+        shown.nodes.insert(me, self.state.clone());
         shown
     }
 
-    /// The state of a part that this member has.
+    /// The mark of this member's copy of a node's state.
     pub(super) fn mark_of(&self, id: NodeId, me: NodeId) -> Option<Mark> {
-        if id == me { self.part.mark } else { self.others.parts.get(&id).and_then(|part| part.mark) }
+        if id == me { self.state.mark } else { self.others.nodes.get(&id).and_then(|state| state.mark) }
     }
 }

@@ -1,173 +1,154 @@
-//! What a member brings into a view, and what the proposer makes of it.
+//! What a member flushes into a view change, and how the proposer builds the view from it.
 
 use super::view::{View, ViewId};
-use super::{Members, Phase};
-use crate::replica::config::{Held, Stamp};
-use crate::replica::status::{Part, Status};
-use crate::replica::{merge, witnesses};
+use super::{Context, Effect, Members, Membership, Phase, Reads};
+use crate::coverage::cover;
+use crate::journal::EventKind;
+use crate::replica::config::{Configuration, Stamp};
+use crate::replica::status::{NodeState, Status};
+use crate::replica::{merge, unconfirmed};
 use crate::wire::{FlushState, Install, Message};
-use crate::{Bug, Node, NodeId, quorum};
+use crate::{NodeId, quorum};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-impl Node {
-    /// What this node has.
-    pub(crate) fn newest(&self) -> &Held {
-        self.replica.staged.as_ref().unwrap_or(&self.replica.held)
-    }
-
-    /// What this node brings into a view. A change that is only prepared counts once it is on this
-    /// disk: then it may have been acknowledged. Before that nobody here can have helped it, nor while it
-    /// was open which of two nodes would be fenced. Of a pair the other disk alone may have been enough.
-    pub(crate) fn brings(&self) -> &Held {
-        let stored = self.replica.disk.stored.as_ref();
-        let relies = self.replica.disk.broken && self.is_whole_pair() && self.dc.is_none();
-        let may_count =
-            |s: &&Held| (stored == Some(&s.stamp) || relies) && self.now.mono_ms >= self.duel_until();
-        self.replica.staged.as_ref().filter(may_count).unwrap_or(&self.replica.held)
+impl Membership {
+    /// A prepared change is offered only if it may have been acknowledged: it is on this disk, and no fence race is
+    /// open. In a two-node cluster the peer's disk alone may have been enough.
+    pub fn offered_configuration<'a>(&self, cx: &Reads<'a>) -> &'a Configuration {
+        let relies = cx.replica.disk_is_failing()
+            && self.cluster(cx).has_both_nodes()
+            && self.view.as_ref().is_some_and(|view| view.dc != cx.me());
+        let may_count = |s: &&Configuration| {
+            (cx.replica.is_stored(&s.stamp) || relies)
+                && cx.now.mono_ms >= self.cluster(cx).fence_race_until()
+        };
+        cx.replica.staged().filter(may_count).unwrap_or(cx.replica.committed())
     }
 
     /// `known`: the configuration that the receiver has already.
-    pub(crate) fn flush_state(&mut self, into: ViewId, known: Option<&Stamp>) -> FlushState {
-        self.count_the_uncounted();
-        let (part, others) = self.shown(into);
-        // The same, and shared with the status from here on: nothing has to be compared twice.
-        self.local.part.facts = part.facts.clone();
-        let newest = self.brings();
-        let view = self.membership.view.as_ref();
-        // Who slept does not know what he was when the others went on.
-        let awake = !self.membership.overslept || self.has_bug(Bug::BelievesSleepers);
-        let was_quorate = awake && view.is_some_and(|v| v.quorum.quorate) && !self.membership.quorum_lost;
-        let at_rest = part.pending().next().is_none();
-        let acts = was_quorate || (awake && view.is_some() && self.ignores_quorum());
+    pub(super) fn flush_state(
+        &mut self,
+        cx: &mut Context,
+        into: ViewId,
+        known: Option<&Stamp>,
+    ) -> FlushState {
+        let (state, others) = cx.shown(into);
+        // Sharing the facts with the status saves comparing them again.
+        cx.emit(Effect::Flushed(state.facts.clone()));
+        let newest = self.offered_configuration(cx);
+        let view = self.view.as_ref();
+        // The others may have continued while this node was stalled.
+        let awake = !self.tenure.stalled;
+        cover!(StalledNodeNotActive, !awake);
+        let was_quorate = awake && view.is_some_and(|v| v.quorum.quorate) && !self.tenure.quorum_lost;
+        cover!(
+            FormerDcReportsRollback,
+            cx.replica.rolled_back().is_some() && view.is_some_and(|v| v.dc != cx.me())
+        );
+        let at_rest = state.pending().next().is_none();
+        let acts = was_quorate || (awake && view.is_some() && cx.ignores_quorum());
         FlushState {
             last_view: view.map(|v| v.id).unwrap_or_default(),
             was_quorate,
-            was_active: acts && self.now.mono_ms >= self.duel_until(),
-            was_dc: view.is_some_and(|v| v.dc == self.me()),
+            was_active: acts && cx.now.mono_ms >= self.cluster(cx).fence_race_until(),
+            was_dc: view.is_some_and(|v| v.dc == cx.me()),
             quorum: self.quorum.clone(),
-            cannot_persist: self.replica.disk.broken,
-            stored: self.replica.disk.stored.as_ref() == Some(&newest.stamp),
-            beside: self.replica.disk.beside.clone(),
+            cannot_persist: cx.replica.disk_is_failing(),
+            stored: cx.replica.is_stored(&newest.stamp),
+            persistent: cx.replica.persistent().clone(),
             stamp: newest.stamp.clone(),
             lineage: newest.lineage.clone(),
             xml: known.is_none_or(|k| *k != newest.stamp).then(|| newest.cib.to_xml()),
             at_rest,
-            withdrawn: self
-                .replica
-                .taken_back
-                .clone()
-                .filter(|_| self.dc.is_some() || !self.has_bug(Bug::ForgetsWhatItTookBack)),
-            owes_note: self.owes_note(into),
-            part,
+            withdrawn: cx.replica.rolled_back().cloned(),
+            owes_note: cx.replica.lacks_view(into),
+            state,
             others,
-            shutting_down: self.local.part.attributes.contains_key("shutdown"),
+            shutting_down: cx.own_state.attributes.contains_key("shutdown"),
         }
     }
 
-    pub(crate) fn try_install(&mut self) {
-        let Phase::Proposing { view, members, states, .. } = &mut self.membership.phase else { return };
-        if members.keys().any(|id| !states.contains_key(id)) {
+    pub(super) fn try_install(&mut self, cx: &mut Context) {
+        let Phase::Proposing { view, members, flushes, .. } = &mut self.phase else { return };
+        if members.keys().any(|id| !flushes.contains_key(id)) {
             return;
         }
-        let (view, members, states) = (*view, members.clone(), std::mem::take(states));
-        if self.finds_fenced(&states) {
+        let (view, members, flushes) = (*view, members.clone(), std::mem::take(flushes));
+        if self.exclude_fenced(cx, &flushes) {
             return;
         }
-        let won = match merge::configuration(view, self.merge_rule(&states), self.brings(), &states) {
+        let won = match merge::configuration(
+            view,
+            cx.merge_rule(&flushes),
+            self.offered_configuration(cx),
+            &flushes,
+        ) {
             Ok(won) => won,
             Err(text) => {
-                self.event("view", format!("view {view} failed: {text}"), json!({}));
-                self.membership.phase = Phase::Out;
+                cx.event(EventKind::View, format!("view {view} failed: {text}"), json!({}));
+                self.phase = Phase::Out;
                 return;
             }
         };
-        let mut install = self.compose(view, &members, &states);
+        let mut install = self.compose(cx, view, &members, &flushes);
         install.stamp = won.held.stamp.clone();
         install.lineage = won.held.lineage.clone();
         install.losers = won.losers;
         install.since = won.since;
-        install.unnoted = self.begins_unnoted(&install.view, &states);
+        install.awaits_disks = cx.starts_without_disks(&install.view, &flushes);
+        cover!(ViewAwaitsDisks, install.awaits_disks);
         let holds = |s: &FlushState| s.stored && s.stamp == install.stamp;
-        install.stored = states.iter().filter(|(_, s)| holds(s)).map(|(id, _)| *id).collect();
-        let have = |state: &FlushState| state.stamp == install.stamp;
-        let xml = (!states.values().all(have)).then(|| won.held.cib.to_xml());
-        let me = self.me();
+        install.stored = flushes.iter().filter(|(_, s)| holds(s)).map(|(id, _)| *id).collect();
+        let have = |flush: &FlushState| flush.stamp == install.stamp;
+        let xml = (!flushes.values().all(have)).then(|| won.held.cib.to_xml());
+        let me = cx.me();
         let status = std::mem::take(&mut install.status);
-        for (id, state) in states.iter().filter(|(id, _)| **id != me) {
-            let xml = xml.clone().filter(|_| state.stamp != install.stamp);
-            let status = status.told_to(|part| state.mark_of(part, *id));
+        for (id, flush) in flushes.iter().filter(|(id, _)| **id != me) {
+            let xml = xml.clone().filter(|_| flush.stamp != install.stamp);
+            let status = status.told_to(|state| flush.mark_of(state, *id));
             let message = Message::Install(Box::new(Install { xml, status, ..install.clone() }));
-            self.send(*id, &message);
+            cx.send(*id, message);
         }
-        self.begin_view(Install { status, ..install }, Some(won.held));
+        cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), Some(Box::new(won.held))));
     }
 
-    fn merge_rule(&self, states: &BTreeMap<NodeId, FlushState>) -> merge::Rule {
-        if self.has_bug(Bug::BelievesSleepers) {
-            return merge::Rule::BelievesSleepers;
-        }
-        if self.partner().is_none() {
-            return merge::Rule::LatestQuorum;
-        }
-        // Where only one of them does, that may have been forced on it.
-        let ignores =
-            |xml: &str| crate::Cib::parse(xml).is_ok_and(|cib| quorum::is_ignored(&cib, self.wall_s()));
-        if self.ignores_quorum() && states.values().all(|s| s.xml.as_deref().is_none_or(ignores)) {
-            merge::Rule::LastActiveWithoutQuorum
-        } else if self.config.corosync.quorum.is_two_node() || self.has_bug(Bug::TakesAnyTwoForEquals) {
-            merge::Rule::LastActive
-        } else {
-            merge::Rule::LatestQuorum
-        }
-    }
-
-    /// Enough votes of nodes that remember everything; where all are here nobody remembers more.
-    fn judge_members(
+    fn compose(
         &self,
-        memory: &quorum::Memory,
-        ids: &BTreeSet<NodeId>,
-        doubtful: &BTreeSet<NodeId>,
-    ) -> quorum::Verdict {
-        let mut verdict = quorum::judge(&self.config, memory, ids);
-        let sure: BTreeSet<NodeId> = ids.difference(doubtful).copied().collect();
-        let all = self.config.corosync.nodes.iter().all(|peer| ids.contains(&peer.id));
-        if verdict.quorate && !all && !quorum::judge(&self.config, memory, &sure).quorate {
-            verdict.wait();
-        }
-        verdict
-    }
-
-    fn compose(&self, view: ViewId, members: &Members, states: &BTreeMap<NodeId, FlushState>) -> Install {
+        cx: &Reads,
+        view: ViewId,
+        members: &Members,
+        flushes: &BTreeMap<NodeId, FlushState>,
+    ) -> Install {
         let ids: BTreeSet<NodeId> = members.keys().copied().collect();
-        let known = states.values().map(|s| (s.last_view, &s.quorum));
-        let mut memory = quorum::together(known, self.config.corosync.version);
-        // One has booted since, and the others are those who were given up: the last man may stand elsewhere.
-        // Or they know too few of those who stand by now.
-        let knows_more = |s: &FlushState| s.beside.standing_changed_in > memory.latest;
-        memory.standing_unknown = states.values().any(knows_more) && !self.has_bug(Bug::ForgetsTheLastMan);
+        let known = flushes.values().map(|s| (s.last_view, &s.quorum));
+        let mut memory = quorum::together(known, cx.config.corosync.version);
+        // A member has rebooted, and no other remembers the current `last_man_standing` set. A quorum may exist
+        // elsewhere.
+        let knows_more = |s: &FlushState| s.persistent.standing_changed_in > memory.latest;
+        memory.standing_unknown = flushes.values().any(knows_more);
+        cover!(UnknownStandingWaitsForAll, memory.standing_unknown);
         memory.waited &= !memory.standing_unknown;
-        // Likewise, and the tie has moved since all that the others remember.
-        if states.values().any(|s| s.beside.tie_moved_in > memory.latest)
-            && !self.has_bug(Bug::ForgetsThatTheTieMoved)
-        {
+        // Likewise for the holder of the tie breaker.
+        if flushes.values().any(|s| s.persistent.tie_moved_in > memory.latest) {
+            cover!(UnknownTieBreakerIgnored);
             memory.last_quorate.clear();
         }
-        let doubtful = self.doubtful(states);
-        let verdict = self.judge_members(&memory, &ids, &doubtful);
-        let mut status = merge::status(view, states);
-        status.parts.retain(|id, _| self.is_known(*id));
-        self.forget_who_may_be_back(&mut status, states);
+        let doubtful = merge::doubtful(flushes);
+        let verdict = cx.judge_members(&memory, &ids, &doubtful);
+        let mut status = merge::status(view, flushes);
+        status.nodes.retain(|id, _| cx.is_known(*id));
+        cx.drop_unconfirmed_down(&mut status, flushes);
         let cannot_persist: BTreeSet<NodeId> =
-            states.iter().filter(|(_, s)| s.cannot_persist).map(|(id, _)| *id).collect();
+            flushes.iter().filter(|(_, s)| s.cannot_persist).map(|(id, _)| *id).collect();
         Install {
             view: View {
                 id: view,
                 members: members.clone(),
-                dc: choose_dc(states),
+                dc: choose_dc(flushes),
                 quorum: verdict,
-                corosync: self.config.corosync.version,
-                version: self.version_of(members),
+                corosync: cx.config.corosync.version,
+                version: self.version_of(cx, members),
                 cannot_persist,
             },
             stamp: Stamp::default(),
@@ -179,65 +160,29 @@ impl Node {
             since: ViewId::default(),
             stored: BTreeSet::new(),
             doubtful,
-            at_rest: states.iter().filter(|(_, s)| s.at_rest).map(|(id, _)| *id).collect(),
-            unnoted: false,
-            updates: self.replica.updates + 1,
+            at_rest: flushes.iter().filter(|(_, s)| s.at_rest).map(|(id, _)| *id).collect(),
+            awaits_disks: false,
+            updates: cx.replica.updates() + 1,
         }
     }
 
-    /// They are fenced like any node that nobody has seen.
-    fn forget_who_may_be_back(&self, status: &mut Status, states: &BTreeMap<NodeId, FlushState>) {
-        let mut unsure = BTreeSet::new();
-        if !self.has_bug(Bug::TrustsOldFencings) {
-            unsure.extend(witnesses::unwitnessed(states));
-            if !self.has_bug(Bug::TrustsWhatWasHandedOn) {
-                unsure.extend(witnesses::outdated(states));
-            }
-        }
-        // What it was left with stays known.
-        let is_idle =
-            |part: &Part| !part.expected && !part.away && !part.resources.values().any(|h| h.shows_active());
-        status
-            .parts
-            .retain(|id, part| !(unsure.contains(id) && self.config.peer(*id).is_some() && is_idle(part)));
-    }
-
-    fn doubtful(&self, states: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
-        if self.has_bug(Bug::VotesWithoutMemory) {
-            return BTreeSet::new();
-        }
-        merge::doubtful(states)
-    }
-
-    pub(crate) fn take_install(&mut self, from: NodeId, mut install: Install) {
-        let expected = install.view.corosync == self.config.corosync.version;
-        let expected = expected
-            && match &self.membership.phase {
-                Phase::Flushed { view, proposer, .. } => *view == install.view.id && *proposer == from,
-                _ => false,
-            };
-        if !expected && !self.installs_old(&install) {
+    pub fn handle_install(&mut self, cx: &mut Context, from: NodeId, mut install: Install) {
+        let Phase::Flushed { view, proposer, shown, .. } = &self.phase else { return };
+        if (*view, *proposer) != (install.view.id, from)
+            || install.view.corosync != cx.config.corosync.version
+        {
             return;
         }
-        let shown = match &self.membership.phase {
-            Phase::Flushed { shown, .. } => shown,
-            _ => &self.replica.status,
-        };
         match std::mem::take(&mut install.status).heard(shown) {
-            Some(status) => self.begin_view(Install { status, ..install }, None),
-            None => self.membership.phase = Phase::Out,
+            Some(status) => cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), None)),
+            None => self.phase = Phase::Out,
         }
-    }
-
-    fn installs_old(&self, install: &Install) -> bool {
-        self.has_bug(Bug::AcceptsOldView)
-            && install.view.members.get(&self.me()) == Some(&self.config.incarnation)
     }
 }
 
 /// The incumbent while it is a member; of two the one that was quorate, then the later view. A
 /// node that cannot persist or is leaving only if there is no other.
-fn choose_dc(states: &BTreeMap<NodeId, FlushState>) -> NodeId {
+fn choose_dc(flushes: &BTreeMap<NodeId, FlushState>) -> NodeId {
     let rank = |(id, s): &(&NodeId, &FlushState)| {
         let incumbent = s.was_dc;
         (
@@ -249,5 +194,55 @@ fn choose_dc(states: &BTreeMap<NodeId, FlushState>) -> NodeId {
             **id,
         )
     };
-    states.iter().min_by_key(rank).map_or(0, |(id, _)| *id)
+    flushes.iter().min_by_key(rank).map_or(0, |(id, _)| *id)
+}
+
+impl Reads<'_> {
+    fn merge_rule(&self, flushes: &BTreeMap<NodeId, FlushState>) -> merge::Rule {
+        if self.two_node_peer().is_none() {
+            return merge::Rule::LatestQuorum;
+        }
+        // If only one node ignores quorum, that setting may have been forced.
+        let ignores =
+            |xml: &str| crate::Cib::parse(xml).is_ok_and(|cib| quorum::is_ignored(&cib, self.wall_s()));
+        if self.ignores_quorum() && flushes.values().all(|s| s.xml.as_deref().is_none_or(ignores)) {
+            merge::Rule::LastActiveWithoutQuorum
+        } else if self.config.corosync.quorum.is_two_node() {
+            merge::Rule::LastActive
+        } else {
+            cover!(UnequalPairMergesByQuorum);
+            merge::Rule::LatestQuorum
+        }
+    }
+
+    /// Members that have lost data do not vote, unless all nodes are present.
+    fn judge_members(
+        &self,
+        memory: &quorum::Memory,
+        ids: &BTreeSet<NodeId>,
+        doubtful: &BTreeSet<NodeId>,
+    ) -> quorum::Verdict {
+        let mut verdict = quorum::judge(&self.config, memory, ids);
+        let sure: BTreeSet<NodeId> = ids.difference(doubtful).copied().collect();
+        let all = self.config.corosync.nodes.iter().all(|peer| ids.contains(&peer.id));
+        if verdict.quorate && !all && !quorum::judge(&self.config, memory, &sure).quorate {
+            cover!(DataLossWithholdsVote);
+            verdict.wait();
+        }
+        verdict
+    }
+
+    /// Drops the state of nodes that may have rejoined elsewhere, so that they are fenced like unseen ones.
+    fn drop_unconfirmed_down(&self, status: &mut Status, flushes: &BTreeMap<NodeId, FlushState>) {
+        cover!(UnwitnessedDownDistrusted, !unconfirmed::unwitnessed(flushes).is_empty());
+        cover!(OutdatedDownDistrusted, !unconfirmed::outdated(flushes).is_empty());
+        let unsure = &unconfirmed::unwitnessed(flushes) | &unconfirmed::outdated(flushes);
+        // A state with active resources is kept.
+        let is_idle = |state: &NodeState| {
+            !state.expected && !state.detached && !state.resources.values().any(|h| h.shows_active())
+        };
+        status
+            .nodes
+            .retain(|id, state| !(unsure.contains(id) && self.config.peer(*id).is_some() && is_idle(state)));
+    }
 }

@@ -1,37 +1,50 @@
-//! Who is in: propose, flush, install.
+//! Agreement on views: propose, flush, install.
 //!
-//! The target is what [`clique`] makes of the matrix. When it differs from the view (or a member
-//! needs a new view of the same members), the coordinator of the target proposes; every member
-//! that promises leaves its old view and brings what it has; when all have, the view is installed
-//! with one configuration, one status, one coordinator. Nobody goes back to an earlier view.
+//! The target membership is what [`clique`] makes of the connectivity matrix. When it differs from the view, or a
+//! member asks for a new view, one node proposes it. Each member that promises leaves its old view and flushes its
+//! state to the proposer, which installs the view with one configuration, one status and one DC.
 
-mod begin;
 pub mod clique;
+mod cluster;
 mod conf_at_start;
+mod conf_conflicts;
+mod connectivity;
 pub mod corosync_conf;
+mod durability;
 pub mod exchange;
-mod hearing;
+mod incarnations;
 pub mod install;
-pub mod leaving;
-mod lives;
-mod notes;
 mod proposal;
-mod rival_confs;
 mod target;
 mod versions;
 pub mod view;
+mod view_change;
+mod votes;
 
-use crate::heartbeat::Beacon;
-use crate::replica::config::Stamp;
+pub(crate) use cluster::Cluster;
+pub(crate) use view_change::ViewInstalled;
+
+use crate::config::CorosyncConf;
+use crate::context::{Env, PartContext, extends};
+use crate::heartbeat::{Beacon, Connectivity};
+use crate::invariant::{Checked, ensure};
+use crate::quorum::Memory;
+use crate::replica::Replicated;
+use crate::replica::config::{Configuration, Stamp};
 use crate::replica::entry::Entry;
-use crate::replica::status::Status;
-use crate::wire::{FlushState, Message, Submission};
-use crate::{Bug, Incarnation, Node, NodeId};
+use crate::replica::facts::{Facts, Mark};
+use crate::replica::shared::Shared;
+use crate::replica::status::{NodeState, Status};
+use crate::transport::Transport;
+use crate::wire::{FlushState, Install, Submission};
+use crate::{Config, Incarnation, NodeId, quorum};
+use corosync_conf::ConfState;
 use std::collections::{BTreeMap, BTreeSet};
 use view::{View, ViewId};
 
 /// Joins are collected for so long, so that nodes that boot together come in together.
 const SETTLE_MS: u64 = 60;
+
 /// Entries that may arrive before their view is installed here.
 const EARLY_MAX: usize = 10_000;
 
@@ -39,318 +52,333 @@ type Members = BTreeMap<NodeId, Incarnation>;
 
 #[derive(Default)]
 pub(crate) struct Membership {
-    /// Installed last; in force only while the phase says so.
-    pub view: Option<View>,
-    pub phase: Phase,
-    pub promised: ViewId,
-    /// The next entry of the view.
-    pub next_number: u64,
-    /// A new view is needed even if the members stay.
-    pub broken: Option<String>,
-    /// The peers that are heard no longer carry a quorum (S2).
-    pub quorum_lost: bool,
-    /// This node did not run for longer than `token` and has been in no view since.
-    pub overslept: bool,
-    /// Before this it forms no view: what it knows of the others is as old as its sleep.
-    awake_from: u64,
-    /// Members that brought the view's configuration on their disks.
-    pub stored: BTreeSet<NodeId>,
-    /// Too few disks have the number of the view: see [`notes`].
-    pub unnoted: bool,
-    /// The latest quorate view that its members knew of before it.
-    pub follows: ViewId,
-    /// Members that came into the view with no operation under way.
-    pub at_rest: BTreeSet<NodeId>,
-    /// What members said of their disks before their view was installed here.
-    pub early_stored: Vec<(NodeId, ViewId, Stamp, bool)>,
-    /// And what they have asked of its coordinator.
-    pub early_submissions: Vec<(NodeId, ViewId, Submission)>,
-    target: Members,
-    /// The target may be another one now.
-    target_stale: bool,
-    /// What was left out for a time is asked again then.
-    target_until: u64,
-    settle_until: u64,
-    /// When this life began.
-    pub begun_at: u64,
-    /// What speaks against acting on the target just now ends then; 0: nothing does.
-    hold_until: u64,
-    needed_since: Option<u64>,
-    next_try: u64,
-    attempts: u32,
-    /// Its last proposal had too low a number: somebody was in a later view once. It proposes again, for the
-    /// others still wait for it.
-    insists: bool,
-    pub installed_at: u64,
-    /// When the last view with a quorum followed one without.
-    pub quorate_since: u64,
-    /// When a member last told of a life of an absent node that was not known here: that one is on its way, too.
-    pub told_of_others_at: u64,
-    /// They beat but do not answer: not asked again before this.
-    excluded: BTreeMap<NodeId, (u64, Incarnation)>,
-    /// Those of them who have neither left nor been fenced: a view that they agree on ends it.
-    unwilling: BTreeSet<NodeId>,
-    early: Vec<(NodeId, ViewId, u64, Entry)>,
-    suspected: BTreeSet<NodeId>,
-    told_fenced: BTreeMap<NodeId, u64>,
-    /// Lives with which this node has no version in common.
-    foreign: BTreeMap<NodeId, Incarnation>,
-    /// When a new life of a peer was first heard of.
-    young: BTreeMap<NodeId, u64>,
-    /// When the matrix changed last.
-    matrix_changed: u64,
+    phase: Phase,
+    /// The view installed last. It is in force only in [`Phase::Installed`].
+    view: Option<View>,
+    tenure: Tenure,
+    /// The highest view that this node has promised.
+    promised: ViewId,
+    quorum: Memory,
+    net: Connectivity,
+    peers: Peers,
+    target: Target,
+    demand: Demand,
+    conf: ConfState,
+    /// When this process started.
+    begun_at: u64,
+    /// When quorum was last gained; 0 if never.
+    quorate_since: u64,
+    /// When a member last reported an unknown incarnation of an absent node, which may be about to join.
+    joiner_reported_at: u64,
+    proposals: u64,
 }
 
 #[derive(Default)]
-pub(crate) enum Phase {
+enum Phase {
     #[default]
     Out,
     Proposing {
         view: ViewId,
         members: Members,
-        states: BTreeMap<NodeId, FlushState>,
+        flushes: BTreeMap<NodeId, FlushState>,
         deadline: u64,
     },
     Flushed {
         view: ViewId,
         proposer: NodeId,
         deadline: u64,
-        /// The status that this node brought.
+        /// The status that this node sent; the view's status arrives as a difference to it.
         shown: Box<Status>,
+        early: Early,
     },
-    Installed,
+    Installed {
+        /// A quorum of disks has the view's number; see [`durability`].
+        durable: bool,
+    },
 }
+
+/// Messages from members that installed the promised view before this node did.
+#[derive(Default)]
+pub(crate) struct Early {
+    pub entries: Vec<(NodeId, u64, Entry)>,
+    pub stored: Vec<(NodeId, Stamp, bool)>,
+    pub submissions: Vec<(NodeId, Submission)>,
+}
+
+/// What has happened since the last view was installed.
+#[derive(Default)]
+struct Tenure {
+    installed_at: u64,
+    /// A new view is needed even if the members stay the same.
+    broken: bool,
+    /// The connected members no longer have quorum (S2).
+    quorum_lost: bool,
+    /// This process did not run for longer than `token` (S5).
+    stalled: bool,
+}
+
+#[derive(Default)]
+struct Peers {
+    /// Incarnations that are left out of the target, and until when.
+    excluded: BTreeMap<NodeId, (u64, Incarnation)>,
+    /// Those excluded for not answering proposals. A view that contains them ends the exclusion.
+    unresponsive: BTreeSet<NodeId>,
+    suspected: BTreeSet<NodeId>,
+    /// When each was last sent [`Message::YouWereFenced`].
+    notified_fenced: BTreeMap<NodeId, u64>,
+    /// Incarnations with no protocol version in common with this node.
+    incompatible: BTreeMap<NodeId, Incarnation>,
+    /// When each peer's current incarnation was first seen.
+    first_seen: BTreeMap<NodeId, u64>,
+    matrix_changed: u64,
+}
+
+/// The members that the next view should have, and the earliest times to propose it.
+#[derive(Default)]
+struct Target {
+    members: Members,
+    /// When to compute the members again; 0 if they are stale.
+    valid_until: u64,
+    /// Joins are collected until then.
+    settle_until: u64,
+    /// Heartbeats that may change the members are awaited until then.
+    hold_until: u64,
+    /// After a stall, the matrix is outdated until then.
+    awake_from: u64,
+    next_try: u64,
+}
+
+/// The attempts to get a view that is needed.
+#[derive(Default)]
+struct Demand {
+    needed_since: Option<u64>,
+    attempts: u32,
+    /// The last proposal's number was too low. This node proposes again, because the others wait for it.
+    insists: bool,
+}
+
+pub(crate) struct Reads<'a> {
+    pub replicated: Replicated<'a>,
+    pub transport: &'a Transport,
+    /// This node's own status, and the fail counts that no DC has sequenced yet.
+    pub own_state: &'a NodeState,
+    pub uncounted: &'a BTreeMap<String, String>,
+    pub declared_fenced: bool,
+}
+extends!(Reads, replicated: Replicated<'a>);
+
+#[derive(Debug)]
+pub(crate) enum Effect {
+    /// Nothing may be sequenced or started until the next view.
+    ViewLeft,
+    /// This node's own status went into a view change in this form.
+    Flushed(Shared<Facts>),
+    /// All members have promised. The proposer also has the merged configuration.
+    ViewAgreed(Box<Install>, Option<Box<Configuration>>),
+    /// A quorum of disks has the number of this view.
+    ViewDurable(ViewId),
+    /// Quorum is lost, although no view says so yet (S2).
+    QuorumLost,
+    /// `last_man_standing` counts all nodes again.
+    AllStanding,
+    PeerStarted(NodeId, Incarnation),
+    PeerLost(NodeId),
+    PeerLeft(NodeId, Incarnation),
+    /// The cluster considers this node fenced, for this reason.
+    DeclaredFenced(String),
+    CorosyncConfAdopted(Box<CorosyncConf>),
+    /// Sets or clears a transient attribute of this node.
+    Flag(&'static str, bool),
+}
+
+pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
 
 impl Membership {
-    /// Before the first view every node gets the time to be heard.
-    pub fn begin(&mut self, now: u64, token_ms: u64) {
-        self.settle_until = now + token_ms;
-        self.begun_at = now;
+    pub fn new(config: &Config) -> Membership {
+        Membership { conf: ConfState::of(config), ..Membership::default() }
     }
 
-    /// So do those that a new corosync.conf adds before it; or the others get the time to miss them.
-    fn await_new_peers(&mut self, now: u64, token_ms: u64) {
-        if self.view.is_none() {
-            self.settle_until = now + token_ms + crate::heartbeat::interval_ms(token_ms);
-        }
+    /// Gives all nodes one `token` to appear before the first view.
+    fn await_peers(&mut self, cx: &Reads) {
+        self.begun_at = cx.now.mono_ms;
+        self.target.settle_until = self.begun_at + cx.token_ms();
     }
-}
 
-impl Node {
     /// The view in force, if there is one.
-    pub(crate) fn view(&self) -> Option<&View> {
-        matches!(self.membership.phase, Phase::Installed).then_some(self.membership.view.as_ref()).flatten()
+    pub fn view(&self) -> Option<&View> {
+        matches!(self.phase, Phase::Installed { .. }).then_some(self.view.as_ref()).flatten()
     }
 
-    pub(crate) fn is_member(&self, node: NodeId) -> bool {
+    pub fn is_member(&self, node: NodeId) -> bool {
         self.view().is_some_and(|view| view.members.contains_key(&node))
     }
 
-    /// It belongs to the view in force, and has said since that it goes.
-    pub(crate) fn has_left(&self, member: NodeId) -> bool {
-        let life = self.view().and_then(|view| view.members.get(&member));
-        let left = self.membership.excluded.get(&member);
-        left.zip(life).is_some_and(|((until, left), life)| self.now.mono_ms < *until && left >= life)
+    /// Whether a member of the view has announced that it leaves.
+    pub fn has_left(&self, cx: &Env, member: NodeId) -> bool {
+        let incarnation = self.view().and_then(|view| view.members.get(&member));
+        let left = self.peers.excluded.get(&member);
+        left.zip(incarnation)
+            .is_some_and(|((until, left), incarnation)| cx.now.mono_ms < *until && left >= incarnation)
     }
 
     /// Quorate as far as this node can tell now.
-    pub(crate) fn quorate(&self) -> bool {
-        !self.membership.quorum_lost && self.view().is_some_and(|v| v.quorum.quorate)
+    pub fn quorate(&self) -> bool {
+        !self.tenure.quorum_lost && self.view().is_some_and(|v| v.quorum.quorate)
     }
 
-    pub(crate) fn ignores_quorum(&self) -> bool {
-        crate::quorum::is_ignored(&self.replica.held.cib, self.wall_s())
-    }
-
-    /// Who agrees on a new view still belongs to the members of the last one.
+    /// During a view change, the node still counts as a member of its last view.
     fn left_view(&self) -> (u64, NodeId) {
-        let last =
-            self.membership.view.as_ref().filter(|_| self.view().is_none() && !self.membership.overslept);
+        let last = self.view.as_ref().filter(|_| self.view().is_none() && !self.tenure.stalled);
         last.map_or((0, 0), |view| (view.id.counter, view.id.proposer))
     }
 
-    pub(crate) fn beacon_now(&self) -> Beacon {
+    fn own_beacon(&self, cx: &Reads) -> Beacon {
         let view = self.view();
         Beacon {
-            incarnation: self.config.incarnation,
+            incarnation: cx.config.incarnation,
             view: view.map_or((0, 0), |v| (v.id.counter, v.id.proposer)),
             left: self.left_view(),
-            broken: self.membership.broken.is_some(),
+            broken: self.tenure.broken,
             dc: view.map_or(0, |v| v.dc),
             quorate: self.quorate(),
-            corosync: self.config.corosync.version,
-            mark: self.corosync_confs.mark,
-            counted: self.membership.quorate_since > 0,
-            unagreed: self.conf_is_unagreed(),
-            speaks: self.config.speaks,
-            empty: self.is_empty(),
-            later_lives: self.later_lives(),
-            owes_note: view.is_some_and(|view| self.owes_note(view.id)),
-            condemned: self.is_condemned() && !self.has_bug(Bug::AwaitsTheCondemned),
+            corosync: cx.config.corosync.version,
+            mark: self.conf.mark,
+            counted: self.quorate_since > 0,
+            unagreed: self.conf_is_unagreed(cx),
+            speaks: cx.config.speaks,
+            owes_note: view.is_some_and(|view| cx.replica.lacks_view(view.id)),
+            condemned: cx.declared_fenced,
+            ..Beacon::default()
         }
     }
 
-    pub(crate) fn break_view(&mut self, why: String) {
-        if matches!(self.membership.phase, Phase::Installed) && self.membership.broken.is_none() {
-            self.membership.broken = Some(why);
+    /// What the heartbeat advertises. `is_idle`: no resource is active here, and no operation runs.
+    pub fn beacon(&self, cx: &Reads, is_idle: impl FnOnce() -> bool) -> Beacon {
+        Beacon {
+            empty: self.view().is_none() && is_idle(),
+            later_lives: self.later_lives(cx),
+            ..self.own_beacon(cx)
         }
     }
 
-    /// Not heard of until further notice: it is fenced, and does not know it.
-    pub(crate) fn leave_out(&mut self, id: NodeId) {
-        let until = self.now.mono_ms + 2 * self.config.corosync.token_ms;
-        self.membership.excluded.insert(id, (until, self.incarnation_of(id)));
-        self.leave_view();
-        self.target_changes();
+    pub fn promised(&self) -> ViewId {
+        self.promised
     }
 
-    /// This node belongs into no view.
-    pub(crate) fn stay_out(&mut self) {
-        self.leave_view();
-        self.membership.needed_since = None;
+    pub fn proposals(&self) -> u64 {
+        self.proposals
     }
 
-    /// Nothing is started and nothing is ordered from here until a view is installed.
-    fn leave_view(&mut self) {
-        if matches!(self.membership.phase, Phase::Installed) {
-            self.dc_suspend();
+    /// The buffer for messages of `view`, if that is promised and not installed yet.
+    pub fn early(&mut self, view: ViewId) -> Option<&mut Early> {
+        match &mut self.phase {
+            Phase::Flushed { view: promised, early, .. } if *promised == view => Some(early),
+            _ => None,
         }
-        self.membership.phase = Phase::Out;
-        self.membership.early.clear();
-        self.membership.early_stored.clear();
-        self.membership.early_submissions.clear();
     }
 
-    pub(crate) fn tick_membership(&mut self) {
-        let now = self.now.mono_ms;
-        if self.is_condemned() {
-            return;
+    /// Asks for a new view, even one of the same members.
+    pub fn break_view(&mut self) {
+        self.tenure.broken |= self.view().is_some();
+    }
+
+    /// A DC that cannot persist hands over if another member can.
+    pub fn resign_as_dc(&mut self, cx: &Reads) {
+        let Some(view) = self.view().filter(|view| view.dc == cx.me()) else { return };
+        if view.members.keys().any(|id| *id != cx.me() && !view.cannot_persist.contains(id)) {
+            self.break_view();
         }
-        if self.is_refused() {
-            return self.stay_out();
+    }
+
+    /// Excludes a peer that is fenced and does not know it yet.
+    fn leave_out(&mut self, cx: &mut Context, id: NodeId) {
+        let until = cx.now.mono_ms + 2 * cx.token_ms();
+        self.peers.excluded.insert(id, (until, self.incarnation_of(cx, id)));
+        self.leave_view(cx);
+        self.invalidate_target();
+    }
+
+    /// Leaves the view without seeking another.
+    pub fn stay_out(&mut self, cx: &mut Context) {
+        self.leave_view(cx);
+        self.demand.needed_since = None;
+    }
+
+    fn leave_view(&mut self, cx: &mut Context) {
+        if let Phase::Installed { .. } = std::mem::take(&mut self.phase) {
+            cx.emit(Effect::ViewLeft);
         }
-        self.tell_the_fenced();
-        self.see_notes();
-        let until = self.membership.target_until;
-        if self.membership.target_stale || now >= until || self.membership.target.is_empty() {
-            self.retarget();
+    }
+
+    /// Returns the entry if it is the one after `last` in the installed view.
+    pub fn admit(&mut self, from: NodeId, (view, number): Mark, last: u64, entry: Entry) -> Option<Entry> {
+        if let Some(early) = self.early(view).filter(|early| early.entries.len() < EARLY_MAX) {
+            early.entries.push((from, number, entry));
+            return None;
         }
-        let target = self.membership.target.clone();
-        match &self.membership.phase {
-            Phase::Proposing { members, deadline, states, .. } => {
-                if *members != target {
-                    self.membership.phase = Phase::Out;
-                    self.membership.next_try = now;
-                } else if now >= *deadline {
-                    let silent: Vec<NodeId> =
-                        members.keys().copied().filter(|id| !states.contains_key(id)).collect();
-                    self.membership.attempts += 1;
-                    if self.membership.attempts >= 3 {
-                        for id in silent {
-                            let life = self.incarnation_of(id);
-                            self.membership
-                                .excluded
-                                .insert(id, (now + 2 * self.config.corosync.token_ms, life));
-                            self.membership.unwilling.insert(id);
-                            self.membership.target_stale = true;
-                        }
-                    }
-                    self.membership.phase = Phase::Out;
-                } else {
-                    return;
-                }
+        self.view().filter(|current| current.id == view && current.dc == from)?;
+        if number != last + 1 {
+            self.break_view();
+            return None;
+        }
+        Some(entry)
+    }
+
+    pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
+        let Some(view) = &mut self.view else { return };
+        match entry {
+            Entry::Fenced { .. } => self.invalidate_target(),
+            Entry::Prepare { .. } => self.mark_view_durable(cx),
+            Entry::CorosyncConf(corosync) => self.apply_corosync_conf(cx, corosync),
+            Entry::Standing { nodes } => self.apply_standing(cx, nodes),
+            Entry::ExpectedVotes { votes } => {
+                self.quorum.ordered = *votes;
+                self.break_view();
             }
-            Phase::Flushed { deadline, proposer, .. } => {
-                if now < *deadline && self.heard().contains(proposer) {
-                    return;
-                }
-                self.membership.phase = Phase::Out;
+            Entry::StopWaiting => {
+                quorum::stop_waiting(&cx.config, &mut self.quorum, &view.ids());
+                self.break_view();
             }
-            Phase::Out | Phase::Installed => {}
-        }
-        if !self.needs_view(&target) {
-            self.membership.needed_since = None;
-            self.membership.attempts = 0;
-            self.membership.insists = false;
-            return;
-        }
-        let since = *self.membership.needed_since.get_or_insert(now);
-        let hold = self.await_the_young(&target).max(self.await_the_matrix(&target));
-        let hold = hold.max(self.await_the_corosync_conf(&target, since)).max(self.membership.awake_from);
-        let hold = hold.max(self.await_the_members(&target));
-        self.membership.hold_until = hold;
-        if now < hold || now < self.membership.settle_until || now < self.membership.next_try {
-            return;
-        }
-        if self.coordinator(&target) == self.me()
-            || self.membership.insists
-            || now >= since + self.patience(&target)
-        {
-            self.propose(target);
-        }
-    }
-
-    pub(crate) fn take_ordered(&mut self, from: NodeId, view: ViewId, number: u64, entry: Entry) {
-        match &self.membership.phase {
-            Phase::Installed => {
-                let Some(current) = &self.membership.view else { return };
-                if (current.id == view || self.has_bug(Bug::AcceptsOldView)) && current.dc == from {
-                    if current.id == view && number != self.membership.next_number {
-                        self.break_view(format!("entry {number} of view {view} is out of order"));
-                        return;
-                    }
-                    self.membership.next_number = number + 1;
-                    self.todo.push_back((number, entry));
-                }
-            }
-            Phase::Flushed { view: promised, .. }
-                if *promised == view && self.membership.early.len() < EARLY_MAX =>
-            {
-                self.membership.early.push((from, view, number, entry));
-            }
+            Entry::Persisting { node, ok: true } => _ = view.cannot_persist.remove(node),
+            Entry::Persisting { node, ok: false } => _ = view.cannot_persist.insert(*node),
             _ => {}
         }
     }
 
-    /// A node whose life was confirmed as fenced, and which still beats, is told so, once a second.
-    fn tell_the_fenced(&mut self) {
-        let now = self.now.mono_ms;
-        let fenced: Vec<NodeId> =
-            self.net.rows.keys().copied().filter(|id| *id != self.me() && self.is_fenced_life(*id)).collect();
-        for id in fenced {
-            if self.membership.told_fenced.get(&id).is_none_or(|at| now >= at + 1000) {
-                self.membership.told_fenced.insert(id, now);
-                let incarnation = self.incarnation_of(id);
-                self.send(id, &Message::YouWereFenced { incarnation });
+    /// Reacts to what the peers' heartbeats report.
+    pub fn tick_peers(&mut self, cx: &mut Context) {
+        if !cx.declared_fenced && !self.is_refused(cx) {
+            self.notify_fenced_peers(cx);
+            self.check_durability(cx);
+        }
+    }
+
+    pub fn check_invariants(&self, cx: &Reads) -> Checked {
+        let has_me = |members: &Members| members.get(&cx.me()) == Some(&cx.config.incarnation);
+        if let Some(view) = &self.view {
+            ensure(view.id <= self.promised, "an installed view was promised")?;
+            ensure(
+                has_me(&view.members) && view.members.contains_key(&view.dc),
+                "a view contains this node and its DC",
+            )?;
+            ensure(view.quorum.quorate || !self.tenure.quorum_lost, "only a quorate view loses quorum")?;
+        }
+        match &self.phase {
+            Phase::Out => Ok(()),
+            _ if cx.declared_fenced => Err("a node that is declared fenced joins no view"),
+            Phase::Proposing { view, members, flushes, .. } => {
+                ensure(*view == self.promised && has_me(members), "a proposer has promised its own view")?;
+                ensure(flushes.len() < members.len(), "an open proposal awaits a member")
+            }
+            Phase::Flushed { view, .. } => {
+                ensure(*view == self.promised, "only the latest promise is awaited")
+            }
+            Phase::Installed { .. } => {
+                ensure(self.view.is_some() && !self.tenure.stalled, "a stall ends the view")
             }
         }
     }
-
-    pub(crate) fn take_you_were_fenced(&mut self, from: NodeId, incarnation: Incarnation) {
-        if incarnation == self.config.incarnation {
-            self.condemn(format!("{} has declared this node fenced", self.name(from)));
-        }
-    }
-
-    pub(crate) fn membership_deadline(&self) -> Option<u64> {
-        let m = &self.membership;
-        let phase = match &m.phase {
-            Phase::Proposing { deadline, .. } | Phase::Flushed { deadline, .. } => Some(*deadline),
-            _ => None,
-        };
-        let needed = m.needed_since.map(|since| {
-            let coordinator = self.coordinator(&m.target) == self.me();
-            let turn = if coordinator { 0 } else { since + self.patience(&m.target) };
-            turn.max(m.settle_until).max(m.hold_until).max(m.next_try)
-        });
-        // A view that a member did not reach is noticed after the grace.
-        let grace =
-            matches!(m.phase, Phase::Installed).then_some(m.installed_at + self.config.corosync.token_ms / 2);
-        let grace = grace.filter(|at| *at > self.now.mono_ms);
-        let excluded = m.excluded.values().map(|e| e.0).filter(|at| *at > self.now.mono_ms).min();
-        if matches!(m.phase, Phase::Proposing { .. } | Phase::Flushed { .. }) {
-            return phase;
-        }
-        [needed, grace, excluded].into_iter().flatten().min()
-    }
 }
+
+#[cfg(test)]
+mod tests;

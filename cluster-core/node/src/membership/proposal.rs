@@ -1,119 +1,196 @@
 //! A view is proposed, and each member promises it or refuses.
 
 use super::view::ViewId;
-use super::{Members, Phase};
+use super::{Context, Demand, Early, Members, Membership, Phase, Reads};
+use crate::bugs::planted;
 use crate::wire::{FlushState, Message, Proposal};
-use crate::{Bug, Node, NodeId, quorum};
+use crate::{NodeId, quorum};
 use std::collections::BTreeMap;
 
-impl Node {
-    pub(super) fn propose(&mut self, members: Members) {
-        let now = self.now.mono_ms;
-        self.leave_view();
+impl Membership {
+    fn propose(&mut self, cx: &mut Context, members: Members) {
+        let now = cx.now.mono_ms;
+        self.leave_view(cx);
         let highest = self.net.rows.values().map(|r| r.beacon.view.0).max().unwrap_or(0);
-        let counter = self.membership.promised.counter.max(highest) + 1;
-        let view = ViewId { counter, proposer: self.me() };
-        self.membership.promised = view;
-        self.counters.proposals += 1;
-        let me = self.me();
-        let mine = self.flush_state(view, None);
+        let counter = self.promised.counter.max(highest) + 1;
+        let view = ViewId { counter, proposer: cx.me() };
+        self.promised = view;
+        self.proposals += 1;
+        let me = cx.me();
+        let mine = self.flush_state(cx, view, None);
         let message = Message::Propose(Box::new(Proposal {
             view,
             members: members.clone(),
             config: mine.stamp.clone(),
-            corosync: self.config.corosync.version,
+            corosync: cx.config.corosync.version,
             known: mine.others.known(),
         }));
         for id in members.keys().filter(|id| **id != me) {
-            self.send(*id, &message);
+            cx.send(*id, message.clone());
         }
-        let deadline = now + self.config.corosync.token_ms / 2;
-        self.membership.next_try = now + 20;
-        self.membership.phase =
-            Phase::Proposing { view, members, states: BTreeMap::from([(me, mine)]), deadline };
-        self.try_install();
+        let deadline = now + cx.token_ms() / 2;
+        self.target.next_try = now + 20;
+        self.phase = Phase::Proposing { view, members, flushes: BTreeMap::from([(me, mine)]), deadline };
+        self.try_install(cx);
     }
 
-    pub(crate) fn take_propose(&mut self, from: NodeId, proposal: Proposal) {
+    pub fn handle_propose(&mut self, cx: &mut Context, from: NodeId, proposal: Proposal) {
         let Proposal { view, members, config, corosync, known } = proposal;
-        if members.get(&self.me()) != Some(&self.config.incarnation)
-            || self.is_condemned()
-            || self.is_fenced_life(from)
+        if members.get(&cx.me()) != Some(&cx.config.incarnation)
+            || cx.declared_fenced
+            || self.is_declared_fenced(cx, from)
         {
             return;
         }
-        let heard = self.heard();
+        let heard = self.connected_peers(cx);
         let unreachable: Vec<NodeId> =
-            members.keys().copied().filter(|id| *id != self.me() && !heard.contains(id)).collect();
-        let same_corosync_conf = corosync == self.config.corosync.version && !self.contradicts(from);
-        if !self.may_promise(view) || !unreachable.is_empty() || !same_corosync_conf {
-            let promised = self.membership.promised;
-            self.send(from, &Message::Refuse { view, promised, unreachable });
+            members.keys().copied().filter(|id| *id != cx.me() && !heard.contains(id)).collect();
+        let is_old = view <= self.promised && !planted!(cx.config, AcceptsOldView);
+        let same_corosync_conf = corosync == cx.config.corosync.version && !self.contradicts(cx, from);
+        if is_old || !unreachable.is_empty() || !same_corosync_conf {
+            let promised = self.promised;
+            cx.send(from, Message::Refuse { view, promised, unreachable });
             return;
         }
-        self.leave_view();
-        self.membership.promised = view;
-        let mut state = Box::new(self.flush_state(view, Some(&config)));
-        let shown = Box::new(state.shown(self.me()));
-        state.shorten(&known, self.me());
-        if let Some(next) = quorum::promise(&self.config, &self.quorum, view, &members.into_keys().collect())
-        {
+        self.leave_view(cx);
+        self.promised = view;
+        let mut state = Box::new(self.flush_state(cx, view, Some(&config)));
+        let shown = Box::new(state.shown(cx.me()));
+        state.shorten(&known, cx.me());
+        if let Some(next) = quorum::promise(&cx.config, &self.quorum, view, &members.into_keys().collect()) {
             self.quorum = next;
-            self.remember_boot();
+            self.remember_boot(cx);
         }
-        self.send(from, &Message::Flush { view, state });
-        let deadline = self.now.mono_ms + self.config.corosync.token_ms;
-        self.membership.phase = Phase::Flushed { view, proposer: from, deadline, shown };
+        cx.send(from, Message::Flush { view, state });
+        let deadline = cx.now.mono_ms + cx.token_ms();
+        self.phase = Phase::Flushed { view, proposer: from, deadline, shown, early: Early::default() };
     }
 
-    fn may_promise(&self, view: ViewId) -> bool {
-        if self.has_bug(Bug::AcceptsOldView) {
-            return true;
-        }
-        view > self.membership.promised
-    }
-
-    pub(crate) fn take_refuse(
+    pub fn handle_refuse(
         &mut self,
+        cx: &Reads,
         from: NodeId,
         view: ViewId,
         promised: ViewId,
         unreachable: &[NodeId],
     ) {
-        let Phase::Proposing { view: mine, .. } = &self.membership.phase else { return };
+        let Phase::Proposing { view: mine, .. } = &self.phase else { return };
         if *mine != view {
             return;
         }
-        self.membership.phase = Phase::Out;
-        // The counter goes on from the highest that anybody promised; different nodes come back
-        // after different times.
-        self.membership.promised.counter = self.membership.promised.counter.max(promised.counter);
-        self.membership.insists = promised > view;
-        self.membership.attempts += 1;
-        let wait = if unreachable.is_empty() { 10 } else { self.config.corosync.token_ms / 10 };
-        let spread = u64::from(self.me() % 16) * 7;
-        let tries = u64::from(self.membership.attempts.min(8));
-        // No rival of this proposal is so far ahead: these are the numbers that its disk had set aside.
+        self.phase = Phase::Out;
+        // Continue above the highest promise. The delay differs by node, to avoid another collision.
+        self.promised.counter = self.promised.counter.max(promised.counter);
+        self.demand.insists = promised > view;
+        self.demand.attempts += 1;
+        let wait = if unreachable.is_empty() { 10 } else { cx.token_ms() / 10 };
+        let spread = u64::from(cx.me() % 16) * 7;
+        let tries = u64::from(self.demand.attempts.min(8));
+        // A gap this large comes from numbers reserved on disk, not from a competing proposal.
         let is_only_low = tries == 1 && unreachable.is_empty() && promised.counter > view.counter + 1;
-        self.membership.next_try = self.now.mono_ms + if is_only_low { 0 } else { wait + spread + tries * 5 };
-        if self.membership.attempts > 20 {
+        self.target.next_try = cx.now.mono_ms + if is_only_low { 0 } else { wait + spread + tries * 5 };
+        if self.demand.attempts > 20 {
             // It keeps refusing although the matrix says otherwise: leave it out for a while.
-            let life = self.incarnation_of(from);
-            self.membership.excluded.insert(from, (self.now.mono_ms + self.config.corosync.token_ms, life));
-            self.membership.unwilling.insert(from);
-            self.membership.attempts = 0;
-            self.target_changes();
+            let incarnation = self.incarnation_of(cx, from);
+            self.peers.excluded.insert(from, (cx.now.mono_ms + cx.token_ms(), incarnation));
+            self.peers.unresponsive.insert(from);
+            self.demand.attempts = 0;
+            self.invalidate_target();
         }
     }
 
-    pub(crate) fn take_flush(&mut self, from: NodeId, view: ViewId, mut state: FlushState) {
-        let me = self.me();
-        if let Phase::Proposing { view: mine, members, states, .. } = &mut self.membership.phase {
-            let whole = states.get(&me).is_some_and(|own| state.complete(from, own));
+    pub fn handle_flush(&mut self, cx: &mut Context, from: NodeId, view: ViewId, mut state: FlushState) {
+        let me = cx.me();
+        if let Phase::Proposing { view: mine, members, flushes, .. } = &mut self.phase {
+            let whole = flushes.get(&me).is_some_and(|own| state.complete(from, own));
             if *mine == view && members.contains_key(&from) && whole {
-                states.insert(from, state);
-                self.try_install();
+                flushes.insert(from, state);
+                self.try_install(cx);
             }
         }
+    }
+
+    pub fn tick(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        if cx.declared_fenced {
+            return;
+        }
+        if self.is_refused(cx) {
+            return self.stay_out(cx);
+        }
+        if now >= self.target.valid_until {
+            self.retarget(cx);
+        }
+        let target = self.target.members.clone();
+        match &self.phase {
+            Phase::Proposing { members, deadline, flushes, .. } => {
+                if *members != target {
+                    self.phase = Phase::Out;
+                    self.target.next_try = now;
+                } else if now >= *deadline {
+                    let silent: Vec<NodeId> =
+                        members.keys().copied().filter(|id| !flushes.contains_key(id)).collect();
+                    self.demand.attempts += 1;
+                    if self.demand.attempts >= 3 {
+                        for id in silent {
+                            let incarnation = self.incarnation_of(cx, id);
+                            self.peers.excluded.insert(id, (now + 2 * cx.token_ms(), incarnation));
+                            self.peers.unresponsive.insert(id);
+                            self.invalidate_target();
+                        }
+                    }
+                    self.phase = Phase::Out;
+                } else {
+                    return;
+                }
+            }
+            Phase::Flushed { deadline, proposer, .. } => {
+                if now < *deadline && self.connected_peers(cx).contains(proposer) {
+                    return;
+                }
+                self.phase = Phase::Out;
+            }
+            Phase::Out | Phase::Installed { .. } => {}
+        }
+        if !self.needs_view(cx, &target) {
+            self.demand = Demand::default();
+            return;
+        }
+        let since = *self.demand.needed_since.get_or_insert(now);
+        let hold = self.await_restarted(cx, &target).max(self.await_matrix(cx, &target));
+        let hold = hold.max(self.await_corosync_conf(cx, &target, since)).max(self.target.awake_from);
+        let hold = hold.max(self.await_members(cx, &target));
+        self.target.hold_until = hold;
+        if now < hold || now < self.target.settle_until || now < self.target.next_try {
+            return;
+        }
+        if self.preferred_proposer(cx, &target) == cx.me()
+            || self.demand.insists
+            || now >= since + self.proposal_delay_ms(cx, &target)
+        {
+            self.propose(cx, target);
+        }
+    }
+
+    pub fn deadline(&self, cx: &Reads) -> Option<u64> {
+        let phase = match &self.phase {
+            Phase::Proposing { deadline, .. } | Phase::Flushed { deadline, .. } => Some(*deadline),
+            _ => None,
+        };
+        let needed = self.demand.needed_since.map(|since| {
+            let is_preferred = self.preferred_proposer(cx, &self.target.members) == cx.me();
+            let turn =
+                if is_preferred { 0 } else { since + self.proposal_delay_ms(cx, &self.target.members) };
+            turn.max(self.target.settle_until).max(self.target.hold_until).max(self.target.next_try)
+        });
+        // A view that a member did not reach is noticed after the grace.
+        let grace = matches!(self.phase, Phase::Installed { .. })
+            .then_some(self.tenure.installed_at + cx.token_ms() / 2);
+        let grace = grace.filter(|at| *at > cx.now.mono_ms);
+        let excluded = self.peers.excluded.values().map(|e| e.0).filter(|at| *at > cx.now.mono_ms).min();
+        if matches!(self.phase, Phase::Proposing { .. } | Phase::Flushed { .. }) {
+            return phase;
+        }
+        [needed, grace, excluded].into_iter().flatten().min()
     }
 }

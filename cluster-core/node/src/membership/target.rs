@@ -1,28 +1,29 @@
-//! Who should be in a view with this node, who proposes it, and how long each waits before it does.
+//! The members that the next view should have, which node proposes it, and when.
 
-use super::{Members, SETTLE_MS, clique};
-use crate::{Bug, Incarnation, Node, NodeId, quorum};
+use super::{Members, Membership, Reads, SETTLE_MS, clique};
+use crate::context::Env;
+use crate::coverage::cover;
+use crate::heartbeat::interval_ms;
+use crate::replica::Replicated;
+use crate::{Incarnation, NodeId, quorum};
 use std::collections::{BTreeMap, BTreeSet};
 
-impl Node {
-    /// Who should be in a view with this node, from the matrix.
-    pub(super) fn compute_target(&self) -> Members {
-        let now = self.now.mono_ms;
-        let me = self.me();
+impl Membership {
+    fn compute_target(&self, cx: &Reads) -> Members {
+        let now = cx.now.mono_ms;
+        let me = cx.me();
         let usable = |id: NodeId| {
             id == me
-                || (self
-                    .membership
-                    .excluded
-                    .get(&id)
-                    .is_none_or(|(until, life)| now >= *until || self.incarnation_of(id) > *life)
-                    && !self.is_fenced_life(id)
-                    && !self.contradicts(id)
-                    && !self.brings_unagreed_conf(id)
-                    && self.config.peer(id).is_some())
+                || (self.peers.excluded.get(&id).is_none_or(|(until, incarnation)| {
+                    now >= *until || self.incarnation_of(cx, id) > *incarnation
+                }) && !self.is_declared_fenced(cx, id)
+                    && !self.contradicts(cx, id)
+                    && !self.brings_unagreed_conf(cx, id)
+                    && cx.config.peer(id).is_some())
         };
-        let own = self.beacon_now();
-        let votes = quorum::votes(&self.config);
+        cover!(FencedPeerLeftOut, self.net.rows.values().any(|row| row.beacon.condemned));
+        let own = self.own_beacon(cx);
+        let votes = quorum::votes(&cx.config);
         let mut mesh =
             clique::Mesh { hears: BTreeMap::new(), votes, views: BTreeMap::new(), quorate: BTreeSet::new() };
         let mut latest_quorate = None;
@@ -33,105 +34,109 @@ impl Node {
             if view != (0, 0) {
                 mesh.views.insert(*id, view);
             }
-            if beacon.quorate && !self.has_bug(Bug::PartsForMoreVotes) {
+            if beacon.quorate {
                 latest_quorate = latest_quorate.max(Some(view));
             }
         }
         let quorate = mesh.views.iter().filter(|(_, view)| Some(**view) == latest_quorate);
         mesh.quorate = quorate.map(|(id, _)| *id).collect();
         let group = clique::group_of(me, &mesh);
-        group.into_iter().map(|id| (id, self.incarnation_of(id))).collect()
+        group.into_iter().map(|id| (id, self.incarnation_of(cx, id))).collect()
     }
 
-    pub(super) fn incarnation_of(&self, id: NodeId) -> Incarnation {
-        if id == self.me() {
-            return self.config.incarnation;
+    pub(super) fn incarnation_of(&self, cx: &Env, id: NodeId) -> Incarnation {
+        if id == cx.me() {
+            return cx.config.incarnation;
         }
         self.net.rows.get(&id).map_or(0, |r| r.beacon.incarnation)
     }
 
-    /// The life that is heard of this node was confirmed as fenced, or says that an earlier one of its boot was.
-    pub(crate) fn is_fenced_life(&self, id: NodeId) -> bool {
-        let part = self.replica.status.parts.get(&id);
-        part.is_some_and(|p| p.fenced && p.incarnation >= self.incarnation_of(id))
+    /// Whether the peer's advertised incarnation, or an earlier one of its boot, is declared fenced.
+    pub fn is_declared_fenced(&self, cx: &Replicated, id: NodeId) -> bool {
+        let state = cx.state_of(id);
+        state.is_some_and(|p| p.fenced && p.incarnation >= self.incarnation_of(cx, id))
             || self.net.rows.get(&id).is_some_and(|row| row.beacon.condemned)
     }
 
-    pub(super) fn retarget(&mut self) {
-        let now = self.now.mono_ms;
-        let target = self.compute_target();
-        let m = &mut self.membership;
-        m.target_stale = false;
-        m.target_until = m.excluded.values().map(|e| e.0).filter(|at| *at > now).min().unwrap_or(u64::MAX);
-        if target != m.target {
-            let old = std::mem::replace(&mut m.target, target.clone());
+    pub(super) fn retarget(&mut self, cx: &Reads) {
+        let now = cx.now.mono_ms;
+        let target = self.compute_target(cx);
+        self.target.valid_until =
+            self.peers.excluded.values().map(|e| e.0).filter(|at| *at > now).min().unwrap_or(u64::MAX);
+        if target != self.target.members {
+            let old = std::mem::replace(&mut self.target.members, target.clone());
             let growth = old.iter().all(|(id, inc)| target.get(id) == Some(inc));
-            let all = target.len() == self.config.corosync.nodes.len();
-            // Who stays of the present view joins nothing: the survivors of a loss wait for nobody.
-            let stay = m
+            let all = target.len() == cx.config.corosync.nodes.len();
+            // The survivors of a loss do not wait for joins.
+            let stay = self
                 .view
                 .as_ref()
                 .is_some_and(|v| target.iter().all(|(id, inc)| v.members.get(id) == Some(inc)));
-            // Before its first view a node waits for all to be heard, whoever comes and goes.
-            let shrinks = !growth && m.view.is_some();
-            m.settle_until = if all || stay || shrinks { now } else { m.settle_until.max(now + SETTLE_MS) };
+            // Before its first view, a node waits out the time for all to appear.
+            let shrinks = !growth && self.view.is_some();
+            self.target.settle_until =
+                if all || stay || shrinks { now } else { self.target.settle_until.max(now + SETTLE_MS) };
         }
     }
 
-    /// Who is left out, or is fenced, is another question from here on.
-    pub(crate) fn target_changes(&mut self) {
-        self.membership.target_stale = true;
+    pub(super) fn invalidate_target(&mut self) {
+        self.target.valid_until = 0;
     }
 
-    /// A member whose process came back in time is not lost (S8): nobody forms a view without it
-    /// before it had the time to hear the others again.
-    pub(super) fn await_the_young(&self, target: &Members) -> u64 {
-        let Some(view) = &self.membership.view else { return 0 };
-        let grace = self.config.corosync.token_ms / 2;
-        let young = &self.membership.young;
-        let until = |id: &NodeId| young.get(id).map_or(0, |born| born + grace);
+    /// A member whose process has restarted in time is not lost (S8); it gets time to reconnect.
+    pub(super) fn await_restarted(&self, cx: &Reads, target: &Members) -> u64 {
+        let Some(view) = &self.view else { return 0 };
+        let grace = cx.token_ms() / 2;
+        let first_seen = &self.peers.first_seen;
+        let until = |id: &NodeId| first_seen.get(id).map_or(0, |born| born + grace);
         let absent: Vec<u64> = view.members.keys().filter(|id| !target.contains_key(id)).map(until).collect();
-        let all_young = !absent.is_empty() && absent.iter().all(|until| *until > self.now.mono_ms);
+        let all_young = !absent.is_empty() && absent.iter().all(|until| *until > cx.now.mono_ms);
         if all_young { absent.into_iter().max().unwrap_or(0) } else { 0 }
     }
 
-    /// When a node dies, what the others say of it is older than what this node found out itself,
-    /// and for a moment they seem to go with the dead one. Whoever would part from a node that it
-    /// hears waits for that node's next beat.
-    pub(super) fn await_the_matrix(&self, target: &Members) -> u64 {
+    /// When a node dies, the peers' rows still show it for a moment. So a connected peer is dropped only after its next
+    /// heartbeat.
+    pub(super) fn await_matrix(&self, cx: &Reads, target: &Members) -> u64 {
         let hears: clique::Matrix = self.net.rows.iter().map(|(id, row)| (*id, row.hears.clone())).collect();
-        let me = self.me();
-        let parts = self.heard().into_iter().any(|id| {
-            !target.contains_key(&id) && clique::linked(&hears, me, id) && !self.is_fenced_life(id)
+        let me = cx.me();
+        let drops_peer = self.connected_peers(cx).into_iter().any(|id| {
+            !target.contains_key(&id) && clique::linked(&hears, me, id) && !self.is_declared_fenced(cx, id)
         });
-        let beat = crate::heartbeat::interval_ms(self.config.corosync.token_ms);
-        if parts { self.membership.matrix_changed + beat + beat / 2 } else { 0 }
+        let beat = interval_ms(cx.token_ms());
+        if drops_peer { self.peers.matrix_changed + beat + beat / 2 } else { 0 }
     }
 
-    /// The beats of a member may be older than the view that it has just agreed on.
-    pub(super) fn await_the_members(&self, target: &Members) -> u64 {
+    /// The heartbeats of a member may be older than the view that it has just agreed on.
+    pub(super) fn await_members(&self, cx: &Reads, target: &Members) -> u64 {
         let is_dropped = |id: NodeId| {
-            !target.contains_key(&id) && self.is_member(id) && !self.has_left(id) && !self.is_fenced_life(id)
+            !target.contains_key(&id)
+                && self.is_member(id)
+                && !self.has_left(cx, id)
+                && !self.is_declared_fenced(cx, id)
         };
-        let beat = crate::heartbeat::interval_ms(self.config.corosync.token_ms);
-        if self.heard().into_iter().any(is_dropped) { self.membership.installed_at + 2 * beat } else { 0 }
+        let beat = interval_ms(cx.token_ms());
+        if self.connected_peers(cx).into_iter().any(is_dropped) {
+            self.tenure.installed_at + 2 * beat
+        } else {
+            0
+        }
     }
 
-    /// A view has one corosync.conf: those with another are on their way to it, for a moment.
-    pub(super) fn await_the_corosync_conf(&self, target: &Members, since: u64) -> u64 {
-        let held = self.config.corosync.version;
-        let one = target.keys().all(|id| self.corosync_conf_of(*id) == held);
-        if one { 0 } else { since + self.config.corosync.token_ms / 2 }
+    /// Gives members with another corosync.conf time to adopt the same one.
+    pub(super) fn await_corosync_conf(&self, cx: &Reads, target: &Members, since: u64) -> u64 {
+        let held = cx.config.corosync.version;
+        let one = target.keys().all(|id| self.corosync_conf_of(cx, *id) == held);
+        if one { 0 } else { since + cx.token_ms() / 2 }
     }
 
-    pub(super) fn needs_view(&self, target: &Members) -> bool {
+    pub(super) fn needs_view(&self, cx: &Reads, target: &Members) -> bool {
         let Some(view) = self.view() else { return true };
-        if self.membership.broken.is_some() || view.members != *target {
+        if self.tenure.broken || view.members != *target {
             return true;
         }
         let mine = (view.id.counter, view.id.proposer);
-        let grace = self.now.mono_ms < self.membership.installed_at + self.config.corosync.token_ms / 2;
-        target.keys().filter(|id| **id != self.me()).any(|id| {
+        let grace = cx.now.mono_ms < self.tenure.installed_at + cx.token_ms() / 2;
+        target.keys().filter(|id| **id != cx.me()).any(|id| {
             self.net.rows.get(id).is_some_and(|row| {
                 let b = &row.beacon;
                 (b.view == mine && b.broken) || b.view > mine || (b.view != mine && !grace)
@@ -139,20 +144,20 @@ impl Node {
         })
     }
 
-    /// A quorate coordinator first, then any coordinator, then the lowest number.
-    pub(super) fn coordinator(&self, target: &Members) -> NodeId {
-        let own = self.beacon_now();
+    /// A quorate DC first, then any DC, then the lowest number.
+    pub(super) fn preferred_proposer(&self, cx: &Reads, target: &Members) -> NodeId {
+        let own = self.own_beacon(cx);
         let rank = |id: &NodeId| {
-            let beacon = if *id == self.me() { Some(&own) } else { self.net.rows.get(id).map(|r| &r.beacon) };
+            let beacon = if *id == cx.me() { Some(&own) } else { self.net.rows.get(id).map(|r| &r.beacon) };
             let dc = beacon.is_some_and(|b| b.dc == *id);
             (!(dc && beacon.is_some_and(|b| b.quorate)), !dc, *id)
         };
-        target.keys().copied().min_by_key(rank).unwrap_or(self.me())
+        target.keys().copied().min_by_key(rank).unwrap_or(cx.me())
     }
 
-    /// How long to wait for the coordinator before trying oneself.
-    pub(super) fn patience(&self, target: &Members) -> u64 {
-        let place = target.keys().position(|id| *id == self.me()).unwrap_or(0) as u64;
-        self.config.corosync.token_ms / 2 + place * (self.config.corosync.token_ms / 8) + SETTLE_MS
+    /// How long to wait for the preferred proposer before proposing.
+    pub(super) fn proposal_delay_ms(&self, cx: &Reads, target: &Members) -> u64 {
+        let place = target.keys().position(|id| *id == cx.me()).unwrap_or(0) as u64;
+        cx.token_ms() / 2 + place * (cx.token_ms() / 8) + SETTLE_MS
     }
 }

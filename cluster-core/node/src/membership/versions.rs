@@ -1,47 +1,45 @@
-//! Nodes of several versions in one cluster, while it is upgraded one after the other.
+//! Mixed protocol versions during a rolling upgrade.
 //!
-//! Who has no [version](crate::format) in common with a quorate cluster is refused: it forms no view
-//! beside it, and touches nothing that runs on it. Nor is it fenced for that: the others know from its
-//! beats whether anything runs there, and leave that alone as if the node were away for an upgrade.
+//! A node with no [version](crate::format) in common with a quorate cluster forms no view and leaves its resources
+//! alone. It is not fenced: its heartbeats show whether it runs any, and the cluster then treats it as detached.
 
-use super::Members;
+use super::{Context, Members, Membership, Reads};
+use crate::NodeId;
+use crate::context::Env;
 use crate::format::VERSION_0;
-use crate::replica::entry::Entry;
-use crate::{Node, NodeId};
+use crate::journal::EventKind;
 use serde_json::json;
-use std::collections::VecDeque;
 
-impl Node {
+impl Membership {
     /// The newest version that all of them understand.
-    pub(super) fn version_of(&self, members: &Members) -> u16 {
-        let own = self.config.speaks;
-        // Of whom nothing is heard just now is the oldest that it can be.
+    pub(super) fn version_of(&self, cx: &Reads, members: &Members) -> u16 {
+        let own = cx.config.speaks;
+        // A member without a current heartbeat is assumed to have the oldest version.
         let newest = |id: &NodeId| self.net.rows.get(id).map_or(own.0, |row| row.beacon.speaks.1);
-        members.keys().filter(|id| **id != self.me()).map(newest).fold(own.1, u16::min)
+        members.keys().filter(|id| **id != cx.me()).map(newest).fold(own.1, u16::min)
     }
 
-    /// It beats, and this node understands nothing else of it.
-    pub(super) fn is_foreign(&self, id: NodeId) -> bool {
-        let row = self.net.rows.get(&id).filter(|_| id != self.me());
-        row.is_some_and(|row| self.config.speaks.common(row.beacon.speaks).is_none())
+    /// Whether the peer has no protocol version in common with this node.
+    pub(super) fn is_incompatible(&self, cx: &Env, id: NodeId) -> bool {
+        let row = self.net.rows.get(&id).filter(|_| id != cx.me());
+        row.is_some_and(|row| cx.config.speaks.common(row.beacon.speaks).is_none())
     }
 
-    /// Says so when one comes.
-    pub(super) fn notice_foreigners(&mut self) {
-        let foreigners = self.foreigners();
-        let known = self.membership.foreign.len();
-        self.membership.foreign.retain(|id, _| foreigners.contains(id));
-        if self.membership.foreign.len() < known && self.membership.view.is_none() {
-            // One may have the right program now, and gets the time to be heard.
-            self.membership.begin(self.now.mono_ms, self.config.corosync.token_ms);
+    pub(super) fn log_incompatible_peers(&mut self, cx: &mut Context) {
+        let incompatible_peers = self.incompatible_peers(cx);
+        let known = self.peers.incompatible.len();
+        self.peers.incompatible.retain(|id, _| incompatible_peers.contains(id));
+        if self.peers.incompatible.len() < known && self.view.is_none() {
+            // A peer may have been upgraded, and gets time to reappear.
+            self.await_peers(cx);
         }
-        for id in foreigners {
-            let life = self.incarnation_of(id);
-            if self.membership.foreign.insert(id, life) == Some(life) {
+        for id in incompatible_peers {
+            let incarnation = self.incarnation_of(cx, id);
+            if self.peers.incompatible.insert(id, incarnation) == Some(incarnation) {
                 continue;
             }
-            let (mine, theirs) = (self.config.speaks, self.net.rows[&id].beacon.speaks);
-            let node = self.name(id);
+            let (mine, theirs) = (cx.config.speaks, self.net.rows[&id].beacon.speaks);
+            let node = cx.name(id);
             let older = if theirs.1 < mine.0 { node.as_str() } else { "this node" };
             let remedy = if theirs == VERSION_0 {
                 "install this version on all nodes, then run 'rhapsody cluster stop --all' and \
@@ -55,56 +53,27 @@ impl Node {
                  this node {mine}; {remedy}"
             );
             let fields = json!({"node": node, "speaks": theirs.to_string(), "own": mine.to_string()});
-            self.event("refused", text, fields);
+            cx.event(EventKind::Refused, text, fields);
         }
     }
 
-    fn foreigners(&self) -> Vec<NodeId> {
-        self.net.rows.keys().copied().filter(|id| self.is_foreign(*id)).collect()
+    pub fn incompatible_peers(&self, cx: &Env) -> Vec<NodeId> {
+        self.net.rows.keys().copied().filter(|id| self.is_incompatible(cx, *id)).collect()
     }
 
-    /// There is a cluster that this node cannot join: it has none of its own beside it. Of a pair that
-    /// begins together, and where each would be quorate alone, the older one goes on.
-    pub(super) fn is_refused(&self) -> bool {
-        let newer = |theirs: u16| self.config.corosync.quorum.is_two_node() && theirs < self.config.speaks.0;
-        let foreigners = self.foreigners();
-        let mut beacons = foreigners.iter().map(|id| &self.net.rows[id].beacon);
+    /// Whether an incompatible cluster exists, beside which this node must not form its own. Of two `two_node` peers
+    /// that start together, the older version continues.
+    pub(super) fn is_refused(&self, cx: &Reads) -> bool {
+        if self.view.is_some() {
+            return false;
+        }
+        let newer = |theirs: u16| cx.config.corosync.quorum.is_two_node() && theirs < cx.config.speaks.0;
+        let incompatible_peers = self.incompatible_peers(cx);
+        let mut beacons = incompatible_peers.iter().map(|id| &self.net.rows[id].beacon);
         // A node of version 0 does not report whether it runs resources, so no new cluster is formed beside one.
         let blocks = |speaks| {
             speaks == VERSION_0 && self.net.rows.values().all(|row| row.beacon.view == Default::default())
         };
-        self.membership.view.is_none() && beacons.any(|b| b.quorate || newer(b.speaks.1) || blocks(b.speaks))
-    }
-
-    /// Nothing of the cluster's runs here, and without a view nothing will.
-    pub(super) fn is_empty(&self) -> bool {
-        let local = &self.local;
-        self.view().is_none()
-            && local.started.is_empty()
-            && !local.part.resources.values().any(|history| history.shows_active())
-            && local.running.is_empty()
-            && local.queues.values().all(VecDeque::is_empty)
-    }
-
-    /// The coordinator's: who is refused is not lost.
-    pub(crate) fn tick_foreigners(&mut self) {
-        for node in self.foreigners() {
-            let beacon = &self.net.rows[&node].beacon;
-            let (life, empty) = (beacon.incarnation, beacon.empty);
-            let part = self.replica.status.parts.get(&node);
-            if beacon.speaks == VERSION_0 || part.is_some_and(|part| part.member || part.fenced) {
-                continue;
-            }
-            if empty && part.is_none_or(|part| part.expected || part.away) {
-                self.order(Entry::Left { node, incarnation: life });
-            } else if !empty && part.is_none_or(|part| !part.away) {
-                let incarnation = part.map_or(0, |part| part.incarnation);
-                self.order(Entry::Away { node, incarnation, away: true });
-            }
-            if let Some(dc) = &mut self.dc {
-                // Its absence begins when it is no longer heard of.
-                dc.absent.remove(&node);
-            }
-        }
+        beacons.any(|b| b.quorate || newer(b.speaks.1) || blocks(b.speaks))
     }
 }

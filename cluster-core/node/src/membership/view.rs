@@ -1,4 +1,4 @@
-//! A view: the members that agreed to act together, and who coordinates them.
+//! A view: an agreed set of members, with one DC.
 
 use crate::quorum::Verdict;
 use crate::{Incarnation, NodeId};
@@ -6,11 +6,10 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// Views are ordered; nobody goes back to an earlier one.
+/// Views are totally ordered, and a node never returns to an earlier one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ViewId {
     pub counter: u64,
-    /// Who proposed it.
     pub proposer: NodeId,
 }
 

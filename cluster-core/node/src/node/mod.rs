@@ -1,68 +1,81 @@
-//! The machine: its parts, and the one loop that drives them.
+//! The router. It owns the parts, hands each input to the one that it concerns, and carries out their effects.
 //!
-//! Each part's behaviour stands with its topic (`membership`, `replica`, `local`, `dc`, ...), as
-//! `impl Node` blocks over the fields declared here.
+//! ```text
+//! Controller, Clients    each part reads only those below it, and changes only itself
+//! Fencer
+//! LocalOperations
+//! Membership
+//! Replica
+//! ```
+//!
+//! This file has the inputs, and the order in which the parts see timers, entries and views. [`wiring`] has what
+//! each part may read, and [`effects`] where its effects go.
 
-mod belief;
-mod messages;
+mod effects;
+mod inspect;
+#[cfg(test)]
+pub(crate) mod testing;
+mod wiring;
 
-pub use belief::Belief;
+pub use inspect::Belief;
 
-use crate::capacity::Capacity;
-use crate::channel::Channel;
-use crate::dc::Dc;
-use crate::detach::Detaching;
-use crate::fencing::Fencing;
-use crate::heartbeat::{Beacon, Connectivity};
-use crate::local::Local;
-use crate::membership::Membership;
-use crate::membership::corosync_conf::CorosyncConfs;
-use crate::quorum::Memory;
+use crate::capacity::{Capacities, Capacity};
+use crate::clients::Clients;
+use crate::context::Env;
+use crate::controller::Controller;
+use crate::fencer::Fencer;
+use crate::heartbeat::Beacon;
+use crate::journal::EventKind;
+use crate::local::LocalOperations;
+use crate::membership::view::{View, ViewId};
+use crate::membership::{Early, Membership, ViewInstalled};
 use crate::replica::Replica;
-use crate::replica::entry::Entry;
-use crate::requests::Clients;
-use crate::{Config, Exit, Input, NodeId, Now, Output, Start};
-use rhapsody_protocol::Event;
-use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use crate::replica::config::Configuration;
+use crate::replica::entry::{Entry, Origin};
+use crate::replica::facts::Mark;
+use crate::replica::log::Log;
+use crate::transition::runner::Runner;
+use crate::transport::Transport;
+use crate::wire::{Install, Message, Submission};
+use crate::{Config, Input, NodeId, Now, Output, Start};
+use rhapsody_protocol::{CoreError, Request, Response};
+use serde_json::json;
+use std::collections::VecDeque;
 
-/// With this attribute a node says which program it runs: status names those that run different ones.
+/// The attribute with the program's version, from which status reports mixed versions.
 const PROGRAM: &str = "#program";
+
+/// Rounds of work for one input; each may cause another. The bound keeps a call short.
+const ROUNDS_MAX: usize = 1000;
 
 /// One cluster node. See the crate's documentation for how to drive it.
 pub struct Node {
-    pub(crate) config: Config,
-    pub(crate) names: BTreeMap<NodeId, String>,
-    pub(crate) now: Now,
+    env: Env,
+    lifecycle: Lifecycle,
+    replica: Replica,
+    membership: Membership,
+    local: LocalOperations,
+    fencer: Fencer,
+    controller: Option<Controller>,
+    clients: Clients,
+    transport: Transport,
+    log: Log,
+    capacities: Capacities,
     outputs: VecDeque<Output>,
-    pub(crate) started: bool,
-    exited: bool,
-    pub(crate) channels: BTreeMap<NodeId, Channel>,
-    pub(crate) net: Connectivity,
+    /// As advertised last.
     beacon: Beacon,
-    pub(crate) membership: Membership,
-    pub(crate) quorum: Memory,
-    pub(crate) replica: Replica,
-    pub(crate) local: Local,
-    pub(crate) dc: Option<Dc>,
-    /// The number of the last transition that this life has planned, whatever it coordinated then.
-    pub(crate) transitions: u32,
-    /// Of this machine, and what members have said of theirs.
-    pub(crate) capacities: BTreeMap<NodeId, Capacity>,
-    pub(crate) clients: Clients,
-    pub(crate) corosync_confs: CorosyncConfs,
-    pub(crate) fencing: Fencing,
-    /// It was asked to go and to leave its resources running.
-    pub(crate) detaching: Option<Detaching>,
-    /// Of whom it is kept that they are away.
-    pub(crate) kept_away: BTreeSet<NodeId>,
-    /// Ordered entries that still have to be applied here.
-    pub(crate) todo: VecDeque<(u64, Entry)>,
-    /// Messages since the last input.
-    pub(crate) said_in_step: usize,
-    /// All of the configuration was gone through since then: what would do that again waits for the next one.
-    pub(crate) worked_in_step: bool,
-    pub(crate) counters: Counters,
+    /// The number of the last transition of this process.
+    transitions: u32,
+    /// For the current input.
+    messages_sent: usize,
+    counters: Counters,
+}
+
+#[derive(PartialEq, Eq)]
+enum Lifecycle {
+    Created,
+    Running,
+    Exited,
 }
 
 /// For statistics.
@@ -82,67 +95,68 @@ pub struct Counters {
 
 impl Node {
     pub fn new(config: Config) -> Node {
-        let names = config.corosync.nodes.iter().map(|p| (p.id, p.name.clone())).collect();
-        let peers = config.corosync.nodes.iter().filter(|p| p.id != config.id);
-        let channels = peers.map(|p| (p.id, Channel::new(config.incarnation))).collect();
+        let mut transport = Transport::default();
+        transport.configure(&config);
         Node {
-            names,
-            now: Now { mono_ms: 0, wall_ms: 0 },
-            outputs: VecDeque::new(),
-            started: false,
-            exited: false,
-            channels,
-            net: Connectivity::default(),
-            beacon: Beacon::first(&config),
-            membership: Membership::default(),
-            quorum: Memory::default(),
+            lifecycle: Lifecycle::Created,
             replica: Replica::empty(),
-            local: Local::new(&config),
-            dc: None,
-            transitions: 0,
-            capacities: BTreeMap::new(),
+            membership: Membership::new(&config),
+            local: LocalOperations::new(&config),
+            fencer: Fencer::default(),
+            controller: None,
             clients: Clients::default(),
-            corosync_confs: CorosyncConfs::of(&config),
-            fencing: Fencing::default(),
-            detaching: None,
-            kept_away: BTreeSet::new(),
-            todo: VecDeque::new(),
-            said_in_step: 0,
-            worked_in_step: false,
+            transport,
+            log: Log::default(),
+            capacities: Capacities::default(),
+            outputs: VecDeque::new(),
+            beacon: Beacon::first(&config),
+            transitions: 0,
+            messages_sent: 0,
             counters: Counters::default(),
-            config,
+            env: Env::new(config),
         }
     }
 
     /// Takes one input. Time never goes back.
     pub fn handle(&mut self, now: Now, input: Input) {
-        if self.exited {
+        if self.lifecycle == Lifecycle::Exited {
             return;
         }
-        self.notice_lateness(now);
-        self.now = now;
-        (self.said_in_step, self.worked_in_step) = (0, false);
+        if let Some(late_ms) = self.stall_ms(now) {
+            self.membership(|m, cx| m.handle_stall(cx, late_ms));
+        }
+        (self.env.now, self.messages_sent) = (now, 0);
+        self.controller.iter_mut().for_each(Controller::begin_step);
         match input {
-            Input::Start(start) => self.start(*start),
+            Input::Start(start) => self.start(&start),
             Input::Timer => {}
-            Input::Connectivity(net) => self.take_connectivity(net),
-            Input::Load(load) => self.take_load(load),
-            Input::Datagram { from, bytes } => self.take_datagram(from, &bytes),
-            Input::Scheduled { request, transition } => self.take_schedule(request, transition),
-            Input::Persisted { seq, result } => self.take_persisted(seq, result),
-            Input::Executed(executed) => self.take_executed(executed),
-            Input::Agent(agent) => self.take_agent(agent),
-            Input::Fenced { id, result } => self.take_fence_result(id, result),
-            Input::Request { id, request } => self.take_request(id, request),
-            Input::Abandoned { id } => self.clients.forget(id),
-            Input::Reload { id, corosync } => self.take_reload(id, *corosync),
-            Input::Found(corosync) => self.take_found(&corosync),
+            Input::Connectivity(net) => self.membership(|m, cx| m.handle_connectivity(cx, net)),
+            Input::Load(load) => {
+                self.set_capacity(self.env.me(), Capacity::new(&self.env.config, load));
+                self.report_capacity();
+            }
+            Input::Datagram { from, bytes } => self.route_datagram(from, &bytes),
+            Input::Scheduled { request, transition } => self.route_schedule(request, transition),
+            Input::Persisted { seq, result } => {
+                if self.replica(|r, cx| r.handle_persisted(cx, seq, result)) {
+                    self.replica(Replica::after_write);
+                }
+            }
+            Input::Executed(executed) => self.local(|l, cx| l.handle_executed(cx, executed)),
+            Input::Agent(agent) => self.local.handle_agent(agent),
+            Input::Fenced { id, result } => self.fencer(|f, cx| f.handle_fence_result(cx, id, result)),
+            Input::Request { id, request } => self.route_request(id, request),
+            Input::Abandoned { id } => self.clients.abandon(id),
+            Input::Reload { id, corosync } => self.clients(|c, cx| c.handle_reload(cx, id, *corosync)),
+            Input::Found(corosync) => self.membership(|m, cx| m.handle_found(cx, &corosync)),
         }
-        if self.started {
-            self.run_timers();
+        if self.lifecycle == Lifecycle::Running {
+            self.tick();
         }
-        self.flush_channels();
-        self.replica.spent.free_some();
+        if self.lifecycle != Lifecycle::Exited {
+            self.transport.poll(now.mono_ms, &mut self.outputs);
+        }
+        self.replica.free_some();
     }
 
     /// The next thing to do; drain it after each [`handle`](Self::handle).
@@ -152,146 +166,316 @@ impl Node {
 
     /// When to come back with [`Input::Timer`] at the latest (monotonic milliseconds).
     pub fn deadline(&self) -> Option<u64> {
-        if self.exited || !self.started {
+        if self.lifecycle != Lifecycle::Running {
             return None;
         }
-        let channels = self.channels.values().filter_map(Channel::deadline).min();
-        [
-            channels,
-            self.membership_deadline(),
-            self.local_deadline(),
-            self.disk_deadline(),
-            self.dc_deadline(),
+        let deadlines = [
+            self.transport.deadline(),
+            self.replica.deadline(),
+            self.membership.deadline(&self.membership_reads()),
+            self.membership.conf_deadline(&self.membership_reads()),
+            self.local.deadline(&self.local_reads()),
+            self.fencer.deadline(&self.fencer_reads()),
+            self.controller.as_ref().and_then(|c| c.deadline(&self.controller_reads())),
             self.clients.deadline(),
-            self.corosync_confs.deadline(self.now.mono_ms),
-            self.detach_deadline(),
-        ]
-        .into_iter()
-        .flatten()
-        .min()
+        ];
+        deadlines.into_iter().flatten().min()
     }
 
-    fn start(&mut self, start: Start) {
-        self.started = true;
-        self.load(&start);
-        self.replica.status.fencings.import(&start.fence_history);
-        self.membership.begin(self.now.mono_ms, self.config.corosync.token_ms);
-        self.restore_life(&start.remembered);
-        self.restore_tickets(&start.remembered);
-        self.restore_partner(&start.remembered);
-        self.restore_the_away(&start.remembered);
-        let edited = start.edited;
-        self.restore_local(start);
-        self.compare_corosync_confs(edited);
-        self.show_disk();
-        let version = self.config.version.clone();
-        self.set_local_attribute(PROGRAM, Some(&version));
-        self.event(
-            "started",
-            format!("{} begins", self.config.name_of(self.config.id)),
-            json!({
-                "incarnation": self.config.incarnation,
-                "epoch": self.replica.held.stamp.epoch,
-            }),
-        );
-    }
-
-    /// Being called much later than asked for means that this process did not run: what it
-    /// believes about the others is old (S5).
-    fn notice_lateness(&mut self, now: Now) {
-        if now.mono_ms < self.now.mono_ms + self.config.corosync.token_ms {
-            return;
+    /// How long after its deadline the node is called, if that is at least `token` (S5).
+    fn stall_ms(&self, now: Now) -> Option<u64> {
+        let token_ms = self.env.token_ms();
+        if now.mono_ms < self.env.now.mono_ms + token_ms {
+            return None;
         }
-        if let Some(deadline) = self.deadline() {
-            let late = now.mono_ms.saturating_sub(deadline);
-            if late >= self.config.corosync.token_ms {
-                self.was_late(late);
-            }
-        }
+        Some(now.mono_ms.saturating_sub(self.deadline()?)).filter(|late_ms| *late_ms >= token_ms)
     }
 
-    fn run_timers(&mut self) {
-        // Each round may cause work for the next; the bound keeps a call short.
-        for _ in 0..1000 {
-            self.apply_ordered();
-            self.tick_corosync_confs();
-            self.tick_membership();
-            self.tick_local();
-            self.tick_disk();
-            self.tick_dc();
-            self.tick_detaching();
-            if self.todo.is_empty() || self.exited {
+    fn start(&mut self, start: &Start) {
+        self.lifecycle = Lifecycle::Running;
+        let promised = self.replica(|r, cx| r.restore(cx, start));
+        self.membership(|m, cx| m.restore(cx, start, promised));
+        self.local(|l, cx| l.restore_self_fence(cx, &start.remembered));
+        self.local(|l, cx| l.restore(cx, start));
+        self.membership(|m, cx| m.compare_corosync_confs(cx, start.edited));
+        self.publish_disk_health();
+        self.local(|l, cx| l.set_attribute(cx, PROGRAM, Some(&cx.env.config.version)));
+        let text = format!("{} begins", self.env.name(self.env.me()));
+        let fields = json!({"incarnation": self.env.config.incarnation, "epoch": self.replica.committed().stamp.epoch});
+        self.output(EventKind::Started.at(self.env.now, text, fields));
+    }
+
+    fn tick(&mut self) {
+        for _ in 0..ROUNDS_MAX {
+            self.apply_log();
+            self.membership(Membership::tick_corosync_confs);
+            self.clients(Clients::tick_reloads);
+            self.membership(Membership::tick_peers);
+            self.membership(Membership::tick);
+            self.local(LocalOperations::tick);
+            self.replica(Replica::tick);
+            self.tick_fencer();
+            self.tick_controller();
+            self.clients(Clients::tick_detaching);
+            if self.log.is_applied() || self.lifecycle == Lifecycle::Exited {
                 break;
             }
         }
-        self.tick_clients();
-        self.publish_beacon();
-    }
-
-    pub(crate) fn apply_ordered(&mut self) {
-        while let Some((number, entry)) = self.todo.pop_front() {
-            self.apply(number, entry);
-        }
-    }
-
-    fn publish_beacon(&mut self) {
-        let beacon = self.beacon_now();
+        self.clients(Clients::tick);
+        let beacon = self.membership.beacon(&self.membership_reads(), || self.local.runs_nothing());
         if beacon != self.beacon {
             self.beacon = beacon.clone();
-            self.put(Output::Advertise(beacon));
+            self.output(Output::Advertise(beacon));
         }
     }
 
-    /// The step in which a node exits runs to its end, but nothing comes of that.
-    pub(crate) fn put(&mut self, output: Output) {
-        if !self.exited {
-            self.outputs.push_back(output);
+    fn tick_fencer(&mut self) {
+        self.local(LocalOperations::tick_self_fence);
+        self.fencer(Fencer::tick_calls);
+        self.fencer(Fencer::tick_unfencing);
+        for _ in 0..ROUNDS_MAX {
+            if !self.fencer(Fencer::advance) {
+                break;
+            }
         }
     }
 
-    pub(crate) fn event(&mut self, code: &str, text: impl Into<String>, fields: Value) {
-        self.counters.events += 1;
-        self.put(Output::Event(Event {
-            number: 0,
-            wall_ms: self.now.wall_ms,
-            mono_ms: self.now.mono_ms,
-            code: code.to_owned(),
-            text: text.into(),
-            fields,
-        }));
+    /// Each call sees the effects of those before it.
+    fn tick_controller(&mut self) {
+        if !self.cluster().is_dc() {
+            return;
+        }
+        self.controller(Controller::tick_changes);
+        self.controller(Controller::next_change);
+        self.controller(Controller::tick_dampening);
+        if !self.cluster().may_act() {
+            return;
+        }
+        self.controller(Controller::tick_duties);
+        self.controller(Controller::tick_transition);
+        self.controller(Controller::allow_detach);
+        self.controller(Controller::leave_without_fencing);
+        // The transition's fencing begins in the same step.
+        self.tick_fencer();
+        self.controller(Controller::tick_waiters);
     }
 
-    pub(crate) fn exit(&mut self, exit: Exit) {
-        if !self.exited {
-            self.flush_channels();
-            self.put(Output::Exit(exit));
-            self.exited = true;
+    /// Hands each sequenced entry to all parts. The controller is last, so that it sees the entry's full result.
+    fn apply_log(&mut self) {
+        while let Some((number, entry)) = self.log.next_unapplied() {
+            let Some(&View { id: view, dc, .. }) = self.membership.view() else { continue };
+            self.counters.entries += 1;
+            if let Some(event) = self.env.peer_event(view.counter, &entry) {
+                self.output(event);
+            }
+            self.membership(|m, cx| m.on_entry(cx, &entry));
+            self.replica(|r, cx| r.on_entry(cx, (view, number), dc, &entry));
+            self.local(|l, cx| l.on_entry(cx, &entry));
+            self.fencer(|f, cx| f.on_entry(cx, &entry));
+            self.clients(|c, cx| c.on_entry(cx, &entry));
+            if entry == (Entry::Fenced { node: self.env.me(), incarnation: self.env.config.incarnation }) {
+                self.local(|l, cx| {
+                    l.declare_fenced(cx, "the cluster has declared this node fenced".to_owned())
+                });
+            }
+            self.controller(|c, cx| c.on_entry(cx, number, &entry));
         }
     }
 
-    pub(crate) fn name(&self, id: NodeId) -> String {
-        self.names.get(&id).cloned().unwrap_or_else(|| self.config.name_of(id))
+    /// Installs an agreed view. The configuration is first, because the view is not entered if that is unreadable.
+    fn install_view(&mut self, install: Install, merged: Option<Configuration>) {
+        let persistent = self.membership(|m, cx| m.persistent_state_for(cx, &install));
+        let offered = self.membership.offered_configuration(&self.membership_reads()).stamp.clone();
+        if !self.replica(|r, cx| r.adopt_configuration(cx, &install, merged, &offered, persistent)) {
+            return self.membership.abandon_view();
+        }
+        let (installed, early) = self.membership(|m, cx| m.enter_view(cx, &install));
+        self.counters.views_installed += 1;
+        self.replica(|r, cx| r.adopt_status(cx, install.status, install.updates));
+        self.env.learn_names_from_cib(&self.replica.committed().cib, self.replica.status());
+        self.membership(|m, cx| m.announce_view(cx, installed.previous.as_ref()));
+        self.on_view(install.view.id, &installed, early);
     }
 
-    /// Also of a node that a new corosync.conf leaves out: it may have to be fenced yet.
-    pub(crate) fn id_of(&self, name: &str) -> Option<NodeId> {
-        let cib = &self.replica.held.cib;
-        let listed = || {
-            let mut nodes = cib.children_named(cib.nodes()?, "node");
-            nodes.find(|e| cib.attr(*e, "uname") == Some(name)).and_then(|e| cib.attr(e, "id")?.parse().ok())
+    fn on_view(&mut self, view: ViewId, installed: &ViewInstalled, early: Early) {
+        for (from, number, entry) in early.entries {
+            self.route_entry(from, (view, number), entry);
+        }
+        // 1. The controller, which must be ready for what the other parts submit.
+        let incumbent = self.controller.take();
+        self.controller = self.cluster().is_dc().then(|| incumbent.unwrap_or_default());
+        self.controller(|c, cx| c.on_view(cx, installed));
+        for (from, stamp, ok) in early.stored {
+            self.controller(|c, cx| c.handle_stored(cx, from, view, &stamp, ok));
+        }
+        self.controller(Controller::resequence_tickets);
+        // 2. Queued operations that the view makes obsolete are cancelled.
+        self.local(|l, cx| l.on_view(cx, installed.previous.as_ref()));
+        for (from, submission) in early.submissions {
+            self.route_submission(from, view, submission);
+        }
+        // 3. The DC learns what happened here during the view change.
+        if !installed.stored.contains(&self.env.me()) {
+            self.replica(Replica::report_stored);
+        }
+        self.replica(Replica::finish_recovery);
+        self.local(LocalOperations::resend_own_status);
+        self.local(|l, cx| l.catch_up_on_arrivals(cx, &installed.at_rest));
+        self.report_capacity();
+        // 4. What may have been lost with the last view is sent again.
+        self.clients(Clients::on_view);
+        self.fencer(Fencer::on_view);
+        self.clients(Clients::retry_reloads);
+    }
+
+    fn route_datagram(&mut self, from: NodeId, bytes: &[u8]) {
+        for bytes in self.transport.receive(self.env.now.mono_ms, from, bytes) {
+            match Message::read(&bytes) {
+                Some(message) if self.lifecycle == Lifecycle::Running => self.route_message(from, message),
+                Some(_) => {}
+                None => self.counters.unreadable += 1,
+            }
+            // Entries take effect before the next message of the same datagram.
+            self.apply_log();
+        }
+    }
+
+    fn route_message(&mut self, from: NodeId, message: Message) {
+        match message {
+            Message::Propose(proposal) => self.membership(|m, cx| m.handle_propose(cx, from, *proposal)),
+            Message::Refuse { view, promised, unreachable } => {
+                self.membership(|m, cx| m.handle_refuse(cx, from, view, promised, &unreachable))
+            }
+            Message::Flush { view, state } => self.membership(|m, cx| m.handle_flush(cx, from, view, *state)),
+            Message::Install(install) => self.membership(|m, cx| m.handle_install(cx, from, *install)),
+            Message::CorosyncConf(conf) => {
+                self.membership(|m, cx| m.handle_corosync_conf_of(cx, from, &conf))
+            }
+            Message::Leave => self.membership(|m, cx| m.handle_leave(cx, from)),
+            Message::YouWereFenced { incarnation } => {
+                self.membership(|m, cx| m.handle_you_were_fenced(cx, from, incarnation))
+            }
+            Message::Ordered { view, number, entry } => self.route_entry(from, (view, number), entry),
+            Message::Submit { view, submission } => self.route_submission(from, view, submission),
+            Message::Stored { view, stamp, ok } => match self.membership.early(view) {
+                Some(early) => early.stored.push((from, stamp, ok)),
+                None => self.controller(|c, cx| c.handle_stored(cx, from, view, &stamp, ok)),
+            },
+            Message::Have { view, number } => {
+                if self.view_id() == Some(view) && self.log.last() >= number {
+                    self.send(from, &Message::Has { view, number });
+                }
+            }
+            Message::Has { view, number } => {
+                self.controller(|c, cx| c.handle_receipt(cx, from, view, number))
+            }
+            Message::Capacity(capacity) => self.set_capacity(from, capacity),
+            Message::Transition { number, actions, ended } => {
+                self.output(self.env.transition_event(from, number, actions, ended))
+            }
+            Message::Answer { request, response } => {
+                self.clients(|c, cx| c.handle_answer(cx, request, &response))
+            }
+            Message::NotTaken { view, request } => {
+                self.clients(|c, cx| c.handle_not_taken(cx, view, request))
+            }
+            Message::WillWait { view, incarnation } => {
+                self.clients(|c, cx| c.handle_will_wait(cx, from, view, incarnation))
+            }
+            Message::FenceCall(call) => self.fencer(|f, cx| f.handle_fence_call(cx, from, *call)),
+            Message::FenceEnd { id, end } => self.fencer(|f, cx| f.handle_fence_end(cx, from, id, end)),
+        }
+    }
+
+    fn route_entry(&mut self, from: NodeId, position: Mark, entry: Entry) {
+        if let Some(entry) = self.membership.admit(from, position, self.log.last(), entry) {
+            self.log.append(entry);
+        }
+    }
+
+    fn route_submission(&mut self, from: NodeId, view: ViewId, submission: Submission) {
+        if let Some(early) = self.membership.early(view) {
+            return early.submissions.push((from, submission));
+        }
+        let is_current =
+            self.view_id() == Some(view) && self.membership.is_member(from) && self.cluster().is_dc();
+        match submission {
+            Submission::Entry(entry) if is_current => self.controller(|c, cx| c.handle_submitted(cx, entry)),
+            Submission::Entry(_) => {}
+            Submission::Request { request, json, made } if is_current => match Request::from_json(&json) {
+                Ok(asked) => {
+                    self.controller(|c, cx| c.handle_request(cx, Origin { node: from, request }, asked, made))
+                }
+                Err(_) => self.counters.unreadable += 1,
+            },
+            Submission::Request { request, .. } => self.send(from, &Message::NotTaken { view, request }),
+        }
+    }
+
+    fn route_schedule(&mut self, request: u64, mut transition: Result<Box<Runner>, String>) {
+        if let Ok(runner) = &mut transition {
+            runner.number = self.transitions + 1;
+        }
+        match transition {
+            Ok(runner) if self.local.awaits_schedule(request) => {
+                self.transitions += 1;
+                self.local(|l, cx| l.handle_schedule(cx, runner));
+            }
+            Ok(runner) if self.controller.is_none() => self.output(Output::Spent(runner)),
+            _ => self.controller(|c, cx| c.handle_schedule(cx, request, transition)),
+        }
+    }
+
+    fn route_request(&mut self, id: u64, request: Request) {
+        let response = match request {
+            Request::Snapshot => Response::Snapshot { cib: self.cib().to_xml() },
+            Request::Version => {
+                let (admin_epoch, epoch, num_updates, event) = self.cib_key();
+                Response::Version { admin_epoch, epoch, num_updates, event }
+            }
+            Request::Members => self.clients_reads().members(),
+            Request::FenceHistory => Response::FenceHistory { events: self.replica.status().fencings.list() },
+            Request::Quorum => self.clients_reads().quorum_figures(),
+            Request::GetAttribute { name, node } => {
+                self.clients_reads().attribute_values(&name, node.as_deref())
+            }
+            Request::Statistics => Response::Statistics { values: self.statistics() },
+            // The client repeats it, in case this process has been restarted.
+            Request::Stop if self.local.is_leaving() => Response::Done,
+            Request::Stop => {
+                self.fencer(|f, cx| f.freeze_slot_length(cx));
+                self.local(LocalOperations::begin_shutdown);
+                Response::Done
+            }
+            Request::Detach => return self.clients(|c, cx| c.begin_detaching(cx, id)),
+            Request::Events { .. }
+            | Request::Reload
+            | Request::Note { .. }
+            | Request::LogRefusedCall { .. } => Response::Error(CoreError::Unsupported),
+            Request::SetAttribute { node, name, value, dampen_ms }
+                if self.clients_reads().sets_locally(node.as_deref()) =>
+            {
+                for (name, value) in
+                    self.local.own_state().changes(&name, value.as_deref(), dampen_ms.unwrap_or(0))
+                {
+                    self.local(|l, cx| l.set_attribute(cx, &name, value.as_deref()));
+                }
+                Response::Done
+            }
+            other => return self.clients(|c, cx| c.forward(cx, id, other)),
         };
-        self.config.id_of(name).or_else(listed)
+        self.output(Output::Reply { id, response });
     }
 
-    pub(crate) fn me(&self) -> NodeId {
-        self.config.id
+    fn set_capacity(&mut self, node: NodeId, capacity: Capacity) {
+        self.capacities.set(node, capacity);
+        self.controller(|c, cx| c.limit_actions(cx));
     }
 
-    pub(crate) fn wall_s(&self) -> i64 {
-        i64::try_from(self.now.wall_ms / 1000).unwrap_or(i64::MAX)
-    }
-
-    pub(crate) fn channel_counters(&self) -> BTreeMap<String, crate::channel::Counters> {
-        self.channels.iter().map(|(id, c)| (self.config.name_of(*id), c.counters)).collect()
+    fn report_capacity(&mut self) {
+        let dc = self.membership.view().map(|view| view.dc).filter(|dc| *dc != self.env.me());
+        if let Some((dc, own)) = dc.zip(self.capacities.get(self.env.me())) {
+            self.send(dc, &Message::Capacity(own));
+        }
     }
 }

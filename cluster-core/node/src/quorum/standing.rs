@@ -1,16 +1,16 @@
-//! last_man_standing: whose votes count. Only memories have that; a disk has the view in which it has changed
-//! last, so that a node that has booted knows when the others remember too little.
+//! `last_man_standing`: the set of nodes whose votes count. It is kept in memory only. Disks record the view of its
+//! last change, so that a rebooted node can tell when the others' memory is outdated.
 
 use super::{Memory, Verdict};
 use crate::{Config, NodeId};
 use std::collections::BTreeSet;
 
-/// What becomes of those who stand, in a quorate view.
+/// A change of the set, in a quorate view.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
-    /// Nodes that were given up are back: these count from now on.
+    /// Dropped nodes have returned; this is the new set.
     TakeBack(BTreeSet<NodeId>),
-    /// When the window has passed, the votes of all but these count no longer.
+    /// Lost nodes are dropped after the window; this is the new set.
     GiveUp(BTreeSet<NodeId>),
 }
 
@@ -33,7 +33,7 @@ pub fn change(
     (floor..verdict.expected).contains(&verdict.total).then(|| Change::GiveUp(members.clone()))
 }
 
-/// Nobody is given up, nor about to be: a node that boots need wait for no last man.
+/// No node is dropped from the expected votes, or about to be.
 pub fn do_all_stand(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> bool {
     let are_all =
         |nodes: &BTreeSet<NodeId>| config.corosync.nodes.iter().all(|peer| nodes.contains(&peer.id));

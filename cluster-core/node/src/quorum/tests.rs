@@ -118,7 +118,7 @@ fn a_member_that_has_waited_ends_the_waiting() {
 }
 
 #[test]
-fn who_was_given_up_does_not_join_another_to_outvote_those_who_went_on() {
+fn dropped_node_cannot_form_a_second_quorum() {
     let config = config("4 lms wfa");
     let view = |counter| ViewId { counter, proposer: 1 };
     // 4 was lost and given up; then 3 was lost by 1 and 2, and meets 4, which knows nothing of all that.
@@ -139,7 +139,7 @@ fn who_was_given_up_does_not_join_another_to_outvote_those_who_went_on() {
 }
 
 #[test]
-fn those_who_were_given_up_help_out_when_half_of_those_who_stood_are_lost() {
+fn dropped_nodes_complete_a_majority_of_all() {
     for (options, standing, by_itself) in
         [("5 lms", &[1, 2][..], true), ("5 lms", &[1, 2, 3], false), ("5 lms atb", &[1, 2], false)]
     {
@@ -177,7 +177,7 @@ fn a_new_corosync_conf_counts_when_a_quorum_of_the_old_one_has_it() {
 }
 
 #[test]
-fn a_new_node_does_not_stand_in_for_the_partner_that_is_awaited() {
+fn added_node_does_not_satisfy_wait_for_all() {
     let booted = Memory { before: vec![config("2 two_node").corosync], ..Memory::default() };
     let grown = config("3");
     assert!(judge(&grown, &booted, &[2, 3].into()).waiting, "n1 may have changed something alone");
@@ -219,7 +219,7 @@ fn flags_are_spelled_as_quorumtool_spells_them() {
 }
 
 #[test]
-fn each_of_a_pair_has_quorum_whatever_its_votes() {
+fn two_node_quorum_ignores_votes() {
     let mut pair = config("2 two_node wfa=0");
     pair.corosync.nodes[1].votes = 2;
     let verdict = judge(&pair, &Memory::default(), &[1].into());

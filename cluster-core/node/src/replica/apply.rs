@@ -1,272 +1,219 @@
-//! What an ordered entry does, at every member alike, and to the node that it is about.
+//! Applies sequenced entries to the replica, identically on all members.
 
-use super::config::{Held, Stamp};
-use super::entry::{Change, Entry};
+use super::attributes::DAMPENED;
+use super::config::{Configuration, Stamp};
+use super::entry::{Change, Entry, Intent, Outcome};
+use super::facts::Mark;
 use super::migration::ARRIVING;
-use super::status::{OpRecord, PENDING, RC_PENDING};
-use super::tickets;
-use crate::dc::dampening::HELD;
-use crate::local::started;
-use crate::{Bug, Cib, Node};
+use super::status::{NodeState, OpRecord};
+use super::{Context, Effect, Replica, Replicated, tickets};
+use crate::coverage::cover;
+use crate::journal::EventKind;
+use crate::ocf::{ExecStatus, OcfCode, Task};
+use crate::{Cib, Incarnation, NodeId};
 use rhapsody_cib::{Version, patch};
-use rhapsody_protocol::{FenceState, REPORT_FAILURE};
+use rhapsody_protocol::REPORT_FAILURE;
 use serde_json::json;
 
-impl Node {
-    pub(crate) fn apply(&mut self, number: u64, entry: Entry) {
-        let Some(view) = self.view() else { return };
-        let (touched, dc) = ((view.id, number), view.dc);
-        self.overhear(&entry);
-        self.counters.entries += 1;
-        self.replica.updates += 1;
-        let me = self.me();
-        match &entry {
+impl Replica {
+    pub fn on_entry(&mut self, cx: &mut Context, touched: Mark, dc: NodeId, entry: &Entry) {
+        self.updates += 1;
+        match entry {
             Entry::Intent(intent) => {
-                let keeps_order = !self.has_bug(Bug::OrdersTheFenced);
-                let part = self.replica.status.parts.entry(intent.node).or_default();
-                // Of a life that is over nothing is under way: nobody would ever tell its end.
-                if intent.recorded && !(part.fenced && keeps_order) {
-                    part.change(touched, |part| {
-                        part.record(&intent.resource, pending_record(intent), false);
+                let state = self.status.nodes.entry(intent.node).or_default();
+                // On a fenced node the operation would stay pending forever.
+                if intent.recorded && !state.fenced {
+                    state.change(touched, |state| {
+                        state.record(&intent.resource, pending_record(intent), false);
                     });
                 }
-                if intent.node == me {
-                    self.begin_intent(intent);
-                }
-                self.expect_arrival(intent);
             }
             Entry::Outcome(outcome) => {
-                if let Some(part) = self.replica.status.parts.get_mut(&outcome.node)
-                    && part.incarnation == outcome.incarnation
-                    && !part.fenced
+                if let Some(state) = self.status.nodes.get_mut(&outcome.node)
+                    && state.incarnation == outcome.incarnation
+                    && !state.fenced
                 {
-                    part.change(touched, |part| {
+                    state.change(touched, |state| {
                         if outcome.recorded {
-                            crate::local::record_outcome(part, outcome);
+                            record_outcome(state, outcome);
                         }
                     });
                 }
-                if outcome.node == me {
-                    self.forget_what_crossed(outcome);
-                    self.share_history(&outcome.resource.id);
-                }
             }
             Entry::Forget { node, resource, slot, .. } => {
-                if let Some(part) = self.replica.status.parts.get_mut(node) {
-                    part.change(touched, |part| part.forget(resource, slot.as_deref()));
-                }
-                if *node == me && slot.as_deref() == Some(started::SLOT) {
-                    self.give_up_started(resource);
-                } else if *node == me {
-                    self.forget_local(resource, slot.as_deref());
+                if let Some(state) = self.status.nodes.get_mut(node) {
+                    state.change(touched, |state| state.forget(resource, slot.as_deref()));
                 }
             }
             Entry::Attribute { node, name, value } => {
-                let part = self.replica.status.parts.entry(*node).or_default();
-                let is_news = part.attributes.get(name) != value.as_ref();
-                part.change(touched, |part| part.set_attribute(name, value.as_deref()));
-                if is_news && ![ARRIVING, HELD, REPORT_FAILURE].iter().any(|prefix| name.starts_with(prefix))
+                let state = self.status.nodes.entry(*node).or_default();
+                let is_news = state.attributes.get(name) != value.as_ref();
+                state.change(touched, |state| state.set_attribute(name, value.as_deref()));
+                if is_news
+                    && ![ARRIVING, DAMPENED, REPORT_FAILURE].iter().any(|prefix| name.starts_with(prefix))
                 {
-                    let node = self.name(*node);
+                    let node = cx.name(*node);
                     let text = format!("{name} of {node} is {} now", value.as_deref().unwrap_or("not set"));
-                    self.event_of(dc, "attribute", text, json!({"node": node, "name": name, "value": value}));
-                }
-                // Of an arrival this node may know more by now than it has said.
-                if *node == me && !name.starts_with(ARRIVING) {
-                    self.set_local_attribute(name, value.as_deref());
-                }
-                if let Some(resource) = name.strip_prefix(REPORT_FAILURE)
-                    && *node == me
-                    && value.is_some()
-                {
-                    self.record_reported_failure(resource);
-                }
-                if let Some(resource) = name.strip_prefix(ARRIVING) {
-                    self.run_queue(resource.to_owned());
+                    cx.output(cx.event_of(
+                        dc,
+                        EventKind::Attribute,
+                        text,
+                        json!({"node": node, "name": name, "value": value}),
+                    ));
                 }
             }
             Entry::Ticket { ticket, values } => {
-                self.replica.status.tickets.set(ticket, values.as_ref(), touched);
-                self.keep_tickets();
+                self.status.tickets.set(ticket, values.as_ref(), touched);
+                self.save_tickets(cx);
                 let text = format!("ticket {ticket} {}", tickets::told(values.as_ref()));
-                self.event_of(dc, "ticket", text, json!({"ticket": ticket, "values": values}));
+                cx.output(cx.event_of(
+                    dc,
+                    EventKind::Ticket,
+                    text,
+                    json!({"ticket": ticket, "values": values}),
+                ));
             }
-            Entry::Fenced { node, incarnation } => {
-                let before = self.replica.status.clone();
-                for (former, life) in self.former_numbers(*node) {
-                    self.replica.status.fence(former, life, touched);
-                }
-                if self.replica.status.fence(*node, *incarnation, touched) {
-                    self.replica.spent.take(before, &self.replica.status);
-                    let text = format!("{} is fenced", self.name(*node));
-                    self.event("fenced", text, json!({"node": self.name(*node)}));
-                    self.note_shut_out(*node);
-                }
-                self.target_changes();
-                self.fencing_applied(*node, *incarnation);
-                self.clients_hear_of_fencing(*node, None);
-                self.ask_for_corosync_confs_again();
-                if *node == me && *incarnation == self.config.incarnation {
-                    self.condemn("the cluster has declared this node fenced".to_owned());
-                }
-            }
-            Entry::FenceEvent { key, event } => {
-                self.replica.status.fencings.set(*key, event.as_deref());
-                self.fencing_told(*key, event.as_deref());
-                if let Some(event) = event.as_deref().filter(|event| event.state != FenceState::Pending)
-                    && let Some(node) = self.id_of(&event.target)
-                {
-                    let failure = (event.state == FenceState::Failed).then_some(event.reason.as_deref());
-                    self.clients_hear_of_fencing(node, failure.map(Option::unwrap_or_default));
-                }
-            }
+            Entry::Fenced { node, incarnation } => self.apply_fenced(cx, *node, *incarnation, touched),
+            Entry::FenceEvent { key, event } => self.status.fencings.set(*key, event.as_deref()),
             Entry::FenceHistoryCleaned { target } => {
                 // The daemon removes imported entries from its disk when it sees this event.
-                if self.replica.status.fencings.has_imported() {
+                if self.status.fencings.has_imported() {
                     let of = target.as_deref().unwrap_or("all nodes");
                     let text = format!("the fencing history of {of} was cleaned up");
-                    self.event("fence_history_cleaned", text, json!({"node": target}));
+                    cx.event(EventKind::FenceHistoryCleaned, text, json!({"node": target}));
                 }
-                self.replica.status.fencings.clean(target.as_deref());
+                self.status.fencings.clean(target.as_deref());
             }
             Entry::Dismiss { node } => {
-                if let Some(part) = self.replica.status.parts.get_mut(node) {
-                    part.touched = touched;
-                    part.expected = false;
-                }
-                if *node == me {
-                    self.dismissed();
+                if let Some(state) = self.status.nodes.get_mut(node) {
+                    state.touched = touched;
+                    state.expected = false;
                 }
             }
-            Entry::Away { node, incarnation, away } => self.apply_away(*node, *incarnation, *away, touched),
+            Entry::Away { node, incarnation, detached } => {
+                self.apply_detach(cx, *node, *incarnation, *detached, touched)
+            }
             Entry::Left { node, incarnation } => {
-                let part = self.replica.status.parts.entry(*node).or_default();
-                if part.incarnation <= *incarnation {
-                    part.change(touched, |part| part.forget_attributes());
-                    (part.expected, part.away) = (false, false);
+                let state = self.status.nodes.entry(*node).or_default();
+                if state.incarnation <= *incarnation {
+                    state.change(touched, |state| state.forget_attributes());
+                    (state.expected, state.detached) = (false, false);
                 }
             }
-            Entry::Prepare { stamp, change, origin } => {
-                self.clients_see_prepared(*origin, stamp);
-                self.prepare(stamp, change);
-            }
-            Entry::Commit { stamp } => {
-                self.commit(stamp);
-                self.fencing_configured();
-            }
+            Entry::Prepare { stamp, change, .. } => self.prepare(cx, stamp, change),
+            Entry::Commit { stamp } => self.commit(cx, stamp),
             Entry::Withdraw { stamp } => {
-                self.replica.staged.take_if(|s| s.stamp == *stamp);
-                self.keep_withdrawal(stamp);
+                self.staged.take_if(|s| s.stamp == *stamp);
+                self.save_rollback(cx, stamp);
                 // Where it is on disk already it has to go from there too.
-                self.persist_newest();
+                self.persist_newest(cx);
             }
-            Entry::CorosyncConf(corosync) => self.apply_corosync_conf(corosync),
-            Entry::ExpectedVotes { votes } => {
-                self.quorum.ordered = *votes;
-                self.break_view(format!("{votes} votes are expected, as set by an administrator"));
-            }
-            Entry::Standing { nodes } => self.count_standing(nodes),
             Entry::StopWaiting => {
-                let members = self.view().map(|view| view.ids()).unwrap_or_default();
-                crate::quorum::stop_waiting(&self.config, &mut self.quorum, &members);
-                self.replica.disk.beside.lost = false;
-                self.replica.disk.beside.added = false;
-                self.replica.disk.beside.standing_changed_in = Default::default();
-                self.break_view("wait_for_all is cancelled".to_owned());
+                self.disk.persistent.lost = false;
+                self.disk.persistent.added = false;
+                self.disk.persistent.standing_changed_in = Default::default();
             }
-            Entry::Persisting { node, ok } => {
-                if let Some(view) = &mut self.membership.view {
-                    if *ok {
-                        view.cannot_persist.remove(node);
-                    } else {
-                        view.cannot_persist.insert(*node);
-                    }
-                }
-            }
-        }
-        self.dc_applied(number, &entry);
-    }
-
-    /// One copy where this node and the view know the same: the next view has nothing to compare, and nothing to free.
-    fn share_history(&mut self, resource: &str) {
-        let known = self.replica.status.parts.get(&self.me()).and_then(|part| part.resources.get(resource));
-        if let Some(known) = known.filter(|known| self.local.part.resources.get(resource) == Some(known)) {
-            self.local.part.resources.insert(resource.to_owned(), known.clone());
+            Entry::CorosyncConf(_)
+            | Entry::ExpectedVotes { .. }
+            | Entry::Standing { .. }
+            | Entry::Persisting { .. } => {}
         }
     }
 
-    fn prepare(&mut self, stamp: &Stamp, change: &Change) {
-        self.rely_on_view();
-        // The coordinator made it and has it already.
-        if self.replica.staged.as_ref().is_none_or(|s| s.stamp != *stamp) {
+    fn prepare(&mut self, cx: &mut Context, stamp: &Stamp, change: &Change) {
+        // The DC made it and has it already.
+        if self.staged.as_ref().is_none_or(|s| s.stamp != *stamp) {
             let made = match change {
-                Change::Whole(xml) => Cib::parse(xml).map_err(|e| e.to_string()),
+                Change::Whole(xml) => Cib::parse(xml).ok(),
                 Change::Patch(text) => {
-                    let mut cib = self.replica.held.cib.clone();
-                    patch::apply(&mut cib, text).map_err(|e| e.to_string()).map(|_| {
+                    let mut cib = self.committed.cib.clone();
+                    patch::apply(&mut cib, text).ok().map(|_| {
                         cib.set_version(Version::new(stamp.admin_epoch, stamp.epoch, 0));
                         cib
                     })
                 }
             };
-            match made {
-                Ok(cib) => {
-                    let held = Held::new(cib, stamp.made_in, Some(&self.replica.held.lineage));
-                    if held.stamp != *stamp {
-                        // Never seen; if it happens, a new view brings the whole document.
-                        self.break_view("a change made another configuration here".to_owned());
-                        return;
-                    }
-                    self.replica.staged = Some(held);
-                }
-                Err(text) => {
-                    self.break_view(format!("a change does not apply here: {text}"));
-                    return;
-                }
-            }
+            let next = made.map(|cib| Configuration::new(cib, stamp.made_in, Some(&self.committed.lineage)));
+            let Some(next) = next.filter(|next| next.stamp == *stamp) else {
+                return cx.emit(Effect::Diverged);
+            };
+            self.staged = Some(next);
         }
-        self.persist_newest();
-        self.tell_that_disk_lags();
+        self.persist_newest(cx);
+        self.report_slow_disk(cx);
     }
 
-    fn commit(&mut self, stamp: &Stamp) {
-        let Some(staged) = self.replica.staged.take_if(|s| s.stamp == *stamp) else { return };
+    fn commit(&mut self, cx: &mut Context, stamp: &Stamp) {
+        let Some(staged) = self.staged.take_if(|s| s.stamp == *stamp) else { return };
         self.note_stop_timeouts();
-        self.replica.held = staged;
-        self.replica.updates = 0;
-        self.keep_unstored();
-        self.look_for_removed();
-        self.forget_removed();
-        self.forget_who_left();
+        self.committed = staged;
+        self.updates = 0;
+        self.save_unstored(cx);
+        cx.emit(Effect::Committed);
+        self.prune_removed_nodes(cx);
         let text = format!("configuration {}.{}", stamp.admin_epoch, stamp.epoch);
-        self.event(
-            "config",
+        cx.event(
+            EventKind::Config,
             text,
             json!({"admin_epoch": stamp.admin_epoch, "epoch": stamp.epoch, "digest": stamp.digest}),
         );
     }
+
+    fn apply_fenced(&mut self, cx: &mut Context, node: NodeId, incarnation: Incarnation, touched: Mark) {
+        let before = self.status.clone();
+        for (former, last) in (Replicated { env: cx.env, replica: self }).former_ids(node) {
+            self.status.fence(former, last, touched);
+        }
+        if self.status.fence(node, incarnation, touched) {
+            self.spent.take(before, &self.status);
+            let name = cx.name(node);
+            cx.event(EventKind::Fenced, format!("{name} is fenced"), json!({"node": name}));
+            // A fabric-fenced node keeps running, and may outlast every process that knows of its fencing.
+            if (Replicated { env: cx.env, replica: self }).own_devices().iter().any(|device| device.unfences)
+            {
+                cover!(FabricFencingPersisted);
+                self.disk.persistent.fabric_fenced.insert(node, touched.0.counter);
+                self.persist_newest(cx);
+            }
+        }
+        self.save_peer_down(cx);
+    }
 }
 
 /// What stands in the history while an operation runs.
-pub(crate) fn pending_record(intent: &super::entry::Intent) -> OpRecord {
+pub(crate) fn pending_record(intent: &Intent) -> OpRecord {
     OpRecord {
         key: intent.key.clone(),
         task: intent.task.clone(),
         interval_ms: intent.interval_ms,
         transition_key: intent.transition_key.clone(),
-        call_id: 0,
-        rc: RC_PENDING,
-        status: PENDING,
+        rc: OcfCode::Pending,
+        status: ExecStatus::Pending,
         last_rc_change: intent.ordered_at,
-        exec_ms: 0,
-        queue_ms: 0,
         digest: intent.digest.clone(),
-        restart: None,
-        secure: None,
         migration: intent.migration(),
-        exit_reason: String::new(),
-        stderr: String::new(),
         shutdown_lock: intent.shutdown_lock(),
-        previous: None,
+        ..OpRecord::default()
+    }
+}
+
+/// Records a result. As with Pacemaker, a failed recurring operation is kept only as the last failure.
+pub(crate) fn record_outcome(state: &mut NodeState, outcome: &Outcome) {
+    let record = &outcome.record;
+    if outcome.failed && (record.interval_ms > 0 || record.task == Task::ReportedFailure) {
+        let name = record.task.slot(record.interval_ms);
+        if let Some(history) = state.resources.get_mut(&outcome.resource.id)
+            && record.interval_ms > 0
+            && history.ops.get(&name).is_some_and(OpRecord::is_pending)
+        {
+            history.ops.remove(&name);
+        }
+        let history = state
+            .resources
+            .entry(outcome.resource.id.clone())
+            .or_insert_with(|| crate::replica::status::History::of(&outcome.resource).into());
+        history.ops.insert("last_failure_0".to_owned(), record.clone());
+    } else {
+        state.record(&outcome.resource, record.clone(), outcome.failed);
     }
 }

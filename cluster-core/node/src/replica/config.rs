@@ -52,7 +52,7 @@ impl Ancestor {
         Ancestor { made_in: stamp.made_in, version: stamp.version(), digest: short(&stamp.digest) }
     }
 
-    /// What no view has made may be anybody's.
+    /// Configurations made outside of any view are unrelated.
     fn shares_view(&self, other: &Ancestor) -> bool {
         self.made_in == other.made_in && self.made_in.counter > 0
     }
@@ -83,7 +83,7 @@ impl Lineage {
         self.0.iter().rev().find(|one| one.made_in <= view).map(|one| one.version)
     }
 
-    /// Whether a view has ended with it. Of an earlier one in a view nothing tells that it was not withdrawn.
+    /// Whether this was the last version of its view. An earlier one may have been rolled back.
     pub fn has_gone_on_from(&self, stamp: &Stamp) -> bool {
         self.0.contains(&Ancestor::of(stamp))
     }
@@ -104,11 +104,11 @@ fn short(digest: &str) -> u64 {
 /// What must survive a power cut with the configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Beside {
+pub struct PersistentState {
     /// The latest quorate view in which it was in force here: of two copies the later one has
     /// everything that was acknowledged.
     pub since: ViewId,
-    /// Something newer was lost here: no vote before it has come back from the others.
+    /// This disk has lost a newer configuration. The node must not vote until it has recovered it from a peer.
     pub lost: bool,
     /// This node was added to the cluster and has been in no quorate view yet: such nodes alone know nothing.
     #[serde(skip_serializing_if = "crate::format::is_default")]
@@ -119,20 +119,20 @@ pub struct Beside {
     /// The corosync.conf that the last quorate view counted by, without its text.
     #[serde(rename = "layout")]
     pub corosync: Option<CorosyncConf>,
-    /// No view with a higher number was promised before this is written anew.
+    /// The highest view number that is reserved, and so may have been promised.
     pub views: u64,
-    /// last_man_standing: the latest view in which nodes were to be given up or taken back. Which is known in memory only.
+    /// The latest view in which the `last_man_standing` set was to change.
     #[serde(rename = "gave_up_in", skip_serializing_if = "crate::format::is_default")]
     pub standing_changed_in: ViewId,
     /// auto_tie_breaker: the latest view in which the tie went to another node. To which is known in memory only.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub tie_moved_in: ViewId,
-    /// The latest quorate view to which a node has come. Which one is known in memory only.
+    /// The latest quorate view that a node joined.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub came_in: ViewId,
     /// With devices that unfence: the number of the view in which each node was fenced last.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub shut_out: BTreeMap<NodeId, u64>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty", rename = "shut_out")]
+    pub fabric_fenced: BTreeMap<NodeId, u64>,
 }
 
 /// What the node keeps beside the XML on disk.
@@ -141,7 +141,8 @@ pub struct Beside {
 pub struct Meta {
     pub stamp: Stamp,
     pub lineage: Lineage,
-    pub beside: Beside,
+    #[serde(rename = "beside")]
+    pub persistent: PersistentState,
 }
 
 /// The digest of the `<configuration>` section (and nothing else of the CIB).
@@ -159,26 +160,30 @@ fn fingerprint(bytes: &[u8]) -> u128 {
 
 /// A configuration with its identity.
 #[derive(Debug, Clone)]
-pub struct Held {
+pub struct Configuration {
     pub cib: Cib,
     pub stamp: Stamp,
     pub lineage: Lineage,
 }
 
-impl Held {
+pub type Held = Configuration;
+pub type Beside = PersistentState;
+
+impl Configuration {
     /// Gives a configuration its identity; `before` is what it was made from.
-    pub fn new(mut cib: Cib, made_in: ViewId, before: Option<&Lineage>) -> Held {
+    pub fn new(mut cib: Cib, made_in: ViewId, before: Option<&Lineage>) -> Configuration {
         strip(&mut cib);
         let version = cib.version();
         let stamp =
             Stamp { admin_epoch: version.admin_epoch, epoch: version.epoch, made_in, digest: digest(&cib) };
         let mut lineage = before.cloned().unwrap_or_default();
         lineage.push(&stamp);
-        Held { cib, stamp, lineage }
+        Configuration { cib, stamp, lineage }
     }
 
-    pub fn document(&self, beside: &Beside) -> crate::Document {
-        let meta = Meta { stamp: self.stamp.clone(), lineage: self.lineage.clone(), beside: beside.clone() };
+    pub fn document(&self, persistent: &PersistentState) -> crate::Document {
+        let meta =
+            Meta { stamp: self.stamp.clone(), lineage: self.lineage.clone(), persistent: persistent.clone() };
         crate::Document {
             xml: self.cib.to_xml(),
             meta: kept::write(&meta),
@@ -187,11 +192,11 @@ impl Held {
         }
     }
 
-    /// From disk. A file without our meta (made by hand, or by another tool) is taken as it is.
-    pub fn load(document: &crate::Document) -> Result<(Held, Beside), String> {
+    /// From disk. A file without our meta (made manually, or by another tool) is taken as it is.
+    pub fn load(document: &crate::Document) -> Result<(Configuration, PersistentState), String> {
         let cib = Cib::parse(&document.xml).map_err(|e| e.to_string())?;
         let meta: Meta = kept::read(&document.meta).unwrap_or_default();
-        Ok((Held::new(cib, meta.stamp.made_in, Some(&meta.lineage)), meta.beside))
+        Ok((Configuration::new(cib, meta.stamp.made_in, Some(&meta.lineage)), meta.persistent))
     }
 }
 
@@ -222,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lineage_tells_a_straggler_from_a_rival() {
+    fn lineage_distinguishes_lag_from_conflict() {
         let digest = |n: u64| format!("{n:032x}").chars().rev().collect::<String>();
         let mut lineage = Lineage::default();
         for n in 1..=20 {
@@ -250,12 +255,13 @@ mod tests {
     fn a_document_comes_back_as_it_was() {
         let mut cib = Cib::empty();
         cib.set_version(rhapsody_cib::Version::new(1, 7, 3));
-        let held = Held::new(cib, ViewId { counter: 4, proposer: 2 }, None);
-        let beside = Beside { lost: true, holders: [1, 3].into(), views: 20, ..Beside::default() };
-        let document = held.document(&beside);
-        let (again, beside_again) = Held::load(&document).unwrap();
+        let held = Configuration::new(cib, ViewId { counter: 4, proposer: 2 }, None);
+        let persistent =
+            PersistentState { lost: true, holders: [1, 3].into(), views: 20, ..PersistentState::default() };
+        let document = held.document(&persistent);
+        let (again, beside_again) = Configuration::load(&document).unwrap();
         assert_eq!((again.stamp, again.lineage), (held.stamp.clone(), held.lineage.clone()));
-        assert_eq!(beside_again, beside);
-        assert!(Held::load(&crate::Document { xml: "<a/>".into(), ..document }).is_err());
+        assert_eq!(beside_again, persistent);
+        assert!(Configuration::load(&crate::Document { xml: "<a/>".into(), ..document }).is_err());
     }
 }

@@ -1,19 +1,21 @@
-//! What is ordered in a view: every member applies the same entries in the same order.
+//! The entries that the DC sequences. Every member applies the same entries in the same order.
 
 use super::config::Stamp;
 use super::fencings;
 use super::status::OpRecord;
 use crate::config::CorosyncConf;
-use crate::requests::Origin;
+use crate::context::Env;
+use crate::ocf::Task;
 use crate::{Incarnation, NodeId};
+use rhapsody_cib::digest;
 use rhapsody_protocol::FenceEvent;
-use rhapsody_transition::ActionResource;
+use rhapsody_transition::{Action, ActionResource};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Entry {
-    /// The coordinator wants this done on a node: it is pending from here on, and the node begins
+    /// The DC wants this done on a node: it is pending from here on, and the node begins
     /// when it gets this.
     Intent(Box<Intent>),
     /// An operation ended.
@@ -35,31 +37,32 @@ pub enum Entry {
         ticket: String,
         values: Option<BTreeMap<String, Option<String>>>,
     },
-    /// Confirmed: nothing of this life is left.
+    /// The fencing of this incarnation is confirmed.
     Fenced {
         node: NodeId,
         incarnation: Incarnation,
     },
-    /// What has become of an act of fencing, as its owner tells it.
+    /// The state of a fencing operation, from its owner. `None`: it was cancelled.
     FenceEvent {
         key: fencings::Key,
         event: Option<Box<FenceEvent>>,
     },
-    /// Somebody has seen which nodes were fenced; without a target: of all.
+    /// `None`: for all targets.
     FenceHistoryCleaned {
         target: Option<String>,
     },
-    /// Everything was stopped there as asked; leave now.
+    /// The node's resources are stopped, and it may shut down.
     Dismiss {
         node: NodeId,
     },
-    /// This life of a node ends, or has ended, and its resources run on: they are waited for.
+    /// This incarnation detaches and leaves its resources running, or no longer counts as detached.
     Away {
         node: NodeId,
         incarnation: Incarnation,
-        away: bool,
+        #[serde(rename = "away")]
+        detached: bool,
     },
-    /// The node said good-bye: its absence is no surprise.
+    /// The node has shut down cleanly.
     Left {
         node: NodeId,
         incarnation: Incarnation,
@@ -68,22 +71,22 @@ pub enum Entry {
     Prepare {
         stamp: Stamp,
         change: Change,
-        /// Who has asked for it.
+        /// The client that requested it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         origin: Option<Origin>,
     },
-    /// It counts from here on.
+    /// The prepared configuration is in force.
     Commit {
         stamp: Stamp,
     },
-    /// It never will (no quorum of disks took it).
+    /// It is rolled back, because too few disks have it.
     Withdraw {
         stamp: Stamp,
     },
     /// Another corosync.conf is in force.
     #[serde(rename = "Layout")]
     CorosyncConf(Box<CorosyncConf>),
-    /// So many votes are expected from here on.
+    /// An administrator has set the expected votes.
     ExpectedVotes {
         votes: u32,
     },
@@ -91,7 +94,7 @@ pub enum Entry {
     Standing {
         nodes: BTreeSet<NodeId>,
     },
-    /// Nobody waits for all nodes any longer, nor for those who may know more.
+    /// An administrator has cancelled `wait_for_all`, and any wait for nodes with newer data.
     StopWaiting,
     /// This member's disk does not take changes (or does again).
     Persisting {
@@ -107,7 +110,7 @@ pub struct Intent {
     pub incarnation: Incarnation,
     pub resource: ActionResource,
     /// `cancel` ends a recurring operation; everything else is an agent's action.
-    pub task: String,
+    pub task: Task,
     pub key: String,
     pub interval_ms: u64,
     pub timeout_ms: u64,
@@ -121,6 +124,35 @@ pub struct Intent {
 }
 
 impl Intent {
+    /// For an action of this node's transition `number`; `None` if it has no resource.
+    pub(crate) fn of(
+        env: &Env,
+        number: u32,
+        action: &Action,
+        node: NodeId,
+        incarnation: Incarnation,
+    ) -> Option<Intent> {
+        Some(Intent {
+            node,
+            incarnation,
+            resource: action.resource.clone()?,
+            task: Task::of(action),
+            key: action.key.clone(),
+            interval_ms: action.interval_ms(),
+            timeout_ms: action.timeout_ms().unwrap_or(TIMEOUT_DEFAULT_MS),
+            params: action.params.clone(),
+            transition_key: format!(
+                "{}:{number}:{}:{}",
+                action.id.0,
+                action.target_rc(),
+                env.transition_uuid()
+            ),
+            digest: digest_of(&action.params, action.interval_ms()),
+            recorded: Task::of(action).is_recorded(),
+            ordered_at: env.wall_s(),
+        })
+    }
+
     /// Since when the resource is to wait for this node, where the stop is for a shutdown.
     pub fn shutdown_lock(&self) -> Option<i64> {
         self.params.get("CRM_meta_shutdown_lock").and_then(|since| since.parse().ok())
@@ -141,7 +173,7 @@ impl Intent {
         let of = |name: &str| self.params.get(name).cloned();
         let both = of("CRM_meta_migrate_source").zip(of("CRM_meta_migrate_target"));
         // The stop and the start of a migration are told these names, too.
-        both.filter(|_| self.task.starts_with("migrate_"))
+        both.filter(|_| self.task.is_migration())
     }
 }
 
@@ -164,3 +196,19 @@ pub enum Change {
     Patch(String),
     Whole(String),
 }
+
+/// A client's request, and the node on which it waits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    pub node: NodeId,
+    pub request: u64,
+}
+
+/// `op-digest`.
+pub(crate) fn digest_of(params: &BTreeMap<String, String>, interval_ms: u64) -> String {
+    let recurring = interval_ms > 0;
+    let params = params.iter().map(|(k, v)| (k.as_str(), v.as_str()));
+    digest::op_digest(params.filter(|(name, _)| digest::in_op_digest(name, recurring)))
+}
+
+const TIMEOUT_DEFAULT_MS: u64 = 20_000;

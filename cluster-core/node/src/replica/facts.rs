@@ -1,11 +1,11 @@
-//! What is known of a node, and how it is told to somebody who has most of it already.
+//! A node's histories and attributes, and their delta encoding.
 //!
-//! With many nodes and resources the status is megabytes long, and every member brings it into every
-//! view. Each state of it has a mark, the same at all nodes that have it: who has that state is told the
-//! mark alone, and who has the one before is told what has changed.
+//! The status of a large cluster is megabytes long, and every member brings it into every view. Each version has a mark
+//! that is equal on all nodes that hold it. A receiver that has the version is sent only the mark, and one that has the
+//! previous version only the difference.
 
 use super::shared::Shared;
-use super::status::{History, Part};
+use super::status::{History, NodeState};
 use crate::membership::view::ViewId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -16,9 +16,9 @@ pub type Mark = (ViewId, u64);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Facts {
-    /// `None`: changed here, and nobody else need have the same.
+    /// `None`: changed locally, so no other node has this version.
     pub mark: Option<Mark>,
-    /// These are only what differs from that state, and `gone` is no longer there.
+    /// If set, this is a difference to that version, and `gone` lists the removed resources.
     base: Option<Mark>,
     gone: Vec<String>,
     pub resources: BTreeMap<String, Shared<History>>,
@@ -28,7 +28,7 @@ pub struct Facts {
     short: Option<Shared<Facts>>,
 }
 
-/// Nothing is the same everywhere.
+/// The empty state has the same mark on all nodes.
 impl Default for Facts {
     fn default() -> Self {
         Facts {
@@ -67,7 +67,7 @@ impl Shared<Facts> {
         Facts { mark: Some(mark), short: short.map(Shared::from), ..Facts::clone(self) }.into()
     }
 
-    /// There is no shorter way to tell it.
+    /// Whether no difference is available.
     pub fn is_whole_only(&self) -> bool {
         self.short.is_none()
     }
@@ -77,7 +77,7 @@ impl Shared<Facts> {
         Facts { mark: self.mark, base: self.mark, ..Facts::default() }.into()
     }
 
-    /// In no more words than one needs who has that state.
+    /// The shortest encoding for a receiver that has this mark.
     pub fn told_to(&self, has: Option<Mark>) -> Shared<Facts> {
         match &self.short {
             _ if has.is_some() && has == self.mark => self.named(),
@@ -86,7 +86,7 @@ impl Shared<Facts> {
         }
     }
 
-    /// What was told, whole again with what this node has. `None`: it has not what that is based on.
+    /// Decodes against the local copy. `None`: that is not the base.
     pub fn heard(&self, mine: Option<&Shared<Facts>>) -> Option<Shared<Facts>> {
         let Some(base) = self.base else { return Some(self.clone()) };
         let mine = mine.filter(|mine| mine.mark == Some(base) && mine.base.is_none())?;
@@ -102,7 +102,7 @@ impl Shared<Facts> {
     }
 }
 
-impl Deref for Part {
+impl Deref for NodeState {
     type Target = Facts;
 
     fn deref(&self) -> &Facts {
@@ -110,8 +110,8 @@ impl Deref for Part {
     }
 }
 
-/// Whoever changes facts by himself has a state that nobody else has.
-impl DerefMut for Part {
+/// A direct change clears the mark.
+impl DerefMut for NodeState {
     fn deref_mut(&mut self) -> &mut Facts {
         let facts = &mut *self.facts;
         facts.mark = None;
@@ -120,9 +120,9 @@ impl DerefMut for Part {
     }
 }
 
-impl Part {
+impl NodeState {
     /// A change that all members make here.
-    pub fn change(&mut self, at: Mark, change: impl FnOnce(&mut Part)) {
+    pub fn change(&mut self, at: Mark, change: impl FnOnce(&mut NodeState)) {
         let was_common = self.facts.mark.is_some();
         change(self);
         self.touched = at;
@@ -148,9 +148,9 @@ mod tests {
         (ViewId { counter: 7, proposer: 1 }, number)
     }
 
-    fn part(resources: &[&str], at: Mark) -> Part {
-        let mut part = Part::default();
-        part.change(at, |part| {
+    fn state(resources: &[&str], at: Mark) -> NodeState {
+        let mut state = NodeState::default();
+        state.change(at, |state| {
             for id in resources {
                 let agent = ActionResource {
                     id: (*id).to_owned(),
@@ -159,16 +159,16 @@ mod tests {
                     provider: None,
                     agent: "Dummy".into(),
                 };
-                part.resources.insert((*id).to_owned(), History::of(&agent).into());
+                state.resources.insert((*id).to_owned(), History::of(&agent).into());
             }
         });
-        part
+        state
     }
 
     #[test]
-    fn who_has_most_of_it_is_told_the_rest() {
-        let before = part(&["a", "b", "c"], mark(1));
-        let now = part(&["b", "c", "d"], mark(2)).facts.after(&before.facts, mark(2));
+    fn previous_version_gets_a_difference() {
+        let before = state(&["a", "b", "c"], mark(1));
+        let now = state(&["b", "c", "d"], mark(2)).facts.after(&before.facts, mark(2));
         let told = now.told_to(Some(mark(1)));
         assert_eq!((told.resources.len(), told.resources.contains_key("d")), (1, true));
         assert_eq!(told.gone, ["a"]);
@@ -176,13 +176,13 @@ mod tests {
         assert!(heard == now && heard.mark == now.mark);
         // Told on, it is as short.
         assert_eq!(heard.told_to(Some(mark(1))).resources.len(), 1);
-        assert!(told.heard(Some(&part(&["a"], mark(5)).facts)).is_none());
+        assert!(told.heard(Some(&state(&["a"], mark(5)).facts)).is_none());
         assert!(told.heard(None).is_none());
     }
 
     #[test]
-    fn who_has_it_all_is_told_the_mark() {
-        let now = part(&["a", "b"], mark(1)).facts;
+    fn current_version_gets_only_the_mark() {
+        let now = state(&["a", "b"], mark(1)).facts;
         let told = now.told_to(Some(mark(1)));
         assert!(told.resources.is_empty());
         assert_eq!(told.heard(Some(&now)).unwrap(), now);
@@ -190,14 +190,14 @@ mod tests {
     }
 
     #[test]
-    fn a_state_of_ones_own_is_never_taken_for_the_common_one() {
-        let mut part = part(&["a"], mark(1));
-        part.attributes.clear();
-        assert_eq!(part.mark, None);
+    fn local_change_clears_the_mark() {
+        let mut state = state(&["a"], mark(1));
+        state.attributes.clear();
+        assert_eq!(state.mark, None);
         // Others who make the next change with all members have not made the one before.
-        part.change(mark(2), |part| part.forget("a", None));
-        assert_eq!(part.mark, None);
-        part.seal(mark(9));
-        assert_eq!(part.mark, Some(mark(9)));
+        state.change(mark(2), |state| state.forget("a", None));
+        assert_eq!(state.mark, None);
+        state.seal(mark(9));
+        assert_eq!(state.mark, Some(mark(9)));
     }
 }

@@ -1,7 +1,6 @@
-//! The history of fencing: known to all members, in memory only, as Pacemaker's.
+//! The fencing history, replicated in memory only, as Pacemaker's is.
 //!
-//! Who owns an act tells it; what is under way is told again in each view, so that nothing is pending
-//! whose owner is gone.
+//! An owner publishes its pending operations again in each view, so none stays pending after its owner is lost.
 
 use crate::NodeId;
 use rhapsody_protocol::{FenceEvent, FenceState};
@@ -15,7 +14,7 @@ pub const SAME_FENCING_S: i64 = 30;
 /// The owner of entries imported from format 0; no node has this id.
 const IMPORTED: NodeId = 0;
 
-/// The owner, and his number for it.
+/// The owner, and its number for the operation.
 pub type Key = (NodeId, u64);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,7 +25,7 @@ pub struct Fencings {
 }
 
 impl Fencings {
-    /// `None`: it need not be done any more.
+    /// `None`: the operation was cancelled.
     pub fn set(&mut self, key: Key, event: Option<&FenceEvent>) {
         match event {
             Some(event) => self.events.insert(key, event.clone()),
@@ -128,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_cleaned_up_does_not_come_back_with_a_node() {
+    fn cleaned_history_does_not_return_in_a_merge() {
         let mut here = Fencings::default();
         here.set((1, 1), Some(&event("n2", Some(10))));
         here.set((1, 2), Some(&event("n3", Some(20))));

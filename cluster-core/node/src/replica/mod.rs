@@ -1,55 +1,218 @@
-//! The replicated document: configuration (durable) and status (in memory), and the entries that
-//! change them in one order everywhere.
+//! The replicated CIB: the configuration (durable) and the status (in memory), changed by sequenced entries.
+//!
+//! This is the lowest part. It knows no other, and all others read it through [`Replicated`].
 
+pub(crate) mod absent;
 pub mod apply;
+pub(crate) mod attributes;
 pub mod config;
 pub mod disk;
 pub mod entry;
 pub mod facts;
 pub mod fencings;
+pub(crate) mod log;
 pub mod merge;
 pub(crate) mod migration;
-pub mod picture;
+pub(crate) mod node_removal;
 pub mod render;
 pub mod shared;
+pub mod snapshot;
 mod spent;
 pub mod status;
+mod stop_timeouts;
 pub mod tickets;
-pub mod witnesses;
+pub mod unconfirmed;
+mod view_change;
 
-use crate::Cib;
-use config::Held;
+pub use {snapshot as picture, unconfirmed as witnesses};
+
+use crate::context::{Env, PartContext, extends};
+use crate::fencing::devices::{Device, device, devices};
+use crate::invariant::{Checked, ensure};
+use crate::membership::view::ViewId;
+use crate::{Cib, Incarnation, NodeId, Start};
+use config::{Configuration, Stamp};
 use disk::Disk;
-use status::Status;
-use std::collections::BTreeMap;
+use rhapsody_cib::ClusterOptions;
+use status::{NodeState, Status};
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) struct Replica {
-    /// The configuration that counts.
-    pub held: Held,
+    committed: Configuration,
     /// The next one, prepared but not committed.
-    pub staged: Option<Held>,
-    pub status: Status,
-    pub spent: spent::Spent,
+    staged: Option<Configuration>,
+    status: Status,
+    spent: spent::Spent,
     /// num_updates.
-    pub updates: u64,
-    pub disk: Disk,
-    /// The last change that this node has ordered, if it took that back. Who has missed that may come many views later.
-    pub taken_back: Option<config::Stamp>,
+    updates: u64,
+    disk: Disk,
+    /// The last change that this node prepared as DC, if it rolled it back. A node that missed that may join many views
+    /// later.
+    rolled_back: Option<config::Stamp>,
     /// Milliseconds by resource, as earlier configurations had them.
-    pub stop_timeouts: BTreeMap<String, u64>,
+    stop_timeouts: BTreeMap<String, u64>,
+    /// Detached nodes whose state is saved for the next process.
+    detached: BTreeSet<NodeId>,
 }
+
+pub(crate) struct Reads<'a> {
+    pub env: &'a Env,
+    /// The counter of the highest view that this node has promised.
+    pub promised: u64,
+    pub quorate: bool,
+    /// The other node of a two-node cluster is the DC.
+    pub peer_is_dc: bool,
+    /// Of the other node of a two-node cluster; 0 if unknown.
+    pub peer_incarnation: Incarnation,
+}
+extends!(Reads, env: Env);
+
+#[derive(Debug)]
+pub(crate) enum Effect {
+    /// For the DC: this configuration is on disk, or cannot be written.
+    Stored { stamp: Stamp, ok: bool },
+    /// The disk has begun or ceased to fail.
+    DiskHealthChanged,
+    /// The disk is failing, so another member should be the DC.
+    CannotPersist,
+    /// A new configuration is in force.
+    Committed,
+    /// A change does not apply here; a new view brings the whole configuration.
+    Diverged,
+}
+
+pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
 
 impl Replica {
     pub fn empty() -> Replica {
         Replica {
-            held: Held::new(Cib::empty(), Default::default(), None),
+            committed: Configuration::new(Cib::empty(), Default::default(), None),
             staged: None,
             status: Status::default(),
             spent: spent::Spent::default(),
             updates: 0,
             disk: Disk::default(),
-            taken_back: None,
+            rolled_back: None,
             stop_timeouts: BTreeMap::new(),
+            detached: BTreeSet::new(),
         }
     }
+
+    /// Loads what earlier processes left. Returns the highest view that they may have promised.
+    pub fn restore(&mut self, cx: &mut Context, start: &Start) -> ViewId {
+        let promised = self.load_stored(cx, start);
+        self.load_rollbacks(start);
+        self.load_unstored(start);
+        self.status.fencings.import(&start.fence_history);
+        self.restore_tickets(&start.remembered);
+        self.restore_peer_down(cx, &start.remembered);
+        self.restore_detached(cx, &start.remembered);
+        promised
+    }
+
+    pub fn committed(&self) -> &Configuration {
+        &self.committed
+    }
+
+    pub fn staged(&self) -> Option<&Configuration> {
+        self.staged.as_ref()
+    }
+
+    /// The staged configuration, or else the committed one.
+    pub fn newest(&self) -> &Configuration {
+        self.staged.as_ref().unwrap_or(&self.committed)
+    }
+
+    pub fn status(&self) -> &Status {
+        &self.status
+    }
+
+    pub fn updates(&self) -> u64 {
+        self.updates
+    }
+
+    pub fn rolled_back(&self) -> Option<&Stamp> {
+        self.rolled_back.as_ref()
+    }
+
+    /// The DC has built this configuration and is about to sequence it.
+    pub fn stage(&mut self, next: Configuration) {
+        (self.staged, self.rolled_back) = (Some(next), None);
+    }
+
+    pub fn note_rollback(&mut self, stamp: Stamp) {
+        self.rolled_back = Some(stamp);
+    }
+
+    pub fn free_some(&mut self) {
+        self.spent.free_some();
+    }
+
+    pub fn check_invariants(&self) -> Checked {
+        let is_newer = |next: &Configuration| next.stamp.version() > self.committed.stamp.version();
+        ensure(
+            self.staged.as_ref().is_none_or(is_newer),
+            "a staged configuration is newer than the committed one",
+        )?;
+        let mut fenced = self.status.nodes.values().filter(|state| state.fenced);
+        ensure(
+            fenced.all(|state| !state.member && !state.expected),
+            "a fenced node is neither a member nor expected",
+        )?;
+        self.disk.check_invariants()
+    }
 }
+
+/// Read access to the replica.
+#[derive(Clone, Copy)]
+pub(crate) struct Replicated<'a> {
+    pub env: &'a Env,
+    pub replica: &'a Replica,
+}
+extends!(Replicated, env: Env);
+
+impl<'a> Replicated<'a> {
+    /// The committed configuration.
+    pub fn cib(&self) -> &'a Cib {
+        &self.replica.committed().cib
+    }
+
+    pub fn status(&self) -> &'a Status {
+        self.replica.status()
+    }
+
+    pub fn state_of(&self, node: NodeId) -> Option<&'a NodeState> {
+        self.status().nodes.get(&node)
+    }
+
+    /// The cluster properties that apply now.
+    pub fn options(&self) -> ClusterOptions<'a> {
+        ClusterOptions::at(self.cib(), self.wall_s())
+    }
+
+    pub fn ignores_quorum(&self) -> bool {
+        crate::quorum::is_ignored(self.cib(), self.wall_s())
+    }
+
+    /// Also of a node that a new corosync.conf leaves out: it may have to be fenced yet.
+    pub fn id_of(&self, name: &str) -> Option<NodeId> {
+        let cib = self.cib();
+        let listed = || {
+            let mut nodes = cib.children_named(cib.nodes()?, "node");
+            nodes.find(|e| cib.attr(*e, "uname") == Some(name)).and_then(|e| cib.attr(e, "id")?.parse().ok())
+        };
+        self.config.id_of(name).or_else(listed)
+    }
+
+    /// The devices as this node would use them.
+    pub fn own_devices(&self) -> Vec<Device> {
+        devices(self.cib(), &self.name(self.me()), self.wall_s())
+    }
+
+    pub fn own_device(&self, id: &str) -> Option<Device> {
+        device(self.cib(), id, &self.name(self.me()), self.wall_s())
+    }
+}
+
+#[cfg(test)]
+mod tests;

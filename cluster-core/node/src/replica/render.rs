@@ -1,13 +1,16 @@
 //! Status as Pacemaker writes it.
 
+use super::attributes::DAMPENED;
 use super::migration::Halves;
-use super::status::{History, OpRecord, Part, Status, is_reload};
+use super::status::{History, NodeState, OpRecord, Status};
+use crate::coverage::cover;
+use crate::ocf::Task;
 use crate::{Cib, NodeId};
 use rhapsody_cib::Element;
 use std::collections::BTreeMap;
 
-/// With this attribute status tells such a node from one that an administrator has in maintenance.
-const AWAY: &str = "#away";
+/// Distinguishes a detached node from one that an administrator has put in maintenance.
+const DETACHED: &str = "#away";
 
 /// For whom status is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,37 +27,37 @@ pub enum Reader {
 pub fn status(cib: &mut Cib, status: &Status, names: &BTreeMap<NodeId, String>, reader: Reader) {
     let root = cib.status_mut();
     cib.clear(root);
-    for (id, part) in &status.parts {
-        node_state(cib, root, *id, part, Halves { status, names, reader });
+    for (id, state) in &status.nodes {
+        node_state(cib, root, *id, state, Halves { status, names, reader });
     }
     status.tickets.render(cib, root);
 }
 
-fn as_read<'a>(op: &'a OpRecord, part: &Part, reader: Reader) -> &'a OpRecord {
+fn as_read<'a>(op: &'a OpRecord, state: &NodeState, reader: Reader) -> &'a OpRecord {
     // On a lost node it may have happened.
-    let promotes = op.task == "promote" && part.member;
+    let promotes = op.task == Task::Promote && state.member;
     let stays =
-        op.is_pending() && (matches!(op.task.as_str(), "stop" | "demote") || is_reload(&op.task) || promotes);
+        op.is_pending() && (matches!(op.task, Task::Stop | Task::Demote) || op.task.is_reload() || promotes);
     match &op.previous {
         Some(previous) if stays && reader == Reader::Scheduler => previous,
         _ => op,
     }
 }
 
-fn node_state(cib: &mut Cib, status: Element, id: NodeId, part: &Part, halves: Halves<'_>) {
+fn node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, halves: Halves<'_>) {
     let unknown = id.to_string();
     let name = halves.names.get(&id).unwrap_or(&unknown);
-    // Who is away for an upgrade is in maintenance: what runs there is left alone, and runs nowhere else.
-    let there = part.member || part.away;
-    let mut attributes = part.attributes.clone();
-    attributes.retain(|name, _| !name.starts_with(crate::dc::dampening::HELD));
-    if part.away {
+    // A detached node is in maintenance: its resources are left alone, and start nowhere else.
+    let there = state.member || state.detached;
+    let mut attributes = state.attributes.clone();
+    attributes.retain(|name, _| !name.starts_with(DAMPENED));
+    if state.detached {
         attributes.insert("maintenance".to_owned(), "true".to_owned());
-        attributes.insert(AWAY.to_owned(), "true".to_owned());
+        attributes.insert(DETACHED.to_owned(), "true".to_owned());
     }
-    // Lost before it was let go. The scheduler would fence it only for what its history shows, and a refresh may
-    // have erased that.
-    if !there && part.expected {
+    // It was lost during its shutdown. The scheduler would fence it only for active resources, which a refresh may have
+    // erased.
+    if !there && state.expected {
         attributes.remove("shutdown");
     }
     let e = cib.append(status, "node_state");
@@ -65,19 +68,19 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, part: &Part, halves: H
         ("crmd", if there { "online" } else { "offline" }),
         ("crm-debug-origin", "rhapsody"),
         ("join", if there { "member" } else { "down" }),
-        ("expected", if part.expected || part.away { "member" } else { "down" }),
+        ("expected", if state.expected || state.detached { "member" } else { "down" }),
     ] {
         cib.set_attr(e, key, value);
     }
-    if !part.resources.is_empty() || there {
+    if !state.resources.is_empty() || there {
         let lrm = cib.append(e, "lrm");
         cib.set_attr(lrm, "id", &unknown);
         let resources = cib.append(lrm, "lrm_resources");
-        for (rsc, history) in &part.resources {
-            let history = halves.history(name, part, rsc, history);
+        for (rsc, history) in &state.resources {
+            let history = halves.history(name, state, rsc, history);
             let resource = lrm_resource(cib, resources, rsc, &history);
             for (slot, op) in &history.ops {
-                lrm_rsc_op(cib, resource, &format!("{rsc}_{slot}"), as_read(op, part, halves.reader), name);
+                lrm_rsc_op(cib, resource, &format!("{rsc}_{slot}"), as_read(op, state, halves.reader), name);
             }
         }
     }
@@ -119,12 +122,13 @@ fn lrm_resource(cib: &mut Cib, parent: Element, id: &str, history: &History) -> 
 fn lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &str) {
     let e = cib.append(parent, "lrm_rsc_op");
     let magic = format!("{}:{};{}", op.status, op.rc, op.transition_key);
+    cover!(PendingOperationIsNewest, op.is_pending());
     // It gets its number when it has ended; until then it is later than all that have one.
     let call_id = if op.is_pending() { -1 } else { i64::from(op.call_id) };
     for (name, value) in [
         ("id", id),
         ("operation_key", &op.key),
-        ("operation", &op.task),
+        ("operation", op.task.as_str()),
         ("crm-debug-origin", "rhapsody"),
         ("crm_feature_set", rhapsody_cib::CRM_FEATURE_SET),
         ("transition-key", &op.transition_key),
@@ -146,6 +150,7 @@ fn lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &st
         cib.set_attr(e, "rhapsody-stderr", &op.stderr);
     }
     if let Some((source, target)) = &op.migration {
+        cover!(MigrationEndsRendered);
         cib.set_attr(e, "migrate_source", source);
         cib.set_attr(e, "migrate_target", target);
     }
@@ -174,7 +179,7 @@ mod tests {
             provider: Some("heartbeat".into()),
             agent: "IPaddr2".into(),
         };
-        let mut part = Part { member: true, expected: true, ..Part::default() };
+        let mut state = NodeState { member: true, expected: true, ..NodeState::default() };
         let record = OpRecord {
             key: "vip_monitor_10000".into(),
             task: "monitor".into(),
@@ -185,12 +190,12 @@ mod tests {
             digest: "d".into(),
             ..OpRecord::default()
         };
-        part.record(&resource, record, false);
-        part.set_attribute("fail-count-vip#monitor_10000", Some("1"));
+        state.record(&resource, record, false);
+        state.set_attribute("fail-count-vip#monitor_10000", Some("1"));
         let mut cib = Cib::empty();
-        let away = Part { away: true, ..Part::default() };
-        let parts = Status { parts: BTreeMap::from([(2, part), (3, away)]), ..Status::default() };
-        status(&mut cib, &parts, &BTreeMap::from([(2, "n2".to_owned())]), Reader::Tools);
+        let detached = NodeState { detached: true, ..NodeState::default() };
+        let nodes = Status { nodes: BTreeMap::from([(2, state), (3, detached)]), ..Status::default() };
+        status(&mut cib, &nodes, &BTreeMap::from([(2, "n2".to_owned())]), Reader::Tools);
         let text = cib.to_xml();
         for want in [
             r#"<node_state id="2" uname="n2" in_ccm="true" crmd="online""#,
@@ -204,12 +209,12 @@ mod tests {
             assert!(text.contains(want), "{want}\n{text}");
         }
         // Written twice it is the same.
-        status(&mut cib, &parts, &BTreeMap::from([(2, "n2".to_owned())]), Reader::Tools);
+        status(&mut cib, &nodes, &BTreeMap::from([(2, "n2".to_owned())]), Reader::Tools);
         assert_eq!(cib.to_xml(), text);
     }
 
     #[test]
-    fn a_locked_resource_says_so() {
+    fn shutdown_lock_is_rendered() {
         let resource = ActionResource {
             id: "a".into(),
             long_id: None,
@@ -217,13 +222,13 @@ mod tests {
             provider: None,
             agent: "x".into(),
         };
-        let mut part = Part::default();
+        let mut state = NodeState::default();
         let stop =
             OpRecord { task: "stop".into(), shutdown_lock: Some(1_700_000_000), ..OpRecord::default() };
-        part.record(&resource, stop, false);
+        state.record(&resource, stop, false);
         let mut cib = Cib::empty();
-        let parts = Status { parts: BTreeMap::from([(2, part)]), ..Status::default() };
-        status(&mut cib, &parts, &BTreeMap::new(), Reader::Scheduler);
+        let nodes = Status { nodes: BTreeMap::from([(2, state)]), ..Status::default() };
+        status(&mut cib, &nodes, &BTreeMap::new(), Reader::Scheduler);
         let want = r#"<lrm_resource id="a" class="lsb" type="x" shutdown-lock="1700000000""#;
         assert!(cib.to_xml().contains(want), "{}", cib.to_xml());
     }
@@ -240,17 +245,17 @@ mod tests {
         let op = |task: &str, status: i32| OpRecord {
             key: format!("a_{task}_0"),
             task: task.into(),
-            status,
+            status: status.into(),
             ..OpRecord::default()
         };
-        let mut part = Part { member: true, ..Part::default() };
-        part.record(&resource, op("start", 0), false);
-        part.record(&resource, op("stop", -1), false);
-        part.record(&resource, op("stop", -1), false);
-        let parts = Status { parts: BTreeMap::from([(2, part)]), ..Status::default() };
+        let mut state = NodeState { member: true, ..NodeState::default() };
+        state.record(&resource, op("start", 0), false);
+        state.record(&resource, op("stop", -1), false);
+        state.record(&resource, op("stop", -1), false);
+        let nodes = Status { nodes: BTreeMap::from([(2, state)]), ..Status::default() };
         let text = |reader| {
             let mut cib = Cib::empty();
-            status(&mut cib, &parts, &BTreeMap::new(), reader);
+            status(&mut cib, &nodes, &BTreeMap::new(), reader);
             cib.to_xml()
         };
         assert!(text(Reader::Tools).contains("operation=\"stop\""));

@@ -1,10 +1,9 @@
-//! What many hold at once and seldom change.
+//! A copy-on-write pointer.
 
 use serde::{Deserialize, Serialize};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-/// To give it away costs nothing; it is copied when one of its holders changes it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Shared<T>(Arc<T>);

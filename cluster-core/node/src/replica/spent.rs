@@ -1,7 +1,7 @@
-//! Histories that nobody needs any more are freed a few at a time.
+//! Frees obsolete histories a few at a time.
 //!
-//! Those of one node are tens of thousands of small pieces in a large cluster. To free them at once takes longer than
-//! the loop may stand still; on another thread too, for the allocator then tidies up in the loop's next request.
+//! A large cluster has tens of thousands of allocations for each node. Freeing them at once stalls the event loop, even
+//! from another thread, because the allocator then cleans up in the loop's next request.
 
 use super::facts::Facts;
 use super::shared::Shared;
@@ -21,9 +21,9 @@ pub(crate) struct Spent {
 impl Spent {
     /// What `old` has and `new` has not.
     pub fn take(&mut self, old: Status, new: &Status) {
-        for (id, part) in old.parts {
-            if new.parts.get(&id).is_none_or(|new| !new.facts.is(&part.facts)) {
-                self.facts.push(part.facts);
+        for (id, state) in old.nodes {
+            if new.nodes.get(&id).is_none_or(|new| !new.facts.is(&state.facts)) {
+                self.facts.push(state.facts);
             }
         }
         self.facts.truncate(WAITING_MAX);
@@ -31,7 +31,7 @@ impl Spent {
 
     pub fn free_some(&mut self) {
         if self.histories.len() == 0 {
-            // What somebody else still holds is his to free.
+            // Facts that are still shared are freed by their last holder.
             let next = std::iter::from_fn(|| self.facts.pop()).find_map(Shared::into_inner);
             self.histories = next.map(|facts| facts.resources.into_values()).unwrap_or_default();
         }
@@ -42,7 +42,7 @@ impl Spent {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replica::status::Part;
+    use crate::replica::status::NodeState;
 
     #[test]
     fn the_histories_of_a_fenced_node_go_in_many_steps() {
@@ -53,9 +53,9 @@ mod tests {
             shutdown_lock: None,
             ops: Default::default(),
         });
-        let mut part = Part::default();
-        part.resources.extend((0..=2 * HISTORIES_A_STEP).map(|n| (n.to_string(), history.clone())));
-        let old = Status { parts: [(1, part)].into(), ..Status::default() };
+        let mut state = NodeState::default();
+        state.resources.extend((0..=2 * HISTORIES_A_STEP).map(|n| (n.to_string(), history.clone())));
+        let old = Status { nodes: [(1, state)].into(), ..Status::default() };
         let mut spent = Spent::default();
         spent.take(old, &Status::default());
         for left in [HISTORIES_A_STEP + 1, 1, 0] {

@@ -1,13 +1,14 @@
-//! The status section as data: one part for each node, in memory only.
+//! The status section as data, in memory only.
 //!
-//! Each node is the authority for its own part (operation history and transient attributes); the
-//! others keep what was ordered in the view. [`render`](super::render) makes Pacemaker's XML of it.
+//! Each node is the authority for its own state (operation history and transient attributes); the others have what the
+//! view has sequenced. [`render`](super::render) turns it into Pacemaker's XML.
 
 use super::facts::{Facts, Mark};
 use super::fencings::Fencings;
 use super::shared::Shared;
 use super::tickets::Tickets;
 use crate::format::is_default;
+use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::{Incarnation, NodeId};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
@@ -20,23 +21,25 @@ pub const RC_PENDING: i32 = 193;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
-    pub parts: BTreeMap<NodeId, Part>,
+    #[serde(rename = "parts")]
+    pub nodes: BTreeMap<NodeId, NodeState>,
     pub tickets: Tickets,
     pub fencings: Fencings,
 }
 
 /// What is known of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Part {
+pub struct NodeState {
     pub incarnation: Incarnation,
-    /// The first life since the machine was switched on: what that one started may run still.
+    /// The first incarnation since the machine was switched on: what that one started may run still.
     pub born: Incarnation,
     /// In the present view.
     pub member: bool,
     /// Whether its absence is a surprise: `expected` is `member`, else `down`.
     pub expected: bool,
     /// This incarnation left its resources running, for an upgrade: they are waited for.
-    pub away: bool,
+    #[serde(rename = "away")]
+    pub detached: bool,
     /// This incarnation was fenced: nothing of it is left.
     pub fenced: bool,
     /// When it was last changed, to find the newer of two.
@@ -45,7 +48,7 @@ pub struct Part {
     pub facts: Shared<Facts>,
 }
 
-/// Of two parts the greater one is newer.
+/// The greater one is newer.
 pub type Freshness = (Incarnation, bool, Mark);
 
 /// The operations of one resource on one node.
@@ -67,13 +70,13 @@ pub struct History {
 pub struct OpRecord {
     /// `vip_monitor_10000`.
     pub key: String,
-    pub task: String,
+    pub task: Task,
     #[serde(skip_serializing_if = "is_default")]
     pub interval_ms: u64,
     pub transition_key: String,
     pub call_id: u32,
-    pub rc: i32,
-    pub status: i32,
+    pub rc: OcfCode,
+    pub status: ExecStatus,
     /// Seconds since 1970.
     pub last_rc_change: i64,
     pub exec_ms: u64,
@@ -110,35 +113,43 @@ pub struct Listed {
 
 impl OpRecord {
     pub fn is_pending(&self) -> bool {
-        self.status == PENDING
+        self.status == ExecStatus::Pending
     }
 
     fn shows_active(&self) -> bool {
         match (self.is_pending(), &self.previous) {
             (true, Some(previous)) => previous.shows_active(),
-            (true, None) => self.task != "monitor",
-            _ if self.task == "monitor" => matches!(self.rc, 0 | 8),
-            _ => self.task != "stop" || self.rc != 0,
+            (true, None) => self.task != Task::Monitor,
+            _ if self.task == Task::Monitor => self.rc.is_active(),
+            _ => self.task != Task::Stop || self.rc != OcfCode::Success,
         }
     }
 
     fn shows_promoted(&self) -> bool {
         let known = self.previous.as_deref().unwrap_or(self);
-        matches!((known.task.as_str(), known.rc), ("promote", 0) | ("monitor", 8))
+        matches!(
+            (&known.task, known.rc),
+            (Task::Promote, OcfCode::Success) | (Task::Monitor, OcfCode::Promoted)
+        )
     }
 
     /// As Pacemaker: what was known of recurring monitors ends with the role that they watched.
     pub fn ends_monitors(&self) -> bool {
-        let changes_role = matches!(self.task.as_str(), "stop" | "demote" | "promote" | "migrate_to");
-        changes_role && !self.is_pending() && self.rc == 0
+        let changes_role = matches!(self.task, Task::Stop | Task::Demote | Task::Promote | Task::MigrateTo);
+        changes_role && !self.is_pending() && self.rc == OcfCode::Success
     }
 
-    /// Against what was expected. A probe that finds the resource active is no failure: whoever asked did
-    /// not know.
+    /// A probe that finds the resource active is not a failure.
     pub fn has_failed(&self) -> bool {
-        let is_probe = self.task == "monitor" && self.interval_ms == 0;
-        let knows = is_probe && self.status == 0 && matches!(self.rc, 0 | 7 | 8);
-        !self.is_pending() && !knows && (self.status != 0 || self.rc != self.target_rc())
+        let is_probe = self.task == Task::Monitor && self.interval_ms == 0;
+        let knows = is_probe
+            && self.status == ExecStatus::Done
+            && (self.rc.is_active() || self.rc == OcfCode::NotRunning);
+        !self.is_pending() && !knows && (self.status != ExecStatus::Done || self.rc != self.expected())
+    }
+
+    pub(crate) fn expected(&self) -> OcfCode {
+        self.target_rc().into()
     }
 
     /// The expected exit code, from the transition key (`action:transition:rc:uuid`).
@@ -149,20 +160,11 @@ impl OpRecord {
 
 /// Where an operation is kept in the history.
 pub fn slot(task: &str, interval_ms: u64) -> String {
-    match task {
-        _ if interval_ms > 0 => format!("{task}_{interval_ms}"),
-        _ if is_migration(task) => format!("{task}_0"),
-        _ => "last_0".to_owned(),
-    }
-}
-
-/// It has an entry of its own, also when it fails.
-fn is_migration(task: &str) -> bool {
-    matches!(task, "migrate_to" | "migrate_from")
+    Task::from(task).slot(interval_ms)
 }
 
 pub fn is_reload(task: &str) -> bool {
-    matches!(task, "reload" | "reload-agent")
+    Task::from(task).is_reload()
 }
 
 impl History {
@@ -196,16 +198,18 @@ impl History {
     /// The lock that an operation leaves: a stop brings it, a probe does not touch it, and whatever
     /// else is done with the resource ends it.
     fn lock_after(&self, record: &OpRecord) -> Option<i64> {
-        match record.task.as_str() {
-            "stop" if record.is_pending() => self.shutdown_lock,
-            "stop" if record.rc == 0 => record.shutdown_lock,
-            "monitor" if record.interval_ms == 0 => self.shutdown_lock,
+        match record.task {
+            Task::Stop if record.is_pending() => self.shutdown_lock,
+            Task::Stop if record.rc == OcfCode::Success => record.shutdown_lock,
+            Task::Monitor if record.interval_ms == 0 => self.shutdown_lock,
             _ => None,
         }
     }
 }
 
-impl Part {
+pub type Part = NodeState;
+
+impl NodeState {
     /// Puts an operation into the history.
     pub fn record(&mut self, resource: &ActionResource, record: OpRecord, failed: bool) {
         let history =
@@ -214,29 +218,29 @@ impl Part {
         history.provider.clone_from(&resource.provider);
         history.agent.clone_from(&resource.agent);
         history.shutdown_lock = history.lock_after(&record);
-        if failed && !is_migration(&record.task) {
+        if failed && !record.task.is_migration() {
             history.ops.insert("last_failure_0".to_owned(), record.clone());
         }
         if record.ends_monitors() {
             history.ops.retain(|slot, op| op.interval_ms == 0 || slot == "last_failure_0");
         }
-        let name = slot(&record.task, record.interval_ms);
+        let name = record.task.slot(record.interval_ms);
         let mut record = record;
         record.previous = None;
         let was_promoted = history.ops.get(&name).is_some_and(OpRecord::shows_promoted);
-        if is_reload(&record.task)
+        if record.task.is_reload()
             && !record.is_pending()
-            && (was_promoted || (record.status, record.rc) == (0, 0))
+            && (was_promoted || (record.status, record.rc) == (ExecStatus::Done, OcfCode::Success))
         {
             // As Pacemaker: from here on it runs with these parameters, as after a start. But however it has ended, a
             // promoted instance is that still: else another one would be promoted beside it.
-            let task = if was_promoted { "promote" } else { "start" };
-            record.task = task.to_owned();
+            let task = if was_promoted { Task::Promote } else { Task::Start };
             record.key = format!("{}_{task}_0", resource.id);
+            record.task = task;
         }
         if record.is_pending() {
             record.previous = history.ops.get(&name).map(|old| {
-                // The same order again hides nothing; another one is what is known now.
+                // A repeated intent keeps the result from before the first one.
                 let again = old.is_pending() && old.key == record.key;
                 match (&old.previous, again) {
                     (Some(previous), true) => previous.clone(),
@@ -247,8 +251,7 @@ impl Part {
         history.ops.insert(name, record);
     }
 
-    /// Forgets a resource, or only one slot of it. An operation that runs is not forgotten: it will say
-    /// what it has left behind, and until then nobody else knows.
+    /// Erases a resource's history, or one slot. A pending operation stays, since nothing else shows that it runs.
     pub fn forget(&mut self, resource: &str, slot: Option<&str>) {
         let Some(history) = self.resources.get_mut(resource) else { return };
         match slot {
@@ -262,9 +265,9 @@ impl Part {
         }
     }
 
-    /// Takes the locks over that are known of an earlier life. Histories of this life say themselves
+    /// Takes the locks over that are known of an earlier incarnation. Histories of this incarnation say themselves
     /// what has become of theirs.
-    pub fn inherit_locks(&mut self, earlier: &Part) {
+    pub fn inherit_locks(&mut self, earlier: &NodeState) {
         for (id, history) in &earlier.resources {
             if history.shutdown_lock.is_some() {
                 let only_lock = || Shared::from(History { ops: BTreeMap::new(), ..History::clone(history) });
@@ -295,10 +298,10 @@ impl Part {
 impl Status {
     /// Takes over what another node knows where that is newer.
     pub fn merge(&mut self, other: &Status) {
-        for (id, part) in &other.parts {
-            let newer = self.parts.get(id).is_none_or(|mine| part.freshness() > mine.freshness());
+        for (id, state) in &other.nodes {
+            let newer = self.nodes.get(id).is_none_or(|mine| state.freshness() > mine.freshness());
             if newer {
-                self.parts.insert(*id, part.clone());
+                self.nodes.insert(*id, state.clone());
             }
         }
         if other.tickets.touched > self.tickets.touched {
@@ -307,14 +310,13 @@ impl Status {
         self.fencings.merge(&other.fencings);
     }
 
-    /// Nothing of this life is left. False if that was known, or the node has come back meanwhile,
-    /// in a later life: that one was not fenced.
+    /// Marks an incarnation as fenced. Returns false if it already was, or the node has a later one.
     pub fn fence(&mut self, node: NodeId, incarnation: Incarnation, touched: Mark) -> bool {
-        let part = self.parts.entry(node).or_default();
-        if part.incarnation > incarnation || (part.fenced && part.incarnation == incarnation) {
+        let state = self.nodes.entry(node).or_default();
+        if state.incarnation > incarnation || (state.fenced && state.incarnation == incarnation) {
             return false;
         }
-        *part = Part { incarnation, fenced: true, touched, ..Part::default() };
+        *state = NodeState { incarnation, fenced: true, touched, ..NodeState::default() };
         true
     }
 }
@@ -338,107 +340,107 @@ mod tests {
         OpRecord {
             task: task.into(),
             interval_ms,
-            rc,
+            rc: rc.into(),
             key: format!("a_{task}_{interval_ms}"),
             ..OpRecord::default()
         }
     }
 
     #[test]
-    fn a_stop_ends_what_monitors_said_but_not_the_last_failure() {
-        let mut part = Part::default();
-        part.record(&resource("a"), op("start", 0, 0), false);
-        part.record(&resource("a"), op("monitor", 10_000, 7), true);
-        part.record(&resource("a"), op("stop", 0, 0), false);
-        let slots: Vec<&String> = part.resources["a"].ops.keys().collect();
+    fn stop_erases_monitors_but_not_the_last_failure() {
+        let mut state = NodeState::default();
+        state.record(&resource("a"), op("start", 0, 0), false);
+        state.record(&resource("a"), op("monitor", 10_000, 7), true);
+        state.record(&resource("a"), op("stop", 0, 0), false);
+        let slots: Vec<&String> = state.resources["a"].ops.keys().collect();
         assert_eq!(slots, ["last_0", "last_failure_0"]);
-        assert_eq!(part.resources["a"].ops["last_0"].task, "stop");
+        assert_eq!(state.resources["a"].ops["last_0"].task.as_str(), "stop");
     }
 
     #[test]
     fn a_reload_is_kept_as_a_start_with_its_parameters() {
-        let mut part = Part::default();
-        part.record(&resource("a"), OpRecord { digest: "red".into(), ..op("start", 0, 0) }, false);
-        part.record(&resource("a"), OpRecord { digest: "blue".into(), ..op("reload-agent", 0, 0) }, false);
-        let last = &part.resources["a"].ops["last_0"];
+        let mut state = NodeState::default();
+        state.record(&resource("a"), OpRecord { digest: "red".into(), ..op("start", 0, 0) }, false);
+        state.record(&resource("a"), OpRecord { digest: "blue".into(), ..op("reload-agent", 0, 0) }, false);
+        let last = &state.resources["a"].ops["last_0"];
         assert_eq!(
             (last.key.as_str(), last.task.as_str(), last.digest.as_str()),
             ("a_start_0", "start", "blue")
         );
-        part.record(&resource("a"), op("reload-agent", 0, 1), true);
-        assert_eq!(part.resources["a"].ops["last_0"].task, "reload-agent");
+        state.record(&resource("a"), op("reload-agent", 0, 1), true);
+        assert_eq!(state.resources["a"].ops["last_0"].task.as_str(), "reload-agent");
     }
 
     #[test]
     fn a_shutdown_lock_lasts_until_the_resource_is_used_again() {
         let stop = OpRecord { shutdown_lock: Some(1000), ..op("stop", 0, 0) };
-        let pending = OpRecord { status: PENDING, rc: RC_PENDING, ..stop.clone() };
-        let failed = OpRecord { rc: 1, ..stop.clone() };
+        let pending = OpRecord { status: ExecStatus::Pending, rc: OcfCode::Pending, ..stop.clone() };
+        let failed = OpRecord { rc: OcfCode::Error, ..stop.clone() };
         let steps = [
             (op("start", 0, 0), None),
             (pending, None),
             (failed, None),
             (stop.clone(), Some(1000)),
             (op("monitor", 0, 7), Some(1000)),
-            (OpRecord { status: PENDING, rc: RC_PENDING, ..op("start", 0, 0) }, None),
+            (OpRecord { status: ExecStatus::Pending, rc: OcfCode::Pending, ..op("start", 0, 0) }, None),
             (stop, Some(1000)),
             (op("stop", 0, 0), None),
         ];
-        let mut part = Part::default();
+        let mut state = NodeState::default();
         for (record, want) in steps {
-            part.record(&resource("a"), record.clone(), false);
-            assert_eq!(part.resources["a"].shutdown_lock, want, "{record:?}");
+            state.record(&resource("a"), record.clone(), false);
+            assert_eq!(state.resources["a"].shutdown_lock, want, "{record:?}");
         }
     }
 
     #[test]
     fn a_lock_goes_with_the_whole_history_not_with_a_slot() {
-        let mut part = Part::default();
+        let mut state = NodeState::default();
         let stop = OpRecord { shutdown_lock: Some(1000), ..op("stop", 0, 0) };
-        part.record(&resource("a"), stop, false);
-        part.forget("a", Some("last_0"));
-        assert_eq!(part.resources["a"].shutdown_lock, Some(1000));
-        part.forget("a", None);
-        assert!(part.resources.is_empty());
+        state.record(&resource("a"), stop, false);
+        state.forget("a", Some("last_0"));
+        assert_eq!(state.resources["a"].shutdown_lock, Some(1000));
+        state.forget("a", None);
+        assert!(state.resources.is_empty());
     }
 
     #[test]
     fn the_newer_knowledge_of_a_node_wins() {
-        let part = |incarnation, fenced, counter| Part {
+        let state = |incarnation, fenced, counter| NodeState {
             incarnation,
             fenced,
             touched: (ViewId { counter, proposer: 1 }, 0),
-            ..Part::default()
+            ..NodeState::default()
         };
         let cases = [
-            (part(1, false, 9), part(2, false, 1), true),
-            (part(2, true, 1), part(2, false, 9), false),
-            (part(2, false, 9), part(2, true, 1), true),
-            (part(2, true, 1), part(3, false, 1), true),
-            (part(2, false, 3), part(2, false, 4), true),
+            (state(1, false, 9), state(2, false, 1), true),
+            (state(2, true, 1), state(2, false, 9), false),
+            (state(2, false, 9), state(2, true, 1), true),
+            (state(2, true, 1), state(3, false, 1), true),
+            (state(2, false, 3), state(2, false, 4), true),
         ];
         for (mine, other, takes) in cases {
-            let mut status = Status { parts: BTreeMap::from([(7, mine.clone())]), ..Status::default() };
-            status.merge(&Status { parts: BTreeMap::from([(7, other.clone())]), ..Status::default() });
-            assert_eq!(status.parts[&7], if takes { other } else { mine });
+            let mut status = Status { nodes: BTreeMap::from([(7, mine.clone())]), ..Status::default() };
+            status.merge(&Status { nodes: BTreeMap::from([(7, other.clone())]), ..Status::default() });
+            assert_eq!(status.nodes[&7], if takes { other } else { mine });
         }
     }
 
     #[test]
-    fn a_later_life_is_not_erased_by_the_fencing_of_an_earlier_one() {
-        let parts = BTreeMap::from([(1, Part { incarnation: 5, ..Part::default() })]);
-        let mut status = Status { parts, ..Status::default() };
+    fn fencing_spares_a_later_incarnation() {
+        let nodes = BTreeMap::from([(1, NodeState { incarnation: 5, ..NodeState::default() })]);
+        let mut status = Status { nodes, ..Status::default() };
         status.fence(1, 4, Default::default());
-        assert!(!status.parts[&1].fenced);
+        assert!(!status.nodes[&1].fenced);
         status.fence(1, 5, Default::default());
-        assert!(status.parts[&1].fenced);
+        assert!(status.nodes[&1].fenced);
     }
 
     #[test]
     fn a_failed_probe_is_no_ground_to_start_something() {
-        let op = |task: &str, rc| OpRecord { task: task.to_owned(), rc, ..OpRecord::default() };
+        let op = |task: &str, rc| op(task, 0, rc);
         let pending = |task: &str, previous: Option<OpRecord>| OpRecord {
-            status: PENDING,
+            status: ExecStatus::Pending,
             previous: previous.map(Box::new),
             ..op(task, 193)
         };
@@ -461,11 +463,11 @@ mod tests {
     #[test]
     fn a_reload_leaves_an_instance_promoted() {
         for (before, rc) in [(op("promote", 0, 0), 0), (op("monitor", 0, 8), 0), (op("promote", 0, 0), 1)] {
-            let (mut part, reload) = (Part::default(), op("reload-agent", 0, rc));
-            for record in [before, OpRecord { status: PENDING, ..reload.clone() }, reload] {
-                part.record(&resource("a"), record, false);
+            let (mut state, reload) = (NodeState::default(), op("reload-agent", 0, rc));
+            for record in [before, OpRecord { status: ExecStatus::Pending, ..reload.clone() }, reload] {
+                state.record(&resource("a"), record, false);
             }
-            assert_eq!(part.resources["a"].ops["last_0"].key, "a_promote_0");
+            assert_eq!(state.resources["a"].ops["last_0"].key, "a_promote_0");
         }
     }
 }

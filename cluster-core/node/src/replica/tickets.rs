@@ -1,7 +1,9 @@
 //! Tickets of geo-clusters: granted and taken from outside, known to all members, kept until they stop.
 
+use super::{Context, Replica};
+use crate::coverage::cover;
 use crate::membership::view::ViewId;
-use crate::{Bug, Cib, Node, Output, kept};
+use crate::{Cib, kept};
 use rhapsody_cib::Element;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -54,18 +56,18 @@ impl Tickets {
 
 const KEY: &str = "tickets";
 
-impl Node {
-    /// For the next process: if those of all members end at a time, nobody else knows.
-    pub(crate) fn keep_tickets(&mut self) {
-        let tickets = &self.replica.status.tickets;
-        if *tickets != Tickets::default() && !self.has_bug(Bug::ForgetsTickets) {
-            self.put(Output::Remember { key: KEY.to_owned(), value: Some(kept::write(tickets)) });
+impl Replica {
+    /// Saved in case the processes of all members restart at once.
+    pub(super) fn save_tickets(&mut self, cx: &mut Context) {
+        let tickets = &self.status.tickets;
+        if *tickets != Tickets::default() {
+            cx.remember(KEY, Some(kept::write(tickets)));
         }
     }
 
-    pub(crate) fn restore_tickets(&mut self, remembered: &BTreeMap<String, Vec<u8>>) {
-        self.replica.status.tickets =
-            remembered.get(KEY).and_then(|kept| kept::read(kept)).unwrap_or_default();
+    pub(super) fn restore_tickets(&mut self, remembered: &BTreeMap<String, Vec<u8>>) {
+        cover!(TicketsRestored, remembered.contains_key(KEY));
+        self.status.tickets = remembered.get(KEY).and_then(|kept| kept::read(kept)).unwrap_or_default();
     }
 }
 
@@ -85,11 +87,11 @@ pub fn told(values: Option<&BTreeMap<String, Option<String>>>) -> &'static str {
 #[cfg(test)]
 mod tests {
     use crate::Input;
-    use crate::testing::{One, action};
+    use crate::testing::{SingleNode, action};
     use rhapsody_protocol::Request;
     use std::collections::BTreeMap;
 
-    fn set(one: &mut One, values: Option<&str>) -> String {
+    fn set(one: &mut SingleNode, values: Option<&str>) -> String {
         let pair = |text: &str| {
             let (name, value) = text.split_once('=').unwrap();
             (name.to_owned(), (!value.is_empty()).then(|| value.to_owned()))
@@ -102,8 +104,8 @@ mod tests {
     }
 
     #[test]
-    fn tickets_are_granted_and_taken_and_the_cluster_decides_anew() {
-        let mut one = One::new("<resources/>");
+    fn ticket_change_triggers_the_scheduler() {
+        let mut one = SingleNode::new("<resources/>");
         one.plan(vec![action(1, "start", "a", "")]);
         one.ends(0);
         one.pass(100);
@@ -114,7 +116,7 @@ mod tests {
         assert!(one.asked.is_some());
         assert_eq!(set(&mut one, Some("granted=false owner=")), "<ticket_state id=\"T\" granted=\"false\"");
         // Another view of the same members knows it, too.
-        one.node.break_view("test".into());
+        one.give(Input::Request { id: 2, request: Request::ExpectedVotes { votes: 1 } });
         one.pass(1000);
         assert!(one.node.cib().to_xml().contains("<ticket_state id=\"T\""));
         assert_eq!(set(&mut one, None), "");

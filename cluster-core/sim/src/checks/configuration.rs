@@ -2,7 +2,7 @@
 
 use super::Checks;
 use crate::world::World;
-use rhapsody_node::replica::picture::Picture;
+use rhapsody_node::replica::snapshot::CibSnapshot;
 
 impl Checks {
     /// S3: quorate nodes with one version have one digest.
@@ -12,7 +12,7 @@ impl Checks {
             return;
         }
         let belief = process.node.belief();
-        // The halves of a pair may each be quorate: there one version has one digest in one view.
+        // The halves of a two-node cluster may each be quorate: there one version has one digest in one view.
         let alone = world.checks.two_node || world.checks.ignore || world.checks.by_order;
         let alone = alone || world.checks.given_up.contains(&belief.config);
         let view = belief.view.as_ref().filter(|_| alone).map(|view| view.id).unwrap_or_default();
@@ -29,7 +29,7 @@ impl Checks {
     pub(super) fn key_tells_changes(world: &mut World, m: usize) {
         let Some(process) = &mut world.machines[m].process else { return };
         let now = (process.node.cib_key(), process.node.picture());
-        let is_stale = |(key, picture): (_, Picture)| {
+        let is_stale = |(key, picture): (_, CibSnapshot)| {
             key == now.0
                 && !picture.is_like(&now.1)
                 && picture.write().to_xml() != process.node.cib().to_xml()
@@ -64,7 +64,7 @@ impl Checks {
         }
     }
 
-    /// Of a pair no half can have acknowledged anything beside the other.
+    /// Of a two-node cluster no half can have acknowledged anything beside the other.
     fn fences_in_time(world: &World) -> bool {
         use crate::tally::Fault::{FenceFailed, FenceHung, FenceSlow};
         let wrong = [FenceFailed, FenceHung, FenceSlow].iter().any(|f| world.tally.of(*f) > 0);
@@ -82,7 +82,7 @@ impl Checks {
     pub fn finally(world: &mut World) {
         let Some(process) = &world.machines[0].process else { return };
         let text = process.node.configuration().to_xml();
-        // The halves of a pair may both have worked, unless one of them was fenced in time.
+        // The halves of a two-node cluster may both have worked, unless one of them was fenced in time.
         let halves = (world.checks.two_node || world.checks.ignore) && !Self::fences_in_time(world)
             || world.checks.by_order;
         let missing: Vec<String> = world

@@ -13,7 +13,7 @@ impl Checks {
     pub fn goes_on(world: &mut World, m: usize) {
         let machine = &mut world.machines[m];
         let before = std::mem::take(&mut machine.tended);
-        // Who is held for fenced pretends that a stop has not failed, to try it again; its next process does so anew.
+        // Who is declared fenced pretends that a stop has not failed, to try it again; its next process does so again.
         let is_judged = !before.is_empty() && !world.checks.lied.contains_key(&m);
         let Some(process) = machine.process.as_ref().filter(|_| is_judged) else { return };
         let (now, nothing) = (process.node.tended(), Tended::default());

@@ -13,7 +13,7 @@ impl Checks {
         let is_planned = fields["action"] != "on" && fields["reason"] != "it was asked for";
         match &*event.code {
             "fenced" => _ = known.insert(node.to_owned()),
-            // Who joins, or was away unnoticed, may know of a later life.
+            // Who joins, or was away unnoticed, may know of a later incarnation.
             "view_installed" => {
                 let mut members = fields["members"].as_array().into_iter().flatten();
                 if members.any(is_new)

@@ -6,7 +6,7 @@ use crate::world::World;
 use rhapsody_cib::Cib;
 use rhapsody_transition::ActionKind;
 
-/// So long after a coordinator has come to rest it is asked.
+/// So long after a DC has come to rest it is asked.
 const REST_MS: u64 = 3000;
 
 impl Checks {
@@ -15,7 +15,7 @@ impl Checks {
         self.idle_since[m] = None;
     }
 
-    /// L2: for what a coordinator at rest knows, the scheduler has no plan.
+    /// L2: for what a DC at rest knows, the scheduler has no plan.
     pub fn rests_with_reason(world: &mut World, m: usize) {
         let machine = &world.machines[m];
         let is_awake = world.now >= machine.paused_until.max(machine.process_paused_until);
@@ -50,7 +50,7 @@ pub(super) fn work(world: &World, m: usize) -> Vec<String> {
         ..rhapsody_scheduler::Options::default()
     };
     let plan = rhapsody_scheduler::schedule(&process.node.to_plan_for().write(), &options).transition;
-    // Who is away for an upgrade is asked for nothing.
+    // Who is detached is asked for nothing.
     let members = process.node.belief().view.map(|view| view.members).unwrap_or_default();
     let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
     let work = plan.actions.iter().filter(|action| {
@@ -65,7 +65,7 @@ pub(super) fn work(world: &World, m: usize) -> Vec<String> {
 }
 
 /// After a split without fencing. While one copy is in maintenance or its node away, each plan restarts what is
-/// ordered after it, also when that machine is off by now and the coordinator cannot know.
+/// ordered after it, also when that machine is off by now and the DC cannot know.
 fn runs_twice(world: &World, cib: &Cib) -> bool {
     let known = |id: &String| {
         let last = format!("{id}_last_0");

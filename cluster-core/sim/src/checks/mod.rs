@@ -24,7 +24,7 @@ pub struct Checks {
     /// Of these none may come back: nobody was cut off with them.
     pub gone: Vec<String>,
     /// Machines that are held for off and are not, and since when: a device has lied, or a person.
-    /// What runs there counts again when they have come back in another life.
+    /// What runs there counts again when they have come back in another incarnation.
     lied: BTreeMap<usize, u64>,
     /// There was such a machine.
     pub has_lied: bool,
@@ -33,7 +33,7 @@ pub struct Checks {
     views: Vec<ViewId>,
     /// In this boot the machine has been in a view with all nodes, or with one that had.
     has_waited: Vec<bool>,
-    /// The last such view with its lives: that one may be gone before another member has installed it.
+    /// The last such view with its incarnations: that one may be gone before another member has installed it.
     waited_in: Option<(ViewId, BTreeMap<u32, u64>)>,
     /// Stood still for longer than token and has not been in a new view since.
     late: Vec<bool>,
@@ -65,7 +65,7 @@ pub struct Checks {
     no_starts: bool,
     pub calm_since: Option<u64>,
     /// When the last device that was asked does its work, also if nobody waits for it any more.
-    pub blow_at: u64,
+    pub fence_acts_at: u64,
     /// Since when two parts without a common member believe in their quorum.
     split_since: Option<u64>,
     /// When something last went wrong with the machine, or with the whole network.
@@ -113,7 +113,7 @@ impl Checks {
             reconfigured_at: 0,
             no_starts: !matches!(plan.policy, "ignore" | "freeze"),
             calm_since: None,
-            blow_at: 0,
+            fence_acts_at: 0,
             split_since: None,
             hurt_at: vec![0; n],
             network_hurt_at: 0,
@@ -195,7 +195,7 @@ impl Checks {
 
     pub fn resumed(&mut self, m: usize, now: u64) {
         if let Some(since) = self.paused_at[m].take() {
-            // Its own measure begins at its last deadline, a beat at most after the pause began.
+            // Its own measure begins at its last deadline, a heartbeat at most after the pause began.
             if now - since > self.token_ms + self.token_ms / 10 + 30 {
                 self.late[m] = true;
             }
@@ -225,16 +225,16 @@ impl Checks {
     }
 
     pub fn last_crash(world: &mut World, m: usize) {
-        // A shutdown that is blocked is called off by the crash, and resources may come back.
+        // A shutdown that is blocked is cancelled by the crash, and resources may come back.
         let leaves = world.machines[m].process.as_ref().is_some_and(|process| {
             let cib = process.node.cib();
             cib.descendants(cib.root()).any(|e| cib.attr(e, "name") == Some("shutdown"))
         });
-        // A stop whose failure was told by a process that died then is done once more, unknown to the coordinator.
+        // A stop whose failure was told by a process that died then is done once more, unknown to the DC.
         let mut running = world.machines.iter().flat_map(|machine| machine.running.values());
         let stops = running.any(|running| running.operation.task == "stop");
         world.checks.crashed_last =
-            !leaves && !stops && world.coordinator().is_some_and(|m| idle::work(world, m).is_empty());
+            !leaves && !stops && world.dc().is_some_and(|m| idle::work(world, m).is_empty());
         world.checks.calm_since = None;
     }
 

@@ -1,4 +1,4 @@
-//! Somebody edits corosync.conf on one node, by hand, and seldom raises its version.
+//! Somebody edits corosync.conf on one node, manually, and seldom raises its version.
 
 use super::Topic;
 use crate::checks::Checks;

@@ -1,4 +1,4 @@
-//! A machine stands still and does not notice: its clocks stood still too, as while a hypervisor takes a
+//! A machine stalls and does not notice: its clocks stalled too, as while a hypervisor takes a
 //! snapshot or moves it to another host.
 
 use super::Topic;

@@ -1,6 +1,6 @@
 //! What may cost an acknowledged change, or give two parts of a cluster a quorum.
 //!
-//! Each is a story: by chance alone its steps would meet once in ten thousand worlds.
+//! Each is a story: by chance alone its steps would meet once in ten thousand runs.
 
 use super::Topic;
 use crate::checks::Checks;
@@ -70,7 +70,7 @@ fn full(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     plan.clients.clear();
     plan.act(rng.between(8000, 10_000), "refused on full disks", |world| {
-        let Some(m) = world.coordinator() else { return };
+        let Some(m) = world.dc() else { return };
         for other in 0..3 {
             world.machines[other].disk.room = Some(u32::from(other == m));
         }
@@ -100,7 +100,7 @@ fn sleeper(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// A coordinator alone has a change on disk; after a power cut the others go on without it.
+/// A DC alone has a change on disk; after a power cut the others go on without it.
 fn one_disk(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     plan.clients = vec![3000, 4000];
@@ -113,7 +113,7 @@ fn one_disk(plan: &mut Plan, rng: &mut Rng) {
         });
     }
     plan.act(rng.between(15_000, 15_500), "a change on one disk only", |world| {
-        let Some(alone) = world.coordinator() else { return };
+        let Some(alone) = world.dc() else { return };
         world.isolate(alone);
         world.change(alone, |_| {});
         world.later(100, move |world| {
@@ -251,7 +251,7 @@ fn panics(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// All others die, and the last one stands still for a time, but not for as long as `token`.
+/// All others die, and the last one stalls for a time, but not for as long as `token`.
 fn nap(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     let (m, token) = (rng.below(3) as usize, plan.token_ms);
@@ -264,12 +264,12 @@ fn nap(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// A coordinator has a change on disk and loses the only other node.
+/// A DC has a change on disk and loses the only other node.
 fn partner(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 2, false);
     let after = rng.between(1, 25);
     plan.act(rng.between(7000, 9000), "the partner dies in a change", move |world| {
-        let Some(m) = world.coordinator() else { return };
+        let Some(m) = world.dc() else { return };
         world.machines[1 - m].disk.slow_until = world.now + 2000;
         world.change(m, |_| {});
         world.later(after, move |world| {
@@ -279,7 +279,7 @@ fn partner(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// Of a pair one works on alone, while the other one sleeps. Then that one is alone, and an operator tells
+/// Of a two-node cluster one works on alone, while the other one sleeps. Then that one is alone, and an operator tells
 /// it to work. It changes nothing, so that nothing may be lost when the first comes back.
 fn unblocked(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 2, false);

@@ -1,4 +1,4 @@
-//! Fence devices as they stand in real racks, and people who use them by hand.
+//! Fence devices as they stand in real racks, and people who use them manually.
 
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
@@ -70,7 +70,7 @@ fn repair(world: &mut World) {
     for machine in world.machines.iter_mut().filter(|machine| !machine.powered) {
         machine.supplies = [true; 2];
     }
-    // A coordinator that dies while it uses two switches is not there to have them switched on again.
+    // A DC that dies while it uses two switches is not there to have them switched on again.
     world.later(20_000, |world| {
         for m in 0..world.plan.nodes {
             if !world.machines[m].powered {

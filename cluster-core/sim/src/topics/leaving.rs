@@ -99,7 +99,7 @@ fn must_tell(world: &mut World, m: usize) {
     };
     let Some(before) = untold(world) else { return };
     let since = world.now;
-    // A coordinator that hears nothing for so long is none any more.
+    // A DC that hears nothing for so long is none any more.
     world.later(2 * world.plan.token_ms + 500, move |world| {
         let has_run = world.machines[m].paused_until.max(world.machines[m].process_paused_until) < since;
         if has_run && untold(world).as_ref() == Some(&before) {

@@ -1,8 +1,8 @@
-//! What else may happen in a world: a file for each topic, a line for it in [`ALL`].
+//! What else may happen in a run: a file for each topic, a line for it in [`ALL`].
 //!
 //! A topic adds to a plan what it wants to have happen ([`Plan::act`]): a closure that gets the world,
 //! and may let more follow ([`World::later`]). It draws with numbers of its own, so that no topic
-//! changes what the others do with a seed, and not in every world, so that there are some in which
+//! changes what the others do with a seed, and not in every run, so that there are some in which
 //! little else goes wrong.
 
 pub mod arrangements;
@@ -34,7 +34,7 @@ use crate::rng::Rng;
 use crate::world::World;
 
 pub struct Topic {
-    /// The names of its acts: each must happen somewhere in a thousand worlds.
+    /// The names of its acts: each must happen somewhere in a thousand runs.
     pub acts: &'static [&'static str],
     /// Adds to the plan of a seed.
     pub draw: fn(&mut Plan, &mut Rng),
@@ -42,7 +42,7 @@ pub struct Topic {
     pub repair: fn(&mut World),
 }
 
-/// In this order: the first changes how many nodes there are, and worlds that once failed are known by how many
+/// In this order: the first changes how many nodes there are, and runs that once failed are known by how many
 /// there were. So a new one goes to the end.
 const ALL: &[(&str, Topic)] = &[
     ("configuration", configuration::TOPIC),

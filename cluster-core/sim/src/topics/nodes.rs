@@ -19,7 +19,7 @@ pub const TOPIC: Topic = Topic {
 const LOOKS: u32 = 20;
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // What is left is more than a pair, which would count its votes in another way.
+    // What is left is more than a two-node cluster, which would count its votes in another way.
     // With `ignore` who was taken out and runs goes on by itself.
     if plan.nodes < 4 || plan.policy == "ignore" || plan.faults.is_empty() || !rng.percent(40) {
         return;
@@ -92,7 +92,7 @@ fn forget(world: &mut World, id: NodeId) {
     }
 }
 
-/// The machine begins anew, as after `cluster destroy`, with a file that lists it.
+/// The machine begins again, as after `cluster destroy`, with a file that lists it.
 fn put_in(world: &mut World, m: usize) {
     let listed = newest(world).nodes.iter().any(|peer| peer.id == world.machines[m].id);
     if listed {
@@ -111,10 +111,10 @@ fn put_in(world: &mut World, m: usize) {
     publish(world, |corosync| corosync.nodes.push(peer));
 }
 
-/// To a coordinator with quorum that has nothing left to do.
+/// To a DC with quorum that has nothing left to do.
 fn is_known_to_be_down(world: &World, m: usize) -> bool {
     // What a slow device was told, nobody takes back.
-    if world.now <= world.checks.blow_at {
+    if world.now <= world.checks.fence_acts_at {
         return false;
     }
     let name = Some(world.machines[m].name.as_str());

@@ -7,7 +7,7 @@ use crate::rng::Rng;
 pub const TOPIC: Topic = Topic { acts: &["the devices get slow"], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // Of a pair with such devices both are fenced.
+    // Of a two-node cluster with such devices both are fenced.
     if plan.faults.is_empty()
         || !plan.fencing
         || plan.nodes < 3

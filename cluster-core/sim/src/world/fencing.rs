@@ -67,7 +67,7 @@ impl World {
         self.say(m, || format!("FENCE {target} {} by {} ({mode:?})", request.action, request.device));
         if let (Some(victim), true) = (victim, works) {
             let action = request.action.clone();
-            self.checks.blow_at = self.checks.blow_at.max(self.now + delay);
+            self.checks.fence_acts_at = self.checks.fence_acts_at.max(self.now + delay);
             self.later(delay, move |world| world.switch(victim, device.feeds, &action));
         }
         let result = if device.denies && request.action != "on" { failed("no answer") } else { result };

@@ -136,7 +136,7 @@ pub struct World {
     /// Every document that lost a merge, as text.
     pub kept: Vec<String>,
     pub end_of_faults: bool,
-    /// In datagrams between the nodes, with the beats where they are [written](Plan::writes_beats).
+    /// In datagrams between the nodes, with the heartbeats where they are [written](Plan::writes_beats).
     pub sent_bytes: u64,
     /// The longest that a node took for one input, in processor time; `None`: nobody wants to know.
     pub longest_step: Option<Duration>,
@@ -254,8 +254,8 @@ impl World {
         }
     }
 
-    /// The machine that coordinates its view, if there is one.
-    pub fn coordinator(&self) -> Option<usize> {
+    /// The machine that is the DC of its view, if there is one.
+    pub fn dc(&self) -> Option<usize> {
         self.machines.iter().position(|machine| {
             let view = machine.process.as_ref().and_then(|process| process.node.belief().view);
             view.is_some_and(|view| view.dc == machine.id)

@@ -1,4 +1,4 @@
-//! Power, and the life of the node process.
+//! Power, and the incarnation of the node process.
 
 use super::{Event, World};
 use crate::checks::Checks;
@@ -67,7 +67,7 @@ impl World {
         }
     }
 
-    /// Nothing runs on the machine for a time, or only its node process stands still.
+    /// Nothing runs on the machine for a time, or only its node process stalls.
     pub fn pause(&mut self, m: usize, ms: u64, only_process: bool) {
         let (now, machine) = (self.now, &mut self.machines[m]);
         if !machine.powered || (only_process && !machine.is_up()) {
@@ -82,7 +82,7 @@ impl World {
         self.after(ms, Event::PauseEnd { m });
     }
 
-    /// The machine stands still for a time with its clocks: it cannot know.
+    /// The machine stalls for a time with its clocks: it cannot know.
     pub fn freeze(&mut self, m: usize, ms: u64) {
         let boot = self.machines[m].boot;
         self.later(ms, move |world| {

@@ -110,7 +110,7 @@ impl World {
     }
 
     pub fn drive(&mut self, m: usize, input: Input) {
-        // Who asks a node that stands still has to wait.
+        // Who asks a node that stalls has to wait.
         let awake = self.machines[m].paused_until.max(self.machines[m].process_paused_until);
         if self.now < awake && matches!(input, Input::Request { .. } | Input::Reload { .. }) {
             self.insisting += 1;
@@ -135,6 +135,12 @@ impl World {
         }
         if let Some(fingerprint) = &mut self.fingerprint {
             fingerprint.add(self.now, m, &outputs, process.deadline);
+        }
+        // A planted bug has to be caught by the checker that it is for.
+        if self.plan.bug.is_none()
+            && let Err(invariant) = process.node.check_invariants()
+        {
+            Checks::fail(self, format!("an invariant of n{} does not hold: {invariant}", m + 1));
         }
         Checks::look(self, m);
         let words = dies_after.filter(|words| *words < outputs.len());

@@ -1,4 +1,4 @@
-//! The fence devices of a world, and the two power supplies that each of its machines has.
+//! The fence devices of a run, and the two power supplies that each of its machines has.
 
 use super::{Event, World};
 use crate::checks::Checks;
@@ -57,7 +57,7 @@ impl Rack {
         }
     }
 
-    /// A switch before the storage, which every machine can work, also one that is shut out.
+    /// A switch before the storage, which every machine can work, also one that is fabric-fenced.
     pub fn storage() -> Rack {
         let options = vec![("pcmk_reboot_action", "off")];
         Rack {

@@ -1,0 +1,102 @@
+//! Requests of this node's clients that wait for an answer.
+//!
+//! Reads are answered at once from the local replica. Everything else is forwarded to the DC, except for reloading
+//! corosync.conf and detaching.
+
+mod detach;
+mod forwarding;
+mod queries;
+mod reload;
+
+use crate::context::{PartContext, extends};
+use crate::fencer::Fencer;
+use crate::invariant::{Checked, ensure};
+use crate::local::LocalOperations;
+use crate::membership::Cluster;
+use crate::replica::config::Stamp;
+use crate::replica::entry::{Entry, Origin};
+use crate::wire::Message;
+use crate::{Exit, NodeId, Output};
+use detach::Detaching;
+use forwarding::{PENDING_MAX, Pending};
+use reload::Reload;
+use rhapsody_protocol::{FenceState, Request};
+use std::collections::BTreeMap;
+
+#[derive(Default)]
+pub(crate) struct Clients {
+    pending: BTreeMap<u64, Pending>,
+    reloads: BTreeMap<u64, Reload>,
+    detaching: Option<Detaching>,
+}
+
+pub(crate) struct Reads<'a> {
+    pub cluster: Cluster<'a>,
+    pub local: &'a LocalOperations,
+    pub fencer: &'a Fencer,
+}
+extends!(Reads, cluster: Cluster<'a>);
+
+#[derive(Debug)]
+pub(crate) enum Effect {
+    /// A request for the controller of this node, with what an earlier DC has prepared of it.
+    Request(Origin, Request, Option<Stamp>),
+    /// The DC was asked to let this node detach.
+    DetachRequested,
+    /// The next process must obey `wait_for_all`.
+    WaitForAllAgain,
+    /// The DC has dismissed this node, which is not shutting down. A new view makes it expected again.
+    Stay,
+}
+
+pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+
+impl Clients {
+    pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
+        match entry {
+            Entry::Fenced { node, .. } => {
+                self.on_fencing_ended(cx, *node, None);
+                self.retry_reloads(cx);
+            }
+            Entry::FenceEvent { event: Some(event), .. } if event.state != FenceState::Pending => {
+                let Some(node) = cx.id_of(&event.target) else { return };
+                let reason = event.reason.as_deref().unwrap_or_default();
+                self.on_fencing_ended(cx, node, (event.state == FenceState::Failed).then_some(reason));
+            }
+            Entry::Prepare { stamp, origin, .. } => self.on_prepared(cx, *origin, stamp),
+            Entry::Dismiss { node } if *node == cx.me() => self.dismissed(cx),
+            _ => {}
+        }
+    }
+
+    /// The DC has stopped all resources here: announces the shutdown and exits.
+    fn dismissed(&mut self, cx: &mut Context) {
+        if !cx.local.is_leaving() && !cx.local.own_state().attributes.contains_key("shutdown") {
+            return cx.emit(Effect::Stay);
+        }
+        let peers: Vec<NodeId> =
+            cx.config.corosync.nodes.iter().map(|p| p.id).filter(|id| *id != cx.me()).collect();
+        for peer in peers {
+            cx.send(peer, Message::Leave);
+        }
+        cx.output(Output::Exit(Exit::Left));
+    }
+
+    pub fn abandon(&mut self, id: u64) {
+        self.pending.remove(&id);
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        let forwarded = self.pending.values().map(|pending| pending.deadline);
+        let reloads = self.reloads.values().map(|reload| reload.deadline);
+        forwarded.chain(reloads).chain(self.detaching.as_ref().map(|detaching| detaching.deadline)).min()
+    }
+
+    pub fn check_invariants(&self, cx: &Reads) -> Checked {
+        ensure(self.pending.len() <= PENDING_MAX, "the number of waiting requests is bounded")?;
+        ensure(
+            self.pending.values().all(|pending| cx.now.mono_ms < pending.deadline),
+            "no request outlives its deadline",
+        )
+    }
+}

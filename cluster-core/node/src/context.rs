@@ -1,0 +1,161 @@
+//! What a part is given for one call: read access to the parts below it, and a list for its effects.
+//!
+//! A part changes only its own state. The router carries out its effects in order after the call has returned, so
+//! a part never sees the result of an effect within the call that emits it.
+
+use crate::config::CorosyncConf;
+use crate::journal::EventKind;
+use crate::replica::entry::Entry;
+use crate::replica::status::Status;
+use crate::wire::Message;
+use crate::{Cib, Config, NodeId, Now, Output};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::ops::Deref;
+
+/// What every part may read.
+pub(crate) struct Env {
+    pub config: Config,
+    pub now: Now,
+    /// Includes nodes that corosync.conf no longer lists but the status still knows.
+    pub names: BTreeMap<NodeId, String>,
+    /// The `request` for the next [`Output::Schedule`].
+    pub next_schedule: u64,
+}
+
+impl Env {
+    pub fn new(config: Config) -> Env {
+        let names = config.corosync.nodes.iter().map(|p| (p.id, p.name.clone())).collect();
+        Env { config, now: Now { mono_ms: 0, wall_ms: 0 }, names, next_schedule: 1 }
+    }
+
+    pub fn me(&self) -> NodeId {
+        self.config.id
+    }
+
+    pub fn name(&self, id: NodeId) -> String {
+        self.names.get(&id).cloned().unwrap_or_else(|| self.config.name_of(id))
+    }
+
+    pub fn wall_s(&self) -> i64 {
+        i64::try_from(self.now.wall_ms / 1000).unwrap_or(i64::MAX)
+    }
+
+    /// The other node, if corosync.conf lists exactly two.
+    pub fn two_node_peer(&self) -> Option<NodeId> {
+        let [one, other] = &self.config.corosync.nodes[..] else { return None };
+        Some(if one.id == self.me() { other.id } else { one.id })
+    }
+
+    /// Identifies the incarnation of the DC in transition keys; 36 characters, as Pacemaker's.
+    pub fn transition_uuid(&self) -> String {
+        let incarnation = self.config.incarnation;
+        format!(
+            "{:08x}-{:04x}-4000-8000-{:012x}",
+            self.me(),
+            (incarnation >> 48) & 0xffff,
+            incarnation & 0xffff_ffff_ffff
+        )
+    }
+
+    pub fn token_ms(&self) -> u64 {
+        self.config.corosync.token_ms
+    }
+
+    pub fn set_corosync_conf(&mut self, corosync: &CorosyncConf) {
+        self.config.corosync = corosync.clone();
+        self.names.extend(corosync.nodes.iter().map(|peer| (peer.id, peer.name.clone())));
+    }
+
+    /// Drops the names of nodes that are neither configured nor in the status.
+    pub fn prune_names(&mut self, status: &Status) {
+        self.names.retain(|id, _| status.nodes.contains_key(id) || self.config.peer(*id).is_some());
+    }
+
+    /// A node that started after another was removed from corosync.conf knows its name only from the CIB.
+    pub fn learn_names_from_cib(&mut self, cib: &Cib, status: &Status) {
+        let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
+        let named = nodes.filter_map(|e| Some((cib.attr(e, "id")?.parse().ok()?, cib.attr(e, "uname")?)));
+        for (id, name) in named.filter(|(id, _)| status.nodes.contains_key(id)) {
+            self.names.entry(id).or_insert_with(|| name.to_owned());
+        }
+    }
+}
+
+/// An effect that any part may have, or one of the part's own type `E`.
+#[derive(Debug)]
+pub(crate) enum Emitted<E> {
+    Output(Output),
+    Send(NodeId, Box<Message>),
+    /// Asks the DC to sequence an entry. It is dropped if no view is installed.
+    Submit(Entry),
+    Effect(E),
+}
+
+/// Dereferences to `R`, the state that the part may read.
+pub(crate) struct PartContext<R, E> {
+    reads: R,
+    now: Now,
+    emitted: Vec<Emitted<E>>,
+}
+
+impl<R, E> Deref for PartContext<R, E> {
+    type Target = R;
+
+    fn deref(&self) -> &R {
+        &self.reads
+    }
+}
+
+impl<R, E> PartContext<R, E> {
+    pub fn new(now: Now, reads: R) -> Self {
+        PartContext { reads, now, emitted: Vec::new() }
+    }
+
+    pub fn emit(&mut self, effect: E) {
+        self.emitted.push(Emitted::Effect(effect));
+    }
+
+    pub fn output(&mut self, output: Output) {
+        self.emitted.push(Emitted::Output(output));
+    }
+
+    pub fn send(&mut self, to: NodeId, message: Message) {
+        self.emitted.push(Emitted::Send(to, Box::new(message)));
+    }
+
+    pub fn submit(&mut self, entry: Entry) {
+        self.emitted.push(Emitted::Submit(entry));
+    }
+
+    /// Saves a value for the next node process of this boot; `None` deletes it.
+    pub fn remember(&mut self, key: impl Into<String>, value: Option<Vec<u8>>) {
+        self.output(Output::Remember { value, key: key.into() });
+    }
+
+    pub fn event(&mut self, kind: EventKind, text: impl Into<String>, fields: Value) {
+        self.output(kind.at(self.now, text.into(), fields));
+    }
+
+    pub fn emitted(&self) -> &[Emitted<E>] {
+        &self.emitted
+    }
+
+    pub fn into_emitted(self) -> Vec<Emitted<E>> {
+        self.emitted
+    }
+}
+
+/// Lets a read-only context dereference to the one of the layer below.
+macro_rules! extends {
+    ($outer:ident, $field:ident: $inner:ty) => {
+        impl<'a> std::ops::Deref for $outer<'a> {
+            type Target = $inner;
+
+            fn deref(&self) -> &$inner {
+                &self.$field
+            }
+        }
+    };
+}
+pub(crate) use extends;

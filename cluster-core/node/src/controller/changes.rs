@@ -1,0 +1,293 @@
+//! Queues, validates and prepares configuration changes, one at a time.
+
+use super::{Context, Controller, Effect, Reads};
+use crate::bugs::planted;
+use crate::coverage::cover;
+use crate::invariant::{Checked, ensure};
+use crate::journal::EventKind;
+use crate::membership::view::ViewId;
+use crate::replica::config::{Configuration, Stamp};
+use crate::replica::disk::SLOW_MS;
+use crate::replica::entry::{Change, Entry, Origin};
+use crate::{Cib, NodeId};
+use rhapsody_cib::{Version, patch, time, unsupported};
+use rhapsody_protocol::{ConfigVersion, CoreError, Response};
+use serde_json::json;
+use std::collections::{BTreeSet, VecDeque};
+
+const QUEUE_MAX: usize = 1000;
+
+#[derive(Default)]
+pub(super) struct Changes {
+    queue: VecDeque<ChangeRequest>,
+    pub stage: Stage,
+}
+
+#[derive(Default)]
+pub(super) enum Stage {
+    #[default]
+    Idle,
+    /// The result of the first queued change. Validating and preparing each read the whole CIB, so they take a step each.
+    Validated(Box<Cib>),
+    /// Sequenced, and waiting for the members' disks.
+    Preparing(Preparing),
+}
+
+pub(crate) struct ChangeRequest {
+    /// `None`: the DC itself.
+    pub origin: Option<Origin>,
+    pub patch: String,
+    /// `None`: applies to any version.
+    pub base: Option<ConfigVersion>,
+    pub force: bool,
+    pub user: Option<String>,
+    /// What an earlier view prepared for it. If the current configuration descends from that, an empty change is made.
+    /// The disks then have the first change as of this view, and no other can win against it.
+    pub made: Option<Stamp>,
+}
+
+pub(super) struct Preparing {
+    pub stamp: Stamp,
+    /// The view that prepared it, or adopted it last.
+    pub view: ViewId,
+    pub origin: Option<Origin>,
+    pub stored: BTreeSet<NodeId>,
+    pub refused: BTreeSet<NodeId>,
+    pub since: u64,
+    pub force: bool,
+    /// A new view has put it in force; only the acknowledgement is missing.
+    pub committed: bool,
+}
+
+impl Changes {
+    pub fn is_idle(&self) -> bool {
+        self.queue.is_empty() && self.preparing().is_none()
+    }
+
+    pub fn preparing(&self) -> Option<&Preparing> {
+        if let Stage::Preparing(p) = &self.stage { Some(p) } else { None }
+    }
+}
+
+impl Controller {
+    pub(super) fn changes_deadline(&self, cx: &Reads) -> Option<u64> {
+        let changes = Some(&self.changes).filter(|changes| !changes.is_idle())?;
+        if self.worked_in_step {
+            return Some(cx.now.mono_ms);
+        }
+        let race_until = cx.fence_race_until();
+        let due = changes.preparing().filter(|_| cx.counts_by_the_view());
+        let due = due.map(|p| race_until.max(p.since + cx.disk_timeout_ms()));
+        due.or(Some(race_until.max(cx.durability_deadline())).filter(|at| *at > cx.now.mono_ms))
+    }
+
+    pub(super) fn queue_change(&mut self, cx: &mut Context, wanted: ChangeRequest) {
+        let origin = wanted.origin;
+        let refusal = if !cx.may_decide() && !wanted.force {
+            Some(CoreError::NoQuorum)
+        } else if self.changes.queue.len() >= QUEUE_MAX {
+            Some(CoreError::NotReady { text: "too many changes are waiting; try again".to_owned() })
+        } else {
+            None
+        };
+        if let Some(error) = refusal {
+            if let Some(origin) = origin {
+                cx.answer(origin, Response::Error(error));
+            }
+            return;
+        }
+        if !cx.quorate() && wanted.force {
+            cx.event(EventKind::Config, "a change without quorum was forced", json!({"forced": true}));
+        }
+        self.changes.queue.push_back(wanted);
+        self.next_change(cx);
+    }
+
+    pub fn next_change(&mut self, cx: &mut Context) {
+        // The loser of a fence race would bring the change back on its disk.
+        let is_asked = self.changes.queue.front().is_some_and(|wanted| wanted.origin.is_some());
+        if self.worked_in_step
+            || self.changes.preparing().is_some()
+            || cx.now.mono_ms < cx.durability_deadline()
+            || (is_asked && cx.now.mono_ms < cx.fence_race_until())
+        {
+            return;
+        }
+        let Some(wanted) = self.changes.queue.pop_front() else { return };
+        self.worked_in_step = true;
+        let origin = wanted.origin;
+        if let (Err(error), Some(origin)) = (self.advance_change(cx, wanted), origin) {
+            cx.answer(origin, Response::Error(error));
+        }
+    }
+
+    fn advance_change(&mut self, cx: &mut Context, wanted: ChangeRequest) -> Result<(), CoreError> {
+        let stage = std::mem::take(&mut self.changes.stage);
+        // It may have waited since an earlier view.
+        if !cx.may_decide() && !wanted.force {
+            return Err(CoreError::NoQuorum);
+        }
+        let held = cx.replica.committed();
+        let now = ConfigVersion { admin_epoch: held.stamp.admin_epoch, epoch: held.stamp.epoch };
+        let is_made = wanted.made.as_ref().is_some_and(|stamp| held.lineage.has_gone_on_from(stamp));
+        if !is_made && wanted.base.is_some_and(|base| base != now) {
+            return Err(CoreError::Stale { now });
+        }
+        let Some(view) = cx.view().map(|v| v.id) else {
+            return Err(CoreError::NotReady { text: "no view is installed; try again".to_owned() });
+        };
+        if let Some(origin) = wanted.origin.filter(|_| wanted.patch.is_empty() && !cx.needs_empty_change()) {
+            let refusal =
+                cx.fence_race_refusal(&held.cib).map(|text| Response::Error(CoreError::Refused { text }));
+            cx.answer(origin, refusal.unwrap_or(Response::Done));
+            return Ok(());
+        }
+        if let Some(view) = cx.view().filter(|_| cx.awaits_disks()) {
+            let owing: Vec<String> = cx.members_not_durable(view).into_iter().map(|id| cx.name(id)).collect();
+            let text = format!("the change cannot be stored on {}; check their disks", owing.join(", "));
+            return Err(CoreError::NotDurable { text });
+        }
+        if let Stage::Validated(cib) = stage {
+            self.prepare_change(cx, &wanted, *cib, view);
+            return Ok(());
+        }
+        let mut cib = held.cib.clone();
+        if !is_made && !wanted.patch.is_empty() {
+            patch::apply(&mut cib, &wanted.patch).map_err(|e| CoreError::Invalid { text: e.to_string() })?;
+        }
+        cx.keep_members(&mut cib);
+        if let Some(error) = cib.errors_since(&held.cib).first() {
+            return Err(CoreError::Invalid { text: error.to_string() });
+        }
+        let refusal = cx
+            .fence_race_refusal(&cib)
+            .or_else(|| cx.node_removal_refusal(&cib))
+            .or_else(|| unsupported::unsafe_since(&cib, &held.cib).map(|setting| setting.to_string()))
+            .or_else(|| cx.adds_unread_sbd_device(&cib));
+        if let Some(text) = refusal.filter(|_| wanted.origin.is_some()) {
+            return Err(CoreError::Refused { text });
+        }
+        self.changes.stage = Stage::Validated(Box::new(cib));
+        self.changes.queue.push_front(wanted);
+        Ok(())
+    }
+
+    fn prepare_change(&mut self, cx: &mut Context, wanted: &ChangeRequest, mut cib: Cib, view: ViewId) {
+        cover!(EmptyChangeWritten, wanted.patch.is_empty());
+        cx.finish_cib(&mut cib, wanted.user.as_deref(), wanted.origin);
+        let next = Configuration::new(cib, view, Some(&cx.replica.committed().lineage));
+        let change = match patch::diff(cx.cib(), &next.cib) {
+            Some(text) => Change::Patch(text),
+            None => Change::Whole(next.cib.to_xml()),
+        };
+        let stamp = next.stamp.clone();
+        // If the patch does not reproduce the result, the whole document is sent.
+        let change = match &change {
+            Change::Patch(text) if !cx.makes_same(text, &stamp) => Change::Whole(next.cib.to_xml()),
+            _ => change,
+        };
+        cx.emit(Effect::Prepared(Box::new(next), wanted.origin));
+        let since = cx.now.mono_ms;
+        let force = wanted.force || !cx.quorate();
+        self.changes.stage = Stage::Preparing(Preparing {
+            stamp: stamp.clone(),
+            view,
+            origin: wanted.origin,
+            stored: BTreeSet::new(),
+            refused: BTreeSet::new(),
+            since,
+            force,
+            committed: false,
+        });
+        cx.sequence(Entry::Prepare { stamp, change, origin: wanted.origin });
+        if planted!(cx.config, AcknowledgesBeforeSync)
+            && let Stage::Preparing(p) = std::mem::take(&mut self.changes.stage)
+        {
+            cx.sequence(Entry::Commit { stamp: p.stamp.clone() });
+            self.answer_change(cx, p.origin, &p.stamp);
+        }
+    }
+
+    pub(super) fn answer_change(&mut self, cx: &mut Context, origin: Option<Origin>, stamp: &Stamp) {
+        if let Some(origin) = origin {
+            let version = ConfigVersion { admin_epoch: stamp.admin_epoch, epoch: stamp.epoch };
+            cx.answer(origin, Response::Applied { version });
+        }
+    }
+
+    pub fn tick_changes(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        let due = self.changes_deadline(cx).is_some_and(|at| now >= at);
+        if due {
+            self.decide_change(cx);
+        }
+    }
+
+    pub(super) fn check_changes(&self, cx: &Reads) -> Checked {
+        match &self.changes.stage {
+            Stage::Validated(_) => ensure(!self.changes.queue.is_empty(), "a validated change is queued"),
+            Stage::Preparing(p) if cx.is_dc() => {
+                ensure(cx.replica.newest().stamp == p.stamp, "the replica has the prepared change")
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Reads<'_> {
+    /// Until when changes wait for a quorum of disks to have the view's number.
+    fn durability_deadline(&self) -> u64 {
+        if self.awaits_disks() { self.installed_at() + SLOW_MS } else { 0 }
+    }
+
+    /// False after a new corosync.conf was adopted: the next view determines which votes are a quorum.
+    pub(super) fn counts_by_the_view(&self) -> bool {
+        self.view().is_some_and(|view| view.corosync == self.config.corosync.version)
+    }
+
+    /// A silent peer of a two-node cluster must be detected as lost before it is taken for a slow disk.
+    pub(super) fn disk_timeout_ms(&self) -> u64 {
+        SLOW_MS + if self.has_both_nodes() { self.token_ms() } else { 0 }
+    }
+
+    /// An absent node may hold a prepared change that was never acknowledged, which would win when it returns. So even
+    /// a request that changes nothing is written, once in a view. Nodes that may have missed an acknowledged change do
+    /// not do this, because their write would override it.
+    fn needs_empty_change(&self) -> bool {
+        let Some(view) = self.view().filter(|_| self.quorate()) else { return false };
+        let knows_all = self.quorum_memory().ordered == 0
+            && self.two_node_peer().is_none_or(|other| {
+                self.quorum_memory().met.contains(&other) && self.options().fencing_enabled()
+            });
+        knows_all
+            && view.members.len() < self.config.corosync.nodes.len()
+            && self.replica.committed().stamp.made_in != view.id
+    }
+
+    fn makes_same(&self, text: &str, stamp: &Stamp) -> bool {
+        let mut cib = self.cib().clone();
+        if patch::apply(&mut cib, text).is_err() {
+            return false;
+        }
+        cib.set_version(Version::new(stamp.admin_epoch, stamp.epoch, 0));
+        crate::replica::config::digest(&cib) == stamp.digest
+    }
+
+    /// Raises the epoch and records the author.
+    fn finish_cib(&self, cib: &mut Cib, user: Option<&str>, origin: Option<Origin>) {
+        let before = &self.replica.committed().stamp;
+        let asked = cib.version();
+        let epoch = if asked.admin_epoch > before.admin_epoch {
+            asked.epoch
+        } else {
+            asked.epoch.max(before.epoch + 1)
+        };
+        cib.set_version(Version::new(asked.admin_epoch.max(before.admin_epoch), epoch, 0));
+        let root = cib.root();
+        cib.set_attr(root, "cib-last-written", &time::format_ctime(self.wall_s(), 0));
+        let node = origin.map_or(self.me(), |o| o.node);
+        cib.set_attr(root, "update-origin", &self.name(node));
+        cib.set_client("rhapsody");
+        cib.set_attr(root, "update-user", user.unwrap_or("root"));
+    }
+}

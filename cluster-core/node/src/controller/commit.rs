@@ -1,0 +1,135 @@
+//! Commits or rolls back a prepared change, from the members' reports about their disks.
+
+use super::changes::Stage;
+use super::{Context, Controller, Effect};
+use crate::NodeId;
+use crate::bugs::planted;
+use crate::coverage::cover;
+use crate::membership::ViewInstalled;
+use crate::membership::view::ViewId;
+use crate::replica::config::Stamp;
+use crate::replica::entry::Entry;
+use rhapsody_protocol::{CoreError, Response};
+use std::collections::BTreeSet;
+
+impl Controller {
+    pub fn handle_stored(&mut self, cx: &mut Context, from: NodeId, view: ViewId, stamp: &Stamp, ok: bool) {
+        let Some(current) = cx.view() else { return };
+        if current.id != view || !cx.is_dc() {
+            return;
+        }
+        let marked = current.cannot_persist.contains(&from);
+        if marked == ok {
+            cx.sequence(Entry::Persisting { node: from, ok });
+        }
+        if let Stage::Preparing(p) = &mut self.changes.stage {
+            // A disk that has the change keeps it, even if a later write fails.
+            if p.stamp == *stamp && !p.stored.contains(&from) {
+                if ok {
+                    p.stored.insert(from)
+                } else {
+                    p.refused.insert(from)
+                };
+            }
+        }
+        self.decide_change(cx);
+    }
+
+    /// Commits if enough disks have the change, and rolls back if that can no longer happen.
+    pub(super) fn decide_change(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        let asked = self.changes.preparing().and_then(|p| p.origin);
+        cover!(ChangeAwaitsRace, asked.is_some() && now < cx.fence_race_until());
+        if (asked.is_some() && now < cx.fence_race_until()) || !cx.counts_by_the_view() {
+            return;
+        }
+        let Some(view) = cx.view() else { return };
+        let (timeout, pair) = (cx.disk_timeout_ms(), cx.has_both_nodes());
+        let votes = crate::quorum::votes(&cx.config);
+        let sum = |nodes: &BTreeSet<NodeId>| -> u32 { nodes.iter().filter_map(|n| votes.get(n)).sum() };
+        let Some(p) = self.changes.preparing() else { return };
+        let late = now >= p.since + timeout;
+        // Disks that are still worth waiting for.
+        let awaited: BTreeSet<NodeId> = view
+            .ids()
+            .into_iter()
+            .filter(|n| !p.stored.contains(n) && !p.refused.contains(n))
+            .filter(|n| pair || !view.cannot_persist.contains(n))
+            .collect();
+        let majority = view.quorum.expected / 2 + 1;
+        let present = sum(&view.ids());
+        // A quorum of votes; in a two-node cluster, both nodes while both disks work.
+        let wanted = if pair { present } else { majority.max(view.quorum.quorum).min(present) };
+        let mine = p.stored.contains(&view.dc);
+        let enough = sum(&p.stored) >= wanted && mine;
+        let all_that_can = awaited.is_empty() || late;
+        let least = if p.force { 1 } else { view.quorum.quorum };
+        // A DC whose own disk fails rolls the change back before it hands over.
+        let hopeless = p.refused.contains(&view.dc);
+        if enough || (all_that_can && mine && sum(&p.stored) >= least) {
+            let Stage::Preparing(p) = std::mem::take(&mut self.changes.stage) else { return };
+            for node in awaited.iter().filter(|_| late) {
+                cx.sequence(Entry::Persisting { node: *node, ok: false });
+            }
+            if !p.committed {
+                cx.sequence(Entry::Commit { stamp: p.stamp.clone() });
+            }
+            self.answer_change(cx, p.origin, &p.stamp);
+            cx.emit(Effect::ChangeDecided);
+        } else if all_that_can || hopeless {
+            let Stage::Preparing(p) = std::mem::take(&mut self.changes.stage) else { return };
+            if !p.committed {
+                cx.emit(Effect::RolledBack(p.stamp.clone()));
+            }
+            // If some disks failed, the others may just not have answered yet.
+            let at_fault = |id: &NodeId| match p.refused.is_empty() {
+                true => !p.stored.contains(id),
+                false => p.refused.contains(id),
+            };
+            let refused: Vec<String> =
+                view.ids().into_iter().filter(at_fault).map(|id| cx.name(id)).collect();
+            if !p.committed {
+                cx.sequence(Entry::Withdraw { stamp: p.stamp.clone() });
+            }
+            let is_disk = !p.refused.is_empty() || !view.cannot_persist.is_empty();
+            let look =
+                if is_disk { "check their disks" } else { "they do not answer: is this node cut off?" };
+            let where_not = format!("not on disk on {}; {look}", refused.join(", "));
+            // A change that a view has adopted cannot be rolled back.
+            let error = if p.committed {
+                CoreError::NotReady { text: format!("the change is in force, but {where_not}") }
+            } else {
+                CoreError::NotDurable { text: format!("the change is {where_not}") }
+            };
+            if let Some(origin) = p.origin {
+                cx.answer(origin, Response::Error(error));
+            }
+            cx.emit(Effect::ChangeDecided);
+        }
+    }
+
+    /// Continues with a change that an earlier view prepared, if the new view has adopted it.
+    pub(super) fn resume_change(&mut self, cx: &mut Context, installed: &ViewInstalled) {
+        let held = cx.replica.committed().stamp.clone();
+        let now = cx.now.mono_ms;
+        let (view, quorate) = (cx.view_id().unwrap_or_default(), cx.quorate());
+        if let Stage::Preparing(mut p) = std::mem::take(&mut self.changes.stage) {
+            // In a quorate view between the two another change may have been prepared, and would win.
+            let is_next = installed.follows <= std::mem::replace(&mut p.view, view);
+            if p.stamp == held && is_next && (quorate || p.force) {
+                p.committed = true;
+                p.stored.clone_from(&installed.stored);
+                if planted!(cx.config, ForgetsStoredCopies) {
+                    p.stored.clear();
+                }
+                p.refused.clear();
+                p.since = now;
+                self.changes.stage = Stage::Preparing(p);
+                self.decide_change(cx);
+            } else if let Some(origin) = p.origin {
+                let text = "the view changed while the change was made; look whether it is there".to_owned();
+                cx.answer(origin, Response::Error(CoreError::Uncertain { text }));
+            }
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! Attribute values that reach the CIB later (`attrd_updater --delay`) or never (`--private`).
+//!
+//! Such a value is a hidden attribute of its node, so the next DC has it too. As with Pacemaker, each change restarts
+//! the timer, and the values of all nodes are then written together. A change that all nodes see within the delay
+//! therefore moves no resource.
+
+use super::{Context, Controller, Reads};
+use crate::replica::attributes::{DAMPENED, parse_dampened};
+use crate::replica::entry::Entry;
+use rhapsody_protocol::PRIVATE;
+
+impl Controller {
+    /// Starts or restarts the attribute's timer.
+    pub(super) fn dampen(&mut self, cx: &Reads, name: &str, held: &str) {
+        let (delay_ms, now) = (parse_dampened(held).0, cx.now.mono_ms);
+        if delay_ms != PRIVATE {
+            self.dampened.insert(name.to_owned(), now.saturating_add(delay_ms));
+        }
+    }
+
+    /// Starts timers for the dampened values that this DC does not know yet.
+    pub(super) fn adopt_dampened(&mut self, cx: &Reads) {
+        let all = cx.status().nodes.values().flat_map(|state| &state.attributes);
+        let held =
+            all.filter_map(|(name, held)| Some((name.strip_prefix(DAMPENED)?.to_owned(), held.clone())));
+        let is_new = |(name, _): &(String, String)| !self.dampened.contains_key(name);
+        for (name, held) in held.filter(is_new).collect::<Vec<_>>() {
+            self.dampen(cx, &name, &held);
+        }
+    }
+
+    pub fn tick_dampening(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        let mut entries = Vec::new();
+        let due: Vec<String> =
+            self.dampened.iter().filter(|(_, at)| now >= **at).map(|(name, _)| name.clone()).collect();
+        for name in due {
+            self.dampened.remove(&name);
+            for (node, state) in &cx.status().nodes {
+                let Some((_, value)) = state.dampened(&name).filter(|(delay, _)| *delay != PRIVATE) else {
+                    continue;
+                };
+                let changes = state.changes(&name, value, 0).into_iter();
+                entries.extend(changes.map(|(name, value)| Entry::Attribute { node: *node, name, value }));
+            }
+        }
+        entries.into_iter().for_each(|entry| cx.sequence(entry));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PRIVATE;
+    use crate::Input;
+    use crate::testing::SingleNode;
+    use rhapsody_protocol::{Request, Response};
+
+    fn set(one: &mut SingleNode, value: Option<&str>, dampen_ms: Option<u64>) {
+        let (name, value) = ("pingd".to_owned(), value.map(str::to_owned));
+        one.give(Input::Request {
+            id: 1,
+            request: Request::SetAttribute { node: None, name, value, dampen_ms },
+        });
+    }
+
+    /// What the CIB has, and what `attrd_updater --query` says.
+    fn known(one: &mut SingleNode) -> String {
+        let cib = one.node.cib();
+        let pairs =
+            cib.descendants(cib.root()).filter(|e| cib.attr(*e, "name").is_some_and(|n| n.contains("pingd")));
+        let written: String = pairs.filter_map(|e| cib.attr(e, "value")).collect();
+        one.give(Input::Request {
+            id: 2,
+            request: Request::GetAttribute { name: "pingd".to_owned(), node: None },
+        });
+        let Some(Response::Attributes { values }) = one.replies.pop() else { panic!("no answer") };
+        format!("{written}/{}", values.into_iter().filter_map(|v| v.value).collect::<String>())
+    }
+
+    #[test]
+    fn a_value_that_does_not_last_never_gets_into_the_cib() {
+        let mut one = SingleNode::new("");
+        set(&mut one, Some("1"), None);
+        one.asked = None;
+        set(&mut one, Some("0"), Some(5000));
+        one.pass(4000);
+        assert_eq!(known(&mut one), "1/0");
+        set(&mut one, Some("1"), Some(5000));
+        one.pass(6000);
+        assert_eq!(known(&mut one), "1/1");
+        assert!(one.asked.is_none(), "nothing is planned");
+    }
+
+    #[test]
+    fn dampened_value_survives_a_crash() {
+        let mut one = SingleNode::new("");
+        for value in [Some("0"), None] {
+            set(&mut one, value, Some(5000));
+            one = one.crash(&[]);
+            one.pass(3000);
+            // The same again does not begin the time again.
+            set(&mut one, value, Some(5000));
+            assert_eq!(known(&mut one), if value.is_some() { "/0" } else { "0/" });
+            one.pass(2000);
+            assert_eq!(known(&mut one), if value.is_some() { "0/0" } else { "/" });
+        }
+    }
+
+    #[test]
+    fn a_private_one_stays_out_of_it() {
+        let mut one = SingleNode::new("");
+        set(&mut one, Some("1"), Some(PRIVATE));
+        set(&mut one, Some("2"), None);
+        one.pass(60_000);
+        assert_eq!(known(&mut one), "/2");
+        set(&mut one, None, None);
+        assert_eq!(known(&mut one), "/");
+    }
+}

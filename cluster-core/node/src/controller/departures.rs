@@ -1,0 +1,97 @@
+//! Nodes that leave without being fenced: they detach, run an incompatible version, or shut down in a fence race.
+//!
+//! A detached node is not probed, and a resource not known to run there is started elsewhere. So a node may detach only
+//! when its state is fully known.
+
+use super::{Context, Controller, Phase, Reads};
+use crate::NodeId;
+use crate::format::VERSION_0;
+use crate::journal::EventKind;
+use crate::ocf::Task;
+use crate::replica::absent::ABSENCE_MS;
+use crate::replica::entry::Entry;
+use rhapsody_transition::{Action, ActionKind};
+use serde_json::json;
+use std::collections::BTreeMap;
+
+impl Controller {
+    pub fn allow_detach(&mut self, cx: &mut Context) {
+        let mut detaching = self.term.detaching.iter();
+        let Some((&node, &incarnation)) = detaching.find(|(node, _)| self.is_fully_known(cx, **node)) else {
+            return;
+        };
+        self.term.detaching.remove(&node);
+        cx.sequence(Entry::Away { node, incarnation, detached: true });
+    }
+
+    /// The transition is current, and has no operation in flight and no probe or stop waiting on the node.
+    fn is_fully_known(&self, cx: &Reads, node: NodeId) -> bool {
+        let finds_out = |action: &Action| {
+            (action.is_probe() || matches!(Task::of(action), Task::MigrateFrom | Task::Stop))
+                && cx.action_node(action) == Some(node)
+        };
+        let is_planned = match self.phase.runner() {
+            Some(runner) => runner.aborted.is_none() && !runner.waiting().any(finds_out),
+            None => self.term.dirty_since.is_none() && matches!(self.phase, Phase::Idle),
+        };
+        is_planned && cx.log.is_applied() && !self.is_busy(cx, node)
+    }
+
+    /// A detached node that does not return in time is lost, if fencing is enabled.
+    pub(super) fn tick_detached(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        let can_fence = cx.options().fencing_enabled();
+        let absent: BTreeMap<NodeId, u64> = cx
+            .status()
+            .nodes
+            .iter()
+            .filter(|(_, state)| can_fence && state.detached && !state.member)
+            .map(|(id, state)| (*id, state.incarnation))
+            .collect();
+        self.absent.retain(|id, _| absent.contains_key(id));
+        for id in absent.keys() {
+            self.absent.entry(*id).or_insert(now + ABSENCE_MS);
+        }
+        let late: Vec<NodeId> =
+            self.absent.iter().filter(|(_, until)| now >= **until).map(|(id, _)| *id).collect();
+        for node in late {
+            let text = format!("{} detached and did not come back", cx.name(node));
+            cx.event(EventKind::Lost, text, json!({"node": cx.name(node)}));
+            cx.sequence(Entry::Away { node, incarnation: absent[&node], detached: false });
+        }
+    }
+
+    /// A node with an incompatible protocol version counts as shut down or detached, not as lost.
+    pub(super) fn tick_incompatible_peers(&mut self, cx: &mut Context) {
+        for node in cx.membership.incompatible_peers(cx) {
+            let beacon = &cx.net().rows[&node].beacon;
+            let (advertised, empty) = (beacon.incarnation, beacon.empty);
+            let state = cx.state_of(node);
+            if beacon.speaks == VERSION_0 || state.is_some_and(|state| state.member || state.fenced) {
+                continue;
+            }
+            if empty && state.is_none_or(|state| state.expected || state.detached) {
+                cx.sequence(Entry::Left { node, incarnation: advertised });
+            } else if !empty && state.is_none_or(|state| !state.detached) {
+                let incarnation = state.map_or(0, |state| state.incarnation);
+                cx.sequence(Entry::Away { node, incarnation, detached: true });
+            }
+            // Its timeout starts when its heartbeats end.
+            self.absent.remove(&node);
+        }
+    }
+
+    pub fn leave_without_fencing(&mut self, cx: &mut Context) {
+        let Some(peer) = cx.yields_to_peer().filter(|_| cx.lost_peer().is_some()) else { return };
+        let me = cx.me();
+        let runner = self.phase.runner().filter(|r| r.aborted.is_none());
+        let Some(runner) = runner else { return };
+        let may_go = runner.waiting().any(|a| Task::of(a) == Task::Shutdown && cx.action_node(a) == Some(me));
+        let has_work = runner.waiting().any(|a| a.kind == ActionKind::Resource) || self.is_busy(cx, me);
+        if may_go && !has_work && cx.fencer.may_drop_all() {
+            let text = format!("{} may leave; {} is lost, and not fenced", cx.name(me), cx.name(peer));
+            cx.event(EventKind::Shutdown, text, json!({"node": cx.name(me)}));
+            cx.sequence(Entry::Dismiss { node: me });
+        }
+    }
+}

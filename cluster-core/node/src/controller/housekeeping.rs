@@ -1,0 +1,137 @@
+//! Keeps the node list and the informational properties in the CIB, and removes the temporary constraints of
+//! interrupted commands.
+
+use super::changes::ChangeRequest;
+use super::{Context, Controller, Reads};
+use crate::coverage::cover;
+use crate::{Cib, NodeId};
+use rhapsody_cib::{Element, ids, nvpair, patch};
+
+/// A change may be refused, as by full disks.
+const RETRY_MS: u64 = 5_000;
+
+impl Reads<'_> {
+    /// The bans of `move` commands whose node is gone. They would otherwise stay forever.
+    fn left_by_commands(&self) -> Vec<Element> {
+        let cib = self.cib();
+        let gone = || self.config.corosync.nodes.iter().filter(|peer| !self.is_member(peer.id));
+        let is_gone = |by: &str| gone().any(|peer| ids::sanitized_part(&peer.name) == by);
+        let all = cib.constraints();
+        let all = all.into_iter().flat_map(|section| cib.children(section));
+        all.filter(|e| cib.attr(*e, "id").and_then(ids::for_now_by).is_some_and(is_gone)).collect()
+    }
+
+    /// Without quorum a new member cannot be added to the CIB, but the scheduler must see it to let it shut down.
+    pub(super) fn show_members(&self, cib: &mut Cib) {
+        if !self.quorate() {
+            self.list(cib, |id| self.is_member(id));
+        }
+    }
+
+    /// Restores members that a change removes from the node list, because their resources would run twice.
+    pub(super) fn keep_members(&self, cib: &mut Cib) {
+        if !is_without_nodes(self.cib()) {
+            self.list(cib, |id| self.is_member(id));
+        }
+    }
+
+    pub fn list(&self, cib: &mut Cib, wanted: impl Fn(NodeId) -> bool) {
+        let nodes = cib.nodes_mut();
+        for peer in self.config.corosync.nodes.iter().filter(|peer| wanted(peer.id)) {
+            let id = peer.id.to_string();
+            let of_id = cib.children_named(nodes, "node").find(|e| cib.attr(*e, "id") == Some(&id));
+            let named = cib.children_named(nodes, "node").find(|e| cib.attr(*e, "uname") == Some(&peer.name));
+            if let Some(e) = named {
+                // An id that is derived from the node's address may change.
+                let old = cib.attr(e, "id").and_then(|id| id.parse().ok());
+                if of_id.is_none() && old.is_some_and(|old| self.config.peer(old).is_none()) {
+                    cib.set_attr(e, "id", &id);
+                }
+                continue;
+            }
+            if let Some(e) = of_id {
+                // The node was renamed.
+                cib.set_attr(e, "uname", &peer.name);
+            } else {
+                let e = cib.append(nodes, "node");
+                cib.set_attr(e, "id", &id);
+                cib.set_attr(e, "uname", &peer.name);
+            }
+        }
+    }
+
+    /// An added node is listed only when it joins, because the scheduler fences a listed node that was never seen.
+    pub fn complete(&self, cib: &mut Cib) {
+        let is_new = is_without_nodes(cib);
+        self.list(cib, |id| is_new || self.is_member(id));
+        let config = cib.crm_config_mut();
+        let found = cib
+            .children_named(config, "cluster_property_set")
+            .find(|e| cib.attr(*e, "id") == Some("cib-bootstrap-options"));
+        let set = found.unwrap_or_else(|| {
+            let e = cib.append(config, "cluster_property_set");
+            cib.set_attr(e, "id", "cib-bootstrap-options");
+            e
+        });
+        let here = self.view().map_or(0, |view| view.members.len());
+        let all = here == self.config.corosync.nodes.len();
+        let watchdog = if self.config.have_watchdog { "true" } else { "false" };
+        let name = self.config.cluster_name.as_str();
+        for (key, value) in [
+            ("have-watchdog", watchdog),
+            ("dc-version", self.config.version.as_str()),
+            ("cluster-infrastructure", "corosync"),
+            // Also after 'cluster rename'.
+            ("cluster-name", name),
+        ] {
+            let there = nvpair::get(cib, set, key).map(str::to_owned);
+            // A partial cluster changes as little as possible, since its version would win over that of the others.
+            let may = all || there.is_none();
+            if there.as_deref() != Some(value) && !value.is_empty() && may {
+                nvpair::set(cib, set, key, value);
+            }
+        }
+    }
+}
+
+fn is_without_nodes(cib: &Cib) -> bool {
+    cib.nodes().is_none_or(|nodes| cib.children_named(nodes, "node").next().is_none())
+}
+
+impl Controller {
+    /// In a quorate view: adds what is missing, as an ordinary change, until it is there.
+    pub(super) fn housekeeping(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        let due = self.term.housekeeping_at.is_some_and(|at| now >= at) && self.changes.is_idle();
+        if !cx.quorate() || !due {
+            return;
+        }
+        let mut held = cx.cib().clone();
+        // Comparing all resources would delay a new view.
+        for section in [held.resources(), held.constraints()].into_iter().flatten() {
+            held.clear(section);
+        }
+        let mut next = held.clone();
+        for constraint in cx.left_by_commands() {
+            cover!(OrphanedBanRemoved);
+            let section = held.constraints_mut();
+            held.copy_from(section, usize::MAX, cx.cib(), constraint);
+        }
+        cx.complete(&mut next);
+        let patch = patch::diff(&held, &next);
+        self.term.housekeeping_at = patch.as_ref().map(|_| now + RETRY_MS);
+        let Some(patch) = patch else { return };
+        self.worked_in_step = true;
+        self.queue_change(
+            cx,
+            ChangeRequest {
+                origin: None,
+                patch,
+                base: None,
+                force: false,
+                user: Some("hacluster".to_owned()),
+                made: None,
+            },
+        );
+    }
+}

@@ -1,0 +1,312 @@
+//! The DC's work: it has transitions scheduled, runs them, and carries out changes and other requests.
+//!
+//! A `Controller` exists while the last installed view names this node as the DC. Operations that it leaves in flight
+//! are pending in the status, and its successor adopts them.
+
+mod changes;
+mod cleanup;
+mod commit;
+mod dampening;
+mod departures;
+mod fence_race;
+mod fire;
+mod housekeeping;
+mod no_quorum;
+mod outcome;
+mod receipts;
+mod related;
+mod removal;
+mod requests;
+mod scheduling;
+mod standing;
+mod tickets;
+mod unplanned;
+
+use crate::capacity::Capacities;
+use crate::context::{PartContext, extends};
+use crate::fencer::Fencer;
+use crate::fencing::wire::FenceAction;
+use crate::invariant::{Checked, ensure};
+use crate::membership::ViewInstalled;
+use crate::ocf::Task;
+use crate::replica::config::{Configuration, Stamp};
+use crate::replica::entry::{Entry, Origin};
+use crate::transition::runner::Runner;
+use crate::{Incarnation, NodeId};
+use changes::Changes;
+use fire::MESSAGES_PER_STEP;
+use related::Related;
+use removal::Removals;
+use rhapsody_protocol::{CoreError, Response};
+use rhapsody_transition::Action;
+use std::collections::{BTreeMap, BTreeSet};
+use tickets::PendingTicket;
+
+#[derive(Default)]
+pub(crate) struct Controller {
+    phase: Phase,
+    term: Term,
+    changes: Changes,
+    removals: Removals,
+    /// As the scheduler evaluated it for the last transition.
+    start_failure_is_fatal: Option<bool>,
+    recheck_at: Option<u64>,
+    /// When the scheduler was called within the last second.
+    recent: Vec<u64>,
+    /// When each dampened attribute is written, by name.
+    dampened: BTreeMap<String, u64>,
+    /// Until when each detached node is awaited.
+    absent: BTreeMap<NodeId, u64>,
+    tickets: Vec<PendingTicket>,
+    /// Clients that wait for the cluster to be idle, with their deadlines.
+    waiters: Vec<(Origin, u64)>,
+    /// The whole configuration was traversed for the current input; more such work waits for the next one.
+    worked_in_step: bool,
+}
+
+#[derive(Default)]
+enum Phase {
+    #[default]
+    Idle,
+    Scheduling {
+        request: u64,
+        since: u64,
+        /// The scheduler's input has changed since, so its result will be dropped.
+        stale: bool,
+    },
+    Running {
+        runner: Box<Runner>,
+        /// Resources that must not start under `no-quorum-policy=freeze`.
+        frozen: BTreeSet<String>,
+        related: Related,
+        unplanned: Vec<InFlightOp>,
+    },
+}
+
+impl Phase {
+    fn runner(&self) -> Option<&Runner> {
+        if let Phase::Running { runner, .. } = self { Some(runner) } else { None }
+    }
+
+    fn runner_mut(&mut self) -> Option<&mut Runner> {
+        if let Phase::Running { runner, .. } = self { Some(runner) } else { None }
+    }
+}
+
+/// State that belongs to one view.
+#[derive(Default)]
+struct Term {
+    /// Since when the CIB differs from the input of the last transition.
+    dirty_since: Option<u64>,
+    /// By node and operation key.
+    in_flight: BTreeMap<(NodeId, String), InFlightOp>,
+    /// The numbers of entries that the transition caused, and that therefore do not abort it.
+    planned: BTreeSet<u64>,
+    /// A node that may shut down waits for the other members' operations until then.
+    leave_at: Option<u64>,
+    /// Nodes that have asked to detach.
+    detaching: BTreeMap<NodeId, Incarnation>,
+    /// The number of the first of the two entries of a [`standing`] change.
+    standing: Option<u64>,
+    /// The last entry that each member has confirmed.
+    receipts: BTreeMap<NodeId, u64>,
+    /// When [`housekeeping`] runs next; `None` if the CIB is complete.
+    housekeeping_at: Option<u64>,
+}
+
+#[derive(Debug, Clone)]
+struct InFlightOp {
+    transition_key: String,
+    /// When the operation counts as lost.
+    deadline: u64,
+    resource: String,
+    task: Task,
+    /// It was started in an earlier view.
+    adopted: bool,
+}
+
+impl InFlightOp {
+    /// Whether it changes the state of this resource.
+    fn changes(&self, resource: &str) -> bool {
+        self.task.is_recorded() && self.task != Task::Monitor && self.resource == resource
+    }
+}
+
+pub(crate) struct Reads<'a> {
+    pub below: crate::fencer::Reads<'a>,
+    pub fencer: &'a Fencer,
+    pub capacities: &'a Capacities,
+    /// The number of messages sent for the current input before this call.
+    pub messages_sent: usize,
+}
+extends!(Reads, below: crate::fencer::Reads<'a>);
+
+#[derive(Debug)]
+pub(crate) enum Effect {
+    /// Gives the entry the next number of the view, and sends it to all members.
+    Sequence(Entry),
+    /// Likewise, for an entry that the running transition causes.
+    SequencePlanned(Entry),
+    /// Likewise, and has all members confirm it.
+    SequenceConfirmed(Entry, Awaiting),
+    Answer(Origin, Response),
+    /// This configuration is about to be sequenced.
+    Prepared(Box<Configuration>, Option<Origin>),
+    RolledBack(Stamp),
+    /// A change is decided. Its entries must be applied before the next one is built.
+    ChangeDecided,
+    TransitionStarted,
+    ScheduleWasStale,
+    Fence(Box<Action>),
+    FenceRequested(Origin, String, FenceAction),
+    /// An administrator on node `by` has confirmed that the target is down.
+    FenceConfirmed {
+        target: String,
+        by: NodeId,
+    },
+}
+
+/// What waits for all members to confirm an entry.
+#[derive(Debug)]
+pub(crate) enum Awaiting {
+    Ticket(Origin),
+    Standing,
+}
+
+pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+
+impl Context<'_> {
+    fn sequence(&mut self, entry: Entry) {
+        self.emit(Effect::Sequence(entry));
+    }
+
+    fn answer(&mut self, origin: Origin, response: Response) {
+        self.emit(Effect::Answer(origin, response));
+    }
+}
+
+impl Controller {
+    /// Starts a term, and adopts the operations that are pending on its members.
+    pub fn on_view(&mut self, cx: &mut Context, installed: &ViewInstalled) {
+        let now = cx.now.mono_ms;
+        self.term = Term { dirty_since: Some(now), housekeeping_at: Some(now), ..Term::default() };
+        for (id, state) in &cx.status().nodes {
+            if !cx.is_member(*id) || installed.at_rest.contains(id) {
+                continue;
+            }
+            for (resource, op) in state.pending() {
+                let adopted = InFlightOp {
+                    transition_key: op.transition_key.clone(),
+                    deadline: now + 60_000,
+                    resource: resource.clone(),
+                    task: op.task.clone(),
+                    adopted: true,
+                };
+                self.term.in_flight.insert((*id, op.key.clone()), adopted);
+            }
+        }
+        self.adopt_dampened(cx);
+        self.resume_change(cx, installed);
+    }
+
+    pub fn begin_step(&mut self) {
+        self.worked_in_step = false;
+    }
+
+    pub fn start_failure_is_fatal(&self) -> Option<bool> {
+        self.start_failure_is_fatal
+    }
+
+    /// The entry with this number is caused by the running transition.
+    pub fn expect_entry(&mut self, number: u64) {
+        self.term.planned.insert(number);
+    }
+
+    /// An entry that a member has submitted.
+    pub fn handle_submitted(&mut self, cx: &mut Context, entry: Entry) {
+        match entry {
+            Entry::Away { node, incarnation, detached: true } => {
+                _ = self.term.detaching.insert(node, incarnation)
+            }
+            Entry::Away { node, .. } => {
+                self.term.detaching.remove(&node);
+                cx.sequence(entry);
+            }
+            _ => cx.sequence(entry),
+        }
+    }
+
+    /// The timers that run only while this partition has not lost its quorum.
+    pub fn tick_duties(&mut self, cx: &mut Context) {
+        self.tick_tickets(cx);
+        self.housekeeping(cx);
+        self.tick_removals(cx);
+        self.tick_standing(cx);
+        self.tick_detached(cx);
+        self.tick_incompatible_peers(cx);
+    }
+
+    pub fn tick_waiters(&mut self, cx: &mut Context) {
+        let (idle, now) = (self.is_idle(cx), cx.now.mono_ms);
+        for (origin, _) in self.waiters.extract_if(.., |(_, deadline)| idle || now >= *deadline) {
+            cx.answer(origin, if idle { Response::Done } else { Response::Error(CoreError::Timeout) });
+        }
+    }
+
+    /// No transition runs, and nothing is left to do.
+    pub fn is_idle(&self, cx: &Reads) -> bool {
+        matches!(self.phase, Phase::Idle)
+            && self.term.dirty_since.is_none()
+            && self.term.in_flight.is_empty()
+            && self.changes.is_idle()
+            && cx.log.is_applied()
+            && cx.fencer.is_idle()
+    }
+
+    pub fn deadline(&self, cx: &Reads) -> Option<u64> {
+        if !cx.is_dc() {
+            return None;
+        }
+        let in_flight = self.term.in_flight.values().map(|f| f.deadline).min();
+        let waiters = self.waiters.iter().map(|w| w.1).min();
+        let leave = self.term.leave_at.filter(|at| *at > cx.now.mono_ms);
+        let removals = self.removals.deadline();
+        let house = self.term.housekeeping_at.filter(|at| *at > cx.now.mono_ms);
+        [
+            (cx.messages_sent >= MESSAGES_PER_STEP).then_some(cx.now.mono_ms),
+            house,
+            self.absent.values().copied().min(),
+            in_flight,
+            waiters,
+            self.recheck_at,
+            self.dampened.values().copied().min(),
+            leave,
+            removals,
+            self.schedule_deadline(cx),
+            self.standing_deadline(cx),
+            self.changes_deadline(cx),
+            self.tickets_deadline(cx),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
+    }
+
+    pub fn check_invariants(&self, cx: &Reads) -> Checked {
+        let view = cx.last_view().filter(|view| view.dc == cx.me()).ok_or("only the DC has a controller")?;
+        ensure(cx.is_dc() || matches!(self.phase, Phase::Idle), "no transition runs between views")?;
+        ensure(
+            self.term.in_flight.keys().all(|(node, _)| view.members.contains_key(node)),
+            "operations run on members only",
+        )?;
+        let is_aborted = self.phase.runner().is_some_and(|runner| runner.aborted.is_some());
+        ensure(
+            !is_aborted || self.term.dirty_since.is_some(),
+            "an aborted transition is followed by another",
+        )?;
+        self.check_changes(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,62 @@
+//! The DC's share of `no-quorum-policy=freeze` and `fence`.
+//!
+//! A frozen partition keeps and recovers its resources, but starts no others. The scheduler would also recover a
+//! resource whose probe failed; that is prevented, because it may run in the other partition.
+
+use super::Reads;
+use crate::Cib;
+use crate::replica::status::{History, NodeState, Status};
+use std::collections::BTreeSet;
+
+impl Reads<'_> {
+    fn is_frozen(&self) -> bool {
+        let freeze = self.options().no_quorum_policy() == rhapsody_cib::NoQuorumPolicy::Freeze;
+        freeze && !self.quorate()
+    }
+
+    /// Shows members that never had quorum in this incarnation as in standby. The other partition considers them down,
+    /// and would take over without fencing them.
+    pub(super) fn standby_newcomers(&self, status: &mut Status) {
+        let works =
+            |state: &NodeState| state.resources.values().any(|h| h.class != "stonith" && h.shows_active());
+        if !self.is_frozen() || !status.nodes.values().any(|state| state.member && works(state)) {
+            return;
+        }
+        for (id, state) in status.nodes.iter_mut().filter(|(_, state)| state.member && !works(state)) {
+            if !self.net().rows.get(id).is_some_and(|row| row.beacon.counted) {
+                state.set_attribute("standby", Some("on"));
+            }
+        }
+    }
+
+    /// Resources that no member is known to have had.
+    pub(super) fn frozen_resources(&self) -> BTreeSet<String> {
+        let Some(view) = self.view().filter(|_| self.is_frozen()) else {
+            return BTreeSet::new();
+        };
+        let nodes = self.status().nodes.iter().filter(|(id, _)| view.members.contains_key(id));
+        let histories: Vec<_> = nodes.flat_map(|(_, state)| &state.resources).collect();
+        // A resource that migrated to the other partition belongs to that.
+        let has_left = |history: &History| {
+            let target = history.departure().and_then(|to| self.id_of(&to.migration.as_ref()?.1));
+            target.is_some_and(|target| !view.members.contains_key(&target))
+        };
+        let had: BTreeSet<&String> =
+            histories.iter().filter(|(_, h)| h.shows_active() && !has_left(h)).map(|(id, _)| *id).collect();
+        histories.iter().map(|(id, _)| *id).filter(|id| !had.contains(id)).cloned().collect()
+    }
+
+    /// Lets the scheduler apply `no-quorum-policy=fence`; otherwise it applies `stop`. As with Pacemaker, quorum must
+    /// have existed first. It is also withheld if the other nodes shut down cleanly, or once fencing has failed, when
+    /// nothing would be stopped.
+    pub(super) fn allow_panic(&self, cib: &mut Cib) {
+        let has_lost_quorum = self.had_quorum() && !self.quorate();
+        let misses_some =
+            self.status().nodes.values().any(|state| !state.member && state.expected && !state.detached);
+        let has_failed = self.fencer.has_failed_since(self.installed_at());
+        if has_lost_quorum && misses_some && !has_failed {
+            let root = cib.root();
+            cib.set_attr(root, "no-quorum-panic", "1");
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! Entries are not acknowledged. Where the DC must know that all members have one, it asks for receipts.
+
+use super::tickets::PendingTicket;
+use super::{Awaiting, Context, Controller, Reads};
+use crate::NodeId;
+use crate::membership::view::ViewId;
+use crate::replica::entry::Entry;
+use crate::wire::Message;
+
+impl Controller {
+    /// `entry` has just been sequenced.
+    pub fn request_receipts(&mut self, cx: &mut Context, entry: Entry, awaiting: Awaiting) {
+        let (Some(view), number) = (cx.view_id(), cx.log.last()) else { return };
+        for member in cx.other_members() {
+            cx.send(member, Message::Have { view, number });
+        }
+        let until = cx.now.mono_ms + 3 * cx.token_ms();
+        match awaiting {
+            Awaiting::Ticket(origin) => self.tickets.push(PendingTicket { origin, entry, number, until }),
+            Awaiting::Standing => self.term.standing = Some(number),
+        }
+    }
+
+    pub fn handle_receipt(&mut self, cx: &Reads, from: NodeId, view: ViewId, number: u64) {
+        if cx.view_id() == Some(view) {
+            self.term.receipts.insert(from, number);
+        }
+    }
+
+    /// Whether every other member has given its receipt for this entry, or for a later one.
+    pub(super) fn all_have(&self, cx: &Reads, number: u64) -> bool {
+        let Some(view) = cx.last_view() else { return false };
+        let has =
+            |id: &NodeId| *id == cx.me() || self.term.receipts.get(id).is_some_and(|last| *last >= number);
+        view.members.keys().all(has)
+    }
+}

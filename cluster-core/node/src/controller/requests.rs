@@ -1,0 +1,139 @@
+//! Requests that the DC handles for the clients of all members.
+
+use super::cleanup::Cleanup;
+use super::{Context, Controller, Effect, changes};
+use crate::NodeId;
+use crate::fencing::wire::FenceAction;
+use crate::journal::EventKind;
+use crate::replica::config::Stamp;
+use crate::replica::entry::{Entry, Origin};
+use crate::replica::status::NodeState;
+use rhapsody_protocol::{CoreError, Request, Response};
+use serde_json::json;
+
+impl Controller {
+    pub fn handle_request(
+        &mut self,
+        cx: &mut Context,
+        origin: Origin,
+        request: Request,
+        made: Option<Stamp>,
+    ) {
+        match request {
+            Request::Apply { patch, base, force, user, .. } => {
+                let base = Some(base);
+                self.queue_change(
+                    cx,
+                    changes::ChangeRequest { origin: Some(origin), patch, base, force, user, made },
+                );
+            }
+            Request::Cleanup { resource, node, operation, interval_ms, strict } => {
+                let operation = operation.map(|op| format!("{op}_{}", interval_ms.unwrap_or(0)));
+                cx.clean(origin, Cleanup { resource, strict, node, operation, all: false });
+            }
+            Request::Refresh { resource, node, strict } => {
+                cx.clean(origin, Cleanup { resource, strict, node, operation: None, all: true });
+            }
+            Request::Fence { node, action } => {
+                if cx.id_of(&node).is_none() {
+                    cx.answer(origin, Response::Error(CoreError::UnknownNode { node }));
+                    return;
+                }
+                let action = match action {
+                    rhapsody_protocol::FenceAction::Reboot => FenceAction::Reboot,
+                    rhapsody_protocol::FenceAction::Off => FenceAction::Off,
+                    rhapsody_protocol::FenceAction::On => FenceAction::On,
+                };
+                cx.emit(Effect::FenceRequested(origin, node, action));
+            }
+            Request::ConfirmFenced { node } => cx.confirm_fenced(origin, node),
+            Request::CleanFenceHistory { node } => {
+                cx.sequence(Entry::FenceHistoryCleaned { target: node });
+                cx.answer(origin, Response::Done);
+            }
+            Request::SetAttribute { node, name, value, dampen_ms } => {
+                let target = match &node {
+                    Some(name) => cx.id_of(name),
+                    None => Some(origin.node),
+                };
+                let Some(target) = target else {
+                    let node = node.unwrap_or_default();
+                    cx.answer(origin, Response::Error(CoreError::UnknownNode { node }));
+                    return;
+                };
+                // An absent node's own value wins when it joins.
+                let is_here = cx.view().is_some_and(|view| view.members.contains_key(&target));
+                if !is_here && !cx.may_decide() {
+                    cx.answer(origin, Response::Error(CoreError::NoQuorum));
+                    return;
+                }
+                let unknown = NodeState::default();
+                let state = cx.state_of(target).unwrap_or(&unknown);
+                for (name, value) in state.changes(&name, value.as_deref(), dampen_ms.unwrap_or(0)) {
+                    cx.sequence(Entry::Attribute { node: target, name, value });
+                }
+                cx.answer(origin, Response::Done);
+            }
+            Request::SetTicket { ticket, values } => {
+                self.set_ticket(cx, origin, Entry::Ticket { ticket, values })
+            }
+            Request::KeepStopped { resources, for_ms, holder } => {
+                self.keep_stopped(cx, resources, for_ms, holder);
+                cx.answer(origin, Response::Done);
+            }
+            Request::Wait { timeout_ms } => self.waiters.push((origin, cx.now.mono_ms + timeout_ms)),
+            Request::ExpectedVotes { votes } => {
+                // Idempotent, so it can be resent to the next DC.
+                cx.sequence(Entry::ExpectedVotes { votes });
+                cx.answer(origin, Response::Done);
+            }
+            Request::CancelWaitForAll => cx.stop_waiting(origin),
+            _ => cx.answer(origin, Response::Error(CoreError::Unsupported)),
+        }
+    }
+}
+
+impl Context<'_> {
+    fn stop_waiting(&mut self, origin: Origin) {
+        let waiting = self.view().is_some_and(|view| view.quorum.waiting);
+        if waiting {
+            self.event(EventKind::Quorum, "an administrator cancelled wait_for_all", json!({"forced": true}));
+            let missing =
+                self.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| !self.is_member(*id));
+            for id in missing.collect::<Vec<_>>() {
+                self.confirm_down(id, origin.node);
+            }
+            self.sequence(Entry::StopWaiting);
+            self.answer(origin, Response::Done);
+        } else {
+            let text = "the cluster is not waiting for nodes to establish quorum".to_owned();
+            self.answer(origin, Response::Error(CoreError::Refused { text }));
+        }
+    }
+
+    fn confirm_fenced(&mut self, origin: Origin, node: String) {
+        let Some(id) = self.id_of(&node) else {
+            self.answer(origin, Response::Error(CoreError::UnknownNode { node }));
+            return;
+        };
+        if self.is_member(id) {
+            let text = format!("{node} is a member of the cluster: it is not down");
+            self.answer(origin, Response::Error(CoreError::Refused { text }));
+            return;
+        }
+        self.confirm_down(id, origin.node);
+        self.answer(origin, Response::Done);
+    }
+
+    fn confirm_down(&mut self, id: NodeId, asked_on: NodeId) {
+        let node = self.name(id);
+        let incarnation = self.state_of(id).map_or(0, |p| p.incarnation);
+        self.event(
+            EventKind::Fence,
+            format!("an administrator confirmed that {node} is down"),
+            json!({"node": node, "result": "confirmed"}),
+        );
+        self.emit(Effect::FenceConfirmed { target: node, by: asked_on });
+        self.sequence(Entry::Fenced { node: id, incarnation });
+    }
+}

@@ -1,0 +1,218 @@
+//! When the scheduler is called, and whether its result is still valid.
+
+use super::{Context, Controller, Effect, Phase, Reads};
+use crate::Output;
+use crate::coverage::cover;
+use crate::journal::EventKind;
+use crate::replica::render::Reader;
+use crate::replica::snapshot::CibSnapshot;
+use crate::transition::basis::Basis;
+use crate::transition::runner::Runner;
+use crate::wire::Message;
+use serde_json::json;
+
+/// How long an aborted transition's operations are awaited before the scheduler is called anyway.
+const DRAIN_MS: u64 = 1000;
+/// Likewise, if agents have had a pre-notification and are owed the post-notification.
+const NOTIFY_DRAIN_MS: u64 = 20_000;
+const SCHEDULES_PER_SECOND: usize = 20;
+/// A scheduler that does not answer for so long is asked again.
+const SCHEDULER_TIMEOUT_MS: u64 = 120_000;
+
+impl Controller {
+    /// Called when the CIB has changed in a way that the transition does not expect.
+    pub fn abort_transition(&mut self, cx: &mut Context, why: &str) {
+        self.invalidate_schedule();
+        self.schedule_again(cx);
+        let Some(runner) = self.phase.runner_mut() else { return };
+        if runner.aborted.is_none() {
+            runner.abort(why);
+            let number = runner.number;
+            cx.event(
+                EventKind::Transition,
+                format!("transition {number} aborted: {why}"),
+                json!({"transition": number, "phase": "aborted", "reason": why}),
+            );
+        }
+    }
+
+    pub fn tick_transition(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        self.expire_operations(cx);
+        self.fire_ready(cx);
+        self.end_transition(cx);
+        if self.recheck_at.is_some_and(|at| now >= at) {
+            self.recheck_at = None;
+            self.term.dirty_since.get_or_insert(now);
+        }
+        if matches!(self.phase, Phase::Scheduling { since, .. } if now >= since + SCHEDULER_TIMEOUT_MS) {
+            self.phase = Phase::Idle;
+            self.term.dirty_since.get_or_insert(now);
+        }
+        let Some(since) = self.term.dirty_since else { return };
+        if matches!(self.phase, Phase::Scheduling { .. })
+            || (self.phase.runner().is_none() && now < self.schedule_not_before())
+            || now < since + cx.transition_delay_ms()
+        {
+            return;
+        }
+        if let Some(runner) = self.phase.runner() {
+            let landed = runner.in_flight() == 0;
+            let timeout = if runner.owes() { NOTIFY_DRAIN_MS } else { DRAIN_MS };
+            if runner.aborted.is_none() || !(landed || now >= since + timeout) {
+                return;
+            }
+        } else if !self.term.in_flight.is_empty() && now < since + DRAIN_MS {
+            return;
+        }
+        self.recent.retain(|at| now < at + 1000);
+        self.recent.push(now);
+        self.term.dirty_since = None;
+        self.end_phase(cx);
+        let request = cx.next_schedule;
+        self.phase = Phase::Scheduling { request, since: now, stale: false };
+        let picture = Box::new(cx.scheduler_input(Some(self)));
+        let basis = Basis::new(cx, self.term.in_flight.keys().cloned().collect());
+        cx.output(Output::Schedule { request, picture, basis, now: cx.wall_s() });
+    }
+
+    fn schedule_not_before(&self) -> u64 {
+        if self.recent.len() < SCHEDULES_PER_SECOND { 0 } else { self.recent[0] + 1000 }
+    }
+
+    pub(super) fn schedule_deadline(&self, cx: &Reads) -> Option<u64> {
+        if cx.quorum_lost() {
+            return None;
+        }
+        if let Phase::Scheduling { since, .. } = self.phase {
+            return Some(since + SCHEDULER_TIMEOUT_MS);
+        }
+        let since = self.term.dirty_since?;
+        let delayed = since + cx.transition_delay_ms();
+        if cx.now.mono_ms < delayed {
+            return Some(delayed);
+        }
+        if self.phase.runner().is_some() || !self.term.in_flight.is_empty() {
+            let until = [since + DRAIN_MS, since + NOTIFY_DRAIN_MS];
+            return until.into_iter().find(|at| *at > cx.now.mono_ms);
+        }
+        Some(self.schedule_not_before())
+    }
+
+    fn begin_transition(&mut self, cx: &mut Context, runner: Box<Runner>) {
+        let now = cx.now.mono_ms;
+        let wall_s = cx.wall_s();
+        let recheck = cx.options().duration_ms("cluster-recheck-interval");
+        let transition = runner.transition();
+        let at = transition.recheck_at.map(|at| {
+            let ahead = u64::try_from(at - wall_s).unwrap_or(0).max(1).saturating_mul(1000);
+            now + ahead
+        });
+        cover!(RecheckScheduled, at.is_some());
+        let regular = (recheck > 0).then_some(now + recheck);
+        self.recheck_at = [at, regular].into_iter().flatten().min();
+        self.start_failure_is_fatal = Some(transition.start_failure_is_fatal);
+        if transition.actions.is_empty() {
+            return;
+        }
+        let (number, actions) = (runner.number, transition.actions.len());
+        let unplanned = self.unplanned_operations(cx, transition);
+        self.phase =
+            Phase::Running { runner, frozen: cx.frozen_resources(), related: self.related(cx), unplanned };
+        cx.emit(Effect::TransitionStarted);
+        self.limit_actions(cx);
+        self.announce_transition(cx, number, actions, false);
+        self.fire_ready(cx);
+        self.end_transition(cx);
+    }
+
+    fn end_transition(&mut self, cx: &mut Context) {
+        let Some(runner) = self.phase.runner_mut() else { return };
+        if !runner.is_over() {
+            return;
+        }
+        let (number, left, aborted) = (runner.number, runner.left_over(), runner.aborted.is_some());
+        self.end_phase(cx);
+        if !aborted {
+            self.announce_transition(cx, number, left, true);
+        }
+    }
+
+    pub fn handle_schedule(
+        &mut self,
+        cx: &mut Context,
+        request: u64,
+        transition: Result<Box<Runner>, String>,
+    ) {
+        let mut is_wanted = false;
+        if let Phase::Scheduling { request: awaited, stale, .. } = self.phase
+            && awaited == request
+        {
+            (self.phase, is_wanted) = (Phase::Idle, !stale);
+            if stale {
+                self.schedule_again(cx);
+                cx.emit(Effect::ScheduleWasStale);
+            }
+        }
+        match transition {
+            Ok(runner) if is_wanted => self.begin_transition(cx, runner),
+            Ok(runner) => cx.output(Output::Spent(runner)),
+            Err(text) if is_wanted => {
+                self.recheck_at = Some(cx.now.mono_ms + 10_000);
+                cx.event(EventKind::Transition, format!("no transition: {text}"), json!({"phase": "failed"}));
+            }
+            Err(_) => {}
+        }
+    }
+
+    /// Drops the running transition, or the request for one.
+    pub fn end_phase(&mut self, cx: &mut Context) {
+        if let Phase::Running { runner, .. } = std::mem::take(&mut self.phase) {
+            cx.output(Output::Spent(runner));
+        }
+    }
+
+    /// Outdates a transition that is being computed, but not one that runs.
+    pub(super) fn invalidate_schedule(&mut self) {
+        if let Phase::Scheduling { stale, .. } = &mut self.phase {
+            *stale = true;
+        }
+    }
+
+    /// Has the scheduler run again after the current transition.
+    pub(super) fn schedule_again(&mut self, cx: &Reads) {
+        self.term.dirty_since.get_or_insert(cx.now.mono_ms);
+    }
+
+    pub fn limit_actions(&mut self, cx: &Reads) {
+        let Some(runner) = self.phase.runner_mut() else { return };
+        let options = cx.options();
+        runner.limit(|node| cx.capacities.limit(&cx.config, node, &options));
+    }
+
+    fn announce_transition(&mut self, cx: &mut Context, number: u32, actions: usize, ended: bool) {
+        for member in cx.other_members() {
+            cx.send(member, Message::Transition { number, actions, ended });
+        }
+        cx.output(cx.transition_event(cx.me(), number, actions, ended));
+    }
+}
+
+impl Reads<'_> {
+    /// The CIB with the adjustments that only the scheduler sees.
+    pub fn scheduler_input(&self, controller: Option<&Controller>) -> CibSnapshot {
+        let mut picture = self.snapshot_for(Reader::Scheduler);
+        self.show_members(&mut picture.configuration);
+        if let Some(controller) = controller {
+            controller.stop_removals(&mut picture.configuration);
+        }
+        self.allow_panic(&mut picture.configuration);
+        self.standby_newcomers(&mut picture.status);
+        self.standby_if_unfencing_failed(&mut picture.status);
+        picture
+    }
+
+    fn transition_delay_ms(&self) -> u64 {
+        self.options().duration_ms("transition-delay").min(u32::MAX.into())
+    }
+}

@@ -1,0 +1,47 @@
+//! `last_man_standing`: drops lost nodes from the expected votes after a time, and restores those that return.
+//!
+//! Each change is sequenced twice. After the first entry, quorum needs both the old and the new count. The second,
+//! after which the new count is enough, follows when all members have the first and their disks have the view.
+//! Otherwise a node that is cut off or loses power in between could form a second quorum by the old count.
+
+use super::{Awaiting, Context, Controller, Effect, Reads};
+use crate::NodeId;
+use crate::bugs::planted;
+use crate::coverage::cover;
+use crate::quorum::standing::{self, Change};
+use crate::replica::entry::Entry;
+use std::collections::BTreeSet;
+
+impl Controller {
+    /// `None`: no change is due, or it waits for members.
+    pub(super) fn standing_deadline(&self, cx: &Reads) -> Option<u64> {
+        self.next_standing(cx).map(|(at, _)| at)
+    }
+
+    fn next_standing(&self, cx: &Reads) -> Option<(u64, BTreeSet<NodeId>)> {
+        let view =
+            cx.view().filter(|view| view.dc == cx.me() && !planted!(cx.config, IgnoresLastManStanding))?;
+        let change = standing::change(&cx.config, cx.quorum_memory(), &view.quorum, &view.ids())?;
+        let is_persisted = || cx.members_not_durable(view).is_empty();
+        cover!(StandingAwaitsDisks, self.term.standing.is_some() && !is_persisted());
+        let waits = self.term.standing.is_some_and(|first| !self.all_have(cx, first) || !is_persisted());
+        if waits || cx.quorum_lost() {
+            return None;
+        }
+        let began = cx.installed_at();
+        Some(match change {
+            Change::TakeBack(nodes) => (began, nodes),
+            Change::GiveUp(nodes) => (began + cx.config.corosync.quorum.window_ms(), nodes),
+        })
+    }
+
+    pub(super) fn tick_standing(&mut self, cx: &mut Context) {
+        let Some((_, nodes)) = self.next_standing(cx).filter(|(at, _)| cx.now.mono_ms >= *at) else { return };
+        self.term.standing = None;
+        if cx.quorum_memory().next_standing == nodes {
+            cx.sequence(Entry::Standing { nodes });
+        } else {
+            cx.emit(Effect::SequenceConfirmed(Entry::Standing { nodes }, Awaiting::Standing));
+        }
+    }
+}

@@ -1,0 +1,426 @@
+use super::{Controller, Effect};
+use crate::Input;
+use crate::fixture::{Fixture, effects};
+use crate::replica::entry::{Entry, Origin};
+use crate::testing::{SingleNode, action};
+use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response};
+
+#[test]
+fn a_refresh_counts_also_while_a_deleted_resource_is_cleaned_up() {
+    let mut one = SingleNode::new("<resources><primitive id='a'/></resources>");
+    one.plan(vec![action(1, "start", "a", ""), action(2, "start", "b", "")]);
+    one.ends(0);
+    one.ends(0);
+    let mut forget = action(2, "lrm_delete", "b", "");
+    forget.inputs = vec![rhapsody_transition::ActionId(1)];
+    one.plan(vec![action(1, "stop", "b", ""), forget]);
+    let request = Request::Refresh { resource: Some("a".into()), node: None, strict: false };
+    one.give(Input::Request { id: 1, request });
+    one.ends(0);
+    one.pass(100);
+    assert!(one.asked.is_some(), "what runs must be looked for");
+}
+
+/// A clone that was unique is an ordinary one again.
+#[test]
+fn an_instance_is_stopped_under_the_name_it_was_started_with() {
+    let mut one = SingleNode::new("<resources/>");
+    let of_clone = |id, task: &str, name: &str| {
+        let mut action = action(id, task, name, "");
+        action.resource.as_mut().unwrap().long_id = Some("cx:0".into());
+        action
+    };
+    one.plan(vec![action(1, "start", "cx:2", "")]);
+    one.ends(0);
+    one.plan(vec![of_clone(1, "reload-agent", "cx")]);
+    assert_eq!(one.ends(0).resource.id, "cx:2");
+    let mut start = of_clone(2, "start", "cx");
+    start.inputs = vec![rhapsody_transition::ActionId(1)];
+    let mut monitor = of_clone(3, "monitor 10000", "cx");
+    monitor.inputs = vec![rhapsody_transition::ActionId(2)];
+    one.plan(vec![of_clone(1, "stop", "cx"), start, monitor]);
+    for (task, name) in [("stop", "cx:2"), ("start", "cx"), ("monitor", "cx")] {
+        let operation = one.ends(0);
+        assert_eq!((operation.task.as_str(), operation.resource.id.as_str()), (task, name));
+    }
+    assert_eq!(one.history("cx:2_last_0").unwrap()["operation"], "stop");
+}
+
+/// What was colocated with it, or had no room beside it, can run now.
+#[test]
+fn planned_history_deletion_reschedules_without_abort() {
+    let mut one = SingleNode::new("<resources/>");
+    one.plan(vec![action(1, "start", "b", "")]);
+    one.ends(0);
+    one.plan(vec![action(1, "stop", "b", "")]);
+    one.ends(0);
+    let mut next = action(3, "start", "c", "");
+    next.inputs = vec![rhapsody_transition::ActionId(2)];
+    one.plan(vec![action(1, "lrm_delete", "b", ""), action(2, "start", "a", ""), next]);
+    one.ends(0);
+    one.pass(100);
+    assert!(one.asked.is_none());
+    assert_eq!(one.ends(0).resource.id, "c");
+    one.pass(100);
+    assert!(one.asked.is_some());
+}
+
+/// With its parameters corrected it may start where it could not.
+#[test]
+fn cleared_failure_triggers_the_scheduler() {
+    let mut one = SingleNode::new("<resources/>");
+    one.plan(vec![action(1, "start", "a", "")]);
+    one.ends(6);
+    one.pass(100);
+    one.plan(vec![action(1, "clear_failcount", "a", "")]);
+    one.pass(100);
+    assert!(one.asked.is_some());
+    one.plan(vec![action(1, "clear_failcount", "a", "")]);
+    one.pass(100);
+    assert!(one.asked.is_none(), "nothing was left to forget");
+}
+
+fn change(one: &mut SingleNode, patch: impl Fn(&mut crate::Cib)) -> Response {
+    let old = one.node.configuration().clone();
+    let mut new = old.clone();
+    patch(&mut new);
+    let version = old.version();
+    let base = ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch };
+    let patch = rhapsody_cib::patch::diff(&old, &new).unwrap();
+    let request = Request::Apply { patch, base, force: false, user: None, groups: Vec::new() };
+    one.give(Input::Request { id: 77, request });
+    one.pass(5);
+    one.replies.pop().expect("it answers")
+}
+
+#[test]
+fn invalid_change_is_refused() {
+    let mut one = SingleNode::new("<resources><primitive id='a' class='lsb' type='x'/></resources>");
+    let add = |id: &'static str, name: &'static str| {
+        move |cib: &mut crate::Cib| {
+            let resources = cib.resources().unwrap();
+            let e = cib.append(resources, name);
+            [("id", id), ("class", "lsb"), ("type", "x")].iter().for_each(|(n, v)| cib.set_attr(e, n, v));
+        }
+    };
+    for (id, name) in [("a", "primitive"), ("b", "primitiv")] {
+        let answer = change(&mut one, add(id, name));
+        assert!(matches!(answer, Response::Error(CoreError::Invalid { .. })), "{answer:?}");
+    }
+    let answer = change(&mut one, add("b", "primitive"));
+    assert!(matches!(answer, Response::Applied { .. }), "{answer:?}");
+}
+
+#[test]
+fn a_member_stays_listed() {
+    let mut one =
+        SingleNode::new("<nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources/>");
+    let answer = change(&mut one, |cib| {
+        let nodes = cib.nodes().unwrap();
+        for node in cib.children(nodes).collect::<Vec<_>>() {
+            cib.remove(node);
+        }
+    });
+    assert!(matches!(answer, Response::Applied { .. }), "{answer:?}");
+    let xml = one.node.configuration().to_xml();
+    assert!(xml.contains("uname=\"n1\"") && !xml.contains("uname=\"n2\""), "{xml}");
+}
+
+#[test]
+fn shutdown_waits_briefly_for_other_operations() {
+    for (ends, passes) in [(true, 10), (false, 6000)] {
+        let mut one = SingleNode::new("<resources/>");
+        let mut leave = action(2, "do_shutdown", "a", "");
+        (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
+        one.give(Input::Request { id: 1, request: Request::Stop });
+        one.plan(vec![leave, action(1, "notify", "a", "")]);
+        let dismissed = |one: &SingleNode| !one.cluster().status().nodes[&1].expected;
+        one.pass(100);
+        assert!(!dismissed(&one));
+        if ends {
+            one.ends(0);
+        }
+        one.pass(passes);
+        assert!(dismissed(&one), "the notification ended: {ends}");
+    }
+}
+
+#[test]
+fn shutdown_waits_for_a_pending_stop_despite_refresh() {
+    let mut one = SingleNode::new(
+        "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
+    );
+    one.plan(vec![action(1, "start", "a", "")]);
+    one.ends(0);
+    one.plan(vec![action(1, "stop", "a", "")]);
+    one.give(Input::Request {
+        id: 1,
+        request: Request::Refresh { resource: None, node: None, strict: false },
+    });
+    let leave = || {
+        let mut leave = action(2, "do_shutdown", "a", "");
+        (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
+        vec![leave]
+    };
+    let dismissed = |one: &SingleNode| !one.cluster().status().nodes[&1].expected;
+    one.pass(2000);
+    one.plan(leave());
+    one.pass(15_000);
+    assert!(!dismissed(&one), "the stop is under way");
+    assert_eq!(one.history("a_last_0").unwrap()["operation"], "stop");
+    one.ends(0);
+    one.give(Input::Request { id: 2, request: Request::Stop });
+    one.plan(leave());
+    one.pass(100);
+    assert!(dismissed(&one));
+}
+
+#[test]
+fn shutdown_waits_for_probes_unless_they_need_unfencing() {
+    for (first, on, waits) in [("notify", "n2", true), ("stonith", "n1", false)] {
+        let mut first = action(1, first, "b", "");
+        first.node = Some(on.to_owned());
+        let mut probe = action(2, "monitor", "a", "");
+        probe.inputs = vec![first.id];
+        let mut leave = action(3, "do_shutdown", "a", "");
+        (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
+        let id = probe.id;
+        let mut transition =
+            rhapsody_transition::Transition { actions: vec![first, probe, leave], ..Default::default() };
+        crate::transition::ordering::shutdowns(&mut transition);
+        assert_eq!(transition.actions[2].inputs.contains(&id), waits);
+    }
+}
+
+/// An operator who stops it and thinks better of it.
+#[test]
+fn stopping_resource_is_not_monitored() {
+    let mut one = SingleNode::new(
+        "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
+    );
+    one.plan(vec![action(1, "start", "a", "")]);
+    one.ends(0);
+    one.plan(vec![action(1, "stop", "a", "")]);
+    // As long as the stop has not ended the scheduler takes it for running.
+    one.plan(vec![action(1, "monitor 10000", "a", "")]);
+    one.ends(0);
+    assert!(one.executes.is_empty(), "{:?}", one.executes);
+    one.pass(10);
+    assert!(one.asked.is_some(), "the stop has ended");
+}
+
+/// Without quorum its configuration stays empty.
+#[test]
+fn scheduler_sees_a_member_that_never_had_quorum() {
+    let fixture = Fixture::new("", &[1]);
+    let input = fixture.controller_reads().scheduler_input(None).write().to_xml();
+    assert!(input.contains(r#"<node id="1" uname="n1"/>"#), "{input}");
+    assert!(!fixture.cluster().cib().to_xml().contains("<node "), "it is not written");
+}
+
+#[test]
+fn a_node_keeps_its_name_when_it_has_another_number() {
+    let remote = r#"<node id="r" uname="r" type="remote"/>"#;
+    let one = SingleNode::new(&format!(r#"<nodes><node id="7" uname="n1"/>{remote}</nodes>"#));
+    let xml = one.node.configuration().to_xml();
+    let nodes = format!(r#"<nodes><node id="1" uname="n1"/>{remote}</nodes>"#);
+    assert!(xml.contains(&nodes), "{xml}");
+}
+
+#[test]
+fn failure_expiry_triggers_the_scheduler() {
+    let mut one = SingleNode::new("<resources/>");
+    one.plan_until(vec![], Some(one.wall_ms as i64 / 1000 + 7));
+    one.pass(5000);
+    assert!(one.asked.is_none());
+    one.pass(3000);
+    let now = one.asked.as_ref().map(|(_, _, now)| *now);
+    assert!(now.is_some_and(|now| now >= 1_700_000_007), "{now:?}");
+}
+
+#[test]
+fn deleted_resource_is_probed_after_cleanup() {
+    let mut one = SingleNode::new("<resources/>");
+    one.plan(vec![action(1, "start", "gone", "address=1")]);
+    one.ends(0);
+    one.plan(vec![action(1, "stop", "gone", "")]);
+    one.ends(1);
+    let cleanup =
+        Request::Cleanup { resource: None, node: None, operation: None, interval_ms: None, strict: false };
+    one.give(Input::Request { id: 1, request: cleanup });
+    let probe = one.ends(0);
+    assert_eq!((probe.task.as_str(), probe.params["address"].as_str()), ("monitor", "1"));
+    assert!(one.history("gone_last_0").is_some_and(|op| op["rc-code"] == "0"), "the scheduler stops it");
+}
+
+#[test]
+fn keep_stopped_is_visible_only_to_the_scheduler() {
+    let mut one = SingleNode::new("<resources><group id='g'><primitive id='a'/></group></resources>");
+    let stopped =
+        |cib: &crate::Cib| cib.to_xml().contains("id=\"g-removal-target-role\" name=\"target-role\"");
+    let keep = Request::KeepStopped { resources: vec!["g".into()], for_ms: 1000, holder: 1 };
+    one.give(Input::Request { id: 1, request: keep });
+    one.pass(10);
+    assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| stopped(cib)));
+    assert!(!stopped(&one.node.cib()));
+    let another_ends = Request::KeepStopped { resources: vec!["g".into()], for_ms: 0, holder: 2 };
+    one.give(Input::Request { id: 2, request: another_ends });
+    let cib = one.node.to_plan_for().write();
+    assert!(stopped(&cib), "this one says it yet");
+    one.plan(vec![]);
+    one.pass(1000);
+    assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| !stopped(cib)), "nobody says it any more");
+}
+
+#[test]
+fn detach_waits_for_running_operations() {
+    let mut one = SingleNode::new("<resources/>");
+    one.plan(vec![action(1, "start", "a", "")]);
+    one.give(Input::Request { id: 1, request: Request::Detach });
+    one.pass(100);
+    assert!(one.replies.is_empty(), "a start is under way");
+    let a = one.history("a_last_0").unwrap();
+    assert_eq!(a["operation"], "start", "it is not forgotten: {a:?}");
+    let cib = one.node.cib().to_xml();
+    assert!(!cib.contains("#away"), "nobody knows yet what runs there: {cib}");
+    one.ends(0);
+    one.pass(10);
+    assert!(matches!(one.replies[..], [Response::Done]) && one.node.deadline().is_none(), "it has gone");
+}
+
+#[test]
+fn refresh_keeps_the_history_of_an_absent_node() {
+    let mut one = SingleNode::new("<resources/>");
+    one.plan(vec![action(1, "start", "a", "")]);
+    one.ends(0);
+    let detached =
+        crate::replica::status::NodeState { member: false, ..one.cluster().status().nodes[&1].clone() };
+    one.status_mut().nodes.insert(2, detached);
+    let request = Request::Refresh { resource: None, node: None, strict: false };
+    one.give(Input::Request { id: 1, request });
+    let knows = |id: u32| one.cluster().status().nodes[&id].resources.contains_key("a");
+    assert!(knows(2) && !knows(1));
+}
+
+/// An address follows a database whose start takes long, and the operator changes something meanwhile.
+#[test]
+fn dependent_stop_waits_for_a_slow_start() {
+    let mut one = SingleNode::new("<resources/>");
+    one.plan(vec![action(1, "start", "address", "")]);
+    one.ends(0);
+    one.plan(vec![action(1, "start", "database", "")]);
+    let slow = one.executes.pop().unwrap();
+    let after = |mut action: rhapsody_transition::Action, inputs: &[u32]| {
+        action.inputs = inputs.iter().copied().map(rhapsody_transition::ActionId).collect();
+        action
+    };
+    let plan = || {
+        vec![
+            action(1, "start", "database", ""),
+            action(2, "stop", "address", ""),
+            after(action(3, "start", "address", ""), &[1, 2]),
+            action(4, "start", "another", ""),
+        ]
+    };
+    one.plan(plan());
+    assert_eq!(one.ends(0).resource.id, "another");
+    one.pass(5000);
+    assert!(one.executes.is_empty(), "{:?}", one.executes);
+    one.ended(slow.id, crate::OpStatus::Done, 0);
+    assert_eq!((one.executes[0].resource.id.as_str(), one.executes[0].task.as_str()), ("address", "stop"));
+}
+
+/// The one node is the target. That it is the source as well does not matter to it.
+#[test]
+fn migrated_resource_keeps_its_start_parameters() {
+    let mut one = SingleNode::new("<resources/>");
+    let way = "CRM_meta_migrate_source=n1 CRM_meta_migrate_target=n1";
+    one.plan(vec![action(1, "migrate_to", "vm", &format!("config=old {way}"))]);
+    one.ends(0);
+    assert_eq!(one.node.own_attribute("#arriving-vm"), Some("n1"));
+    for task in ["migrate_from", "stop"] {
+        one.plan(vec![action(1, task, "vm", &format!("config=new {way}"))]);
+        assert_eq!(one.ends(0).params["config"], "old", "{task}");
+        assert_eq!(one.node.own_attribute("#arriving-vm"), None);
+    }
+}
+
+/// The move of a group is rolled back while its first member is being stopped.
+#[test]
+fn unplanned_operation_blocks_the_transition() {
+    for (under_way, planned) in [("stop", ("start", "second")), ("migrate_from", ("notify", "first"))] {
+        let mut one = SingleNode::new("<resources/>");
+        one.plan(vec![action(1, under_way, "first", "")]);
+        one.plan(vec![action(1, planned.0, planned.1, "")]);
+        assert_eq!(one.ends(0).task, under_way);
+        assert!(one.executes.is_empty() && one.asked.is_some(), "{under_way}: it plans anew");
+    }
+}
+
+/// Every client's change comes this way.
+#[test]
+fn a_change_may_keep_or_remove_an_unsafe_property_but_not_add_one() {
+    let mut one = SingleNode::new(
+        "<crm_config><cluster_property_set id='cib-bootstrap-options'>\
+         <nvpair id='w' name='stonith-watchdog-timeout' value='10s'/></cluster_property_set></crm_config><resources/>",
+    );
+    for (name, value, is_accepted) in [
+        ("batch-limit", "3", true),
+        ("have-watchdog", "true", false),
+        ("stonith-watchdog-timeout", "20s", false),
+        ("stonith-watchdog-timeout", "", true),
+        ("stonith-watchdog-timeout", "10s", false),
+    ] {
+        let before = one.node.configuration().clone();
+        let mut next = before.clone();
+        let set = next.child(next.crm_config().unwrap(), "cluster_property_set").unwrap();
+        rhapsody_cib::nvpair::set_or_remove(&mut next, set, name, value);
+        let patch = rhapsody_cib::patch::diff(&before, &next).unwrap();
+        let base = ConfigVersion { admin_epoch: 0, epoch: before.version().epoch };
+        let request = Request::Apply { patch, base, force: true, user: None, groups: Vec::new() };
+        one.give(Input::Request { id: 1, request });
+        one.pass(100);
+        match one.replies.pop() {
+            Some(Response::Applied { .. }) => assert!(is_accepted, "{name}={value}"),
+            Some(Response::Error(CoreError::Refused { text })) => {
+                assert!(!is_accepted && text.contains(name), "{text}")
+            }
+            other => panic!("{name}={value}: {other:?}"),
+        }
+    }
+}
+
+#[test]
+fn the_node_applies_the_rules_of_cluster_properties() {
+    for (end, is_in_effect) in [("2001-01-01", false), ("2999-01-01", true)] {
+        let one = SingleNode::new(&format!(
+            "<crm_config><cluster_property_set id='s'><rule id='r' score='0'>\
+             <date_expression id='d' operation='lt' end='{end}'/></rule>\
+             <nvpair id='q' name='no-quorum-policy' value='ignore'/></cluster_property_set></crm_config><resources/>"
+        ));
+        assert_eq!(one.cluster().ignores_quorum(), is_in_effect);
+    }
+}
+
+#[test]
+fn ticket_change_is_acknowledged_once_all_members_confirm_it() {
+    let (fixture, mut controller) = (Fixture::new("", &[1, 2, 3]), Controller::default());
+    let mut cx = fixture.context(fixture.controller_reads());
+    let request = Request::SetTicket { ticket: "T".into(), values: None };
+    controller.handle_request(&mut cx, Origin { node: 2, request: 7 }, request, None);
+    let Some(crate::context::Emitted::Effect(Effect::SequenceConfirmed(entry, awaiting))) =
+        cx.into_emitted().pop()
+    else {
+        panic!("it is not sequenced")
+    };
+    assert!(matches!(entry, Entry::Ticket { .. }));
+    let cx = &mut fixture.context(fixture.controller_reads());
+    controller.request_receipts(cx, entry, awaiting);
+    for member in [2, 3] {
+        assert!(effects(cx).is_empty());
+        controller.handle_receipt(cx, member, cx.view_id().unwrap(), 1);
+        controller.tick_tickets(cx);
+    }
+    assert!(matches!(effects(cx)[..], [Effect::Answer(Origin { request: 7, .. }, Response::Done)]));
+    assert_eq!(controller.check_invariants(cx), Ok(()));
+}

@@ -1,0 +1,51 @@
+//! Ticket changes are acknowledged only when all members have them. The client grants a revoked ticket to another site,
+//! so the change must not be lost with a DC that has just been cut off.
+
+use super::{Awaiting, Context, Controller, Effect, Reads};
+use crate::coverage::cover;
+use crate::replica::entry::{Entry, Origin};
+use rhapsody_protocol::{CoreError, Response};
+
+pub(super) struct PendingTicket {
+    pub origin: Origin,
+    pub entry: Entry,
+    pub number: u64,
+    /// If the view is intact until then, members of a version without receipts have the entry too.
+    pub until: u64,
+}
+
+impl Controller {
+    pub(super) fn set_ticket(&mut self, cx: &mut Context, origin: Origin, entry: Entry) {
+        // A minority must not grant a ticket that the majority revokes.
+        if cx.view().is_none() || !cx.may_decide() {
+            return cx.answer(origin, Response::Error(CoreError::NoQuorum));
+        }
+        if let Some(text) = cx.fence_race_refusal(cx.cib()) {
+            return cx.answer(origin, Response::Error(CoreError::Refused { text }));
+        }
+        cx.emit(Effect::SequenceConfirmed(entry, Awaiting::Ticket(origin)));
+    }
+
+    /// The entries may have been lost with the last view.
+    pub fn resequence_tickets(&mut self, cx: &mut Context) {
+        for unanswered in std::mem::take(&mut self.tickets) {
+            self.set_ticket(cx, unanswered.origin, unanswered.entry);
+        }
+    }
+
+    pub(super) fn tick_tickets(&mut self, cx: &mut Context) {
+        let (now, stands) = (cx.now.mono_ms, !cx.view_is_broken());
+        let tickets = std::mem::take(&mut self.tickets);
+        let is_known = |one: &PendingTicket| self.all_have(cx, one.number) || (stands && now >= one.until);
+        let (known, open): (Vec<PendingTicket>, _) = tickets.into_iter().partition(is_known);
+        cover!(TicketAwaitsReceipts, !open.is_empty());
+        self.tickets = open;
+        for known in known {
+            cx.answer(known.origin, Response::Done);
+        }
+    }
+
+    pub(super) fn tickets_deadline(&self, cx: &Reads) -> Option<u64> {
+        self.tickets.iter().map(|one| one.until).find(|at| *at > cx.now.mono_ms)
+    }
+}

@@ -1,0 +1,38 @@
+//! Holds a transition back while an operation that it does not contain is in flight.
+//!
+//! The scheduler sees a resource with a pending stop, demote, promote or migration in its earlier state, and usually
+//! schedules the same operation again. If it does not, as when a move is reverted, it could start the second member of
+//! a group while the first stops. The operation's result then triggers a new transition.
+
+use super::{Controller, InFlightOp, Phase, Reads};
+use crate::NodeId;
+use crate::ocf::Task;
+use rhapsody_transition::{Action, Transition};
+
+impl Controller {
+    pub(super) fn unplanned_operations(&self, cx: &Reads, transition: &Transition) -> Vec<InFlightOp> {
+        let is_planned = |(node, key): &(NodeId, String)| {
+            transition
+                .actions
+                .iter()
+                .any(|action| action.key == *key && cx.action_node(action) == Some(*node))
+        };
+        let in_flight = self.term.in_flight.iter().filter(|(key, op)| match op.task {
+            Task::Stop | Task::Demote | Task::Promote | Task::MigrateFrom => !is_planned(key),
+            // The same key does not say that a migration has the same target.
+            Task::MigrateTo => true,
+            _ => false,
+        });
+        in_flight.map(|(_, op)| op.clone()).collect()
+    }
+
+    /// A migration may hang on a dead peer, so it blocks only its own resource. Without quorum, stops never wait.
+    pub(super) fn awaits_unplanned(&self, cx: &Reads, action: &Action, resource: &str) -> bool {
+        let holds = |op: &InFlightOp| match op.task.is_migration() {
+            true => op.resource == resource,
+            false => cx.may_decide() || matches!(Task::of(action), Task::Start | Task::Promote),
+        };
+        !matches!(Task::of(action), Task::Monitor | Task::Cancel)
+            && matches!(&self.phase, Phase::Running { unplanned, .. } if unplanned.iter().any(holds))
+    }
+}

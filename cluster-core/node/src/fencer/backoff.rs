@@ -1,0 +1,48 @@
+//! Breaks reboot loops.
+//!
+//! If a node boots faster than its fence device acts, a reboot requested for one incarnation kills the next, which is
+//! then lost and fenced in turn. After two such rounds, fencing backs off exponentially so that the node can rejoin.
+
+use super::{Fencer, Reads};
+use crate::coverage::cover;
+use crate::fencing::wire::FenceAction;
+use crate::{Incarnation, NodeId};
+
+/// The last incarnation of a node that a transition wanted fenced.
+#[derive(Default)]
+pub(super) struct Round {
+    incarnation: Incarnation,
+    /// How many incarnations in a row were lost while the one before was being rebooted.
+    count: u32,
+    not_before: u64,
+    /// The last reboot that a device has reported: of which incarnation, when, and how long it took.
+    reported: Option<(Incarnation, u64, u64)>,
+}
+
+impl Fencer {
+    pub(super) fn note_reboot(&mut self, cx: &Reads, node: NodeId, incarnation: Incarnation, took_ms: u64) {
+        self.rounds.entry(node).or_default().reported = Some((incarnation, cx.now.mono_ms, took_ms));
+    }
+
+    /// How long to delay the fencing of the target's current incarnation.
+    pub(super) fn backoff_ms(&mut self, cx: &Reads, target: &str) -> u64 {
+        let Some(node) = cx.id_of(target) else { return 0 };
+        let incarnation = cx.state_of(node).map_or(0, |state| state.incarnation);
+        let (now, token_ms) = (cx.now.mono_ms, cx.token_ms());
+        let mut operations =
+            self.operations.iter().filter(|op| op.target == target && op.incarnation < incarnation);
+        let at_work = operations
+            .find(|op| op.delegation().is_some() && op.action == FenceAction::Reboot)
+            .map(|op| op.since);
+        let round = self.rounds.entry(node).or_default();
+        if round.incarnation != incarnation {
+            let just_done = round.reported.filter(|(of, at, _)| *of < incarnation && now < at + 3 * token_ms);
+            let took_ms = just_done.map(|(_, _, took_ms)| took_ms).or(at_work.map(|since| now - since));
+            (round.incarnation, round.count) = (incarnation, took_ms.map_or(0, |_| round.count + 1));
+            let times = round.count.checked_sub(2).map_or(0, |more| 1 << more.min(5));
+            cover!(RebootLoopBacksOff, times > 0);
+            round.not_before = now + times * (took_ms.unwrap_or(0) + token_ms);
+        }
+        round.not_before.saturating_sub(now)
+    }
+}

@@ -1,0 +1,157 @@
+//! The owner's handling of call results, and the end of an operation.
+
+use super::operation::{FenceOperation, State};
+use super::{Context, Effect, Fencer, SLOW_RETRY_MS};
+use crate::coverage::cover;
+use crate::fencing::wire::{End, FenceAction};
+use crate::fencing::{UNFENCED, UNFENCED_IN};
+use crate::journal::EventKind;
+use crate::replica::entry::Entry;
+use crate::{Incarnation, NodeId};
+use rhapsody_protocol::{CoreError, Response};
+use serde_json::json;
+
+/// The interval and the number of retries for a delegate that has not installed the view yet.
+const NOT_NOW_MS: u64 = 50;
+const NOT_NOW_TIMES: u32 = 40;
+
+impl Fencer {
+    pub fn handle_fence_end(&mut self, cx: &mut Context, from: NodeId, id: u64, end: End) {
+        let now = cx.now.mono_ms;
+        let is_it = |a: &FenceOperation| {
+            a.delegation().is_some_and(|delegation| delegation.call.id == id && delegation.member == from)
+        };
+        let Some(i) = self.operations.iter().position(is_it) else { return };
+        let op = &mut self.operations[i];
+        let State::Delegated(delegation) = std::mem::replace(&mut op.state, State::Waiting { until: now })
+        else {
+            return;
+        };
+        if op.last_member.is_none() || matches!(end, End::Failed(_)) {
+            op.last_member = Some(from);
+        }
+        if let End::Failed(why) = &end {
+            // Logged now, because the success of another device would hide it.
+            let (target, device) = (op.target.clone(), &delegation.call.device);
+            let text = format!("fence device {device} has failed for {target}: {why}");
+            let fields = json!({"node": target, "device": device, "phase": "device", "result": "failed", "reason": why});
+            cx.event(EventKind::Fence, text, fields);
+        }
+        if self.operations[i].lost {
+            self.note_possible_fabric_fencing(cx, &delegation.call, &end);
+        }
+        let op = &mut self.operations[i];
+        match end {
+            End::Done => {
+                if op.escalation.done() {
+                    self.record_success(cx, self.operations[i].number, from);
+                    self.operation_succeeded(cx, i, &delegation.call.device);
+                } else if op.lost {
+                    self.note_partial_level(&delegation.call);
+                }
+            }
+            End::Failed(why) => op.escalation.failed(from, why),
+            End::Cannot(why) => op.escalation.cannot(from, why),
+            End::Foreign => {
+                op.escalation.skip_level(Some(format!("{} does not fence it", delegation.call.device)));
+            }
+            End::NotNow => {
+                op.deferrals += 1;
+                op.state = State::Waiting { until: now + NOT_NOW_MS };
+                if op.deferrals > NOT_NOW_TIMES {
+                    op.escalation.cannot(from, "a member is in another view".to_owned());
+                }
+            }
+        }
+    }
+
+    /// Powering the target on again may still follow.
+    fn operation_succeeded(&mut self, cx: &mut Context, i: usize, device: &str) {
+        let op = &mut self.operations[i];
+        let took = cx.now.mono_ms.saturating_sub(op.since);
+        let (target, action, incarnation, planned) =
+            (op.target.clone(), op.action, op.incarnation, op.planned);
+        let (origins, attributes) = (std::mem::take(&mut op.origins), std::mem::take(&mut op.attributes));
+        self.log_success(cx, &target, action, device, took);
+        for origin in origins {
+            cx.emit(Effect::Answer(origin, Response::Done));
+        }
+        let node = cx.id_of(&target);
+        if let (Some(node), FenceAction::Reboot) = (node, action) {
+            self.note_reboot(cx, node, incarnation, took);
+        }
+        cover!(
+            LateReportSparesNewIncarnation,
+            node.and_then(|id| cx.state_of(id)).is_some_and(|s| s.incarnation > incarnation)
+        );
+        cover!(PowerOnIsNotFencing, action == FenceAction::On && !planned);
+        match node {
+            Some(node) if action.is_off_or_reboot() => self.confirm_fenced(cx, node, incarnation),
+            Some(node) if planned => self.record_unfencing(cx, node, attributes),
+            _ => {}
+        }
+        // For a cluster node, `Entry::Fenced` confirms the action instead.
+        if !action.is_off_or_reboot() || node.is_none() {
+            cx.emit(Effect::Finished { target, action, ok: true });
+        }
+    }
+
+    /// Sets the attributes from which the scheduler knows when, and with which devices, the node was unfenced.
+    fn record_unfencing(
+        &mut self,
+        cx: &mut Context,
+        node: NodeId,
+        attributes: Vec<(String, Option<String>)>,
+    ) {
+        cover!(UnfencingRecorded);
+        let now = Some(cx.wall_s().to_string());
+        let view = cx.last_view().map(|view| view.id.counter.to_string());
+        for (name, value) in
+            [(UNFENCED_IN.to_owned(), view), (UNFENCED.to_owned(), now)].into_iter().chain(attributes)
+        {
+            cx.emit(Effect::SubmitPlanned(Entry::Attribute { node, name, value }));
+        }
+        self.clear_failed_unfencing(cx, node);
+    }
+
+    /// The operation has succeeded, was cancelled, or has failed.
+    pub(super) fn operation_ended(&mut self, cx: &mut Context, op: FenceOperation) {
+        if op.escalation.has_succeeded() {
+            return;
+        }
+        if op.obsolete {
+            self.record_cancellation(cx, op.number);
+            return;
+        }
+        self.record_failure(cx, &op);
+        let (why, target) = (&op.escalation.error, &op.target);
+        let mut attempt = 1;
+        if op.planned {
+            let most = cx.options().score("fencing-max-attempts");
+            let failures = self.failures.entry((target.clone(), op.action.is_off_or_reboot())).or_default();
+            failures.count += 1;
+            attempt = failures.count;
+            let wait = (500 << attempt.min(5)).min(10_000);
+            let given_up = i64::from(attempt) >= i64::from(most.0);
+            failures.not_before = cx.now.mono_ms + if given_up { SLOW_RETRY_MS } else { wait };
+        }
+        cx.event(
+            EventKind::Fence,
+            format!("{target} could not be {} (attempt {attempt}): {why}", op.action.done()),
+            json!({"node": target, "action": op.action.as_str(), "phase": "done", "result": "failed", "attempt": attempt, "reason": why}),
+        );
+        self.on_unfencing_failed(cx, &op);
+        for origin in op.origins {
+            cx.emit(Effect::Answer(origin, Response::Error(CoreError::FenceFailed { text: why.clone() })));
+        }
+        cx.emit(Effect::Finished { target: op.target, action: op.action, ok: false });
+    }
+
+    /// This incarnation is fenced, so operations on it are obsolete.
+    pub(super) fn cancel_operations_on(&mut self, target: &str, incarnation: Incarnation) {
+        for op in self.operations.iter_mut().filter(|op| op.target == target && op.incarnation <= incarnation)
+        {
+            op.obsolete |= op.planned && op.action.is_off_or_reboot();
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! Chooses the delegate for each device, and follows its call across view changes.
+
+use super::escalation::Step;
+use super::operation::{FenceOperation, State};
+use super::{Context, Fencer, Reads};
+use crate::coverage::cover;
+use crate::fencing::devices::Device;
+use crate::fencing::wire::{Call, End, FenceAction};
+use crate::fencing::{bans, devices};
+use crate::ocf::{ExecStatus, OcfCode, Task};
+use crate::wire::Message;
+use crate::{Incarnation, NodeId};
+
+/// The call that is awaited.
+pub(crate) struct Delegation {
+    pub call: Call,
+    pub member: NodeId,
+    incarnation: Incarnation,
+    pub deadline: u64,
+}
+
+impl Fencer {
+    /// Members that rejoined while a device is fencing them. Those that have rebooted since are left out, because that
+    /// may have been the fencing.
+    pub fn members_being_fenced(&self, cx: &Reads) -> impl Iterator<Item = &str> {
+        let is_busy = |op: &&FenceOperation| {
+            op.lost && op.delegation().is_some_and(|delegation| delegation.call.action.is_off_or_reboot())
+        };
+        let has_rejoined = |op: &&FenceOperation| {
+            let state = cx.id_of(&op.target).and_then(|id| cx.state_of(id));
+            state.is_some_and(|state| state.member && state.born <= op.incarnation)
+        };
+        self.operations.iter().filter(is_busy).filter(has_rejoined).map(|op| op.target.as_str())
+    }
+
+    pub(super) fn delegate_to(&mut self, cx: &mut Context, i: usize, member: NodeId, step: Step) {
+        let Some((view, incarnation)) = cx.view().and_then(|v| Some((v.id, *v.members.get(&member)?))) else {
+            return;
+        };
+        let id = self.number(cx.config.incarnation);
+        let device = devices::device(cx.cib(), &step.device, &cx.name(member), cx.wall_s());
+        let default = cx.fencing_timeout_ms();
+        let timeout = device.map_or(default, |d| d.timeout_ms(step.action.as_str(), default));
+        let op = &mut self.operations[i];
+        let call = Call {
+            id,
+            view,
+            device: step.device,
+            action: step.action,
+            target: op.target.clone(),
+            incarnation: op.incarnation,
+            unless_back: op.only_planned() && op.lost && !step.is_power_on && !op.escalation.is_partial(),
+            decides: step.action.is_off_or_reboot()
+                && !op.escalation.has_succeeded()
+                && op.escalation.is_last(),
+            then_on: op.escalation.power_ons(),
+        };
+        // One timeout each for `list`, for waiting at the device, and for the action.
+        let deadline = cx.now.mono_ms + 3 * timeout + 30_000;
+        op.state = State::Delegated(Delegation { call: call.clone(), member, incarnation, deadline });
+        self.send_call(cx, member, call);
+    }
+
+    fn send_call(&mut self, cx: &mut Context, member: NodeId, call: Call) {
+        if member == cx.me() {
+            self.handle_fence_call(cx, member, call);
+        } else {
+            cover!(FencingDelegated);
+            cx.send(member, Message::FenceCall(Box::new(call)));
+        }
+    }
+
+    /// After a view change, fails the calls whose delegate is lost. The others are resent, since the result may be
+    /// lost.
+    pub(super) fn redelegate(&mut self, cx: &mut Context) {
+        let Some(view) = cx.view().cloned() else { return };
+        let (mut lost, mut again) = (Vec::new(), Vec::new());
+        for op in &mut self.operations {
+            let State::Delegated(delegation) = &mut op.state else { continue };
+            delegation.call.view = view.id;
+            if view.members.get(&delegation.member) != Some(&delegation.incarnation) {
+                lost.push((delegation.member, delegation.call.id));
+            } else if delegation.member != cx.config.id {
+                again.push((delegation.member, delegation.call.clone()));
+            }
+        }
+        for (member, id) in lost {
+            let why = format!("{} was lost while it used the device", cx.name(member));
+            self.handle_fence_end(cx, member, id, End::Failed(why));
+        }
+        for (member, call) in again {
+            self.send_call(cx, member, call);
+        }
+    }
+}
+
+impl Reads<'_> {
+    /// The devices to choose from for `target`. Rules can give a device another host list on each node, so one
+    /// that excludes the target here is taken as it is on a member where it does not.
+    pub(super) fn devices_for(&self, target: &str) -> Vec<Device> {
+        let cib = self.cib();
+        let has_rules = |id: &str| {
+            let e = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(id));
+            let mut elements =
+                e.into_iter().flat_map(|e| [e, devices::kind(cib, e)]).flat_map(|e| cib.descendants(e));
+            elements.any(|e| cib.name(e) == "rule" || cib.attr(e, "id-ref").is_some())
+        };
+        let members = self.view().map(|view| view.ids()).unwrap_or_default();
+        let elsewhere = |id: &str| {
+            let mut all =
+                members.iter().filter_map(|m| devices::device(cib, id, &self.name(*m), self.wall_s()));
+            all.find(|device| !device.excludes(target))
+        };
+        let choose = |own: Device| {
+            if own.excludes(target) && has_rules(&own.id) { elsewhere(&own.id).unwrap_or(own) } else { own }
+        };
+        self.own_devices().into_iter().map(choose).collect()
+    }
+
+    /// Prefers a member on which the device is running. The target is the last choice for fencing, and the first for
+    /// unfencing.
+    pub(super) fn choose_delegate(&self, op: &FenceOperation, step: &Step) -> Option<NodeId> {
+        let view = self.view()?;
+        let cib = self.cib();
+        let target = self.id_of(&op.target);
+        let device = self.own_device(&step.device)?;
+        let excludes = |id: NodeId| {
+            let there = devices::device(cib, &step.device, &self.name(id), self.wall_s());
+            there.is_some_and(|device| device.excludes(&op.target))
+        };
+        let own_first = step.action == FenceAction::On && device.unfences;
+        // A stalled target could power itself on between the two `off` of a later fencing.
+        let not_itself = step.is_power_on
+            || (step.action == FenceAction::On && !device.unfences && op.escalation.has_several_devices());
+        view.members
+            .keys()
+            .copied()
+            .filter(|id| op.escalation.may_ask(&step.device, *id))
+            .filter(|id| !bans::is_banned(cib, &step.device, &self.name(*id), self.wall_s()))
+            .filter(|id| !(not_itself && Some(*id) == target))
+            .min_by_key(|id| {
+                let own = Some(*id) == target;
+                (
+                    excludes(*id),
+                    own != own_first,
+                    !self.device_runs_on(&step.device, *id),
+                    *id != self.me(),
+                    *id,
+                )
+            })
+    }
+
+    fn device_runs_on(&self, device: &str, node: NodeId) -> bool {
+        let history = self.state_of(node).and_then(|state| state.resources.get(device));
+        let last = history.and_then(|history| history.ops.get("last_0"));
+        last.is_some_and(|op| {
+            matches!(op.task, Task::Start | Task::Monitor)
+                && op.status == ExecStatus::Done
+                && op.rc == OcfCode::Success
+        })
+    }
+}

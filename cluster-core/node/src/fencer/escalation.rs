@@ -1,0 +1,246 @@
+//! Steps through the levels of a fencing topology.
+//!
+//! A level with several devices (two power supplies) is rebooted by switching all off and then all on; otherwise the
+//! node would never lose power. The operation succeeds with the last `off`.
+
+use crate::NodeId;
+use crate::coverage::cover;
+use crate::fencing::topology::{Level, Member};
+use crate::fencing::wire::FenceAction;
+use std::collections::{BTreeSet, VecDeque};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Step {
+    pub device: String,
+    pub action: FenceAction,
+    /// The `on` after a reboot. Its failure does not fail the operation.
+    pub is_power_on: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Escalation {
+    levels: Vec<Level>,
+    action: Option<FenceAction>,
+    /// Levels that have not been tried in this round, then the steps of the one that is.
+    ahead: VecDeque<Level>,
+    steps: VecDeque<Step>,
+    /// Devices and the delegates that failed with them. The next round uses other delegates.
+    failed: BTreeSet<(String, NodeId)>,
+    failed_in_round: bool,
+    progress: Progress,
+    pub error: String,
+    /// An earlier operation's `on` may arrive between two `off`, so all but the last `off` are repeated.
+    pub repeats: bool,
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+enum Progress {
+    /// No device of the current level has acted.
+    #[default]
+    Untouched,
+    /// Some have. Cancelling now would leave the target with one power supply.
+    Partial,
+    /// All have; only powering on may remain.
+    Succeeded,
+}
+
+impl Escalation {
+    pub fn new(levels: Vec<Level>, action: FenceAction) -> Escalation {
+        let ahead = levels.clone().into();
+        let error = "no device can fence it".to_owned();
+        Escalation { levels, action: Some(action), ahead, error, ..Escalation::default() }
+    }
+
+    /// The rest of a reboot that has succeeded.
+    pub fn power_on_only(devices: &[String]) -> Escalation {
+        let on =
+            |device: &String| Step { device: device.clone(), action: FenceAction::On, is_power_on: true };
+        Escalation {
+            steps: devices.iter().map(on).collect(),
+            progress: Progress::Succeeded,
+            ..Escalation::default()
+        }
+    }
+
+    pub fn has_succeeded(&self) -> bool {
+        self.progress == Progress::Succeeded
+    }
+
+    pub fn is_partial(&self) -> bool {
+        self.progress == Progress::Partial
+    }
+
+    /// One of its levels has more than one device.
+    pub fn has_several_devices(&self) -> bool {
+        self.levels.iter().any(|level| level.len() > 1)
+    }
+
+    pub fn power_ons(&self) -> Vec<String> {
+        self.steps.iter().filter(|step| step.is_power_on).map(|step| step.device.clone()).collect()
+    }
+
+    /// `None`: nothing is left to try, or everything is done.
+    pub fn next(&mut self) -> Option<Step> {
+        while self.steps.is_empty() && !self.has_succeeded() {
+            self.progress = Progress::Untouched;
+            match self.ahead.pop_front() {
+                Some(level) => {
+                    self.steps = steps(&level, self.action?);
+                    if self.repeats {
+                        self.repeat_offs(level.len());
+                    }
+                }
+                None if std::mem::take(&mut self.failed_in_round) => self.ahead = self.levels.clone().into(),
+                None => return None,
+            }
+        }
+        self.steps.front().cloned()
+    }
+
+    fn repeat_offs(&mut self, devices: usize) {
+        let first = self.steps.iter().take(devices.saturating_sub(1));
+        let again: Vec<Step> = first.filter(|step| step.action == FenceAction::Off).cloned().collect();
+        cover!(PowerOffRepeated, !again.is_empty());
+        let power_ons = self.steps.split_off(devices);
+        self.steps.extend(again.into_iter().chain(power_ons));
+    }
+
+    /// The current step has succeeded. Returns true if the operation has too.
+    pub fn done(&mut self) -> bool {
+        self.steps.pop_front();
+        let now = !self.has_succeeded() && self.steps.iter().all(|step| step.is_power_on);
+        self.progress = if now || self.has_succeeded() { Progress::Succeeded } else { Progress::Partial };
+        now
+    }
+
+    /// This member failed with the device of the present step: the next level, then perhaps others.
+    pub fn failed(&mut self, member: NodeId, why: String) {
+        let Some(step) = self.steps.front() else { return };
+        if step.is_power_on {
+            self.steps.pop_front();
+            return;
+        }
+        self.failed_in_round |= self.failed.insert((step.device.clone(), member));
+        self.error = why;
+        self.steps.clear();
+    }
+
+    /// This member cannot use the device of the present step: another one may at once.
+    pub fn cannot(&mut self, member: NodeId, why: String) {
+        let Some(step) = self.steps.front() else { return };
+        // An error from the device itself is more useful.
+        if self.failed.iter().all(|(device, _)| *device != step.device) {
+            self.error = why;
+        }
+        self.failed.insert((step.device.clone(), member));
+    }
+
+    /// No delegate is left for the current device, or it does not cover the target.
+    pub fn skip_level(&mut self, why: Option<String>) {
+        let is_power_on = self.steps.pop_front().is_some_and(|step| step.is_power_on);
+        if !is_power_on {
+            self.steps.clear();
+            if let Some(why) = why {
+                self.error = why;
+            }
+        }
+    }
+
+    /// Whether the operation succeeds with the current step.
+    pub fn is_last(&self) -> bool {
+        self.steps.iter().skip(1).all(|step| step.is_power_on)
+    }
+
+    pub fn may_ask(&self, device: &str, member: NodeId) -> bool {
+        !self.failed.contains(&(device.to_owned(), member))
+    }
+}
+
+fn steps(level: &Level, action: FenceAction) -> VecDeque<Step> {
+    let step = |m: &Member, action, is_power_on| Step { device: m.device.clone(), action, is_power_on };
+    if action != FenceAction::Reboot || level.len() < 2 {
+        return level.iter().map(|m| step(m, action, false)).collect();
+    }
+    cover!(LevelPowersAllOffFirst);
+    let off = level.iter().map(|m| step(m, FenceAction::Off, false));
+    let on = level.iter().filter(|m| m.comes_on).map(|m| step(m, FenceAction::On, true));
+    off.chain(on).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `a+b c`: two levels. A device in capitals does not switch on again, `gone` is not there.
+    fn escalation(text: &str, action: FenceAction) -> Escalation {
+        let member = |id: &str| Member { device: id.to_owned(), comes_on: id.to_uppercase() != id };
+        Escalation::new(
+            text.split_whitespace().map(|level| level.split('+').map(member).collect()).collect(),
+            action,
+        )
+    }
+
+    /// `fails` lists the calls that fail, as `device action@member`. The delegates are members 1 and 2.
+    fn play(mut escalation: Escalation, fails: &[&str]) -> String {
+        let mut calls = Vec::new();
+        for _ in 0..50 {
+            let Some(step) = escalation.next() else { break };
+            if step.device == "gone" {
+                escalation.skip_level(Some("gone".to_owned()));
+                continue;
+            }
+            let Some(member) = [1, 2].into_iter().find(|m| escalation.may_ask(&step.device, *m)) else {
+                escalation.skip_level(None);
+                continue;
+            };
+            let call = format!("{} {}@{member}", step.device, step.action.as_str());
+            if fails.contains(&call.as_str()) {
+                calls.push(format!("({call})"));
+                escalation.failed(member, "no".to_owned());
+            } else {
+                calls.push(call);
+                if escalation.done() {
+                    calls.push("fenced".to_owned());
+                }
+            }
+        }
+        calls.push(if escalation.has_succeeded() {
+            "end".to_owned()
+        } else {
+            format!("lost: {}", escalation.error)
+        });
+        calls.join(", ")
+    }
+
+    #[test]
+    fn two_power_supplies_are_off_at_once() {
+        let two = |fails: &[&str]| play(escalation("a+b", FenceAction::Reboot), fails);
+        assert_eq!(two(&[]), "a off@1, b off@1, fenced, a on@1, b on@1, end");
+        // It is off: that it does not come on again is no failure of the fencing.
+        assert_eq!(two(&["a on@1"]), "a off@1, b off@1, fenced, (a on@1), b on@1, end");
+        assert_eq!(two(&["b off@1", "b off@2"]), "a off@1, (b off@1), a off@1, (b off@2), a off@1, lost: no");
+        assert_eq!(
+            play(escalation("a+B", FenceAction::Reboot), &[]),
+            "a off@1, B off@1, fenced, a on@1, end"
+        );
+        assert_eq!(play(escalation("a+b", FenceAction::Off), &[]), "a off@1, b off@1, fenced, end");
+        assert_eq!(play(escalation("a", FenceAction::Reboot), &[]), "a reboot@1, fenced, end");
+    }
+
+    #[test]
+    fn the_next_level_follows_then_other_members() {
+        let (one, both) = (["a reboot@1"], ["a reboot@1", "b reboot@1"]);
+        assert_eq!(
+            play(escalation("a b", FenceAction::Reboot), &one),
+            "(a reboot@1), b reboot@1, fenced, end"
+        );
+        let want = "(a reboot@1), (b reboot@1), a reboot@2, fenced, end";
+        assert_eq!(play(escalation("a b", FenceAction::Reboot), &both), want);
+        assert_eq!(play(escalation("a+gone", FenceAction::Reboot), &[]), "a off@1, lost: gone");
+        assert_eq!(
+            play(escalation("a+gone b", FenceAction::Reboot), &[]),
+            "a off@1, b reboot@1, fenced, end"
+        );
+        assert_eq!(play(escalation("", FenceAction::Reboot), &[]), "lost: no device can fence it");
+    }
+}

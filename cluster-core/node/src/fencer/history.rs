@@ -1,0 +1,115 @@
+//! Publishes this node's operations in the cluster's fencing history.
+
+use super::operation::FenceOperation;
+use super::{Context, Fencer, Reads};
+use crate::NodeId;
+use crate::fencing::wire::{Call, FenceAction};
+use crate::journal::EventKind;
+use crate::replica::entry::Entry;
+use crate::replica::fencings::Key;
+use rhapsody_protocol::{FenceEvent, FenceState};
+use serde_json::json;
+
+/// The client, as Pacemaker's history shows it.
+const CLUSTER: &str = "rhapsody-core";
+const PERSON: &str = "stonith_admin";
+const MANUAL: &str = "a human";
+
+impl Fencer {
+    /// Returns the operation's number.
+    pub(super) fn record_start(
+        &mut self,
+        cx: &mut Context,
+        target: &str,
+        action: &str,
+        by: Option<NodeId>,
+    ) -> u64 {
+        let number = self.number(cx.config.incarnation);
+        let event = FenceEvent {
+            target: target.to_owned(),
+            action: action.to_owned(),
+            client: if by.is_some() { PERSON } else { CLUSTER }.to_owned(),
+            origin: cx.name(by.unwrap_or(cx.me())),
+            ..FenceEvent::default()
+        };
+        self.publish(cx, number, Some(event));
+        number
+    }
+
+    pub(super) fn record_success(&mut self, cx: &mut Context, act_number: u64, delegate: NodeId) {
+        let delegate = Some(cx.name(delegate));
+        self.record_end(cx, act_number, |event| FenceEvent { state: FenceState::Success, delegate, ..event });
+    }
+
+    pub(super) fn log_success(
+        &mut self,
+        cx: &mut Context,
+        target: &str,
+        action: FenceAction,
+        device: &str,
+        took_ms: u64,
+    ) {
+        let done = action.done();
+        cx.event(
+            EventKind::Fence,
+            format!("{target} was {done} by {device} in {took_ms} ms"),
+            json!({"node": target, "device": device, "action": action.as_str(), "phase": "done", "result": "ok", "exec_ms": took_ms}),
+        );
+    }
+
+    /// The delegate records an operation whose owner is gone, usually because it was the target.
+    pub(super) fn record_for_owner(&mut self, cx: &mut Context, call: &Call, took_ms: u64) {
+        let number = self.record_start(cx, &call.target, call.action.as_str(), None);
+        self.record_success(cx, number, cx.me());
+        self.log_success(cx, &call.target, call.action, &call.device, took_ms);
+    }
+
+    pub(super) fn record_failure(&mut self, cx: &mut Context, op: &FenceOperation) {
+        let (delegate, reason) = (op.last_member.map(|id| cx.name(id)), Some(op.escalation.error.clone()));
+        self.record_end(cx, op.number, |event| FenceEvent {
+            state: FenceState::Failed,
+            delegate,
+            reason,
+            ..event
+        });
+    }
+
+    pub(super) fn record_cancellation(&mut self, cx: &mut Context, number: u64) {
+        self.publish(cx, number, None);
+    }
+
+    pub fn record_confirmation(&mut self, cx: &mut Context, target: &str, by: NodeId) {
+        let number = self.record_start(cx, target, "off", Some(by));
+        self.record_end(cx, number, |event| FenceEvent {
+            state: FenceState::Success,
+            delegate: Some(MANUAL.to_owned()),
+            ..event
+        });
+    }
+
+    fn record_end(&mut self, cx: &mut Context, number: u64, end: impl FnOnce(FenceEvent) -> FenceEvent) {
+        let Some(event) = self.history.get(&number).cloned().flatten() else { return };
+        let completed = Some(cx.wall_s());
+        self.publish(cx, number, Some(FenceEvent { completed, ..end(event) }));
+    }
+
+    fn publish(&mut self, cx: &mut Context, number: u64, event: Option<FenceEvent>) {
+        self.history.insert(number, event.clone());
+        cx.submit(Entry::FenceEvent { key: (cx.me(), number), event: event.map(Box::new) });
+    }
+
+    /// An operation's final entry need not be resent once it is sequenced.
+    pub(super) fn on_history_entry(&mut self, cx: &Reads, (owner, number): Key, event: Option<&FenceEvent>) {
+        let is_end = event.is_none_or(|event| event.state != FenceState::Pending);
+        if owner == cx.me() && is_end && self.history.get(&number).is_some_and(|t| t.as_ref() == event) {
+            self.history.remove(&number);
+        }
+    }
+
+    /// Entries of the last view may have been lost.
+    pub(super) fn republish_history(&mut self, cx: &mut Context) {
+        for (number, event) in self.history.clone() {
+            self.publish(cx, number, event);
+        }
+    }
+}

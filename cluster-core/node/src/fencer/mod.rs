@@ -1,0 +1,265 @@
+//! Carries out fencing operations.
+//!
+//! The DC *owns* an [`operation`] and steps through its levels ([`escalation`]). For each device it chooses a member
+//! ([`dispatch`]), which runs the agent ([`delegate`]). A device that only one member reaches can so fence for all.
+//!
+//! An operation is about one incarnation of its target. Only an `off` or `reboot` that a device or an administrator has
+//! confirmed counts as fencing (S6), and is submitted until a view has sequenced it.
+
+mod backoff;
+mod completion;
+mod delegate;
+mod dispatch;
+mod escalation;
+mod history;
+mod operation;
+mod partial_level;
+mod sbd;
+mod two_node;
+mod unfencing;
+
+use crate::context::{PartContext, extends};
+use crate::fencing::DIGESTS;
+use crate::fencing::wire::{Call, End, FenceAction};
+use crate::invariant::{Checked, ensure};
+use crate::local::LocalOperations;
+use crate::membership::Cluster;
+use crate::replica::entry::{Entry, Origin};
+use crate::replica::log::Log;
+use crate::{Incarnation, NodeId};
+use delegate::Calls;
+use operation::{FenceOperation, Order};
+use rhapsody_cib::duration;
+use rhapsody_protocol::{FenceEvent, Response};
+use rhapsody_transition::Action;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The retry interval after `fencing-max-attempts` failures.
+const SLOW_RETRY_MS: u64 = 60_000;
+
+#[derive(Default)]
+pub(crate) struct Fencer {
+    last_number: u64,
+    operations: Vec<FenceOperation>,
+    calls: Calls,
+    /// This node's history entries, until their final state is sequenced. `None`: cancelled.
+    history: BTreeMap<u64, Option<FenceEvent>>,
+    /// Calls to this node itself that have ended.
+    ended: Vec<(u64, End)>,
+    /// Fenced incarnations that the status does not show yet.
+    confirmed: BTreeMap<NodeId, Incarnation>,
+    /// By target and by whether it was `off` or `reboot`, so that failed unfencing does not delay fencing.
+    failures: BTreeMap<(String, bool), Failures>,
+    /// By target: devices that have switched off for a level that did not come to its end.
+    partly_off: BTreeMap<String, BTreeSet<String>>,
+    rounds: BTreeMap<NodeId, backoff::Round>,
+    /// The length of a time slot, fixed while a two-node cluster is split.
+    slot_ms: Option<u64>,
+    /// The number of operations begun.
+    begun: u64,
+}
+
+pub(crate) struct Reads<'a> {
+    pub cluster: Cluster<'a>,
+    pub local: &'a LocalOperations,
+    pub log: &'a Log,
+}
+extends!(Reads, cluster: Cluster<'a>);
+
+#[derive(Debug)]
+pub(crate) enum Effect {
+    Answer(Origin, Response),
+    /// Submits an entry that the running transition expects, so that it is not aborted for it.
+    SubmitPlanned(Entry),
+    /// An operation has ended without an [`Entry::Fenced`].
+    Finished {
+        target: String,
+        action: FenceAction,
+        ok: bool,
+    },
+    AbortTransition(String),
+    /// A call of this device has ended.
+    DeviceFree(String),
+    /// This device reports that the peer has fabric-fenced this node.
+    FabricFenced(String),
+}
+
+pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+
+#[derive(Default)]
+struct Failures {
+    count: u32,
+    not_before: u64,
+}
+
+impl Fencer {
+    pub fn is_idle(&self) -> bool {
+        self.operations.iter().all(FenceOperation::is_abandoned)
+    }
+
+    pub fn has_failed(&self, target: &str) -> bool {
+        self.failures.contains_key(&(target.to_owned(), true))
+    }
+
+    fn is_backing_off(&self, target: &str, action: FenceAction, now: u64) -> bool {
+        self.failures.get(&(target.to_owned(), action.is_off_or_reboot())).is_some_and(|f| now < f.not_before)
+    }
+
+    /// Unique across incarnations, so that a late result cannot match a newer call.
+    fn number(&mut self, incarnation: Incarnation) -> u64 {
+        self.last_number += 1;
+        (incarnation << 16) + self.last_number
+    }
+
+    /// Whether a transition's fencing action must wait because of a recent failure.
+    pub fn must_wait(&self, cx: &Reads, target: &str, action: FenceAction) -> bool {
+        // A new incarnation of a node whose unfencing failed is tried at once, because transitions wait for it.
+        let is_new =
+            action == FenceAction::On && cx.id_of(target).is_some_and(|id| !cx.unfencing_has_failed(id));
+        !is_new && self.is_backing_off(target, action, cx.now.mono_ms)
+    }
+
+    pub fn handle_action(&mut self, cx: &mut Context, planned: &Action) {
+        let Some(target) = planned.node.clone() else { return };
+        let action = FenceAction::of(planned);
+        let mut order = Order { planned: true, ..Order::new(&target, action) };
+        order.reason = planned.reason.clone().unwrap_or_else(|| "the cluster needs it".to_owned());
+        if action == FenceAction::On {
+            for (name, meta) in DIGESTS {
+                let value = planned.meta(meta).filter(|digests| !digests.is_empty());
+                order.attributes.push((name.to_owned(), value.map(str::to_owned)));
+            }
+        } else {
+            let delay = planned.meta("priority_fencing_delay").and_then(duration::parse_ms);
+            let delay = delay.unwrap_or(0);
+            order.wait_ms = self.race_wait_ms(cx, &target, delay) + cx.boot_wait_ms(&target);
+            order.wait_ms += self.backoff_ms(cx, &target);
+        }
+        self.begin_fencing(cx, order);
+    }
+
+    /// Records that an incarnation is fenced, and submits that.
+    fn confirm_fenced(&mut self, cx: &mut Context, node: NodeId, incarnation: Incarnation) {
+        let known = self.confirmed.entry(node).or_insert(incarnation);
+        *known = (*known).max(incarnation);
+        let incarnation = *known;
+        cx.submit(Entry::Fenced { node, incarnation });
+    }
+
+    fn on_fenced(&mut self, cx: &Reads, node: NodeId, incarnation: Incarnation) {
+        if self.confirmed.get(&node).is_some_and(|fenced| *fenced <= incarnation) {
+            self.confirmed.remove(&node);
+        }
+        let target = cx.name(node);
+        self.failures.retain(|(failed, _), _| *failed != target);
+        if !cx.has_rejoined(&target, incarnation + 1) {
+            self.partly_off.remove(&target);
+        }
+        self.cancel_operations_on(&target, incarnation);
+    }
+
+    pub fn on_view(&mut self, cx: &mut Context) {
+        self.request_metadata(cx);
+        self.update_slot_length(cx);
+        self.republish_history(cx);
+        self.redelegate(cx);
+        let status = cx.status();
+        let known = |node: &NodeId, incarnation: &Incarnation| {
+            status
+                .nodes
+                .get(node)
+                .is_some_and(|p| p.incarnation > *incarnation || (p.fenced && p.incarnation == *incarnation))
+        };
+        let confirmed = std::mem::take(&mut self.confirmed);
+        let confirmed: BTreeMap<_, _> =
+            confirmed.into_iter().filter(|(node, incarnation)| !known(node, incarnation)).collect();
+        for (node, incarnation) in &confirmed {
+            cx.submit(Entry::Fenced { node: *node, incarnation: *incarnation });
+        }
+        self.confirmed = confirmed;
+    }
+
+    /// The new configuration may fix a device, so failed operations are retried at once.
+    fn on_commit(&mut self, cx: &mut Context) {
+        self.request_metadata(cx);
+        self.failures.values_mut().for_each(|failures| failures.not_before = 0);
+    }
+
+    pub fn deadline(&self, cx: &Reads) -> Option<u64> {
+        let now = cx.now.mono_ms;
+        let again = self.failures.values().map(|f| f.not_before).filter(|at| *at > now).min();
+        [again, self.operations_deadline(cx), self.unfencing_deadline(cx), self.calls_deadline(cx)]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    pub fn handle_request(&mut self, cx: &mut Context, origin: Origin, target: &str, action: FenceAction) {
+        self.begin_fencing(cx, Order { origin: Some(origin), ..Order::new(target, action) });
+    }
+
+    pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
+        match entry {
+            Entry::Fenced { node, incarnation } => self.on_fenced(cx, *node, *incarnation),
+            Entry::FenceEvent { key, event } => self.on_history_entry(cx, *key, event.as_deref()),
+            Entry::Commit { .. } => self.on_commit(cx),
+            _ => {}
+        }
+    }
+
+    /// Advances operations and calls by one round. Returns true if a local call ended, so that another round is due.
+    pub fn advance(&mut self, cx: &mut Context) -> bool {
+        self.advance_operations(cx);
+        self.undo_partial_levels(cx);
+        self.advance_calls(cx);
+        let ended = std::mem::take(&mut self.ended);
+        let is_due = !ended.is_empty();
+        for (id, end) in ended {
+            self.handle_fence_end(cx, cx.me(), id, end);
+        }
+        is_due
+    }
+
+    /// A device has confirmed the fencing of this incarnation, but the status does not show it yet.
+    pub fn has_fenced(&self, node: NodeId, incarnation: Incarnation) -> bool {
+        self.confirmed.get(&node).is_some_and(|fenced| *fenced >= incarnation)
+    }
+
+    pub fn has_failed_since(&self, since: u64) -> bool {
+        self.failures.values().any(|failures| failures.not_before > since)
+    }
+
+    pub fn begun(&self) -> u64 {
+        self.begun
+    }
+
+    pub fn check_invariants(&self) -> Checked {
+        ensure(self.ended.is_empty(), "the results of local calls are handled within the step")?;
+        for op in &self.operations {
+            let is_for_it = |call: &Call| call.target == op.target && call.incarnation == op.incarnation;
+            ensure(
+                op.delegation().is_none_or(|delegation| is_for_it(&delegation.call)),
+                "a call is about its operation's incarnation",
+            )?;
+            ensure(
+                op.escalation.has_succeeded() || self.history.contains_key(&op.number),
+                "an open operation is in the history",
+            )?;
+            ensure(
+                !op.escalation.has_succeeded() || op.origins.is_empty(),
+                "clients are answered on success",
+            )?;
+        }
+        Ok(())
+    }
+}
+
+impl Reads<'_> {
+    fn fencing_timeout_ms(&self) -> u64 {
+        let positive = |text: &str| duration::parse_ms(text).filter(|ms| *ms > 0);
+        self.options().parsed("fencing-timeout", positive).unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,356 @@
+//! A fencing operation at its owner, from the request to the last device.
+
+use super::dispatch::Delegation;
+use super::escalation::Escalation;
+use super::{Context, Effect, Fencer, Reads};
+use crate::coverage::cover;
+use crate::fencing::topology::levels;
+use crate::fencing::wire::{Call, End, FenceAction};
+use crate::heartbeat::interval_ms;
+use crate::journal::EventKind;
+use crate::replica::entry::Origin;
+use crate::{Incarnation, NodeId};
+use serde_json::json;
+use std::collections::BTreeSet;
+
+pub(super) struct Order {
+    pub target: String,
+    pub action: FenceAction,
+    /// Requested by a transition. A client's request needs no quorum and is never cancelled.
+    pub planned: bool,
+    pub origin: Option<Origin>,
+    pub wait_ms: u64,
+    /// For the log.
+    pub reason: String,
+    /// Set on the target after unfencing.
+    pub attributes: Vec<(String, Option<String>)>,
+}
+
+impl Order {
+    pub fn new(target: &str, action: FenceAction) -> Order {
+        let (planned, origin, wait_ms, attributes) = (false, None, 0, Vec::new());
+        let reason = "it was asked for".to_owned();
+        Order { target: target.to_owned(), action, planned, origin, wait_ms, reason, attributes }
+    }
+}
+
+pub(super) struct FenceOperation {
+    /// Its key in the fencing history.
+    pub number: u64,
+    pub target: String,
+    pub(super) action: FenceAction,
+    /// The incarnation that this is about; 0 where none was ever seen.
+    pub incarnation: Incarnation,
+    pub escalation: Escalation,
+    pub state: State,
+    pub last_member: Option<NodeId>,
+    pub(super) planned: bool,
+    pub(super) origins: Vec<Origin>,
+    pub(super) attributes: Vec<(String, Option<String>)>,
+    /// The target was not a member at the start, so the operation is cancelled if it rejoins.
+    pub lost: bool,
+    /// No longer needed; only a running call is awaited.
+    pub(super) obsolete: bool,
+    /// Devices whose delays were counted.
+    delayed: BTreeSet<String>,
+    pub(super) deferrals: u32,
+    pub(super) since: u64,
+}
+
+pub(super) enum State {
+    /// For a delay, a time slot, a view or an earlier operation.
+    Waiting { until: u64 },
+    /// A member is running a device.
+    Delegated(Delegation),
+}
+
+impl FenceOperation {
+    pub fn delegation(&self) -> Option<&Delegation> {
+        if let State::Delegated(delegation) = &self.state { Some(delegation) } else { None }
+    }
+
+    fn deadline(&self) -> u64 {
+        match &self.state {
+            State::Waiting { until } => *until,
+            State::Delegated(delegation) => delegation.deadline,
+        }
+    }
+
+    fn new(order: Order, incarnation: Incarnation, escalation: Escalation, now: u64) -> FenceOperation {
+        FenceOperation {
+            number: 0,
+            target: order.target,
+            action: order.action,
+            incarnation,
+            escalation,
+            state: State::Waiting { until: now + order.wait_ms },
+            last_member: None,
+            planned: order.planned,
+            origins: order.origin.into_iter().collect(),
+            attributes: order.attributes,
+            lost: false,
+            obsolete: false,
+            delayed: BTreeSet::new(),
+            deferrals: 0,
+            since: now,
+        }
+    }
+
+    /// An `on` between the two `off` of a level would leave a node running that counts as fenced. So would the one
+    /// with which an earlier reboot ends.
+    fn must_await(&self, earlier: &FenceOperation) -> bool {
+        let has_several_devices =
+            |op: &FenceOperation| op.action.is_off_or_reboot() && op.escalation.has_several_devices();
+        self.target == earlier.target
+            && !self.escalation.has_succeeded()
+            && (earlier.escalation.has_succeeded()
+                || has_several_devices(self)
+                || has_several_devices(earlier))
+    }
+
+    pub fn is_abandoned(&self) -> bool {
+        self.obsolete && self.origins.is_empty()
+    }
+
+    /// No client waits for it.
+    pub fn only_planned(&self) -> bool {
+        self.planned && self.origins.is_empty()
+    }
+
+    /// No client waits for it, and no device has acted.
+    pub(super) fn may_be_dropped(&self) -> bool {
+        self.only_planned()
+            && self.delegation().is_none()
+            && !self.escalation.is_partial()
+            && !self.escalation.has_succeeded()
+    }
+}
+
+impl Fencer {
+    pub(super) fn begin_fencing(&mut self, cx: &mut Context, order: Order) {
+        let now = cx.now.mono_ms;
+        let Order { ref target, action, planned, origin, wait_ms, ref reason, .. } = order;
+        let id = cx.id_of(target);
+        let member = id.and_then(|id| cx.view()?.members.get(&id).copied());
+        let state = id.and_then(|id| cx.state_of(id));
+        let incarnation = member.or(state.map(|p| p.incarnation)).unwrap_or(0);
+        if let (true, true, Some(id)) = (planned, action.is_off_or_reboot(), id)
+            && self.has_fenced(id, incarnation)
+        {
+            self.confirm_fenced(cx, id, incarnation);
+            return;
+        }
+        // For a transition, `off` and `reboot` are interchangeable; for a client they are not.
+        let same = |op: &&mut FenceOperation| {
+            let is_same =
+                op.action == action || (planned && action.is_off_or_reboot() && op.action.is_off_or_reboot());
+            is_same
+                && op.target == *target
+                && op.incarnation == incarnation
+                && !op.escalation.has_succeeded()
+                && !op.obsolete
+        };
+        if let Some(op) = self.operations.iter_mut().find(same) {
+            op.planned |= planned;
+            if origin.is_some()
+                && op.delayed.is_empty()
+                && let State::Waiting { until } = &mut op.state
+            {
+                // A client's request is not delayed.
+                *until = (*until).min(now + wait_ms);
+            }
+            op.origins.extend(origin);
+            op.attributes.extend(order.attributes);
+            return;
+        }
+        let cib = cx.cib();
+        let devices = cx.devices_for(target);
+        let mut escalation = Escalation::new(levels(cib, &devices, target, action), action);
+        escalation.repeats = cx.may_yet_be_switched_on(target);
+        self.begun += 1;
+        let text = action.as_str();
+        let done = action.done();
+        cx.event(
+            EventKind::Fence,
+            format!("{target} is to be {done} ({text}): {reason}"),
+            json!({"node": target, "action": text, "phase": "start", "wait_ms": wait_ms, "reason": reason}),
+        );
+        let number = self.record_start(cx, target, text, origin.as_ref().map(|origin| origin.node));
+        self.operations.push(FenceOperation {
+            number,
+            lost: member.is_none(),
+            ..FenceOperation::new(order, incarnation, escalation, now)
+        });
+    }
+
+    /// Finishes a reboot by several devices whose owner is gone, usually because it was the target.
+    pub(super) fn switch_on_again(&mut self, cx: &Reads, call: &Call) {
+        if !call.then_on.is_empty() {
+            cover!(DelegatePowersOwnerOn);
+            self.power_on_after_reboot(cx, &call.target, call.incarnation, &call.then_on);
+        }
+    }
+
+    pub(super) fn power_on_after_reboot(
+        &mut self,
+        cx: &Reads,
+        target: &str,
+        incarnation: Incarnation,
+        devices: &[String],
+    ) {
+        let (order, escalation) =
+            (Order::new(target, FenceAction::Reboot), Escalation::power_on_only(devices));
+        self.operations.push(FenceOperation::new(order, incarnation, escalation, cx.now.mono_ms));
+    }
+
+    pub(super) fn has_operation_on(&self, target: &str) -> bool {
+        self.operations.iter().any(|op| op.target == target)
+    }
+
+    pub(super) fn advance_operations(&mut self, cx: &mut Context) {
+        let mut i = 0;
+        while i < self.operations.len() {
+            if self.advance_operation(cx, i) {
+                i += 1;
+            } else {
+                let op = self.operations.remove(i);
+                self.operation_ended(cx, op);
+            }
+        }
+    }
+
+    /// Returns false when the operation has ended.
+    fn advance_operation(&mut self, cx: &mut Context, i: usize) -> bool {
+        let now = cx.now.mono_ms;
+        if let Some(delegation) = self.operations[i].delegation() {
+            if now >= delegation.deadline {
+                let (member, id) = (delegation.member, delegation.call.id);
+                let why = format!("{} did not answer in time", cx.name(member));
+                self.handle_fence_end(cx, member, id, End::Failed(why));
+            }
+            return true;
+        }
+        if !self.operations[i].escalation.has_succeeded() && self.should_cancel(cx, i) {
+            self.operations[i].obsolete = true;
+            return false;
+        }
+        if now < self.operations[i].deadline() || cx.view().is_none() {
+            return true;
+        }
+        if self.operations[..i].iter().any(|earlier| self.operations[i].must_await(earlier)) {
+            return true;
+        }
+        if cx.may_be_joining(&self.operations[i]) {
+            self.operations[i].state = State::Waiting { until: now + interval_ms(cx.token_ms()) };
+            return true;
+        }
+        let op = &self.operations[i];
+        if op.only_planned()
+            && op.action.is_off_or_reboot()
+            && !op.escalation.is_partial()
+            && !op.escalation.has_succeeded()
+        {
+            let slot = self.race_slot(cx, &op.target, now.max(self.yields_until(cx, &op.target)));
+            cover!(RaceAwaitsTimeSlot, slot > now);
+            if slot > now {
+                self.operations[i].state = State::Waiting { until: slot };
+                return true;
+            }
+        }
+        // Every round takes a device away or returns.
+        for _ in 0..1000 {
+            let Some(step) = self.operations[i].escalation.next() else { return false };
+            if cx.own_device(&step.device).is_none() {
+                cover!(MissingDeviceFailsLevel);
+                let why = format!("{} is disabled or does not exist", step.device);
+                self.operations[i].escalation.skip_level(Some(why));
+                continue;
+            }
+            let op = &mut self.operations[i];
+            if step.action.is_off_or_reboot() && op.delayed.insert(step.device.clone()) {
+                let delay = self.device_delay_ms(cx, &step.device, i);
+                cover!(DeviceDelayApplied, delay > 0);
+                if delay > 0 {
+                    self.operations[i].state = State::Waiting { until: now + delay };
+                    return true;
+                }
+            }
+            if let Some(member) = cx.choose_delegate(&self.operations[i], &step) {
+                self.delegate_to(cx, i, member, step);
+                return true;
+            }
+            self.operations[i].escalation.skip_level(None);
+        }
+        true
+    }
+
+    /// Whether the operation is no longer needed, or this node may not continue it.
+    fn should_cancel(&mut self, cx: &mut Context, i: usize) -> bool {
+        let op = &self.operations[i];
+        if op.obsolete {
+            return true;
+        }
+        let (Some(view), true) = (cx.view(), op.only_planned()) else { return false };
+        let member = cx.id_of(&op.target).and_then(|id| view.members.get(&id).copied());
+        let why = if !cx.is_dc() {
+            "another node is the DC"
+        } else if op.lost && !cx.may_decide() {
+            "there is no quorum"
+        } else if op.action == FenceAction::On {
+            if member == Some(op.incarnation) {
+                return false;
+            }
+            "it is gone"
+        } else if !op.escalation.is_partial()
+            && cx.has_rejoined(&op.target, op.incarnation)
+            && (op.lost || member != Some(op.incarnation))
+        {
+            "it is back"
+        } else {
+            return false;
+        };
+        let (target, action) = (op.target.clone(), op.action);
+        cx.event(
+            EventKind::Fence,
+            format!("{target} need not be fenced ({}): {why}", action.as_str()),
+            json!({"node": target, "action": action.as_str(), "phase": "done", "reason": why}),
+        );
+        cx.emit(Effect::Finished { target, action, ok: false });
+        true
+    }
+
+    fn device_delay_ms(&self, cx: &Reads, device: &str, i: usize) -> u64 {
+        let device = cx.own_device(device);
+        // Two nodes that do this at the same time must not draw the same number.
+        let chance = spread(cx.config.incarnation ^ (u64::from(cx.me()) << 48) ^ cx.now.mono_ms);
+        device.map_or(0, |device| device.delay_ms(&self.operations[i].target, chance))
+    }
+
+    pub(super) fn operations_deadline(&self, cx: &Reads) -> Option<u64> {
+        let now = cx.now.mono_ms;
+        self.operations.iter().map(FenceOperation::deadline).filter(|at| *at > now).min()
+    }
+}
+
+/// The finalizer of splitmix64, as a source of jitter.
+fn spread(mut x: u64) -> u64 {
+    x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
+    x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
+    x ^ (x >> 31)
+}
+
+impl Reads<'_> {
+    /// When a partition heals, the first quorate view may form before all nodes are connected. Lost nodes get one
+    /// `token` to join, and more if their heartbeats already arrive.
+    fn may_be_joining(&self, op: &FenceOperation) -> bool {
+        let (now, token_ms) = (self.now.mono_ms, self.token_ms());
+        let Some(id) = self.id_of(&op.target).filter(|_| op.lost && op.only_planned()) else {
+            return false;
+        };
+        let heals = self.is_healing();
+        cover!(JoiningNodeAwaited, heals);
+        let is_heard = self.membership.connected_peers(self).contains(&id)
+            && !self.membership.is_declared_fenced(self, id);
+        heals || (is_heard && now < op.since + 2 * token_ms)
+    }
+}

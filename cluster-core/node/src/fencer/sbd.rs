@@ -1,0 +1,111 @@
+//! Keeps an sbd fence device from counting where nothing reads its disk; see [`rhapsody_cib::sbd`].
+
+use crate::membership::Cluster;
+use crate::{Cib, FenceRequest, NodeId, Start};
+use rhapsody_cib::sbd::{self, ADVICE, DISKS_ATTRIBUTE};
+
+impl Start {
+    /// The disks that sbd reads here. They are part of the node's state from its first view on.
+    pub fn set_sbd_disks(&mut self, disks: Option<&str>) {
+        let key = format!("attribute/{DISKS_ATTRIBUTE}");
+        match disks {
+            Some(disks) => self.remembered.insert(key, disks.as_bytes().to_vec()),
+            None => self.remembered.remove(&key),
+        };
+    }
+}
+
+impl Cluster<'_> {
+    /// Why `next` must be refused: it adds an sbd device, or gives one other disks, that a member does not read.
+    pub fn adds_unread_sbd_device(&self, next: &Cib) -> Option<String> {
+        let mut devices = sbd::devices(next);
+        if !devices.is_empty() {
+            let known = sbd::devices(self.cib());
+            devices.retain(|device| !known.contains(device));
+        }
+        let members = self.view()?.ids();
+        devices.iter().find_map(|device| {
+            let unread = members.iter().filter(|id| !device.is_read_by(self.sbd_disks(**id)));
+            let names: Vec<String> = unread.map(|id| self.name(*id)).collect();
+            (!names.is_empty()).then(|| {
+                let (id, names) = (&device.id, names.join(", "));
+                format!("the fence device '{id}' would fence nothing: sbd does not read its disk on {names}. {ADVICE}")
+            })
+        })
+    }
+
+    /// Why this call of a fence agent must fail without being run: its success would not mean that the target is down.
+    pub fn sbd_refusal(&self, request: &FenceRequest) -> Option<String> {
+        let target =
+            request.target.as_deref().filter(|_| matches!(request.action.as_str(), "off" | "reboot"))?;
+        let parameters = request.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        let device = sbd::Device::new(&request.device, &request.agent, parameters)?;
+        // A node that has left or was never seen has no attributes; it is taken to be set up as this one is.
+        let is_known = |id: &NodeId| self.state_of(*id).is_some_and(|state| !state.attributes.is_empty());
+        let reader = self.id_of(target).filter(is_known).unwrap_or(self.me());
+        (!device.is_read_by(self.sbd_disks(reader)))
+            .then(|| format!("sbd does not read the disk of '{}' on {}", device.id, self.name(reader)))
+    }
+
+    fn sbd_disks(&self, id: NodeId) -> Option<&str> {
+        self.state_of(id)?.attributes.get(DISKS_ATTRIBUTE).map(String::as_str)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Input;
+    use crate::testing::SingleNode;
+    use rhapsody_protocol::Request;
+
+    const DEVICE: &str = "<resources><primitive id='pill' class='stonith' type='fence_sbd'><instance_attributes id='i'>\
+        <nvpair id='p' name='devices' value='/dev/a'/></instance_attributes></primitive></resources>";
+
+    fn reading(configuration: &str, disks: Option<&str>) -> SingleNode {
+        let mut one = SingleNode::new(configuration);
+        let (name, value) = (DISKS_ATTRIBUTE.to_owned(), disks.map(str::to_owned));
+        one.give(Input::Request {
+            id: 1,
+            request: Request::SetAttribute { node: None, name, value, dampen_ms: None },
+        });
+        one.pass(10);
+        one
+    }
+
+    #[test]
+    fn a_new_device_is_refused_unless_members_read_its_disk() {
+        let next = Cib::parse(&format!("<cib><configuration>{DEVICE}</configuration></cib>")).unwrap();
+        for (stored, disks, is_refused) in [
+            ("<resources/>", None, true),
+            ("<resources/>", Some("/dev/b"), true),
+            ("<resources/>", Some("/dev/a"), false),
+            (DEVICE, None, false),
+        ] {
+            let refusal = reading(stored, disks).cluster().adds_unread_sbd_device(&next);
+            assert_eq!(refusal.is_some(), is_refused, "{stored} {disks:?}");
+        }
+    }
+
+    #[test]
+    fn a_message_that_nothing_reads_is_no_fencing() {
+        let request = |agent: &str, action: &str, target: &str| FenceRequest {
+            id: 1,
+            device: "pill".to_owned(),
+            agent: agent.to_owned(),
+            action: action.to_owned(),
+            target: Some(target.to_owned()),
+            params: [("devices".to_owned(), "/dev/a".to_owned())].into(),
+            timeout_ms: 1000,
+            exec_before_ms: 0,
+        };
+        let (without, with) = (reading(DEVICE, None).node, reading(DEVICE, Some("/dev/a")).node);
+        for target in ["n1", "never-seen"] {
+            assert!(without.sbd_refusal(&request("fence_sbd", "reboot", target)).is_some());
+            assert!(without.sbd_refusal(&request("external/sbd", "off", target)).is_some());
+            assert_eq!(with.sbd_refusal(&request("fence_sbd", "reboot", target)), None);
+        }
+        assert_eq!(without.sbd_refusal(&request("fence_sbd", "status", "n1")), None);
+        assert_eq!(without.sbd_refusal(&request("fence_xvm", "reboot", "n1")), None);
+    }
+}

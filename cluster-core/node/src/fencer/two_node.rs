@@ -1,0 +1,208 @@
+//! The fence race. When a `two_node` cluster splits, both nodes have quorum, and each would fence the other at once.
+//!
+//! Time is divided into slots, counted from the moment when the first direction of the link failed, which both nodes
+//! know to within one heartbeat. The node with the lower id may start fencing only at the beginning of an even slot,
+//! the other of an odd one. A slot covers that uncertainty, the start of the agent and the device's latency, so the
+//! victim is off before its own slot begins. Late attempts and retries wait for the node's next slot.
+//!
+//! The higher id always waits one slot. The lower waits none if it runs at least as many resources, and two otherwise.
+//! So the two never coincide, even if they disagree about the status. Differing or random device delays replace the
+//! slots, and `priority-fencing-delay` replaces the resource count.
+//!
+//! A node that is shutting down yields, because nothing would run if it won. It leaves without fencing when it has
+//! nothing to stop. If its stops depend on the fencing, the peer gets all its slots first.
+
+use super::operation::FenceOperation;
+use super::{Fencer, Reads};
+use crate::NodeId;
+use crate::coverage::cover;
+use crate::fencing::devices;
+use crate::fencing::topology::levels;
+use crate::fencing::wire::FenceAction;
+use crate::heartbeat::{interval_ms, suspect_after_ms};
+use crate::ocf::{OcfCode, Task};
+
+/// For starting the agent and cutting the power, in addition to the device's latency.
+const POWER_OFF_MS: u64 = 1_000;
+/// How late in its slot fencing may start, plus one heartbeat. A view change and the scheduler come first.
+const LATE_MS: u64 = 200;
+
+impl Fencer {
+    /// `by_priority` is the scheduler's delay for fencing the node with the more important resources.
+    pub(super) fn race_wait_ms(&self, cx: &Reads, target: &str, by_priority: u64) -> u64 {
+        let Some(peer) = cx.slotted_peer(target) else { return by_priority };
+        let (me, slot_ms) = (cx.me(), self.slot_ms(cx));
+        if by_priority > 0 {
+            return by_priority.max(2 * slot_ms);
+        }
+        // With equal priorities the scheduler has neither of them wait.
+        let by_priorities = cx.options().duration_ms("priority-fencing-delay") > 0;
+        let slots_to_wait =
+            slots_to_wait(me < peer, by_priorities || cx.active_resources(me) >= cx.active_resources(peer));
+        cover!(RaceDelaysFencing, slots_to_wait > 0);
+        (self.race_began(cx, peer) + slot_ms * slots_to_wait).saturating_sub(cx.now.mono_ms)
+    }
+
+    /// The earliest start for fencing that is ready `at`.
+    pub(super) fn race_slot(&self, cx: &Reads, target: &str, at: u64) -> u64 {
+        let Some(peer) = cx.slotted_peer(target) else {
+            return at;
+        };
+        let slot_ms = self.slot_ms(cx);
+        let first = self.race_began(cx, peer) + if cx.me() < peer { 0 } else { slot_ms };
+        match at.checked_sub(first).map(|since| since % (2 * slot_ms)) {
+            None => first,
+            Some(late) if late <= cx.race_late_ms() => at,
+            Some(late) => at - late + 2 * slot_ms,
+        }
+    }
+
+    /// The start of this node's next time slot, for fencing that has been delayed; now if there is no race.
+    pub(super) fn next_race_slot(&self, cx: &Reads, target: &str) -> u64 {
+        let now = cx.now.mono_ms;
+        match self.race_slot(cx, target, now) {
+            // The slot has begun, and its margin is needed for what the two nodes measure differently.
+            at if at == now && cx.slotted_peer(target).is_some() => {
+                self.race_slot(cx, target, now + cx.race_late_ms() + 1)
+            }
+            at => at,
+        }
+    }
+
+    /// When the first of the two nodes lost the other.
+    fn race_began(&self, cx: &Reads, peer: NodeId) -> u64 {
+        let token_ms = cx.token_ms();
+        match cx.net().last_heard.get(&peer).zip(cx.net().in_touch.get(&peer)) {
+            Some((heard, in_touch)) => heard.min(in_touch) + suspect_after_ms(token_ms),
+            // This process started after the split. The peer gets the first slots, even if it has restarted too.
+            None if cx.quorum_memory().met.contains(&peer) => {
+                cx.installed_at() + self.slot_ms(cx) * if cx.me() < peer { 4 } else { 8 }
+            }
+            None => cx.installed_at(),
+        }
+    }
+
+    /// The length is fixed during a split, because only one node knows of later device starts.
+    pub(super) fn update_slot_length(&mut self, cx: &Reads) {
+        let is_apart = cx.two_node_peer().is_some_and(|id| !cx.is_member(id));
+        self.slot_ms = is_apart.then(|| self.slot_ms(cx));
+    }
+
+    /// Called before a shutdown stops the devices, which the peer may not learn of.
+    pub fn freeze_slot_length(&mut self, cx: &Reads) {
+        self.slot_ms = Some(self.slot_ms(cx));
+    }
+
+    /// The duration of a device's start, which also queries it, is the estimate of its latency.
+    fn slot_ms(&self, cx: &Reads) -> u64 {
+        if let Some(slot_ms) = self.slot_ms {
+            return slot_ms;
+        }
+        let nodes = cx.status().nodes.values();
+        let devices = nodes.flat_map(|state| state.resources.values()).filter(|h| h.class == "stonith");
+        let starts = devices
+            .filter_map(|h| h.ops.get("last_0"))
+            .filter(|op| op.task == Task::Start && op.rc == OcfCode::Success);
+        cx.race_late_ms() + POWER_OFF_MS + 2 * starts.map(|op| op.exec_ms).max().unwrap_or(0)
+    }
+
+    /// The earliest fencing by a node that is shutting down. If both are, they wait equally and keep their order.
+    pub(super) fn yields_until(&self, cx: &Reads, target: &str) -> u64 {
+        let Some(peer) = cx.yields_to_peer().filter(|id| cx.id_of(target) == Some(*id)) else {
+            return 0;
+        };
+        let cib = cx.cib();
+        let me = cx.name(cx.me());
+        let devices = [target, &me].map(|node| devices::devices(cib, node, cx.wall_s())).concat();
+        cover!(LeavingNodeYieldsRace);
+        let delays =
+            devices.iter().flat_map(|device| [target, &me].map(|node| device.longest_delay_ms(node)));
+        let by_priority = cx.options().duration_ms("priority-fencing-delay");
+        let delay = delays.max().unwrap_or(0).saturating_add(by_priority);
+        (self.race_began(cx, peer) + YIELD_SLOTS * self.slot_ms(cx)).saturating_add(delay)
+    }
+
+    /// No client waits for an operation, and no device has acted for one.
+    pub fn may_drop_all(&self) -> bool {
+        self.operations.iter().all(FenceOperation::may_be_dropped)
+    }
+}
+
+fn slots_to_wait(lower: bool, has_more: bool) -> u64 {
+    match (lower, has_more) {
+        (false, _) => 1,
+        (true, true) => 0,
+        (true, false) => 2,
+    }
+}
+
+/// The peer waits at most two slots, and fences within the third.
+const YIELD_SLOTS: u64 = 4;
+
+impl Reads<'_> {
+    pub fn yields_to_peer(&self) -> Option<NodeId> {
+        self.racing_peer().filter(|_| self.local.is_leaving())
+    }
+
+    pub(super) fn boot_wait_ms(&self, target: &str) -> u64 {
+        let until = self.id_of(target).map_or(0, |id| self.awaited_until(id));
+        cover!(BootingNodeAwaited, until > self.now.mono_ms);
+        until.saturating_sub(self.now.mono_ms)
+    }
+
+    /// The peer of a two-node cluster, if it may be fencing this node now.
+    fn racing_peer(&self) -> Option<NodeId> {
+        // Otherwise at most one of them has quorum.
+        let acts_alone = || self.config.corosync.quorum.is_two_node() || self.ignores_quorum();
+        self.two_node_peer().filter(|id| !self.is_member(*id) && acts_alone())
+    }
+
+    /// The target, if it is the racing peer and no device delays separate the two.
+    fn slotted_peer(&self, target: &str) -> Option<NodeId> {
+        let cib = self.cib();
+        let peer = self.racing_peer().filter(|id| self.id_of(target) == Some(*id));
+        let has_own_delays = || {
+            // Only the first device is certain to be used.
+            let wait = |node: &str, fenced_by: &str| {
+                let all = devices::devices(cib, fenced_by, self.wall_s());
+                let mut members = levels(cib, &all, node, FenceAction::Reboot).into_iter().flatten();
+                let first = members.find_map(|member| all.iter().find(|d| d.id == member.device));
+                let device = first.filter(|device| device.has_delay())?;
+                Some((device.delay_ms(node, 0), device.longest_delay_ms(node)))
+            };
+            let me = self.name(self.me());
+            cover!(EqualDelaysUseTimeSlots, wait(target, &me).is_some_and(|w| wait(&me, target) == Some(w)));
+            match (wait(target, &me), wait(&me, target)) {
+                // Equal fixed delays separate nothing. An explicit 0 turns the slots off.
+                (Some((least, most)), mine) if mine == Some((least, most)) && least == most => most == 0,
+                (theirs, mine) => theirs.or(mine).is_some(),
+            }
+        };
+        peer.filter(|_| !has_own_delays())
+    }
+
+    fn race_late_ms(&self) -> u64 {
+        LATE_MS + interval_ms(self.token_ms())
+    }
+
+    fn active_resources(&self, node: NodeId) -> usize {
+        let Some(state) = self.state_of(node) else { return 0 };
+        let active = state.resources.values().filter(|h| h.class != "stonith").filter(|h| {
+            let last = h.ops.get("last_0");
+            last.is_some_and(|op| op.task != Task::Stop && op.rc.is_active() && !op.is_pending())
+        });
+        active.count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::slots_to_wait;
+
+    #[test]
+    fn the_two_never_wait_the_same_time_whatever_they_believe() {
+        for (one, other) in [(false, false), (false, true), (true, false), (true, true)] {
+            assert_ne!(slots_to_wait(true, one), slots_to_wait(false, other));
+        }
+    }
+}

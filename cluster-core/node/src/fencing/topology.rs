@@ -1,0 +1,139 @@
+//! Which devices fence a node, level by level: the fencing topology, or what there is.
+
+use super::devices::Device;
+use super::wire::FenceAction;
+use crate::Cib;
+use regex::RegexBuilder;
+use rhapsody_cib::{Element, nvpair};
+use std::collections::BTreeMap;
+
+/// Devices that must all succeed; one that is disabled or not there never does.
+pub(crate) type Level = Vec<Member>;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Member {
+    pub device: String,
+    /// After a reboot by several devices it is switched on again.
+    pub comes_on: bool,
+}
+
+/// The levels for a node, in order. Without a topology every device is a level of its own.
+pub(crate) fn levels(cib: &Cib, devices: &[Device], node: &str, action: FenceAction) -> Vec<Level> {
+    let member = |id: &str| {
+        let device = devices.iter().find(|d| d.id == id);
+        // An unfencing device is switched on when the node rejoins.
+        let stays = |d: &Device| d.unfences || d.param("pcmk_reboot_action") == Some("off");
+        Member { device: id.to_owned(), comes_on: !device.is_some_and(stays) }
+    };
+    let may = |d: &&Device| !d.excludes(node);
+    if action == FenceAction::On {
+        // All unfencing devices must succeed.
+        let unfencing: Level =
+            devices.iter().filter(|d| d.unfences).filter(may).map(|d| member(&d.id)).collect();
+        if !unfencing.is_empty() {
+            return vec![unfencing];
+        }
+    }
+    let topology = topology(cib, node);
+    if topology.is_empty() {
+        return devices.iter().filter(may).map(|d| vec![member(&d.id)]).collect();
+    }
+    topology.into_values().map(|names| names.into_iter().map(member).collect()).collect()
+}
+
+/// Device names by index. What is said for the node by name counts; else the first pattern or
+/// attribute that means it, with all of its levels.
+fn topology<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
+    let Some(topology) = cib.fencing_topology() else { return BTreeMap::new() };
+    let all: Vec<Element> = cib.children_named(topology, "fencing-level").collect();
+    let whom = |e: &Element| {
+        let of = |name| cib.attr(*e, name);
+        (of("target"), of("target-pattern"), of("target-attribute"), of("target-value"))
+    };
+    let by_name = all.iter().find(|e| cib.attr(**e, "target").is_some_and(|t| t.eq_ignore_ascii_case(node)));
+    let Some(first) = by_name.or_else(|| all.iter().find(|e| means(cib, **e, node))) else {
+        return BTreeMap::new();
+    };
+    let mut levels: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
+    for e in all.iter().filter(|e| whom(e) == whom(first)) {
+        let index = cib.attr(*e, "index").and_then(|i| i.parse().ok()).unwrap_or(1);
+        let names = cib.attr(*e, "devices").unwrap_or_default();
+        levels.entry(index).or_default().extend(names.split(',').map(str::trim).filter(|id| !id.is_empty()));
+    }
+    levels
+}
+
+pub(super) fn fits(pattern: &str, name: &str) -> bool {
+    const MAX_SIZE: usize = 1 << 20;
+    RegexBuilder::new(pattern).size_limit(MAX_SIZE).build().is_ok_and(|regex| regex.is_match(name))
+}
+
+fn means(cib: &Cib, level: Element, node: &str) -> bool {
+    if let Some(pattern) = cib.attr(level, "target-pattern") {
+        return fits(pattern, node);
+    }
+    let (Some(name), Some(value)) = (cib.attr(level, "target-attribute"), cib.attr(level, "target-value"))
+    else {
+        return false;
+    };
+    let Some(nodes) = cib.nodes() else { return false };
+    cib.children_named(nodes, "node").filter(|e| cib.attr(*e, "uname") == Some(node)).any(|e| {
+        cib.children_named(e, "instance_attributes").any(|set| nvpair::get(cib, set, name) == Some(value))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fencing::devices::devices;
+
+    fn shown(cib: &Cib, node: &str, action: FenceAction) -> Vec<String> {
+        let show = |level: Level| level.into_iter().map(|m| m.device).collect::<Vec<_>>().join("+");
+        levels(cib, &devices(cib, "n1", 0), node, action).into_iter().map(show).collect()
+    }
+
+    fn cib(topology: &str) -> Cib {
+        let text = "<cib><configuration><nodes><node id='7' uname='db1'><instance_attributes id='ni'><nvpair id='nv' name='rack' value='4'/></instance_attributes></node></nodes><resources>
+            <primitive id='a' class='stonith' type='fence_a'/>
+            <primitive id='b' class='stonith' type='fence_b'/>
+            <primitive id='c' class='stonith' type='fence_c'><meta_attributes id='cm'><nvpair id='c1' name='target-role' value='Stopped'/></meta_attributes></primitive>
+            </resources><fencing-topology>LEVELS</fencing-topology></configuration></cib>";
+        Cib::parse(&text.replace("LEVELS", topology)).unwrap()
+    }
+
+    #[test]
+    fn without_a_topology_each_device_will_do() {
+        assert_eq!(shown(&cib(""), "n1", FenceAction::Reboot), ["a", "b"]);
+    }
+
+    #[test]
+    fn a_level_keeps_devices_that_are_disabled_or_missing() {
+        let cib = cib("<fencing-level id='l2' target='n1' index='2' devices='b'/>
+             <fencing-level id='l1' target='n1' index='1' devices='a,c'/><fencing-level id='l3' target='n1' index='3' devices='a, gone'/>");
+        assert_eq!(shown(&cib, "n1", FenceAction::Reboot), ["a+c", "b", "a+gone"]);
+        assert_eq!(shown(&cib, "n2", FenceAction::Reboot), ["a", "b"]);
+    }
+
+    #[test]
+    fn targets_are_named_or_meant() {
+        let cib = cib("<fencing-level id='l1' target-pattern='^n[12]$' index='1' devices='a'/>
+             <fencing-level id='l2' target-pattern='^n[12]$' index='2' devices='b'/>
+             <fencing-level id='l3' target-attribute='rack' target-value='4' index='1' devices='a,b'/>
+             <fencing-level id='l4' target-pattern='n' index='1' devices='b'/><fencing-level id='l5' target='n2' index='1' devices='b'/>");
+        for (node, want) in
+            [("n1", &["a", "b"][..]), ("n2", &["b"]), ("n3", &["b"]), ("db1", &["a+b"]), ("x", &["a", "b"])]
+        {
+            assert_eq!(shown(&cib, node, FenceAction::Reboot), want, "{node}");
+        }
+    }
+
+    #[test]
+    fn every_device_that_unfences_has_to() {
+        let mut cib = cib("<fencing-level id='l1' target='n1' index='1' devices='a'/>");
+        let b = cib.by_id("b").unwrap();
+        let meta = nvpair::block_mut(&mut cib, b, "meta_attributes");
+        nvpair::set(&mut cib, meta, "provides", "unfencing");
+        let on = shown(&cib, "n1", FenceAction::On);
+        assert_eq!((on, shown(&cib, "n1", FenceAction::Off)), (vec!["b".to_owned()], vec!["a".to_owned()]));
+    }
+}

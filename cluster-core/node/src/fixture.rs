@@ -1,0 +1,88 @@
+//! Fixed surroundings for testing one part alone: the test calls the part and inspects its effects.
+
+use crate::capacity::Capacities;
+use crate::config::CorosyncConf;
+use crate::context::{Emitted, Env, PartContext};
+use crate::fencer::{self, Fencer};
+use crate::local::LocalOperations;
+use crate::membership::{Cluster, Membership};
+use crate::replica::log::Log;
+use crate::replica::{Replica, Replicated};
+use crate::transport::Transport;
+use crate::{Config, NodeId, Peer, controller};
+
+/// Node n1 of a cluster of `nodes`.
+pub fn config(nodes: u32) -> Config {
+    let nodes = (1..=nodes).map(|id| Peer { id, name: format!("n{id}"), votes: 1 }).collect();
+    Config {
+        id: 1,
+        cluster_name: "test".into(),
+        incarnation: 1,
+        corosync: CorosyncConf { version: 1, nodes, token_ms: 300, ..CorosyncConf::default() },
+        version: "test".into(),
+        have_watchdog: false,
+        speaks: crate::format::SPEAKS,
+        cores: 8,
+        bug: None,
+    }
+}
+
+pub struct Fixture {
+    pub env: Env,
+    pub replica: Replica,
+    pub membership: Membership,
+    pub local: LocalOperations,
+    pub transport: Transport,
+    fencer: Fencer,
+    log: Log,
+    capacities: Capacities,
+}
+
+impl Fixture {
+    /// Node n1 of three, as the DC of a view of `members`.
+    pub fn new(configuration: &str, members: &[NodeId]) -> Fixture {
+        let config = config(3);
+        Fixture {
+            replica: Replica::with(configuration, members),
+            membership: Membership::with_view(&config, members),
+            local: LocalOperations::new(&config),
+            transport: Transport::default(),
+            fencer: Fencer::default(),
+            log: Log::default(),
+            capacities: Capacities::default(),
+            env: Env::new(config),
+        }
+    }
+
+    pub fn cluster(&self) -> Cluster<'_> {
+        Cluster {
+            replicated: Replicated { env: &self.env, replica: &self.replica },
+            membership: &self.membership,
+        }
+    }
+
+    pub fn fencer_reads(&self) -> fencer::Reads<'_> {
+        fencer::Reads { cluster: self.cluster(), local: &self.local, log: &self.log }
+    }
+
+    pub fn controller_reads(&self) -> controller::Reads<'_> {
+        controller::Reads {
+            below: self.fencer_reads(),
+            fencer: &self.fencer,
+            capacities: &self.capacities,
+            messages_sent: 0,
+        }
+    }
+
+    pub fn context<R, E>(&self, reads: R) -> PartContext<R, E> {
+        PartContext::new(self.env.now, reads)
+    }
+}
+
+/// The effects of the part's own type so far.
+pub fn effects<R, E>(cx: &PartContext<R, E>) -> Vec<&E> {
+    cx.emitted()
+        .iter()
+        .filter_map(|one| if let Emitted::Effect(effect) = one { Some(effect) } else { None })
+        .collect()
+}

@@ -1,0 +1,88 @@
+//! Read access to the local operations.
+
+use super::queue::monitored_device;
+use super::{LocalOperations, Mode, Reads};
+use crate::invariant::{Checked, ensure};
+use crate::replica::shared::Shared;
+use crate::replica::status::{History, NodeState};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// What a node does for one resource. A crash of the node process must not change it (S8).
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Tended {
+    /// An operation runs or waits, so that the rest is about to change.
+    pub is_busy: bool,
+    history: Option<Shared<History>>,
+    /// The keys of its recurring monitors.
+    pub(crate) monitors: Vec<String>,
+    pub(crate) started_with: Option<BTreeMap<String, String>>,
+}
+
+impl LocalOperations {
+    /// By resource.
+    pub fn tended(&self) -> BTreeMap<String, Tended> {
+        let mut all = BTreeMap::<String, Tended>::new();
+        for (id, history) in &self.state.resources {
+            all.entry(id.clone()).or_default().history = Some(history.clone());
+        }
+        for (id, key) in self.recurring.keys() {
+            all.entry(id.clone()).or_default().monitors.push(key.clone());
+        }
+        for (id, started) in &self.started {
+            all.entry(id.clone()).or_default().started_with = Some(started.params.clone());
+        }
+        for job in self.running.values().chain(self.queues.values().flatten()) {
+            all.entry(job.intent.resource.id.clone()).or_default().is_busy = true;
+        }
+        all
+    }
+
+    pub fn own_state(&self) -> &NodeState {
+        &self.state
+    }
+
+    pub fn uncounted(&self) -> &BTreeMap<String, String> {
+        &self.uncounted
+    }
+
+    pub fn is_leaving(&self) -> bool {
+        self.leaving
+    }
+
+    pub fn refused(&self) -> u64 {
+        self.refused
+    }
+
+    /// The number of recurring monitors that are using a fence device.
+    pub fn monitors_of(&self, device: &str) -> usize {
+        self.running.values().filter(|job| monitored_device(job) == Some(device)).count()
+    }
+
+    /// Something is being started, stopped or otherwise changed here.
+    pub fn is_busy(&self) -> bool {
+        let jobs = self.running.values().chain(self.queues.values().flatten());
+        jobs.into_iter().any(|job| job.intent.interval_ms == 0)
+    }
+
+    /// No resource is active here, and no operation runs or waits.
+    pub fn runs_nothing(&self) -> bool {
+        self.started.is_empty()
+            && !self.state.resources.values().any(|history| history.shows_active())
+            && self.running.is_empty()
+            && self.queues.values().all(VecDeque::is_empty)
+    }
+
+    pub fn check_invariants(&self, cx: &Reads) -> Checked {
+        let mut busy = BTreeSet::new();
+        for (id, job) in &self.running {
+            ensure(*id == job.id && *id <= self.next_operation, "operation numbers are not reused")?;
+            ensure(busy.insert(&job.intent.resource.id), "a resource runs one operation at a time")?;
+        }
+        ensure(self.queues.values().flatten().all(|job| !job.executed), "a queued operation has not run")?;
+        ensure(
+            self.recurring.values().all(|r| r.intent.interval_ms > 0),
+            "a recurring operation has an interval",
+        )?;
+        ensure(matches!(self.mode, Mode::Managed) || !cx.quorate(), "a quorate node stops nothing by itself")
+    }
+}

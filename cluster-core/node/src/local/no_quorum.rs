@@ -1,0 +1,159 @@
+//! Applies `no-quorum-policy` before a view confirms the loss of quorum (S2).
+//!
+//! This node stops or demotes its own resources in the scheduler's order, and neither starts nor fences. Usually the
+//! next view is installed within milliseconds, and its DC takes over.
+
+use super::{Context, LocalOperations, Mode, Reads};
+use crate::Output;
+use crate::ocf::Task;
+use crate::replica::entry::{Intent, Outcome};
+use crate::replica::render::Reader;
+use crate::replica::snapshot::CibSnapshot;
+use crate::replica::status::NodeState;
+use crate::transition::basis::Basis;
+use crate::transition::runner::Runner;
+use rhapsody_cib::nvpair;
+use rhapsody_transition::{Action, ActionId};
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Default)]
+pub(crate) struct LocalStop {
+    request: Option<u64>,
+    runner: Option<Box<Runner>>,
+    /// Operation keys under way.
+    in_flight: BTreeMap<String, ActionId>,
+    /// At least one operation was started.
+    pub acted: bool,
+}
+
+impl LocalStop {
+    /// Everything that could be done is done.
+    pub fn is_over(&mut self) -> bool {
+        self.in_flight.is_empty() && self.runner.as_deref_mut().is_some_and(Runner::is_over)
+    }
+
+    pub fn ended(&mut self, outcome: &Outcome) {
+        if let (Some(id), Some(runner)) = (self.in_flight.remove(&outcome.record.key), &mut self.runner) {
+            // A failed stop ends what depends on it; the rest goes on.
+            if outcome.failed { runner.fail(id) } else { runner.confirm(id) }
+        }
+    }
+}
+
+impl LocalOperations {
+    pub fn on_quorum_lost(&mut self, cx: &Reads) {
+        if !cx.ignores_quorum() && !self.is_declared_fenced() {
+            self.mode = Mode::QuorumLost(LocalStop::default());
+        }
+    }
+
+    pub(super) fn tick_local_stop(&mut self, cx: &mut Context) {
+        let installed = cx.view().is_some() && !cx.quorum_lost();
+        let Some(stop) = self.mode.local_stop() else { return };
+        if installed {
+            self.mode = Mode::Managed;
+            return;
+        }
+        if stop.request.is_none() {
+            let request = cx.next_schedule;
+            stop.request = Some(request);
+            let picture = Box::new(self.isolated_snapshot(cx));
+            cx.output(Output::Schedule {
+                request,
+                picture,
+                basis: Basis::new(cx, BTreeSet::new()),
+                now: cx.wall_s(),
+            });
+            return;
+        }
+        self.advance_local_stop(cx);
+    }
+
+    /// The CIB as if all other nodes had shut down and this one had no quorum.
+    fn isolated_snapshot(&self, cx: &Reads) -> CibSnapshot {
+        let me = cx.me();
+        let mut picture = cx.snapshot_for(Reader::Scheduler);
+        for state in picture.status.nodes.values_mut() {
+            state.member = false;
+            state.expected = false;
+            state.resources.clear();
+        }
+        let mut own = NodeState { member: true, expected: true, ..self.state.clone() };
+        own.set_attribute("terminate", None);
+        picture.status.nodes.insert(me, own);
+        if self.is_declared_fenced() {
+            let cib = &mut picture.configuration;
+            let config = cib.crm_config_mut();
+            let set = cib.children_named(config, "cluster_property_set").next();
+            let set = set.unwrap_or_else(|| cib.append(config, "cluster_property_set"));
+            nvpair::set(cib, set, "stop-all-resources", "true");
+            // Otherwise the failure that this node was fenced for would make every stop wait for fencing.
+            for name in ["fencing-enabled", "stonith-enabled"] {
+                nvpair::set(cib, set, name, "false");
+            }
+        }
+        CibSnapshot { quorate: false, dc: Some(me), ..picture }
+    }
+
+    fn advance_local_stop(&mut self, cx: &mut Context) {
+        for _ in 0..1000 {
+            let me = cx.name(cx.me());
+            let Some(stop) = self.mode.local_stop() else { return };
+            let Some(runner) = &mut stop.runner else { return };
+            let ready = runner.ready();
+            if ready.is_empty() {
+                return;
+            }
+            for action in ready {
+                let here = action.node.as_deref() == Some(me.as_str());
+                let down =
+                    matches!(Task::of(&action), Task::Stop | Task::Demote | Task::Notify | Task::Cancel);
+                if here && down && action.resource.is_some() {
+                    self.fire_locally(cx, &action);
+                } else if let Some(runner) = self.mode.local_stop().and_then(|e| e.runner.as_mut()) {
+                    if matches!(Task::of(&action), Task::Stop | Task::Demote) {
+                        runner.confirm(action.id);
+                    } else {
+                        runner.fail(action.id);
+                    }
+                }
+            }
+        }
+    }
+
+    pub fn awaits_schedule(&mut self, request: u64) -> bool {
+        self.mode.local_stop().is_some_and(|stop| stop.request == Some(request))
+    }
+
+    pub fn handle_schedule(&mut self, cx: &mut Context, runner: Box<Runner>) {
+        if let Some(stop) = self.mode.local_stop() {
+            stop.runner = Some(runner);
+        }
+        self.advance_local_stop(cx);
+    }
+
+    fn fire_locally(&mut self, cx: &mut Context, action: &Action) {
+        let Some(stop) = self.mode.local_stop() else { return };
+        let Some(runner) = &mut stop.runner else { return };
+        let Some(intent) = Intent::of(cx, runner.number, action, cx.me(), cx.config.incarnation) else {
+            return;
+        };
+        if intent.task == Task::Cancel {
+            runner.confirm(action.id);
+        } else {
+            stop.acted = true;
+            runner.mark_in_flight(action.id);
+            stop.in_flight.insert(action.key.clone(), action.id);
+        }
+        self.begin_intent(cx, &intent);
+    }
+}
+
+impl Mode {
+    pub(super) fn local_stop(&mut self) -> Option<&mut LocalStop> {
+        match self {
+            Mode::Managed => None,
+            Mode::QuorumLost(stop) | Mode::DeclaredFenced { stop, .. } => Some(stop),
+        }
+    }
+}

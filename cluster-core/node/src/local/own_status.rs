@@ -1,0 +1,137 @@
+//! This node's own status, for which it is the authority, and keeping the view's copy equal to it.
+
+use super::{Context, LocalOperations, Reads};
+use crate::bugs::planted;
+use crate::coverage::cover;
+use crate::ocf::{ExecStatus, Task};
+use crate::replica::entry::{Entry, Outcome};
+use crate::replica::facts::Facts;
+use crate::replica::shared::Shared;
+use crate::replica::status::NodeState;
+
+impl LocalOperations {
+    pub fn set_attribute(&mut self, cx: &mut Context, name: &str, value: Option<&str>) {
+        self.state.set_attribute(name, value);
+        self.uncounted.remove(name);
+        self.remember_attribute(cx, name, value);
+    }
+
+    /// Sets an attribute here, and has it sequenced if there is a view.
+    pub fn publish_attribute(&mut self, cx: &mut Context, name: &str, value: Option<&str>) {
+        self.set_attribute(cx, name, value);
+        cx.submit(Entry::Attribute { node: cx.me(), name: name.to_owned(), value: value.map(str::to_owned) });
+    }
+
+    /// The status went into a view change as `facts`, which include the pending fail counts.
+    pub fn on_flush(&mut self, facts: Shared<Facts>) {
+        cover!(FailCountFlushed, !self.uncounted.is_empty());
+        self.uncounted.clear();
+        self.state.facts = facts;
+    }
+
+    pub(super) fn forget_history(&mut self, cx: &mut Context, resource: &str, slot: Option<&str>) {
+        self.state.forget(resource, slot);
+        self.remember_history(cx, resource);
+        if slot.is_none() {
+            self.drop_recurring_of(cx, resource);
+            self.probe_removed(cx);
+            if !self.state.resources.contains_key(resource) {
+                self.stopped.remove(resource);
+            }
+        }
+    }
+
+    /// Erases a result that crossed a refresh. The other members would rely on a monitor that no longer runs.
+    pub(super) fn forget_crossed_result(&mut self, cx: &mut Context, outcome: &Outcome) {
+        let (node, resource, record) = (outcome.node, &outcome.resource.id, &outcome.record);
+        let name = record.task.slot(record.interval_ms);
+        let is_forgotten = self.state.resources.get(resource).is_none_or(|history| {
+            history
+                .ops
+                .iter()
+                .all(|(slot, op)| *slot != name && op.task == Task::Monitor && op.interval_ms == 0)
+        });
+        if is_forgotten && outcome.recorded && outcome.incarnation == cx.config.incarnation {
+            cx.submit(Entry::Forget { node, resource: resource.clone(), slot: None, transition_key: None });
+        }
+    }
+
+    /// Shares equal histories with the replica, so that the next view change has nothing to compare or free.
+    pub(super) fn share_history(&mut self, cx: &Reads, resource: &str) {
+        let known = cx.status().nodes.get(&cx.me()).and_then(|state| state.resources.get(resource));
+        if let Some(known) = known.filter(|known| self.state.resources.get(resource) == Some(known)) {
+            self.state.resources.insert(resource.to_owned(), known.clone());
+        }
+    }
+
+    pub fn resend_own_status(&mut self, cx: &mut Context) {
+        for entry in self.untold(cx) {
+            if planted!(cx.config, KeepsAttributes) && matches!(entry, Entry::Attribute { .. }) {
+                continue;
+            }
+            cx.submit(entry);
+        }
+    }
+
+    /// The entries for what happened here during the view change.
+    pub fn untold(&self, cx: &Reads) -> Vec<Entry> {
+        let me = cx.me();
+        let Some(known) = cx.state_of(me) else { return Vec::new() };
+        if known.facts == self.state.facts {
+            return Vec::new();
+        }
+        let mut entries = self.unsent_attributes(cx, known);
+        for (id, history) in &self.state.resources {
+            let resource = history.resource(id);
+            let mut monitors_end = false;
+            for (name, record) in &history.ops {
+                let there = known.resources.get(id).and_then(|h| h.ops.get(name));
+                // A reload is recorded as a promotion, which erases the monitors in the view's copy.
+                let again = monitors_end && record.interval_ms > 0 && !record.has_failed();
+                if (there == Some(record) && !again) || record.is_pending() {
+                    continue;
+                }
+                monitors_end |= record.ends_monitors();
+                let failed = name == "last_failure_0";
+                if failed && record.task.slot(record.interval_ms) == "last_0" {
+                    continue;
+                }
+                entries.push(Entry::Outcome(Box::new(Outcome {
+                    node: me,
+                    incarnation: cx.config.incarnation,
+                    resource: resource.clone(),
+                    record: record.clone(),
+                    failed: failed || record.rc != record.expected() || record.status != ExecStatus::Done,
+                    recorded: true,
+                    answers: true,
+                })));
+            }
+        }
+        for (id, history) in &known.resources {
+            for name in history.ops.keys() {
+                let here = self.state.resources.get(id).is_some_and(|h| h.ops.contains_key(name));
+                if !here {
+                    entries.push(Entry::Forget {
+                        node: me,
+                        resource: id.clone(),
+                        slot: Some(name.clone()),
+                        transition_key: None,
+                    });
+                }
+            }
+        }
+        entries
+    }
+
+    fn unsent_attributes(&self, cx: &Reads, known: &NodeState) -> Vec<Entry> {
+        let (here, there) = (&self.state.attributes, &known.attributes);
+        let changed = here.iter().filter(|(name, value)| there.get(*name) != Some(*value));
+        let changed = changed.map(|(name, value)| (name, Some(value.clone())));
+        let gone = there.keys().filter(|name| !here.contains_key(*name)).map(|name| (name, None));
+        let node = cx.me();
+        changed
+            .chain(gone)
+            .map(|(name, value)| Entry::Attribute { node, name: name.clone(), value })
+            .collect()
+    }
+}

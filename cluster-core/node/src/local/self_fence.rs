@@ -1,0 +1,132 @@
+//! A node that is declared fenced but still runs, because a device or an administrator was wrong.
+//!
+//! Its resources may run elsewhere by now, and those copies are the healthy ones. So it stays out of all views, stops
+//! everything, and restarts as a new incarnation.
+//!
+//! Resources outlive the node process. A node therefore reports the first incarnation of its boot (`born`), and counts
+//! as fenced if any incarnation since then was.
+
+use super::no_quorum::LocalStop;
+use super::{Context, Effect, LocalOperations, Mode, Purpose};
+use crate::bugs::planted;
+use crate::coverage::cover;
+use crate::fencing::UNFENCED;
+use crate::journal::EventKind;
+use crate::ocf::{ExecStatus, OcfCode, Task};
+use crate::replica::status::OpRecord;
+use crate::{Exit, Output};
+use serde_json::json;
+use std::collections::BTreeMap;
+
+/// The interval for retrying failed stops.
+const RETRY_MS: u64 = 10_000;
+
+/// What the executor keeps for the next node process.
+const KEY: &str = "held-for-fenced";
+const BORN: &str = "born";
+
+impl LocalOperations {
+    pub fn is_declared_fenced(&self) -> bool {
+        matches!(self.mode, Mode::DeclaredFenced { .. })
+    }
+
+    pub fn declare_fenced(&mut self, cx: &mut Context, reason: String) {
+        if self.is_declared_fenced() {
+            return;
+        }
+        let text = format!("{reason}: everything here is stopped");
+        cx.event(EventKind::Fence, text, json!({"node": cx.name(cx.me()), "result": "alive"}));
+        cx.remember(KEY, Some(reason.clone().into_bytes()));
+        cx.emit(Effect::LeaveView);
+        self.stop_everything(reason);
+    }
+
+    /// Restores the first incarnation of this boot, and resumes stopping if the node was declared fenced.
+    pub fn restore_self_fence(&mut self, cx: &mut Context, remembered: &BTreeMap<String, Vec<u8>>) {
+        let text = |key: &str| remembered.get(key).map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+        if let Some(born) = text(BORN).and_then(|born| born.parse().ok()) {
+            self.state.born = born;
+        }
+        let born = self.state.born.to_string().into_bytes();
+        cx.remember(BORN, Some(born));
+        if let Some(reason) = text(KEY) {
+            self.declare_fenced(cx, reason);
+        }
+    }
+
+    pub fn tick_self_fence(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        let Mode::DeclaredFenced { reason, stop, retry_at } = &mut self.mode else { return };
+        if retry_at.is_some_and(|at| now >= at) {
+            let reason = reason.clone();
+            return self.stop_everything(reason);
+        }
+        let busy = self.running.values().any(|job| job.purpose != Purpose::Repeat);
+        if retry_at.is_some() || busy || !stop.is_over() {
+            return;
+        }
+        let left: Vec<String> = self
+            .state
+            .resources
+            .iter()
+            .filter(|(_, history)| history.ops.get("last_0").is_some_and(could_not_stop))
+            .map(|(id, _)| id.clone())
+            .collect();
+        if left.is_empty() && stop.acted {
+            // Another pass catches resources that were starting during this one.
+            cover!(FencedNodeStopsEverything);
+            *stop = LocalStop::default();
+            return;
+        }
+        if left.is_empty() {
+            let reason = std::mem::take(reason);
+            self.clear_unfenced(cx);
+            for key in [KEY, BORN] {
+                cx.remember(key, None);
+            }
+            cx.output(Output::Exit(Exit::Restart {
+                reason: format!("{reason}: nothing runs here any more"),
+            }));
+            return;
+        }
+        *retry_at = Some(now + RETRY_MS);
+        let text = format!(
+            "this node was fenced but is still running, and cannot stop {}: it stays out of the cluster; switch it off",
+            left.join(", ")
+        );
+        cx.event(EventKind::Fence, text, json!({"node": cx.name(cx.me()), "resources": left}));
+    }
+
+    /// A fabric-fenced node needs unfencing again. Erasing the history causes probes, for which the scheduler unfences.
+    fn clear_unfenced(&mut self, cx: &mut Context) {
+        if self.state.attributes.contains_key(UNFENCED) && !planted!(cx.config, UnfencesLazily) {
+            for resource in self.state.resources.keys().cloned().collect::<Vec<_>>() {
+                self.forget_history(cx, &resource, None);
+            }
+        }
+        cover!(UnfencedFlagCleared, self.state.attributes.contains_key(UNFENCED));
+        self.set_attribute(cx, UNFENCED, None);
+    }
+
+    /// Failed stops are rewritten as starts, because the scheduler would not retry them.
+    fn stop_everything(&mut self, reason: String) {
+        for history in self.state.resources.values_mut() {
+            if let Some(last) = history.ops.get_mut("last_0").filter(|op| could_not_stop(op)) {
+                last.task = Task::Start;
+                (last.rc, last.status) = (OcfCode::Success, ExecStatus::Done);
+                history.ops.remove("last_failure_0");
+            }
+        }
+        self.mode = Mode::DeclaredFenced { reason, stop: LocalStop::default(), retry_at: None };
+    }
+
+    pub(super) fn self_fence_deadline(&self) -> Option<u64> {
+        if let Mode::DeclaredFenced { retry_at, .. } = self.mode { retry_at } else { None }
+    }
+}
+
+fn could_not_stop(last: &OpRecord) -> bool {
+    last.task == Task::Stop
+        && !last.is_pending()
+        && (last.rc != OcfCode::Success || last.status != ExecStatus::Done)
+}

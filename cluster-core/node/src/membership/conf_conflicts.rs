@@ -1,0 +1,121 @@
+//! Decides between different versions of corosync.conf.
+//!
+//! The newer one usually wins. But a file that no quorum has accepted does not replace that of a cluster which is
+//! quorate without it; its node rolls back. Of two manually edited files with one version, one
+//! [prevails](Membership::prevailing).
+
+use super::{Context, Membership, Reads};
+use crate::config::CorosyncConf;
+use crate::coverage::cover;
+use crate::heartbeat::Beacon;
+use crate::{NodeId, quorum};
+use std::cmp::{Ordering, Reverse};
+use std::collections::{BTreeMap, BTreeSet};
+
+impl Membership {
+    /// A peer has sent its file because it considers ours outdated.
+    pub fn handle_corosync_conf_of(&mut self, cx: &mut Context, from: NodeId, corosync: &CorosyncConf) {
+        let held = cx.config.corosync.version;
+        let beacon = self.net.rows.get(&from).map(|row| &row.beacon);
+        // Its heartbeats may be behind; it sends the file again.
+        let beacon = beacon.filter(|beacon| beacon.corosync == corosync.version);
+        let is_agreed = beacon.is_some_and(|beacon| !beacon.unagreed);
+        let counts = match corosync.version.cmp(&held) {
+            Ordering::Greater => {
+                is_agreed || corosync.found || !(self.is_quorate_by_own_conf(cx) || self.has_rolled_back(cx))
+            }
+            Ordering::Equal => self.yields_to(cx, corosync),
+            Ordering::Less => self.conf_is_unagreed(cx) && beacon.is_some_and(|beacon| beacon.quorate),
+        };
+        cover!(RolledBackConfRefused, !counts && corosync.version > held && self.conf.rolled_back);
+        if counts && corosync.nodes.iter().any(|peer| peer.id == cx.me()) {
+            cover!(SameVersionConfReplaced, corosync.version == held);
+            cover!(UnagreedConfRolledBack, corosync.version < held);
+            self.adopt_corosync_conf(cx, corosync, is_agreed);
+        }
+    }
+
+    /// Whether this node has rolled back for a cluster that is still connected and quorate. It must not accept the
+    /// newer file again from another peer.
+    fn has_rolled_back(&self, cx: &Reads) -> bool {
+        let held = cx.config.corosync.version;
+        let peers = self.connected_peers(cx).into_iter().filter(|id| *id != cx.me());
+        let rows = peers.filter_map(|id| Some((id, self.net.rows.get(&id)?)));
+        let counting = rows.filter(|(_, row)| row.beacon.counted && row.beacon.corosync == held);
+        let mut cluster: BTreeSet<NodeId> =
+            counting.flat_map(|(id, row)| row.hears.iter().copied().chain([id, cx.me()])).collect();
+        cluster.retain(|id| !self.shows_unagreed_conf(cx, *id));
+        let memory = quorum::Memory { waited: true, before: Vec::new(), ..self.quorum.clone() };
+        self.conf.rolled_back && quorum::judge(&cx.config, &memory, &cluster).quorate
+    }
+
+    /// Whether a peer is to take the file of this node.
+    pub(super) fn overrules_conf_of(&self, cx: &Reads, id: NodeId) -> bool {
+        self.corosync_conf_of(cx, id) < cx.config.corosync.version
+            || (self.contradicts(cx, id) && self.prevailing(cx).0 == self.conf.mark)
+            || self.brings_unagreed_conf(cx, id)
+    }
+
+    /// No quorate view has ordered the file in force here, or counted by it.
+    pub(super) fn conf_is_unagreed(&self, cx: &Reads) -> bool {
+        let corosync = &cx.config.corosync;
+        let is_agreed = self.conf.agreed || self.quorum.corosync == corosync.version;
+        !is_agreed && !corosync.found
+    }
+
+    /// Whether the peer is about to roll back a newer file, and cannot join a view until then.
+    pub(super) fn brings_unagreed_conf(&self, cx: &Reads, id: NodeId) -> bool {
+        self.shows_unagreed_conf(cx, id) && self.is_quorate_by_own_conf(cx)
+    }
+
+    fn shows_unagreed_conf(&self, cx: &Reads, id: NodeId) -> bool {
+        let beacon = self.net.rows.get(&id).filter(|_| id != cx.me()).map(|row| &row.beacon);
+        beacon.is_some_and(|beacon| beacon.unagreed && beacon.corosync > cx.config.corosync.version)
+    }
+
+    /// Whether the view is quorate without the members that returned with a newer file.
+    fn is_quorate_by_own_conf(&self, cx: &Reads) -> bool {
+        let view = self.view.as_ref().filter(|view| view.quorum.quorate);
+        let Some(view) = view.filter(|_| !self.tenure.quorum_lost) else { return false };
+        let mut members = view.ids();
+        members.retain(|id| !self.shows_unagreed_conf(cx, *id));
+        quorum::judge(&cx.config, &self.quorum, &members).quorate
+    }
+
+    /// The mark of the winning file of this version, and whether a quorum has used it. A quorate cluster's file wins,
+    /// then the one on more nodes, then that of the lowest id.
+    fn prevailing(&self, cx: &Reads) -> (u16, bool) {
+        let mut sides: BTreeMap<u16, (bool, usize, Reverse<NodeId>)> = BTreeMap::new();
+        let own = self.own_beacon(cx);
+        let rows =
+            || self.connected_peers(cx).into_iter().filter_map(|id| Some((id, self.net.rows.get(&id)?)));
+        // A node that our file does not list counts for the peers that are connected to it.
+        let unlisted = rows().flat_map(|(_, row)| row.hears.iter().map(|id| (*id, &row.beacon)));
+        let mut all: BTreeMap<NodeId, &Beacon> =
+            unlisted.filter(|(id, _)| cx.config.peer(*id).is_none()).collect();
+        all.extend(rows().map(|(id, row)| (id, &row.beacon)).chain([(cx.me(), &own)]));
+        for (id, beacon) in all {
+            if beacon.corosync == own.corosync && beacon.mark != 0 {
+                let side = sides.entry(beacon.mark).or_insert((false, 0, Reverse(id)));
+                *side = (side.0 || beacon.counted, side.1 + 1, side.2.max(Reverse(id)));
+            }
+        }
+        let first = sides.into_iter().max_by_key(|(_, side)| *side);
+        first.map_or((own.mark, false), |(mark, side)| (mark, side.0))
+    }
+
+    /// It has another file than this node, of the same version.
+    pub(super) fn contradicts(&self, cx: &Reads, id: NodeId) -> bool {
+        let beacon = self.net.rows.get(&id).filter(|_| id != cx.me()).map(|row| &row.beacon);
+        beacon.is_some_and(|b| {
+            b.corosync == cx.config.corosync.version && b.mark != 0 && b.mark != self.conf.mark
+        })
+    }
+
+    /// Whether this file of the same version beats ours. After a start, all nodes first get one `token` to appear.
+    fn yields_to(&self, cx: &Reads, corosync: &CorosyncConf) -> bool {
+        let (mark, in_force) = self.prevailing(cx);
+        let heard_all = cx.now.mono_ms >= self.begun_at + cx.token_ms();
+        mark != self.conf.mark && mark == corosync.mark() && (in_force || heard_all)
+    }
+}

@@ -1,0 +1,106 @@
+//! Reacts to changes of the connectivity matrix, before any new view.
+
+use super::{Context, Effect, Membership};
+use crate::NodeId;
+use crate::context::Env;
+use crate::heartbeat::{Connectivity, interval_ms};
+use crate::journal::EventKind;
+use serde_json::json;
+use std::collections::BTreeSet;
+
+impl Membership {
+    pub fn handle_connectivity(&mut self, cx: &mut Context, net: Connectivity) {
+        if net.late_ms >= cx.token_ms() {
+            self.handle_stall(cx, net.late_ms);
+        }
+        let before = self.connected_peers(cx);
+        if self
+            .net
+            .rows
+            .iter()
+            .map(|(id, r)| (id, &r.hears))
+            .ne(net.rows.iter().map(|(id, r)| (id, &r.hears)))
+        {
+            self.peers.matrix_changed = cx.now.mono_ms;
+        }
+        self.net = net;
+        self.restart_if_outdated(cx);
+        self.log_incompatible_peers(cx);
+        self.invalidate_target();
+        let heard = self.connected_peers(cx);
+        for (id, row) in self.net.rows.clone() {
+            if id == cx.me() || !heard.contains(&id) {
+                continue;
+            }
+            if row.beacon.incarnation > cx.transport.peer_incarnation(id) {
+                cx.emit(Effect::PeerStarted(id, row.beacon.incarnation));
+                self.peers.first_seen.insert(id, cx.now.mono_ms);
+                if self.is_member(id) {
+                    self.break_view();
+                }
+            }
+            self.peers.suspected.remove(&id);
+        }
+        for id in before.difference(&heard) {
+            self.suspect(cx, *id);
+        }
+        self.check_quorum(cx);
+    }
+
+    pub fn connected_peers(&self, cx: &Env) -> BTreeSet<NodeId> {
+        self.net.rows.get(&cx.me()).map(|r| r.hears.clone()).unwrap_or_default()
+    }
+
+    fn suspect(&mut self, cx: &mut Context, id: NodeId) {
+        let last = self.net.last_heard.get(&id).copied().unwrap_or(0);
+        let silence = cx.now.mono_ms.saturating_sub(last);
+        // Silence is expected from a node that has announced its shutdown.
+        let incarnation = self.incarnation_of(cx, id);
+        let left = self.peers.excluded.get(&id);
+        let left = left.is_some_and(|(until, left)| cx.now.mono_ms < *until && *left >= incarnation);
+        if self.peers.suspected.insert(id) && !left && !self.is_incompatible(cx, id) {
+            cx.event(
+                EventKind::PeerSuspected,
+                format!("{} is silent for {silence} ms", cx.name(id)),
+                json!({"node": cx.name(id), "silent_ms": silence}),
+            );
+        }
+        // Messages queued for it are dropped, which breaks the view's sequence.
+        cx.emit(Effect::PeerLost(id));
+        if self.is_member(id) {
+            self.break_view();
+        }
+    }
+
+    /// A peer has announced that it leaves, so no timeout is needed.
+    pub fn handle_leave(&mut self, cx: &mut Context, from: NodeId) {
+        let incarnation = cx.transport.peer_incarnation(from);
+        cx.event(EventKind::Left, format!("{} leaves", cx.name(from)), json!({"node": cx.name(from)}));
+        self.peers.excluded.insert(from, (cx.now.mono_ms + 2 * cx.token_ms(), incarnation));
+        self.peers.unresponsive.remove(&from);
+        if let Some(row) = self.net.rows.get_mut(&cx.config.id) {
+            std::sync::Arc::make_mut(row).hears.remove(&from);
+        }
+        self.net.rows.remove(&from);
+        self.invalidate_target();
+        cx.emit(Effect::PeerLeft(from, incarnation));
+        if self.is_member(from) {
+            self.break_view();
+        }
+    }
+
+    /// This process did not run for longer than `token`: the others may have gone on without it.
+    pub fn handle_stall(&mut self, cx: &mut Context, late_ms: u64) {
+        cx.event(
+            EventKind::Late,
+            format!("this node did not run for {late_ms} ms"),
+            json!({"late_ms": late_ms}),
+        );
+        self.leave_view(cx);
+        self.tenure.stalled = true;
+        self.tenure.broken = true;
+        // The peers' next heartbeats show whether they are still connected.
+        let beat = interval_ms(cx.token_ms());
+        self.target.awake_from = cx.now.mono_ms + 2 * beat;
+    }
+}

@@ -1,0 +1,64 @@
+//! What the members' disks must have before a view is relied on.
+//!
+//! A view is installed without waiting for any disk, so that a slow one cannot delay a failover. But a member that
+//! loses power without the view's number could later promise a lower one, and a change acknowledged there would lose
+//! against one only prepared here. So no change is made in a view until a quorum of disks has its number. They usually
+//! do, because numbers are reserved in advance.
+//!
+//! A change of the tie breaker or of the `last_man_standing` set is persisted likewise. Each member's heartbeats show
+//! whether its disk is behind.
+
+use super::view::View;
+use super::{Cluster, Context, Effect, Membership, Phase, Reads};
+use crate::heartbeat::Beacon;
+use crate::wire::FlushState;
+use crate::{NodeId, quorum};
+use std::collections::{BTreeMap, BTreeSet};
+
+impl Membership {
+    pub(super) fn check_durability(&mut self, cx: &mut Context) {
+        let is_open = self.cluster(cx).awaits_disks() || self.quorum.tie_unnoted;
+        let Some(view) = self.view().filter(|view| is_open && view.quorum.quorate) else { return };
+        let owing = self.cluster(cx).members_not_durable(view);
+        if cx.is_quorum_without(view, &owing) {
+            self.mark_view_durable(cx);
+        }
+        if owing.is_empty() && std::mem::take(&mut self.quorum.tie_unnoted) {
+            self.remember_boot(cx);
+        }
+    }
+
+    /// Called when this node sees that a quorum of disks has the view, or the DC shows it by preparing a change.
+    pub(super) fn mark_view_durable(&mut self, cx: &mut Context) {
+        if let (Phase::Installed { durable: durable @ false }, Some(view)) = (&mut self.phase, &self.view) {
+            *durable = true;
+            cx.emit(Effect::ViewDurable(view.id));
+        }
+    }
+}
+
+impl Cluster<'_> {
+    /// Members that have not said yet that their disks have the view.
+    pub fn members_not_durable(&self, view: &View) -> BTreeSet<NodeId> {
+        let is_durable = |b: &Beacon| b.view == (view.id.counter, view.id.proposer) && !b.owes_note;
+        let has_persisted = |id: &NodeId| match *id == self.me() {
+            true => !self.replica.lacks_view(view.id),
+            false => self.net().rows.get(id).is_some_and(|row| is_durable(&row.beacon)),
+        };
+        view.members.keys().copied().filter(|id| !has_persisted(id)).collect()
+    }
+}
+
+impl Reads<'_> {
+    /// Whether too few disks have a new view's number. Two-node clusters do not merge by view numbers.
+    pub(super) fn starts_without_disks(&self, view: &View, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
+        let owing = flushes.iter().filter(|(_, state)| state.owes_note).map(|(id, _)| *id).collect();
+        view.quorum.quorate && self.two_node_peer().is_none() && !self.is_quorum_without(view, &owing)
+    }
+
+    fn is_quorum_without(&self, view: &View, these: &BTreeSet<NodeId>) -> bool {
+        let votes = quorum::votes(&self.config);
+        let others = view.members.keys().filter(|id| !these.contains(id));
+        others.filter_map(|id| votes.get(id)).sum::<u32>() >= view.quorum.quorum
+    }
+}

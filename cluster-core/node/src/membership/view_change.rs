@@ -1,0 +1,135 @@
+//! Enters a view that all members have agreed on.
+
+use super::conf_at_start::EDITED_CONF;
+use super::view::{View, ViewId};
+use super::{Context, Demand, Early, Effect, Membership, Phase, Tenure};
+use crate::coverage::cover;
+use crate::journal::EventKind;
+use crate::quorum::standing;
+use crate::replica::config::PersistentState;
+use crate::replica::status::NodeState;
+use crate::wire::Install;
+use crate::{Incarnation, NodeId, quorum};
+use serde_json::json;
+use std::collections::BTreeSet;
+
+/// What the other parts need to know about a new view, beyond the view itself.
+#[derive(Default)]
+pub(crate) struct ViewInstalled {
+    pub previous: Option<View>,
+    /// The latest quorate view that its members knew before.
+    pub follows: ViewId,
+    /// Members that have its configuration on disk.
+    pub stored: BTreeSet<NodeId>,
+    /// Members that joined with no operation pending.
+    pub at_rest: BTreeSet<NodeId>,
+}
+
+impl Membership {
+    pub fn enter_view(&mut self, cx: &mut Context, install: &Install) -> (ViewInstalled, Early) {
+        let (now, view, members) = (cx.now.mono_ms, &install.view, install.view.ids());
+        let previous = self.view.replace(view.clone());
+        let early =
+            match std::mem::replace(&mut self.phase, Phase::Installed { durable: !install.awaits_disks }) {
+                Phase::Flushed { early, .. } => early,
+                _ => Early::default(),
+            };
+        self.tenure = Tenure { installed_at: now, ..Tenure::default() };
+        self.demand = Demand::default();
+        for id in &members {
+            self.peers.suspected.remove(id);
+            if self.peers.unresponsive.remove(id) {
+                self.peers.excluded.remove(id);
+            }
+        }
+        let corosync = &cx.config.corosync;
+        self.quorum = quorum::remember(&install.quorum, &view.quorum, view.id, &members, corosync.version);
+        if view.quorum.quorate {
+            self.quorum.tie_unnoted = quorum::leaves_holder_out(corosync, &install.quorum, &members);
+            cover!(TieBreakerAwaitsDisks, self.quorum.tie_unnoted);
+            if previous.as_ref().is_none_or(|previous| !previous.quorum.quorate) {
+                self.quorate_since = now;
+            }
+        }
+        let known = &cx.status().nodes;
+        let is_news = |(id, state): (&NodeId, &NodeState)| {
+            !state.member && known.get(id).is_some_and(|known| known.incarnation < state.incarnation)
+        };
+        if install.status.nodes.iter().any(is_news) {
+            cover!(ReportedIncarnationAwaited);
+            self.joiner_reported_at = now;
+        }
+        self.invalidate_target();
+        self.remember_boot(cx);
+        let (stored, at_rest) = (install.stored.clone(), install.at_rest.clone());
+        (ViewInstalled { previous, follows: install.since, stored, at_rest }, early)
+    }
+
+    /// The agreed view cannot be entered.
+    pub fn abandon_view(&mut self) {
+        self.phase = Phase::Out;
+    }
+
+    /// What is written with the configuration of this view.
+    pub fn persistent_state_for(&mut self, cx: &mut Context, install: &Install) -> PersistentState {
+        let (view, before) = (&install.view, &install.quorum);
+        let corosync = crate::config::CorosyncConf { text: String::new(), ..cx.config.corosync.clone() };
+        let change = standing::change(&cx.config, before, &view.quorum, &view.ids());
+        let was = self.view.as_ref().filter(|was| was.quorum.quorate);
+        let has_come = |(id, incarnation)| was.is_none_or(|was| was.members.get(id) != Some(incarnation));
+        let mut persistent = cx.replica.persistent().clone();
+        persistent.lost |= install.doubtful.contains(&cx.me());
+        persistent.since = if view.quorum.quorate && !install.awaits_disks { view.id } else { install.since };
+        if view.quorum.quorate {
+            persistent.added = false;
+            if view.members.iter().any(has_come) {
+                persistent.came_in = view.id;
+            }
+            if quorum::moves_tie(&corosync.quorum, before, &view.ids()) || before.tie_unnoted {
+                persistent.tie_moved_in = view.id;
+            }
+            cover!(RestoredVotesPersisted, matches!(change, Some(standing::Change::TakeBack(_))));
+            if change.is_some() {
+                persistent.standing_changed_in = view.id;
+            } else if standing::do_all_stand(&cx.config, before, &view.ids()) {
+                persistent.standing_changed_in = ViewId::default();
+            }
+            persistent.holders.extend(view.members.keys());
+            persistent.holders.retain(|id| corosync.nodes.iter().any(|peer| peer.id == *id));
+            persistent.corosync = Some(corosync);
+            cx.emit(Effect::Flag(EDITED_CONF, false));
+        }
+        persistent
+    }
+
+    pub fn announce_view(&mut self, cx: &mut Context, was: Option<&View>) {
+        let Some(view) = &self.view else { return };
+        let names = |view: &View| view.members.keys().map(|id| cx.name(*id)).collect::<Vec<String>>();
+        let (members, before) = (names(view), was.map(names).unwrap_or_default());
+        let dc = cx.name(view.dc);
+        // These restarted without a view in between.
+        let has_restarted = |(id, incarnation): &(&NodeId, &Incarnation)| {
+            was.and_then(|was| was.members.get(*id)).is_some_and(|before| before != *incarnation)
+        };
+        let anew: Vec<String> =
+            view.members.iter().filter(has_restarted).map(|(id, _)| cx.name(*id)).collect();
+        let text = format!("view {}: {}", view.id, members.join(", "));
+        let fields = json!({
+            "view": view.id.to_string(), "members": members, "before": before, "anew": anew, "dc": dc,
+            "version": view.version,
+        });
+        cx.event(EventKind::ViewInstalled, text, fields);
+        if was.is_none_or(|w| w.quorum.quorate != view.quorum.quorate) {
+            let text = if view.quorum.quorate { "quorum" } else { "no quorum" };
+            let q = &view.quorum;
+            cx.event(
+                EventKind::Quorum,
+                text,
+                json!({"quorate": q.quorate, "votes": q.total, "needed": q.quorum}),
+            );
+        }
+        if was.is_none_or(|w| w.dc != view.dc) {
+            cx.event(EventKind::Dc, format!("{dc} is the DC"), json!({"node": dc}));
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Changes to what the quorum calculation remembers, which survives a restart of the node process.
+
+use super::view::ViewId;
+use super::{Context, Effect, Membership, Reads};
+use crate::coverage::cover;
+use crate::journal::EventKind;
+use crate::quorum::{Memory, standing};
+use crate::{NodeId, Start, kept, quorum};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::collections::BTreeSet;
+
+/// Remembered under `boot`.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Boot {
+    quorum: Memory,
+    promised: ViewId,
+}
+
+impl Membership {
+    /// `promised` is the highest view that the disk allows to have been promised.
+    pub fn restore(&mut self, cx: &Reads, start: &Start, promised: ViewId) {
+        self.await_peers(cx);
+        self.promised = promised;
+        if let Some(boot) = start.remembered.get("boot").and_then(|value| kept::read::<Boot>(value)) {
+            self.quorum = boot.quorum;
+            // If its configuration is gone, this node alone would put an empty one in force.
+            self.quorum.waited &= cx.replica.committed().stamp.version() != (0, 0);
+            self.promised = promised.max(boot.promised);
+        }
+    }
+
+    /// Makes the next process obey `wait_for_all`, because the peer continues without this node.
+    pub fn wait_for_all_again(&mut self, cx: &mut Context) {
+        self.quorum.waited = false;
+        self.remember_boot(cx);
+    }
+
+    pub(super) fn remember_boot(&mut self, cx: &mut Context) {
+        let boot = Boot { quorum: self.quorum.clone(), promised: self.promised };
+        cx.remember("boot", Some(kept::write(&boot)));
+    }
+
+    /// Applies the first or the second entry of a `last_man_standing` change.
+    pub(super) fn apply_standing(&mut self, cx: &mut Context, nodes: &BTreeSet<NodeId>) {
+        let Some(members) = self.view().map(|view| view.ids()) else { return };
+        if self.quorum.next_standing != *nodes {
+            cover!(StandingChangesInTwoSteps);
+            self.quorum.next_standing.clone_from(nodes);
+            return self.remember_boot(cx);
+        }
+        let before = std::mem::replace(&mut self.quorum.standing, nodes.clone());
+        let verdict = quorum::judge(&cx.config, &self.quorum, &members);
+        let (expected, needed) = (verdict.expected, verdict.quorum);
+        if let Some(view) = &mut self.view {
+            view.quorum = verdict;
+        }
+        self.remember_boot(cx);
+        if standing::do_all_stand(&cx.config, &self.quorum, &members) {
+            cx.emit(Effect::AllStanding);
+        }
+        let what = if !before.is_empty() && before.is_subset(nodes) {
+            "the returned nodes are added to the expected votes"
+        } else {
+            "the lost nodes are dropped from the expected votes"
+        };
+        let text = format!("{what}: {expected} votes are expected");
+        cx.event(EventKind::Quorum, text, json!({"expected": expected, "needed": needed}));
+    }
+
+    /// S2: quorum is lost as soon as the connected members lack it, without any agreement.
+    pub(super) fn check_quorum(&mut self, cx: &mut Context) {
+        let Some(view) = &self.view else { return };
+        if self.tenure.quorum_lost || !view.quorum.quorate {
+            return;
+        }
+        let heard = self.connected_peers(cx);
+        // After a new corosync.conf, the next view will count all connected nodes.
+        let mut here = match view.corosync == cx.config.corosync.version {
+            true => view.ids().intersection(&heard).copied().collect(),
+            false => heard,
+        };
+        here.insert(cx.me());
+        if !quorum::judge(&cx.config, &self.quorum, &here).quorate {
+            self.tenure.quorum_lost = true;
+            cx.event(EventKind::Quorum, "quorum lost", json!({"quorate": false}));
+            cx.emit(Effect::QuorumLost);
+        }
+    }
+}

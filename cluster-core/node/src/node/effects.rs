@@ -1,0 +1,220 @@
+//! Where the effects of each part go. They are carried out in order, each with all its consequences before the next.
+
+use super::{Lifecycle, Node};
+use crate::context::Emitted;
+use crate::controller::Controller;
+use crate::local::LocalOperations;
+use crate::membership::Membership;
+use crate::membership::view::View;
+use crate::replica::Replica;
+use crate::replica::disk::DISK_FAILING;
+use crate::replica::entry::Entry;
+use crate::replica::log::Log;
+use crate::wire::{Message, Submission};
+use crate::{NodeId, Output, clients, controller, fencer, format, local, membership, replica};
+
+impl Node {
+    pub(super) fn carry_out<E>(&mut self, emitted: Vec<Emitted<E>>, route: fn(&mut Node, E)) {
+        for one in emitted {
+            match one {
+                Emitted::Output(output) => self.output(output),
+                Emitted::Send(to, message) => self.send(to, &message),
+                Emitted::Submit(entry) => self.submit(entry),
+                Emitted::Effect(effect) => route(self, effect),
+            }
+        }
+    }
+
+    pub(super) fn replica_effect(&mut self, effect: replica::Effect) {
+        use replica::Effect;
+        match effect {
+            Effect::Stored { stamp, ok } => {
+                let Some(&View { id: view, dc, .. }) = self.membership.view() else { return };
+                if dc == self.env.me() {
+                    self.controller(|c, cx| c.handle_stored(cx, dc, view, &stamp, ok));
+                } else {
+                    self.send(dc, &Message::Stored { view, stamp, ok });
+                }
+            }
+            Effect::DiskHealthChanged => self.publish_disk_health(),
+            Effect::CannotPersist => self.membership(|m, cx| m.resign_as_dc(cx)),
+            Effect::Committed => {
+                self.local(LocalOperations::probe_removed);
+                self.controller(|c, cx| c.forget_removed(cx));
+            }
+            Effect::Diverged => self.membership.break_view(),
+        }
+    }
+
+    pub(super) fn membership_effect(&mut self, effect: membership::Effect) {
+        use membership::Effect;
+        match effect {
+            Effect::ViewLeft => {
+                self.log = Log::default();
+                self.controller(Controller::end_phase);
+            }
+            Effect::Flushed(facts) => self.local.on_flush(facts),
+            Effect::ViewAgreed(install, merged) => self.install_view(*install, merged.map(|merged| *merged)),
+            Effect::ViewDurable(view) => self.replica.on_view_durable(view),
+            Effect::QuorumLost => self.local(|l, cx| l.on_quorum_lost(cx)),
+            Effect::AllStanding => self.replica(Replica::on_all_standing),
+            Effect::PeerStarted(peer, incarnation) => {
+                self.transport.connect(peer, incarnation);
+                self.replica(Replica::save_peer_down);
+            }
+            Effect::PeerLost(peer) => self.transport.reset(peer),
+            Effect::PeerLeft(peer, incarnation) => self.replica.on_peer_left(peer, incarnation),
+            Effect::DeclaredFenced(reason) => self.local(|l, cx| l.declare_fenced(cx, reason)),
+            Effect::CorosyncConfAdopted(corosync) => {
+                self.env.set_corosync_conf(&corosync);
+                self.replica(|r, cx| r.prune_removed_nodes(cx));
+                self.env.prune_names(self.replica.status());
+                self.transport.configure(&self.env.config);
+            }
+            Effect::Flag(name, is_set) => {
+                self.local(|l, cx| l.set_attribute(cx, name, is_set.then_some("1")))
+            }
+        }
+    }
+
+    pub(super) fn local_effect(&mut self, effect: local::Effect) {
+        match effect {
+            local::Effect::LeaveView => self.membership(Membership::stay_out),
+        }
+    }
+
+    pub(super) fn fencer_effect(&mut self, effect: fencer::Effect) {
+        use fencer::Effect;
+        match effect {
+            Effect::Answer(origin, response) => self.clients(|c, cx| c.answer(cx, origin, response)),
+            Effect::SubmitPlanned(entry) if self.cluster().is_dc() => self.sequence_planned(entry),
+            Effect::SubmitPlanned(entry) => self.submit(entry),
+            Effect::Finished { target, action, ok } => {
+                self.controller(|c, cx| c.on_fencing_finished(cx, &target, action, ok))
+            }
+            Effect::AbortTransition(why) => self.controller(|c, cx| c.abort_transition(cx, &why)),
+            Effect::DeviceFree(device) => self.local(|l, cx| l.on_device_free(cx, &device)),
+            Effect::FabricFenced(device) => {
+                // Otherwise the next incarnation would continue alone, and fence the winner.
+                self.membership(Membership::wait_for_all_again);
+                self.local(|l, cx| l.declare_fenced(cx, format!("{device} has fabric-fenced this node")));
+            }
+        }
+    }
+
+    pub(super) fn controller_effect(&mut self, effect: controller::Effect) {
+        use controller::Effect;
+        match effect {
+            Effect::Sequence(entry) => self.sequence(entry),
+            Effect::SequencePlanned(entry) => self.sequence_planned(entry),
+            Effect::SequenceConfirmed(entry, awaiting) => {
+                self.sequence(entry.clone());
+                self.controller(|c, cx| c.request_receipts(cx, entry, awaiting));
+            }
+            Effect::Answer(origin, response) => self.clients(|c, cx| c.answer(cx, origin, response)),
+            Effect::Prepared(next, origin) => {
+                self.clients(|c, cx| c.on_prepared(cx, origin, &next.stamp));
+                self.replica.stage(*next);
+            }
+            Effect::RolledBack(stamp) => self.replica.note_rollback(stamp),
+            Effect::ChangeDecided => {
+                self.apply_log();
+                self.controller(Controller::next_change);
+            }
+            Effect::TransitionStarted => self.transitions += 1,
+            Effect::ScheduleWasStale => self.counters.schedules_stale += 1,
+            Effect::Fence(action) => self.fencer(|f, cx| f.handle_action(cx, &action)),
+            Effect::FenceRequested(origin, target, action) => {
+                self.fencer(|f, cx| f.handle_request(cx, origin, &target, action))
+            }
+            Effect::FenceConfirmed { target, by } => {
+                self.fencer(|f, cx| f.record_confirmation(cx, &target, by))
+            }
+        }
+    }
+
+    pub(super) fn clients_effect(&mut self, effect: clients::Effect) {
+        use clients::Effect;
+        match effect {
+            Effect::Request(origin, request, made) => {
+                self.controller(|c, cx| c.handle_request(cx, origin, request, made))
+            }
+            Effect::DetachRequested => {
+                self.tick_fencer();
+                self.tick_controller();
+            }
+            Effect::WaitForAllAgain => self.membership(Membership::wait_for_all_again),
+            Effect::Stay => self.membership.break_view(),
+        }
+    }
+
+    pub(super) fn publish_disk_health(&mut self) {
+        self.local(|l, cx| {
+            l.publish_attribute(cx, DISK_FAILING, cx.replica.disk_is_failing().then_some("true"))
+        });
+    }
+
+    /// The step in which a node exits runs to its end, but its further outputs are dropped.
+    pub(super) fn output(&mut self, output: Output) {
+        match output {
+            _ if self.lifecycle == Lifecycle::Exited => return,
+            Output::Event(_) => self.counters.events += 1,
+            Output::Execute(_) => self.counters.operations += 1,
+            Output::Schedule { .. } => {
+                self.env.next_schedule += 1;
+                self.counters.schedules += u64::from(self.cluster().may_act());
+            }
+            Output::Exit(_) => {
+                self.transport.poll(self.env.now.mono_ms, &mut self.outputs);
+                self.lifecycle = Lifecycle::Exited;
+            }
+            _ => {}
+        }
+        self.outputs.push_back(output);
+    }
+
+    fn submit(&mut self, entry: Entry) {
+        let Some(&View { id: view, dc, .. }) = self.membership.view() else { return };
+        if dc == self.env.me() {
+            self.controller(|c, cx| c.handle_submitted(cx, entry));
+        } else {
+            self.send(dc, &Message::Submit { view, submission: Submission::Entry(entry) });
+        }
+    }
+
+    fn sequence(&mut self, entry: Entry) {
+        let Some(view) = self.view_id() else { return };
+        let message = Message::Ordered { view, number: self.log.last() + 1, entry };
+        let bytes = format::write(&message);
+        for member in self.cluster().other_members().collect::<Vec<_>>() {
+            self.send_bytes(member, &bytes);
+        }
+        if let Message::Ordered { entry, .. } = message {
+            self.log.append(entry);
+        }
+    }
+
+    fn sequence_planned(&mut self, entry: Entry) {
+        self.sequence(entry);
+        self.controller(|c, cx| c.expect_entry(cx.log.last()));
+    }
+
+    pub(super) fn send(&mut self, to: NodeId, message: &Message) {
+        self.send_bytes(to, &format::write(message));
+    }
+
+    fn send_bytes(&mut self, to: NodeId, bytes: &[u8]) {
+        self.messages_sent += 1;
+        // A simulated node of a later version adds an unknown message and an unknown field.
+        #[cfg(debug_assertions)]
+        let later = (self.env.config.speaks.1 > format::SPEAKS.1).then(|| {
+            let _ = self.transport.send(to, &format::write(&"Later"));
+            format::with_more(bytes)
+        });
+        #[cfg(debug_assertions)]
+        let bytes = later.as_deref().unwrap_or(bytes);
+        if self.transport.send(to, bytes).is_err() {
+            self.membership.break_view();
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! Read access to a node, for the daemon and the simulation's checkers.
+
+use super::{Counters, Lifecycle, Node};
+use crate::FenceRequest;
+use crate::invariant::ensure;
+use crate::local::inspect::Tended;
+use crate::membership::view::{View, ViewId};
+use crate::replica::entry::Entry;
+use crate::replica::render::Reader;
+use crate::replica::snapshot::CibSnapshot;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// What a node believes, for checkers outside of it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Belief {
+    /// The view in force: number, proposer, members, DC. `None`: none is.
+    pub view: Option<View>,
+    pub quorate: bool,
+    /// (admin_epoch, epoch) and digest of the configuration that counts.
+    pub config: (u64, u64),
+    pub digest: String,
+    /// It is the DC and has nothing left to do.
+    pub idle: bool,
+    /// Version of the corosync.conf that it counts by.
+    pub corosync: u64,
+}
+
+impl Node {
+    pub fn belief(&self) -> Belief {
+        let stamp = &self.replica.committed().stamp;
+        Belief {
+            view: self.membership.view().cloned(),
+            quorate: self.membership.quorate(),
+            config: stamp.version(),
+            digest: stamp.digest.clone(),
+            idle: self.controller.as_ref().is_some_and(|c| c.is_idle(&self.controller_reads())),
+            corosync: self.env.config.corosync.version,
+        }
+    }
+
+    /// The view in force, without the rest of the [`belief`](Self::belief).
+    pub fn view_id(&self) -> Option<ViewId> {
+        self.membership.view().map(|v| v.id)
+    }
+
+    pub fn is_quorate(&self) -> bool {
+        self.membership.quorate()
+    }
+
+    /// The whole CIB as tools see it.
+    pub fn cib(&self) -> crate::Cib {
+        self.picture().write()
+    }
+
+    /// Whether the history of any node tells of this resource.
+    pub fn has_history_of(&self, resource: &str) -> bool {
+        self.replica.status().nodes.values().any(|state| state.resources.contains_key(resource))
+    }
+
+    /// A transient attribute of this node, even if it is not sequenced yet.
+    pub fn own_attribute(&self, name: &str) -> Option<&str> {
+        self.local.own_state().attributes.get(name).map(String::as_str)
+    }
+
+    /// The corosync.conf that is in force here.
+    pub fn corosync(&self) -> &crate::config::CorosyncConf {
+        &self.env.config.corosync
+    }
+
+    /// The configuration that counts here.
+    pub fn configuration(&self) -> &crate::Cib {
+        &self.replica.committed().cib
+    }
+
+    /// The CIB as tools see it, not rendered yet.
+    pub fn picture(&self) -> CibSnapshot {
+        self.cluster().snapshot_for(Reader::Tools)
+    }
+
+    /// As long as this stays, [`Node::picture`] does: the version, and what counts the changes that
+    /// no entry makes (a view, a lost quorum, a peer that leaves). The lowest bit: there is no view.
+    pub fn cib_key(&self) -> (u64, u64, u64, u64) {
+        let (admin_epoch, epoch) = self.replica.committed().stamp.version();
+        let others = self.counters.views_installed + self.counters.events;
+        (admin_epoch, epoch, self.replica.updates(), 2 * others + u64::from(self.membership.view().is_none()))
+    }
+
+    /// What the scheduler would be given now.
+    pub fn to_plan_for(&self) -> CibSnapshot {
+        self.controller_reads().scheduler_input(self.controller.as_ref())
+    }
+
+    /// What this node does for each resource.
+    pub fn tended(&self) -> BTreeMap<String, Tended> {
+        self.local.tended()
+    }
+
+    /// The entries that would bring the view's copy of this node's status up to date.
+    pub fn untold(&self) -> Vec<Entry> {
+        self.local.untold(&self.local_reads())
+    }
+
+    /// Why this call of an sbd fence agent must fail without being run.
+    pub fn sbd_refusal(&self, request: &FenceRequest) -> Option<String> {
+        self.cluster().sbd_refusal(request)
+    }
+
+    /// Checks the internal consistency of each part between two inputs. The error states what should have held.
+    pub fn check_invariants(&self) -> Result<(), &'static str> {
+        if self.lifecycle != Lifecycle::Running {
+            return Ok(());
+        }
+        self.replica.check_invariants()?;
+        self.membership.check_invariants(&self.membership_reads())?;
+        self.local.check_invariants(&self.local_reads())?;
+        self.fencer.check_invariants()?;
+        self.clients.check_invariants(&self.clients_reads())?;
+        match &self.controller {
+            Some(controller) => controller.check_invariants(&self.controller_reads()),
+            None => ensure(!self.cluster().is_dc(), "the DC has a controller"),
+        }
+    }
+
+    pub(super) fn statistics(&self) -> Value {
+        let counters = Counters {
+            proposals: self.membership.proposals(),
+            operations_refused: self.local.refused(),
+            fencings: self.fencer.begun(),
+            ..self.counters
+        };
+        json!({"node": counters, "channels": self.transport.counters(&self.env.config)})
+    }
+}

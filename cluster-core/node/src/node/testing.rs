@@ -1,0 +1,246 @@
+//! A cluster of one node with nothing around it, for tests of single steps: the test is the
+//! scheduler, the executor and the clock.
+
+use crate::Basis;
+use crate::local::{self, LocalOperations};
+use crate::membership::Cluster;
+use crate::replica::status::Status;
+use crate::{Config, Document, Executed, FenceRequest, Input, Node, Now, OpStatus, Operation, Output, Start};
+use rhapsody_protocol::Response;
+use rhapsody_transition::{Action, ActionId, ActionKind, ActionResource, Transition};
+use std::collections::BTreeMap;
+
+const TOKEN_MS: u64 = 300;
+
+pub struct SingleNode {
+    pub node: Node,
+    pub mono_ms: u64,
+    pub wall_ms: u64,
+    /// What the executor keeps.
+    pub remembered: BTreeMap<String, Vec<u8>>,
+    pub executes: Vec<Operation>,
+    pub cancelled: Vec<u64>,
+    pub fences: Vec<FenceRequest>,
+    pub replies: Vec<Response>,
+    /// The last CIB that a transition was asked for, and when it is asked for again at the latest.
+    pub asked: Option<(u64, crate::Cib, i64)>,
+    incarnation: u64,
+    last_operation: u64,
+    basis: Option<Box<Basis>>,
+}
+
+impl SingleNode {
+    pub fn new(configuration: &str) -> SingleNode {
+        let xml = format!(
+            "<cib admin_epoch='0' epoch='1' num_updates='0'><configuration>{configuration}</configuration></cib>"
+        );
+        SingleNode::start(&xml, BTreeMap::new(), 1, 0, 1000)
+    }
+
+    /// The node process dies and comes back; `running`: operations that the executor still has.
+    pub fn crash(self, running: &[u64]) -> SingleNode {
+        let xml = self.node.configuration().to_xml();
+        let mut next = SingleNode::start_with(
+            &xml,
+            self.remembered,
+            self.incarnation + 1,
+            self.last_operation,
+            self.mono_ms + 10,
+            running,
+        );
+        next.wall_ms = self.wall_ms + 10;
+        next
+    }
+
+    fn start(
+        xml: &str,
+        remembered: BTreeMap<String, Vec<u8>>,
+        incarnation: u64,
+        operation: u64,
+        at: u64,
+    ) -> SingleNode {
+        SingleNode::start_with(xml, remembered, incarnation, operation, at, &[])
+    }
+
+    fn start_with(
+        xml: &str,
+        remembered: BTreeMap<String, Vec<u8>>,
+        incarnation: u64,
+        next_operation: u64,
+        mono_ms: u64,
+        running: &[u64],
+    ) -> SingleNode {
+        let config = Config { incarnation, ..crate::fixture::config(1) };
+        let mut one = SingleNode {
+            node: Node::new(config),
+            mono_ms,
+            wall_ms: 1_700_000_000_000,
+            remembered,
+            executes: Vec::new(),
+            cancelled: Vec::new(),
+            fences: Vec::new(),
+            replies: Vec::new(),
+            asked: None,
+            basis: None,
+            incarnation,
+            last_operation: next_operation,
+        };
+        let document = Some(Document { xml: xml.to_owned(), meta: Vec::new(), admin_epoch: 0, epoch: 1 });
+        let start = Start {
+            document,
+            remembered: one.remembered.clone(),
+            running: running.to_vec(),
+            next_operation,
+            ..Start::default()
+        };
+        one.give(Input::Start(Box::new(start)));
+        one.pass(2 * TOKEN_MS);
+        assert!(one.node.is_quorate(), "it is a cluster");
+        // It completes its configuration first.
+        one.settle();
+        one
+    }
+
+    pub fn give(&mut self, input: Input) {
+        self.node.handle(Now { mono_ms: self.mono_ms, wall_ms: self.wall_ms }, input);
+        assert_eq!(self.node.check_invariants(), Ok(()));
+        let mut stored = Vec::new();
+        while let Some(output) = self.node.next_output() {
+            match output {
+                Output::Remember { key, value: Some(value) } => {
+                    self.remembered.insert(key, value);
+                }
+                Output::Remember { key, value: None } => {
+                    self.remembered.remove(&key);
+                }
+                Output::Execute(operation) => {
+                    self.last_operation = operation.id;
+                    self.executes.push(*operation);
+                }
+                Output::Cancel(id) => self.cancelled.push(id),
+                Output::Fence(request) => self.fences.push(*request),
+                Output::Reply { response, .. } => self.replies.push(response),
+                Output::Schedule { request, picture, now, basis } => {
+                    self.basis = Some(basis);
+                    self.asked = Some((request, picture.write(), now))
+                }
+                Output::Persist { seq, .. } => stored.push(seq),
+                _ => {}
+            }
+        }
+        for seq in stored {
+            self.give(Input::Persisted { seq, result: Ok(()) });
+        }
+    }
+
+    pub fn cluster(&self) -> Cluster<'_> {
+        self.node.cluster()
+    }
+
+    pub fn status_mut(&mut self) -> &mut Status {
+        self.node.replica.status_mut()
+    }
+
+    pub fn local<T>(&mut self, call: impl FnOnce(&mut LocalOperations, &mut local::Context) -> T) -> T {
+        self.node.local(call)
+    }
+
+    /// Time goes by, with all that is due in it.
+    pub fn pass(&mut self, ms: u64) {
+        let end = self.mono_ms + ms;
+        while let Some(at) = self.node.deadline().filter(|at| *at <= end) {
+            let step = at.saturating_sub(self.mono_ms).max(1);
+            self.mono_ms += step;
+            self.wall_ms += step;
+            self.give(Input::Timer);
+        }
+        self.wall_ms += end.saturating_sub(self.mono_ms);
+        self.mono_ms = self.mono_ms.max(end);
+        self.give(Input::Timer);
+    }
+
+    /// Answers the transition that it asks for.
+    pub fn plan(&mut self, actions: Vec<Action>) {
+        self.plan_until(actions, None);
+    }
+
+    pub fn plan_until(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
+        self.settle();
+        self.node.controller(|c, cx| c.abort_transition(cx, "the test has another transition"));
+        self.pass(1100);
+        self.answer(actions, recheck_at);
+    }
+
+    fn settle(&mut self) {
+        while self.asked.is_some() {
+            self.answer(Vec::new(), None);
+            self.pass(100);
+        }
+    }
+
+    fn answer(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
+        let (request, ..) = self.asked.take().expect("it asks for a plan");
+        let transition = Transition { actions, recheck_at, ..Transition::default() };
+        self.give(Input::Scheduled {
+            request,
+            transition: Ok(self.basis.as_ref().unwrap().prepare(transition)),
+        });
+    }
+
+    /// The operation that was executed last, and ends so.
+    pub fn ends(&mut self, rc: i32) -> Operation {
+        let operation = self.executes.pop().expect("an operation runs");
+        self.ended(operation.id, OpStatus::Done, rc);
+        operation
+    }
+
+    pub fn ended(&mut self, id: u64, status: OpStatus, rc: i32) {
+        let executed = Executed { exec_ms: 1, ..Executed::synthetic(id, status, rc.into(), "") };
+        self.give(Input::Executed(executed));
+    }
+
+    /// The entry of a history with this id: its attributes.
+    pub fn history(&self, id: &str) -> Option<BTreeMap<String, String>> {
+        let cib = self.node.cib();
+        let status = cib.status()?;
+        let entry = cib.descendants(status).find(|e| cib.attr(*e, "id") == Some(id))?;
+        Some(cib.attrs(entry).map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+    }
+}
+
+/// `start`, `monitor 10000` of a resource of ocf:heartbeat:Dummy, with `name=value` parameters.
+pub fn action(id: u32, task: &str, resource: &str, params: &str) -> Action {
+    let (task, interval) = task.split_once(' ').unwrap_or((task, "0"));
+    let mut params: BTreeMap<String, String> = params
+        .split_whitespace()
+        .filter_map(|pair| pair.split_once('='))
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect();
+    params.insert("CRM_meta_timeout".into(), "20000".into());
+    if interval != "0" {
+        params.insert("CRM_meta_interval".into(), interval.into());
+    }
+    let cluster = matches!(task, "lrm_delete" | "clear_failcount");
+    Action {
+        id: ActionId(id),
+        kind: if cluster { ActionKind::Cluster } else { ActionKind::Resource },
+        task: task.into(),
+        key: format!("{resource}_{task}_{interval}"),
+        internal_key: None,
+        node: Some("n1".into()),
+        node_id: Some("1".into()),
+        router_node: None,
+        resource: Some(ActionResource {
+            id: resource.into(),
+            long_id: None,
+            class: "ocf".into(),
+            provider: Some("heartbeat".into()),
+            agent: "Dummy".into(),
+        }),
+        params,
+        reason: None,
+        downed: Vec::new(),
+        priority: 0,
+        inputs: Vec::new(),
+    }
+}

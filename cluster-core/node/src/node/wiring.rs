@@ -1,0 +1,157 @@
+//! What each part may read while it is called.
+
+use super::Node;
+use crate::clients::Clients;
+use crate::context::PartContext;
+use crate::controller::Controller;
+use crate::fencer::Fencer;
+use crate::local::LocalOperations;
+use crate::membership::{Cluster, Membership};
+use crate::replica::{Replica, Replicated};
+use crate::{clients, controller, fencer, local, membership, replica};
+
+/// Builds a part's read-only context. As a macro it borrows single fields, so the part itself stays mutable.
+macro_rules! reads {
+    ($node:ident, replicated) => {
+        Replicated { env: &$node.env, replica: &$node.replica }
+    };
+    ($node:ident, cluster) => {
+        Cluster { replicated: reads!($node, replicated), membership: &$node.membership }
+    };
+    ($node:ident, membership) => {
+        membership::Reads {
+            replicated: reads!($node, replicated),
+            transport: &$node.transport,
+            own_state: $node.local.own_state(),
+            uncounted: $node.local.uncounted(),
+            declared_fenced: $node.local.is_declared_fenced(),
+        }
+    };
+    ($node:ident, local) => {
+        local::Reads {
+            cluster: reads!($node, cluster),
+            fence_calls: $node.fencer.devices_in_use(),
+            start_failure_is_fatal: $node.controller.as_ref().and_then(Controller::start_failure_is_fatal),
+        }
+    };
+    ($node:ident, fencer) => {
+        fencer::Reads { cluster: reads!($node, cluster), local: &$node.local, log: &$node.log }
+    };
+    ($node:ident, controller) => {
+        controller::Reads {
+            below: reads!($node, fencer),
+            fencer: &$node.fencer,
+            capacities: &$node.capacities,
+            messages_sent: $node.messages_sent,
+        }
+    };
+    ($node:ident, clients) => {
+        clients::Reads { cluster: reads!($node, cluster), local: &$node.local, fencer: &$node.fencer }
+    };
+}
+
+impl Node {
+    pub(super) fn cluster(&self) -> Cluster<'_> {
+        reads!(self, cluster)
+    }
+
+    pub(super) fn membership_reads(&self) -> membership::Reads<'_> {
+        reads!(self, membership)
+    }
+
+    pub(super) fn local_reads(&self) -> local::Reads<'_> {
+        reads!(self, local)
+    }
+
+    pub(super) fn fencer_reads(&self) -> fencer::Reads<'_> {
+        reads!(self, fencer)
+    }
+
+    pub(super) fn controller_reads(&self) -> controller::Reads<'_> {
+        reads!(self, controller)
+    }
+
+    pub(super) fn clients_reads(&self) -> clients::Reads<'_> {
+        reads!(self, clients)
+    }
+
+    pub(super) fn replica<T>(&mut self, call: impl FnOnce(&mut Replica, &mut replica::Context) -> T) -> T {
+        let reads = replica::Reads {
+            env: &self.env,
+            promised: self.membership.promised().counter,
+            quorate: self.membership.quorate(),
+            peer_is_dc: self.cluster().has_both_nodes() && !self.cluster().is_dc(),
+            peer_incarnation: self
+                .env
+                .two_node_peer()
+                .map_or(0, |peer| self.transport.peer_incarnation(peer)),
+        };
+        let mut cx = PartContext::new(self.env.now, reads);
+        let result = call(&mut self.replica, &mut cx);
+        self.carry_out(cx.into_emitted(), Node::replica_effect);
+        result
+    }
+
+    pub(super) fn membership<T>(
+        &mut self,
+        call: impl FnOnce(&mut Membership, &mut membership::Context) -> T,
+    ) -> T {
+        let mut cx = PartContext::new(self.env.now, reads!(self, membership));
+        let result = call(&mut self.membership, &mut cx);
+        self.carry_out(cx.into_emitted(), Node::membership_effect);
+        result
+    }
+
+    pub(super) fn local<T>(
+        &mut self,
+        call: impl FnOnce(&mut LocalOperations, &mut local::Context) -> T,
+    ) -> T {
+        let mut cx = PartContext::new(self.env.now, reads!(self, local));
+        let result = call(&mut self.local, &mut cx);
+        self.carry_out(cx.into_emitted(), Node::local_effect);
+        result
+    }
+
+    pub(super) fn fencer<T>(&mut self, call: impl FnOnce(&mut Fencer, &mut fencer::Context) -> T) -> T {
+        let mut cx = PartContext::new(self.env.now, reads!(self, fencer));
+        let result = call(&mut self.fencer, &mut cx);
+        self.carry_out(cx.into_emitted(), Node::fencer_effect);
+        result
+    }
+
+    pub(super) fn clients<T>(&mut self, call: impl FnOnce(&mut Clients, &mut clients::Context) -> T) -> T {
+        let mut cx = PartContext::new(self.env.now, reads!(self, clients));
+        let result = call(&mut self.clients, &mut cx);
+        self.carry_out(cx.into_emitted(), Node::clients_effect);
+        result
+    }
+
+    /// Does nothing unless this node is the DC.
+    pub(super) fn controller(&mut self, call: impl FnOnce(&mut Controller, &mut controller::Context)) {
+        let Some(controller) = &mut self.controller else { return };
+        let mut cx = PartContext::new(self.env.now, reads!(self, controller));
+        call(controller, &mut cx);
+        self.carry_out(cx.into_emitted(), Node::controller_effect);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    #[test]
+    fn no_part_refers_to_a_higher_one() {
+        let layers = ["replica", "membership", "local", "fencer", "controller", "clients", "node"];
+        for (i, part) in layers[..layers.len() - 1].iter().enumerate() {
+            let higher =
+                regex::Regex::new(&format!(r"\bNode\b|\b({})::", layers[i + 1..].join("|"))).unwrap();
+            let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(part).read_dir().unwrap();
+            for path in files.map(|file| file.unwrap().path()).filter(|path| path.is_file()) {
+                // `View` and `ViewId` are plain data.
+                let source = std::fs::read_to_string(&path).unwrap().replace("membership::view", "");
+                let mut code = source.lines().filter(|line| !line.trim().starts_with("//"));
+                assert_eq!(code.find(|line| higher.is_match(line)), None, "{}", path.display());
+            }
+        }
+    }
+}

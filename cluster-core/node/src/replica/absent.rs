@@ -1,0 +1,103 @@
+//! What the next process of this node must know about absent nodes, in case no other member remembers it.
+
+use super::status::NodeState;
+use super::{Context, Reads, Replica};
+use crate::KEPT;
+use crate::coverage::cover;
+use crate::membership::view::ViewId;
+use crate::wire::Message;
+use crate::{Incarnation, NodeId, kept};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// A node that is detached for longer is lost, if fencing is enabled.
+pub(crate) const ABSENCE_MS: u64 = 10 * 60_000;
+
+/// The key prefix for the states of detached nodes. They also survive a clean shutdown of this node.
+const DETACHED: &str = "away/";
+
+#[derive(Serialize, Deserialize)]
+struct DetachedNode {
+    /// When it counts as lost, on the monotonic clock.
+    until: u64,
+    #[serde(rename = "part")]
+    state: NodeState,
+}
+
+/// The other node of a two-node cluster has shut down or was fenced. Saved until it is seen again.
+const PARTNER_DOWN: &str = "partner-down";
+
+impl Replica {
+    pub(super) fn save_detached(&mut self, cx: &mut Context) {
+        let until = cx.now.mono_ms + ABSENCE_MS;
+        let nodes = self.status.nodes.iter();
+        let detached: BTreeMap<NodeId, Vec<u8>> = nodes
+            .filter(|(_, state)| state.detached && !state.member)
+            .map(|(id, state)| (*id, kept::write(&DetachedNode { until, state: state.clone() })))
+            .collect();
+        let back: Vec<NodeId> =
+            self.detached.iter().copied().filter(|id| !detached.contains_key(id)).collect();
+        self.detached = detached.keys().copied().collect();
+        let kept = detached.into_iter().map(|(id, state)| (id, Some(state)));
+        for (id, value) in kept.chain(back.into_iter().map(|id| (id, None))) {
+            cx.remember(format!("{KEPT}{DETACHED}{id}"), value);
+        }
+    }
+
+    pub(super) fn restore_detached(&mut self, cx: &Reads, remembered: &BTreeMap<String, Vec<u8>>) {
+        for (key, value) in remembered {
+            let id = key.strip_prefix(KEPT).and_then(|key| key.strip_prefix(DETACHED)?.parse().ok());
+            let Some((id, awaited)) = id.zip(kept::read::<DetachedNode>(value)) else { continue };
+            self.detached.insert(id);
+            if cx.now.mono_ms < awaited.until {
+                cover!(DetachedNodeRestored);
+                self.status.nodes.insert(id, awaited.state);
+            }
+        }
+    }
+
+    pub fn save_peer_down(&mut self, cx: &mut Context) {
+        let Some(id) = cx.two_node_peer() else { return };
+        let incarnation = cx.peer_incarnation;
+        let is_down = |state: &&NodeState| {
+            !state.member && !state.detached && !state.expected && state.incarnation >= incarnation
+        };
+        let value = self.status.nodes.get(&id).filter(is_down).map(|state| kept::write(&(id, state)));
+        cx.remember(PARTNER_DOWN, value);
+    }
+
+    pub(super) fn restore_peer_down(&mut self, cx: &Reads, remembered: &BTreeMap<String, Vec<u8>>) {
+        let down = remembered.get(PARTNER_DOWN).filter(|_| cx.config.corosync.nodes.len() == 2);
+        self.status.nodes.extend(down.and_then(|value| kept::read::<(NodeId, NodeState)>(value)));
+    }
+
+    pub(super) fn apply_detach(
+        &mut self,
+        cx: &mut Context,
+        node: NodeId,
+        incarnation: u64,
+        detached: bool,
+        touched: (ViewId, u64),
+    ) {
+        let state = self.status.nodes.entry(node).or_default();
+        if state.incarnation != incarnation {
+            return;
+        }
+        state.detached = detached;
+        state.touched = touched;
+        if detached && node != cx.me() {
+            cx.send(node, Message::WillWait { view: touched.0, incarnation });
+        }
+    }
+
+    /// A peer has announced its shutdown.
+    pub fn on_peer_left(&mut self, node: NodeId, incarnation: Incarnation) {
+        if let Some(state) = self.status.nodes.get_mut(&node)
+            && state.incarnation <= incarnation
+            && !state.detached
+        {
+            state.expected = false;
+            state.forget_attributes();
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Nodes that are removed from corosync.conf or the CIB: which may not go yet, and what is kept of the others.
+
+use super::status::{NodeState, OpRecord};
+use super::{Reads, Replica, Replicated};
+use crate::bugs::planted;
+use crate::coverage::cover;
+use crate::{Cib, Incarnation, NodeId};
+
+impl Replicated<'_> {
+    /// One of `these` that is not here, may run something, and has to be fenced.
+    pub fn needs_fencing(&self, these: impl Fn(&NodeId) -> bool) -> Option<NodeId> {
+        let (cib, nodes) = (self.cib(), &self.status().nodes);
+        let fences_unseen = self.options().flag("startup-fencing");
+        let unseen = NodeState { expected: true, ..NodeState::default() };
+        let is_lost = |id: &NodeId| match nodes.get(id) {
+            Some(state) => !state.member && self.is_lost(state),
+            // Not seen since all members booted.
+            None => fences_unseen && self.is_lost(&unseen),
+        };
+        let mut all = nodes.keys().copied().chain(listed(cib));
+        all.find(|id| these(id) && is_lost(id)).filter(|_| self.options().fencing_enabled())
+    }
+
+    /// Why `next` must be refused: it removes a node that may run resources, and would then never be fenced.
+    pub fn node_removal_refusal(&self, next: &Cib) -> Option<String> {
+        let is_dropped = |id: &NodeId| lists(self.cib(), *id) && !lists(next, *id);
+        // A node that is already gone from corosync.conf was removed by force.
+        let mut left = self.status().nodes.iter().filter(|(id, state)| {
+            !(state.member || state.expected || state.fenced)
+                && self.config.peer(**id).is_some()
+                && is_dropped(id)
+        });
+        let runs_on = left.find_map(|(id, state)| {
+            let (resource, _) = state.resources.iter().find(|(_, history)| history.shows_active())?;
+            Some((self.name(*id), resource))
+        });
+        if let Some((name, resource)) = runs_on {
+            return Some(format!(
+                "{resource} was left running on {name}, and the other nodes would run it once more; start the cluster \
+                 there, or stop it manually and confirm that with 'rhapsody stonith confirm {name}'"
+            ));
+        }
+        let name = self.name(self.needs_fencing(is_dropped)?);
+        cover!(UnfencedNodeStaysListed);
+        Some(format!(
+            "{name} was lost with resources and is not fenced, so it stays among the nodes; if it is down for certain, \
+             say so with 'rhapsody stonith confirm {name}'"
+        ))
+    }
+
+    /// Whether a node's state is kept. The scheduler would fence a node that the CIB lists without a state.
+    pub fn is_known(&self, id: NodeId) -> bool {
+        if planted!(self.config, ForgetsRemovedNodes) {
+            return self.config.peer(id).is_some();
+        }
+        self.config.peer(id).is_some() || lists(self.cib(), id)
+    }
+
+    /// Numbers that this machine had by an earlier corosync.conf, with its last incarnation under each. A fencing goes by the
+    /// name, and ends those incarnations too.
+    pub(super) fn former_ids(&self, id: NodeId) -> Vec<(NodeId, Incarnation)> {
+        let is_former = |other: NodeId| {
+            other != id && self.config.peer(other).is_none() && self.name(other) == self.name(id)
+        };
+        let nodes = self.status().nodes.iter();
+        nodes
+            .filter(|(other, _)| is_former(**other))
+            .map(|(other, state)| (*other, state.incarnation))
+            .collect()
+    }
+
+    /// Whether resources may run on an absent node. That includes those whose state there is unknown.
+    fn is_lost(&self, state: &NodeState) -> bool {
+        let cib = self.cib();
+        let is_known =
+            |id: &str| state.resources.get(id).is_some_and(|h| !h.ops.values().any(OpRecord::is_pending));
+        let all = cib.resources().into_iter().flat_map(|all| cib.descendants(all));
+        let mut ids = all.filter(|e| cib.name(*e) == "primitive").filter_map(|e| cib.attr(e, "id"));
+        let left = state.fenced || !(state.expected || state.detached);
+        !left && (state.resources.values().any(|history| history.shows_active()) || !ids.all(is_known))
+    }
+}
+
+impl Replica {
+    pub fn prune_removed_nodes(&mut self, cx: &Reads) {
+        let mut nodes = std::mem::take(&mut self.status.nodes);
+        let replicated = Replicated { env: cx.env, replica: self };
+        nodes.retain(|id, _| replicated.is_known(*id));
+        for (_, state) in nodes.iter_mut().filter(|(id, _)| cx.config.peer(**id).is_none()) {
+            // A removed node without resources counts as shut down, and is not fenced.
+            state.expected &= replicated.is_lost(state);
+        }
+        self.status.nodes = nodes;
+    }
+}
+
+pub(crate) fn lists(cib: &Cib, id: NodeId) -> bool {
+    listed(cib).any(|listed| listed == id)
+}
+
+fn listed(cib: &Cib) -> impl Iterator<Item = NodeId> {
+    let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
+    nodes.filter_map(|e| cib.attr(e, "id")?.parse().ok())
+}

@@ -1,0 +1,72 @@
+//! Prepares a transition on the scheduler's thread, because tens of thousands of actions would stall the event loop.
+
+use super::runner::Runner;
+use super::{instance_names, op_key, ordering};
+use crate::NodeId;
+use crate::ocf::{OcfCode, Task};
+use crate::replica::Replicated;
+use crate::replica::status::{NodeState, OpRecord};
+use crate::resources::base;
+use rhapsody_cib::{Element, boolean, nvpair};
+use rhapsody_transition::{Action, Transition};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a node knew beside the CIB when it asked for a transition. A transition is dropped if any of it has changed since.
+#[derive(Debug, Clone)]
+pub struct Basis {
+    nodes: BTreeMap<String, (NodeId, NodeState)>,
+    in_flight: BTreeSet<(NodeId, String)>,
+    in_maintenance: BTreeSet<NodeId>,
+}
+
+impl Basis {
+    /// For [`Input::Scheduled`](crate::Input::Scheduled).
+    pub fn prepare(&self, mut transition: Transition) -> Box<Runner> {
+        instance_names::of_instances(&mut transition, |action| self.node(action).map(|(_, state)| state));
+        ordering::promotions(&mut transition);
+        ordering::promotions_beside(&mut transition, &self.of_unknown_role());
+        ordering::shutdowns(&mut transition);
+        ordering::migrations(&mut transition);
+        ordering::stops(&mut transition, |action| self.is_under_way(action));
+        if !self.in_flight.is_empty() {
+            ordering::announce_once(&mut transition, |action| self.is_under_way(action));
+        }
+        Box::new(Runner::new(transition))
+    }
+
+    /// Resources whose probe has failed on a node in maintenance, where nobody stops them for that.
+    fn of_unknown_role(&self) -> BTreeSet<&str> {
+        let nodes =
+            self.nodes.values().filter(|(id, state)| state.detached || self.in_maintenance.contains(id));
+        // What is not installed, or not set up there, does not run.
+        let is_blind = |op: &OpRecord| {
+            op.task == Task::Monitor
+                && op.has_failed()
+                && !matches!(op.rc, OcfCode::InvalidArguments | OcfCode::NotInstalled)
+        };
+        let histories = nodes.flat_map(|(_, state)| &state.resources);
+        histories.filter(|(_, h)| h.ops.get("last_0").is_some_and(is_blind)).map(|(id, _)| base(id)).collect()
+    }
+
+    fn node(&self, action: &Action) -> Option<&(NodeId, NodeState)> {
+        self.nodes.get(action.router_node.as_ref().or(action.node.as_ref())?)
+    }
+
+    /// An earlier transition has begun it, and it has not ended.
+    fn is_under_way(&self, action: &Action) -> bool {
+        self.node(action)
+            .is_some_and(|(id, _)| self.in_flight.contains(&(*id, op_key(&Task::of(action), &action.key))))
+    }
+
+    pub(crate) fn new(cx: &Replicated, in_flight: BTreeSet<(NodeId, String)>) -> Box<Basis> {
+        let nodes = cx.status().nodes.iter().map(|(id, state)| (cx.name(*id), (*id, state.clone())));
+        let cib = cx.cib();
+        let listed = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
+        let is_in_maintenance = |e: &Element| {
+            nvpair::value(cib, *e, "instance_attributes", "maintenance").and_then(boolean::parse)
+                == Some(true)
+        };
+        let in_maintenance = listed.filter(is_in_maintenance).filter_map(|e| cib.attr(e, "id")?.parse().ok());
+        Box::new(Basis { nodes: nodes.collect(), in_flight, in_maintenance: in_maintenance.collect() })
+    }
+}

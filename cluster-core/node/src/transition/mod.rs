@@ -1,0 +1,13 @@
+//! Prepares the scheduler's graph for execution, and tracks its progress.
+
+pub(crate) mod basis;
+mod instance_names;
+pub(crate) mod ordering;
+pub(crate) mod runner;
+
+use crate::ocf::Task;
+
+/// A cancel and the operation that it ends are two things.
+pub(crate) fn op_key(task: &Task, key: &str) -> String {
+    if *task == Task::Cancel { format!("cancel {key}") } else { key.to_owned() }
+}

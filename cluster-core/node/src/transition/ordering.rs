@@ -1,0 +1,165 @@
+//! Orderings that are added to the scheduler's. Most are needed because a transition is computed while operations of an
+//! earlier one still run, which Pacemaker does not do.
+
+use crate::fencing::wire::FenceAction;
+use crate::ocf::Task;
+use crate::resources::base;
+use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Delays a stop until the pending start or unfencing that its resource's move depends on has finished. An address is
+/// so not removed from one node a minute before the other has its database.
+pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
+    let actions = &transition.actions;
+    let begun: Vec<ActionId> = actions
+        .iter()
+        .filter(|a| {
+            is_unfencing(a) || (matches!(Task::of(a), Task::Start | Task::Promote) && is_under_way(a))
+        })
+        .map(|a| a.id)
+        .collect();
+    if begun.is_empty() {
+        return;
+    }
+    let before = actions.iter().map(|action| (action.id, action.inputs.clone())).collect();
+    let after = followers(actions);
+    let is_stop =
+        |a: &&Action| a.kind == ActionKind::Resource && matches!(Task::of(a), Task::Stop | Task::Demote);
+    let stops: BTreeSet<ActionId> = actions.iter().filter(is_stop).map(|a| a.id).collect();
+    let mut waits: Vec<(ActionId, ActionId)> = Vec::new();
+    for start in begun {
+        let own = reached(&before, [start]);
+        if !own.is_disjoint(&stops) {
+            // It is begun again after them.
+            continue;
+        }
+        let later = reached(&after, [start]);
+        let for_their_sake = reached(&before, later.iter().copied());
+        let held = for_their_sake.into_iter().filter(|id| !later.contains(id) && stops.contains(id));
+        waits.extend(held.map(|stop| (stop, start)));
+    }
+    for (stop, start) in waits {
+        if let Some(action) = transition.actions.iter_mut().find(|a| a.id == stop) {
+            action.inputs.push(start);
+        }
+    }
+}
+
+fn is_unfencing(action: &Action) -> bool {
+    Task::of(action) == Task::Fence && !FenceAction::of(action).is_off_or_reboot()
+}
+
+/// The scheduler has only the start await an unfencing, and of a migration that is the last step and does nothing.
+pub(super) fn migrations(transition: &mut Transition) {
+    let actions = &mut transition.actions;
+    let unfencings: Vec<_> =
+        actions.iter().filter(|a| is_unfencing(a)).map(|a| (a.id, a.node.clone())).collect();
+    for (unfencing, node) in unfencings {
+        let goes_there =
+            |a: &Action| Task::of(a) == Task::MigrateTo && a.meta("migrate_target") == node.as_deref();
+        if actions.iter().any(goes_there) {
+            // Where two change places, one has to be first.
+            let before = actions.iter().map(|action| (action.id, action.inputs.clone())).collect();
+            let earlier = reached(&before, [unfencing]);
+            let later = actions.iter_mut().filter(|a| goes_there(a) && !earlier.contains(&a.id));
+            later.for_each(|migration| migration.inputs.push(unfencing));
+        }
+    }
+}
+
+/// The scheduler has a promotion await probes only by way of a start. Where none is planned, as after a refresh of
+/// a node in maintenance, the instance that is being looked for may be the promoted one.
+pub(super) fn promotions(transition: &mut Transition) {
+    let actions = &mut transition.actions;
+    let of = |action: &Action, task: Task| {
+        let is_it =
+            Task::of(action) == task && action.kind == ActionKind::Resource && action.interval_ms() == 0;
+        action.resource.as_ref().filter(|_| is_it).map(|resource| base(&resource.id).to_owned())
+    };
+    for at in 0..actions.len() {
+        let Some(resource) = of(&actions[at], Task::Promote) else { continue };
+        let probes = actions.iter().filter(|a| of(a, Task::Monitor).as_ref() == Some(&resource));
+        let mut probes: Vec<ActionId> = probes.map(|a| a.id).collect();
+        if !probes.is_empty() {
+            let later = reached(&followers(actions), [actions[at].id]);
+            probes.retain(|probe| !later.contains(probe));
+            actions[at].inputs.extend(probes);
+        }
+    }
+}
+
+/// Drops a promotion, with its dependents and notifications, if a failed probe leaves another instance's role unknown.
+/// The scheduler assumes that one to be unpromoted.
+pub(super) fn promotions_beside(transition: &mut Transition, unknown: &BTreeSet<&str>) {
+    let is_unknown = |a: &Action| a.resource.as_ref().is_some_and(|r| unknown.contains(base(&r.id)));
+    let actions = &mut transition.actions;
+    let mut held: BTreeSet<ActionId> =
+        actions.iter().filter(|a| Task::of(a) == Task::Promote && is_unknown(a)).map(|a| a.id).collect();
+    if held.is_empty() {
+        return;
+    }
+    held.extend(reached(&followers(actions), held.clone()));
+    actions.retain(|a| !held.contains(&a.id));
+    let announces = |a: &&mut Action| a.meta("notify_operation") == Some("promote") && is_unknown(a);
+    actions.iter_mut().filter(announces).for_each(|action| action.kind = ActionKind::Pseudo);
+}
+
+/// Orders a shutdown after the node's probes, which may find resources to stop. Probes that wait for unfencing are
+/// exempt, or a node whose unfencing fails could never leave.
+pub(crate) fn shutdowns(transition: &mut Transition) {
+    let actions = &mut transition.actions;
+    for at in 0..actions.len() {
+        let there = || actions.iter().filter(|a| a.node == actions[at].node);
+        if Task::of(&actions[at]) != Task::Shutdown || !there().any(Action::is_probe) {
+            continue;
+        }
+        let first = there().filter(|a| matches!(Task::of(a), Task::Shutdown | Task::Fence)).map(|a| a.id);
+        let later = reached(&followers(actions), first);
+        let probes: Vec<ActionId> =
+            there().filter(|a| a.is_probe() && !later.contains(&a.id)).map(|a| a.id).collect();
+        actions[at].inputs.extend(probes);
+    }
+}
+
+/// Drops repeated pre-notifications for operations in flight. They would queue behind the operation, and the
+/// post-notification would never be sent.
+pub(super) fn announce_once(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
+    let announced = |action: &Action| {
+        let is_before = Task::of(action) == Task::Notify && action.meta("notify_type") == Some("pre");
+        let resource =
+            action.resource.as_ref().filter(|_| is_before && action.kind == ActionKind::Resource)?;
+        Some((resource.id.clone(), action.meta("notify_operation")?.to_owned()))
+    };
+    let mut old: BTreeSet<(String, String)> = transition.actions.iter().filter_map(announced).collect();
+    old.retain(|(id, task)| {
+        let is_it = |a: &&Action| a.task == *task && a.resource.as_ref().is_some_and(|r| r.id == *id);
+        let mut all = transition.actions.iter().filter(is_it).peekable();
+        all.peek().is_some() && all.all(&is_under_way)
+    });
+    if !old.is_empty() {
+        let again =
+            transition.actions.iter_mut().filter(|a| announced(a).is_some_and(|news| old.contains(&news)));
+        again.for_each(|action| action.kind = ActionKind::Pseudo);
+    }
+}
+
+fn followers(actions: &[Action]) -> BTreeMap<ActionId, Vec<ActionId>> {
+    let mut followers: BTreeMap<ActionId, Vec<ActionId>> = BTreeMap::new();
+    for action in actions {
+        action.inputs.iter().for_each(|input| followers.entry(*input).or_default().push(action.id));
+    }
+    followers
+}
+
+/// All that can be reached from some actions, without these.
+fn reached(
+    edges: &BTreeMap<ActionId, Vec<ActionId>>,
+    from: impl IntoIterator<Item = ActionId>,
+) -> BTreeSet<ActionId> {
+    let mut found = BTreeSet::new();
+    let mut next: Vec<ActionId> = from.into_iter().collect();
+    while let Some(id) = next.pop() {
+        next.extend(edges.get(&id).into_iter().flatten().filter(|id| found.insert(**id)));
+    }
+    found
+}

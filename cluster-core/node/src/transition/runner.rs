@@ -1,0 +1,274 @@
+//! Tracks which actions of a transition are ready, and whether it is over.
+//!
+//! After an abort, actions in flight finish and waiting ones are dropped, except those with the priority [`COMPLETES`].
+//! The runner is queried after every input, so frequent queries do not scan the whole graph.
+
+use crate::ocf::Task;
+use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// As in Pacemaker, actions of this priority run despite an abort: a pre-notification needs its post-notification.
+const COMPLETES: i32 = 1_000_000;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    Waiting,
+    InFlight,
+    Confirmed,
+    Failed,
+}
+
+/// Which of a node's limits an action counts against; each kind also against those before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Load {
+    Nothing,
+    Operation,
+    Migration,
+}
+
+/// What is known of the action at the same place in the transition.
+#[derive(Debug, Clone)]
+struct Step {
+    state: State,
+    load: Load,
+    /// Its place in [`Runner::lanes`].
+    lane: usize,
+    /// Inputs that are not confirmed yet.
+    missing: usize,
+    followers: Vec<usize>,
+}
+
+/// The most important first, of equal priority in synapse order.
+type Rank = (Reverse<i32>, usize);
+
+/// The actions of one node.
+#[derive(Debug, Clone, Default)]
+struct Lane {
+    node: String,
+    /// So many operations run there at once.
+    limit: Option<u32>,
+    /// Those that wait for nothing but room, by [`Load`].
+    free: [BTreeSet<Rank>; 3],
+    operations: u32,
+    migrations: u32,
+}
+
+/// A transition as a node carries it out; [`Basis`](super::basis::Basis) makes it.
+#[derive(Debug, Clone)]
+pub struct Runner {
+    transition: Transition,
+    pub(crate) number: u32,
+    steps: Vec<Step>,
+    index: BTreeMap<ActionId, usize>,
+    lanes: Vec<Lane>,
+    /// Pseudo actions whose inputs are confirmed.
+    passing: Vec<usize>,
+    in_flight: BTreeSet<usize>,
+    pub(crate) aborted: Option<String>,
+}
+
+impl Runner {
+    pub(crate) fn new(transition: Transition) -> Runner {
+        let actions = &transition.actions;
+        let index: BTreeMap<ActionId, usize> = actions.iter().enumerate().map(|(i, a)| (a.id, i)).collect();
+        let mut nodes = BTreeMap::new();
+        let mut steps: Vec<Step> = Vec::with_capacity(actions.len());
+        for action in actions {
+            let next = nodes.len();
+            let lane = *nodes.entry(action.node.as_deref()).or_insert(next);
+            steps.push(Step {
+                state: State::Waiting,
+                load: load(action),
+                lane,
+                missing: 0,
+                followers: Vec::new(),
+            });
+        }
+        for (i, action) in actions.iter().enumerate() {
+            // An input that is not in the graph was optional.
+            for input in action.inputs.iter().filter_map(|id| index.get(id)) {
+                steps[*input].followers.push(i);
+                steps[i].missing += 1;
+            }
+        }
+        let mut lanes: Vec<Lane> = nodes.values().map(|_| Lane::default()).collect();
+        for (node, lane) in nodes {
+            node.unwrap_or_default().clone_into(&mut lanes[lane].node);
+        }
+        let (passing, in_flight) = (Vec::new(), BTreeSet::new());
+        let mut runner =
+            Runner { transition, number: 0, steps, index, lanes, passing, in_flight, aborted: None };
+        (0..runner.steps.len()).for_each(|i| runner.offer(i));
+        runner
+    }
+
+    /// From now on so many operations run at once on the node of each name.
+    pub(crate) fn limit(&mut self, of: impl Fn(&str) -> u32) {
+        self.lanes.iter_mut().for_each(|lane| lane.limit = Some(of(&lane.node)));
+    }
+
+    pub fn transition(&self) -> &Transition {
+        &self.transition
+    }
+
+    fn rank(&self, i: usize) -> Rank {
+        (Reverse(self.transition.actions[i].priority), i)
+    }
+
+    /// If it waits for no input any more, [`ready`](Self::ready) finds it from now on.
+    fn offer(&mut self, i: usize) {
+        let (step, rank) = (&self.steps[i], self.rank(i));
+        if step.missing > 0 || step.state != State::Waiting {
+            return;
+        }
+        if self.transition.actions[i].kind == ActionKind::Pseudo {
+            self.passing.push(i);
+        } else {
+            self.lanes[step.lane].free[step.load as usize].insert(rank);
+        }
+    }
+
+    fn set(&mut self, id: ActionId, state: State) {
+        let Some(&i) = self.index.get(&id) else { return };
+        let rank = self.rank(i);
+        let step = &mut self.steps[i];
+        let lane = &mut self.lanes[step.lane];
+        let (operation, migration) = (step.load >= Load::Operation, step.load == Load::Migration);
+        match step.state {
+            State::Waiting => drop(lane.free[step.load as usize].remove(&rank)),
+            State::InFlight => {
+                self.in_flight.remove(&i);
+                lane.operations -= u32::from(operation);
+                lane.migrations -= u32::from(migration);
+            }
+            State::Confirmed | State::Failed => return,
+        }
+        step.state = state;
+        if state == State::InFlight {
+            self.in_flight.insert(i);
+            lane.operations += u32::from(operation);
+            lane.migrations += u32::from(migration);
+        } else if state == State::Confirmed {
+            for follower in std::mem::take(&mut step.followers) {
+                self.steps[follower].missing -= 1;
+                self.offer(follower);
+            }
+        }
+    }
+
+    /// Actions to fire now, the most important first. Pseudo actions are confirmed on the way. The
+    /// caller says with [`mark_in_flight`](Self::flies) or [`confirm`](Self::confirm) what became of them.
+    pub(crate) fn ready(&mut self) -> Vec<Action> {
+        self.ready_ids().into_iter().filter_map(|id| self.action(id).cloned()).collect()
+    }
+
+    pub(crate) fn action(&self, id: ActionId) -> Option<&Action> {
+        self.index.get(&id).map(|i| &self.transition.actions[*i])
+    }
+
+    /// As [`ready`](Self::ready), for one who may fire only some of them.
+    pub(crate) fn ready_ids(&mut self) -> Vec<ActionId> {
+        let at_least = if self.aborted.is_some() { COMPLETES } else { i32::MIN };
+        while let Some(i) = self.passing.pop() {
+            let action = &self.transition.actions[i];
+            if action.priority >= at_least {
+                self.confirm(action.id);
+            }
+        }
+        let room =
+            |limit: Option<u32>, used: u32| limit.map_or(usize::MAX, |max| max.saturating_sub(used) as usize);
+        let mut ready: Vec<Rank> = Vec::new();
+        for lane in &self.lanes {
+            let free =
+                |load: Load| lane.free[load as usize].iter().copied().take_while(|t| t.0.0 >= at_least);
+            let operations = room(lane.limit, lane.operations);
+            let migrations = room(self.transition.migration_limit, lane.migrations).min(operations);
+            let mut here: Vec<Rank> = free(Load::Operation).take(operations).collect();
+            here.extend(free(Load::Migration).take(migrations));
+            here.sort_unstable();
+            ready.extend(here.into_iter().take(operations).chain(free(Load::Nothing)));
+        }
+        ready.sort_unstable();
+        if self.transition.batch_limit > 0 {
+            ready.truncate((self.transition.batch_limit as usize).saturating_sub(self.in_flight()));
+        }
+        ready.into_iter().map(|(_, i)| self.transition.actions[i].id).collect()
+    }
+
+    pub(crate) fn mark_in_flight(&mut self, id: ActionId) {
+        self.set(id, State::InFlight);
+    }
+
+    pub(crate) fn confirm(&mut self, id: ActionId) {
+        self.set(id, State::Confirmed);
+    }
+
+    pub(crate) fn fail(&mut self, id: ActionId) {
+        self.set(id, State::Failed);
+    }
+
+    pub(crate) fn abort(&mut self, why: &str) {
+        if self.aborted.is_none() {
+            self.aborted = Some(why.to_owned());
+        }
+    }
+
+    pub(crate) fn in_flight(&self) -> usize {
+        self.in_flight.len()
+    }
+
+    pub(crate) fn find_in_flight(&self, is_it: impl Fn(&Action) -> bool) -> Option<ActionId> {
+        self.in_flight.iter().map(|i| &self.transition.actions[*i]).find(|a| is_it(a)).map(|a| a.id)
+    }
+
+    /// Whether a [`COMPLETES`] action is in flight, or will follow one that is.
+    pub(crate) fn owes(&self) -> bool {
+        let completes = |i: &usize| self.transition.actions[*i].priority >= COMPLETES;
+        let mut first = self.lanes.iter().flat_map(|lane| &lane.free).filter_map(BTreeSet::first);
+        if first.any(|(_, i)| completes(i)) || self.in_flight.iter().any(completes) {
+            return true;
+        }
+        let mut comes: Vec<usize> = self.in_flight.iter().copied().collect();
+        comes.extend(self.passing.iter().filter(|i| completes(i)));
+        let mut missing = BTreeMap::new();
+        while let Some(i) = comes.pop() {
+            for follower in self.steps[i].followers.iter().copied().filter(completes) {
+                let left = missing.entry(follower).or_insert(self.steps[follower].missing);
+                *left -= 1;
+                match self.transition.actions[follower].kind {
+                    _ if *left > 0 => {}
+                    ActionKind::Pseudo => comes.push(follower),
+                    _ => return true,
+                }
+            }
+        }
+        false
+    }
+
+    /// No action is in flight or ready.
+    pub(crate) fn is_over(&mut self) -> bool {
+        self.in_flight() == 0 && self.ready_ids().is_empty()
+    }
+
+    /// Actions that were never carried out.
+    pub(crate) fn left_over(&self) -> usize {
+        self.steps.iter().filter(|step| step.state == State::Waiting).count()
+    }
+
+    pub(crate) fn waiting(&self) -> impl Iterator<Item = &Action> {
+        let all = self.steps.iter().zip(&self.transition.actions);
+        all.filter(|(step, _)| step.state == State::Waiting).map(|(_, action)| action)
+    }
+}
+
+fn load(action: &Action) -> Load {
+    match (action.kind, Task::of(action)) {
+        (ActionKind::Resource, Task::MigrateTo | Task::MigrateFrom) => Load::Migration,
+        (ActionKind::Resource, _) => Load::Operation,
+        _ => Load::Nothing,
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,66 @@
+//! The reliable channels to all peers.
+
+use crate::channel::{Channel, Full};
+use crate::{Config, Incarnation, NodeId, Output};
+use std::collections::{BTreeMap, VecDeque};
+
+#[derive(Default)]
+pub(crate) struct Transport {
+    channels: BTreeMap<NodeId, Channel>,
+    /// Channels to removed nodes. A node that is added again in the same incarnation would take a new one for stale.
+    removed: BTreeMap<NodeId, Channel>,
+}
+
+impl Transport {
+    /// Opens and closes channels to match the nodelist.
+    pub fn configure(&mut self, config: &Config) {
+        let all = std::mem::take(&mut self.channels).into_iter();
+        let (listed, removed): (_, BTreeMap<_, _>) = all.partition(|(id, _)| config.peer(*id).is_some());
+        self.channels = listed;
+        self.removed.extend(removed);
+        for peer in config.corosync.nodes.iter().filter(|peer| peer.id != config.id) {
+            if let Some(mut channel) = self.removed.remove(&peer.id) {
+                channel.reset();
+                self.channels.insert(peer.id, channel);
+            }
+            self.channels.entry(peer.id).or_insert_with(|| Channel::new(config.incarnation));
+        }
+    }
+
+    /// The incarnation that the channel talks to; 0 before the peer's first heartbeat.
+    pub fn peer_incarnation(&self, peer: NodeId) -> Incarnation {
+        self.channels.get(&peer).map_or(0, Channel::peer)
+    }
+
+    pub fn connect(&mut self, peer: NodeId, incarnation: Incarnation) {
+        self.channels.entry(peer).and_modify(|channel| channel.set_peer(incarnation));
+    }
+
+    pub fn reset(&mut self, peer: NodeId) {
+        self.channels.entry(peer).and_modify(Channel::reset);
+    }
+
+    /// If the queue is full, everything in it is dropped.
+    pub fn send(&mut self, to: NodeId, bytes: &[u8]) -> Result<(), Full> {
+        let Some(channel) = self.channels.get_mut(&to) else { return Ok(()) };
+        channel.send(bytes).inspect_err(|_| channel.reset())
+    }
+
+    pub fn receive(&mut self, now: u64, from: NodeId, bytes: &[u8]) -> Vec<Vec<u8>> {
+        self.channels.get_mut(&from).map(|channel| channel.receive(now, bytes)).unwrap_or_default()
+    }
+
+    pub fn poll(&mut self, now: u64, outputs: &mut VecDeque<Output>) {
+        for (&to, channel) in &mut self.channels {
+            outputs.extend(channel.poll(now).into_iter().map(|bytes| Output::Datagram { to, bytes }));
+        }
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        self.channels.values().filter_map(Channel::deadline).min()
+    }
+
+    pub fn counters(&self, config: &Config) -> BTreeMap<String, crate::channel::Counters> {
+        self.channels.iter().map(|(id, channel)| (config.name_of(*id), channel.counters)).collect()
+    }
+}

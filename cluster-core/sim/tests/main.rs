@@ -1,0 +1,6 @@
+//! The tests of the simulation, as one program.
+
+mod random;
+mod scenarios;
+mod versions;
+mod wire_format;

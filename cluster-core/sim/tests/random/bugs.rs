@@ -1,0 +1,125 @@
+//! The checkers detect each planted bug, and the random runs reach the rules that have no scenario.
+
+use super::*;
+use rhapsody_node::{Bug, Cover};
+
+/// A seed that notices a bug: `known`, or else the first one.
+fn noticed(bug: Bug, what: &str, known: u64) -> Option<(u64, String)> {
+    let found = Mutex::new(None::<(u64, String)>);
+    let plan = |seed| Plan { bug: Some(bug), ..Plan::new(seed) };
+    let violation = |report: rhapsody_sim::Report| {
+        report.failure.and_then(|failure| failure.violations.into_iter().find(|v| v.contains(what)))
+    };
+    if let Some(violation) = violation(run(known, plan(known), false)) {
+        return Some((known, violation));
+    }
+    each(1000, plan, |seed, report| {
+        let mut found = found.lock().unwrap();
+        if let (Some(violation), true) = (violation(report), found.as_ref().is_none_or(|f| seed < f.0)) {
+            *found = Some((seed, violation));
+        }
+        found.is_none()
+    });
+    found.into_inner().unwrap()
+}
+
+/// `known` saves the search as long as its run stays as it is; the output says which one it is now.
+fn must_notice(bug: Bug, what: &str, known: u64) {
+    let (seed, violation) =
+        noticed(bug, what, known).expect("the bug went unnoticed through a thousand worlds");
+    println!("{bug:?}: seed {seed}: {violation}");
+}
+
+#[test]
+fn acknowledging_before_the_disk_has_it_is_noticed() {
+    must_notice(Bug::AcknowledgesBeforeSync, "S3", 14);
+}
+
+#[test]
+fn starting_before_the_fence_is_confirmed_is_noticed() {
+    must_notice(Bug::StartsBeforeFenced, "S1", 6);
+}
+
+#[test]
+fn going_back_to_an_old_view_is_noticed() {
+    must_notice(Bug::AcceptsOldView, "went back", 179);
+}
+
+#[test]
+fn stopping_with_new_parameters_is_noticed() {
+    must_notice(Bug::StopsWithNewParameters, "S9", 3);
+}
+
+#[test]
+fn counting_by_any_corosync_conf_is_noticed() {
+    must_notice(Bug::CountsByAnyFile, "S2: two parts", 206);
+}
+
+#[test]
+fn a_stall_that_hides_a_lost_quorum_is_noticed() {
+    must_notice(Bug::ExcusesSilence, "S2", 143);
+}
+
+#[test]
+fn forgetting_whose_disk_has_a_change_is_noticed() {
+    must_notice(Bug::ForgetsStoredCopies, "is on the disk", 35);
+}
+
+#[test]
+fn fencing_after_a_clean_shutdown_is_noticed() {
+    must_notice(Bug::ForgetsRemovedNodes, "S11", 106);
+}
+
+#[test]
+fn monitoring_a_stopped_resource_is_noticed() {
+    must_notice(Bug::IgnoresInFlight, "S13", 75);
+}
+
+#[test]
+fn a_result_that_dies_with_its_process_is_noticed() {
+    must_notice(Bug::ForgetsJobsFirst, "L1", 21);
+}
+
+#[test]
+fn an_attribute_that_gets_lost_between_two_views_is_noticed() {
+    must_notice(Bug::KeepsAttributes, "has told nobody", 186);
+}
+
+#[test]
+fn not_waiting_for_all_is_noticed() {
+    must_notice(Bug::IgnoresWaitForAll, "wait_for_all", 4);
+}
+
+#[test]
+fn ignoring_last_man_standing_is_noticed() {
+    must_notice(Bug::IgnoresLastManStanding, "last_man_standing", 81);
+}
+
+#[test]
+fn a_revived_monitor_is_noticed() {
+    must_notice(Bug::KeepsMonitors, "S8: a crash", 3);
+}
+
+#[test]
+fn a_lost_refresh_is_noticed() {
+    must_notice(Bug::OverlooksRefreshes, "L2", 228);
+}
+
+/// The known seed saves the search, as long as its run stays the same.
+#[test]
+fn random_runs_reach_rare_rules() {
+    for (mark, known) in [
+        (Cover::StalledNodeNotActive, 17),
+        (Cover::ViewNumbersRestored, 125),
+        (Cover::DataLossWithholdsVote, 77),
+        (Cover::FrozenStartRefused, 51),
+        (Cover::SameVersionConfReplaced, 903),
+        (Cover::UnknownTieBreakerIgnored, 325),
+        (Cover::TieBreakerAwaitsDisks, 2789),
+        (Cover::StartParametersRestored, 1),
+        (Cover::MigrationEndsRendered, 74),
+    ] {
+        let hits = |seed| mark.is_hit_by(|| drop(run(seed, Plan::new(seed), false)));
+        assert!([known].into_iter().chain(1..=1000).any(hits), "no run hits {mark:?}");
+    }
+}

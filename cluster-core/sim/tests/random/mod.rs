@@ -1,0 +1,165 @@
+//! Thousands of runs, and the proof that they would notice deliberate bugs.
+//!
+//! The bugs are only in a debug build.
+//! `RHAPSODY_SEEDS=n` runs more of them, `RHAPSODY_SEED=n` replays one with its log.
+
+#[cfg(debug_assertions)]
+mod bugs;
+
+use rhapsody_node::QuorumConfig;
+use rhapsody_sim::plan::{Plan, Planned};
+use rhapsody_sim::run;
+use rhapsody_sim::tally::{Fault, Tally};
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+fn from_env(name: &str) -> Option<u64> {
+    std::env::var(name).ok().and_then(|text| text.parse().ok())
+}
+
+/// Runs seeds 1 to `count` on all cores until `enough` says stop.
+fn each(
+    count: u64,
+    plan: impl Fn(u64) -> Plan + Sync,
+    seen: impl Fn(u64, rhapsody_sim::Report) -> bool + Sync,
+) {
+    let next = AtomicU64::new(1);
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    std::thread::scope(|scope| {
+        for _ in 0..cores {
+            scope.spawn(|| {
+                loop {
+                    let seed = next.fetch_add(1, Ordering::Relaxed);
+                    if seed > count {
+                        return;
+                    }
+                    if !seen(seed, run(seed, plan(seed), false)) {
+                        next.store(count + 1, Ordering::Relaxed);
+                    }
+                }
+            });
+        }
+    });
+}
+
+#[test]
+fn random_runs_keep_the_invariants() {
+    if let Some(seed) = from_env("RHAPSODY_SEED") {
+        let report = run(seed, Plan::new(seed), true);
+        for line in &report.log {
+            println!("{line}");
+        }
+        assert!(report.failure.is_none(), "seed {seed}: {:#?}", report.failure);
+        return;
+    }
+    let count = from_env("RHAPSODY_SEEDS").unwrap_or(3000);
+    let all = Mutex::new((Tally::default(), Vec::new(), 0, 0));
+    each(count, Plan::new, |seed, report| {
+        let mut all = all.lock().unwrap();
+        all.0.add(&report.tally);
+        all.2 += report.acknowledged;
+        all.3 += report.undisturbed;
+        assert!(report.faults > 0, "nothing happens in seed {seed}");
+        if let Some(failure) = report.failure {
+            all.1.push((seed, failure.violations));
+        }
+        all.1.len() < 5
+    });
+    let (tally, failures, acknowledged, undisturbed) = all.into_inner().unwrap();
+    println!("{count} worlds, {acknowledged} acknowledged changes; faults:\n{tally}");
+    for (seed, violations) in &failures {
+        let report = run(*seed, Plan::new(*seed), true);
+        println!("---- seed {seed}, again with RHAPSODY_SEED={seed}");
+        for line in report.log.iter().rev().take(80).rev() {
+            println!("{line}");
+        }
+        println!("{violations:#?}");
+    }
+    assert!(failures.is_empty(), "seeds that failed: {:?}", failures.iter().map(|f| f.0).collect::<Vec<_>>());
+    if count >= 1000 {
+        assert!(tally.missing().is_empty(), "never happened: {:?}", tally.missing());
+        assert!(acknowledged > 1000 && undisturbed > 500, "{acknowledged} {undisturbed}");
+    }
+}
+
+/// As they were drawn then.
+#[test]
+fn seeds_that_once_failed_keep_the_invariants() {
+    for line in include_str!("named.txt").lines().filter(|line| !line.starts_with('#')) {
+        let mut words = line.split_whitespace();
+        let seed = words.next().unwrap().parse().unwrap();
+        let plan = match words.next().unwrap() {
+            "-" => Plan::first(seed),
+            topics => Plan::with_topics(seed, topics.parse().unwrap()),
+        };
+        let report = run(seed, plan, false);
+        assert!(report.failure.is_none(), "{line}: {:#?}", report.failure);
+    }
+}
+
+#[test]
+fn the_loss_of_one_link_of_two_changes_no_view() {
+    for seed in 1..=20 {
+        let mut plan = Plan { faults: Vec::new(), ..Plan::first(seed) };
+        plan.act(8000, "the first link fails", move |world| {
+            world.network.second_ms = Some(seed);
+            rhapsody_sim::topics::links::unplug(world, 0, 5000);
+            world.change(1, |_| {});
+        });
+        let report = run(seed, plan, true);
+        assert!(report.failure.is_none(), "seed {seed}: {:#?}", report.failure);
+        let after = report.log.iter().skip_while(|line| !line.contains("the first link fails"));
+        let after = after.map(String::as_str).collect::<Vec<_>>().join("\n");
+        assert!(after.contains("ACKNOWLEDGED") && !after.contains("view_installed"), "seed {seed}:\n{after}");
+    }
+}
+
+/// A node comes back while it hears one member but not yet the other: the members stay together.
+#[test]
+fn a_returning_node_displaces_no_member() {
+    let mut crashed = 0;
+    for seed in 1..=20 {
+        let at = 8000;
+        let mut plan = Plan::first(2 * seed);
+        let planned = |fault, at, lasts| Planned { at, lasts, fault, machine: 1, other: 2 };
+        plan.faults = vec![
+            planned(Fault::MachineCrash, at, 1000),
+            planned(Fault::LinkCut, at + 100, 1000 + seed * 400),
+        ];
+        plan = Plan { nodes: 3, policy: "stop", power_on: vec![0; 3], ..plan };
+        plan.quorum = QuorumConfig::default();
+        let report = run(seed, plan, true);
+        assert!(report.failure.is_none(), "seed {seed}: {:#?}", report.failure);
+        let off: Vec<&String> = report.log.iter().filter(|l| l.contains("POWER OFF")).collect();
+        crashed += off.iter().filter(|l| l.contains("n2")).count();
+        assert!(off.iter().all(|l| l.contains("n2")), "seed {seed}: {off:#?}");
+    }
+    assert!(crashed >= 20);
+}
+
+/// One node does not hear one other: one of the two has to go, and nobody else loses anything.
+#[test]
+fn one_way_link_costs_at_most_one_node_its_quorum() {
+    for seed in 1..=30 {
+        let mut plan = Plan::first(2 * seed);
+        // Many nodes say less with their heartbeats.
+        let nodes = if seed > 24 { 10 } else { 3 + seed as usize % 3 };
+        let (deaf, to) = (seed as usize % nodes, (seed as usize / 3 + 1 + seed as usize) % nodes);
+        if deaf == to {
+            continue;
+        }
+        plan.faults.clear();
+        plan.act(8000, "a deaf link", move |world| world.network.link(to, deaf).cut = true);
+        plan = Plan { nodes, policy: "stop", power_on: vec![0; nodes], ..plan };
+        plan.quorum = QuorumConfig::default();
+        let report = run(seed, plan, true);
+        let told = |what: &str| {
+            let lines = report.log.iter().filter(|line| line.contains(what));
+            lines.filter_map(|line| line.split_whitespace().nth(1)).collect::<BTreeSet<_>>()
+        };
+        let lost = &told("quorum: quorum lost") | &told("quorum: no quorum");
+        let text = format!("seed {seed}: n{} does not hear n{}: {lost:?} lost quorum", deaf + 1, to + 1);
+        assert!(lost.len() <= 1, "{text}\n{}", report.log.join("\n"));
+    }
+}

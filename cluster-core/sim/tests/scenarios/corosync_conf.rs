@@ -1,0 +1,160 @@
+//! Nodes that meet with different files of corosync.conf.
+
+use super::*;
+use rhapsody_node::Input;
+use rhapsody_node::config::CorosyncConf;
+use rhapsody_sim::checks::Checks;
+use rhapsody_sim::faults::start_again;
+
+fn versions(world: &World) -> Vec<u64> {
+    let processes = world.machines.iter().flat_map(|machine| &machine.process);
+    processes.map(|process| process.node.corosync().version).collect()
+}
+
+fn reload(world: &mut World, m: usize, version: u64) {
+    let corosync = CorosyncConf { version, text: version.to_string(), ..world.plan.corosync() };
+    world.drive(m, Input::Reload { id: 0, corosync: Box::new(corosync) });
+}
+
+fn end_by(plan: &mut Plan, version: u64) {
+    let nodes = plan.nodes;
+    plan.act(20_000, "a look", move |world| {
+        if versions(world) != vec![version; nodes] {
+            Checks::fail(world, format!("in force: {:?}", versions(world)));
+        }
+    });
+}
+
+#[test]
+fn a_file_that_a_stopped_node_was_given_takes_no_member_out() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 4, Rack::default());
+        plan.act(6000, "n3 is stopped", |world| _ = world.request(2, Request::Stop));
+        plan.act(10_000 + 13 * seed, "it starts with a file without n4", |world| {
+            let corosync = &mut world.machines[2].corosync;
+            corosync.version += 2;
+            corosync.nodes.pop();
+            start_again(world, 2);
+        });
+        end_by(&mut plan, 1);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).is_empty(), "nobody is fenced")
+    }
+    check(scenario, Cover::UnagreedConfRolledBack);
+}
+
+#[test]
+fn first_heartbeats_do_not_vouch_for_a_file() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default());
+        plan.act(6000, "n2 is stopped", |world| _ = world.request(1, Request::Stop));
+        plan.act(10_000 + 13 * seed, "it starts slowly, with a file without n3", move |world| {
+            let machine = &mut world.machines[1];
+            machine.advertises_from = world.now + 10 * seed;
+            machine.corosync.version += 1;
+            machine.corosync.nodes.pop();
+            start_again(world, 1);
+        });
+        end_by(&mut plan, 1);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).is_empty(), "nobody is fenced")
+    }
+    check(scenario, Cover::FirstHeartbeatIsUnagreed);
+}
+
+#[test]
+fn file_of_a_minority_does_not_replace_the_majoritys() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default()) };
+        plan.act(6000, "split", |world| world.split(&[3, 4]));
+        plan.act(9000, "a file for each part", |world| {
+            [(0, 2), (3, 3)].into_iter().for_each(|(m, version)| reload(world, m, version))
+        });
+        plan.act(12_000 + 13 * seed, "healed", |world| world.network.heal());
+        end_by(&mut plan, 2);
+        no_violation(&run(seed, plan, true))
+    }
+    check(scenario, Cover::UnagreedConfRolledBack);
+}
+
+#[test]
+fn several_with_the_same_unagreed_file_all_go_back() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default()) };
+        plan.act(6000, "split", |world| world.split(&[3, 4]));
+        plan.act(9000, "a file for the smaller part", |world| reload(world, 3, 9));
+        plan.act(12_000 + 13 * seed, "n5 hears n4 alone", |world| {
+            world.network.heal();
+            for other in 0..3 {
+                world.network.link(4, other).cut = true;
+                world.network.link(other, 4).cut = true;
+            }
+        });
+        plan.act(16_000, "healed", |world| world.network.heal());
+        end_by(&mut plan, 1);
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "version 9 is applied").len() == 2, "each takes it once")
+    }
+    check(scenario, Cover::RolledBackConfRefused);
+}
+
+#[test]
+fn an_old_file_that_is_put_back_gives_no_quorum() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 3, Rack::default()) };
+        plan.act(8000, "n1 boots with the file that it had when it was alone", |world| {
+            world.power_off(0, "crash");
+            let corosync = &mut world.machines[0].corosync;
+            corosync.version = 0;
+            corosync.nodes.truncate(1);
+            world.after(2000, Event::Boot { m: 0 });
+        });
+        plan.act(16_000, "somebody has found out", |world| {
+            world.power_off(0, "crash");
+            world.machines[0].corosync = world.plan.corosync();
+            world.after(2000, Event::Boot { m: 0 });
+        });
+        let report = run(seed, plan, true);
+        let is_beside = |(at, node): &(f64, &str)| *node == "n1" && (8.0..16.0).contains(at);
+        must(&report, !seen(&report, "quorum: quorum").iter().any(is_beside), "n1 has no quorum")
+    }
+    check(scenario, Cover::OlderConfDistrusted);
+}
+
+#[test]
+fn a_file_that_was_edited_on_a_stopped_node_gives_it_no_quorum_beside_the_others() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let nodes = 2 + seed as usize % 2;
+        let mut plan = Plan { fencing: false, ..quiet(seed, nodes, Rack::default()) };
+        plan.quorum.two_node = nodes == 2;
+        plan.act(6000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
+        plan.act(9000, "it boots cut off, with a file by which it is enough", move |world| {
+            world.power_off(0, "crash");
+            world.isolate(0);
+            let machine = &mut world.machines[0];
+            (machine.enabled, machine.disk.edited) = (true, true);
+            machine.corosync.version += seed / 2 % 2;
+            machine.corosync.quorum.two_node = false;
+            if seed % 8 < 4 {
+                machine.corosync.nodes.truncate(1);
+            } else {
+                machine.corosync.nodes[0].votes = 3;
+            }
+            world.after(1000, Event::Boot { m: 0 });
+        });
+        plan.act(13_000, "its process starts anew", |world| {
+            world.machines[0].process = None;
+            start_again(world, 0);
+        });
+        plan.act(16_000, "somebody has found out", |world| {
+            world.power_off(0, "crash");
+            world.network.heal();
+            world.machines[0].corosync = world.plan.corosync();
+            world.after(2000, Event::Boot { m: 0 });
+        });
+        let report = run(seed, plan, true);
+        let is_beside = |(at, node): &(f64, &str)| *node == "n1" && (9.0..16.0).contains(at);
+        must(&report, !seen(&report, "quorum: quorum").iter().any(is_beside), "n1 has no quorum")
+    }
+    check(scenario, Cover::EditedConfDistrusted);
+}

@@ -1,0 +1,75 @@
+//! Nodes that are being fenced or let go, and what crosses that.
+
+use super::*;
+use rhapsody_sim::faults::start_again;
+use rhapsody_sim::topics::attribute;
+
+#[test]
+fn node_rejoining_during_fencing_is_fenced_once() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::one(|device| device.slow_ms = 4000)) };
+        plan.add_resource("far", ("priority", "0"), "n3");
+        cut_off(&mut plan, 8000, 1500 + 30 * seed);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report) == ["n3"], "n3 is fenced once")
+    }
+    check(scenario, Cover::FencedMemberSkipped);
+}
+
+#[test]
+fn reboot_loop_is_broken() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let rack = Rack::one(|device| (device.slow_ms, device.late_ms) = (6000, seed % 3 * 1000));
+        let mut plan = quiet(seed, 3, rack);
+        plan.act(8000, "n3 boots", move |world| {
+            world.power_off(2, "crash");
+            world.after(1500 + 50 * seed, Event::Boot { m: 2 });
+        });
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() <= 3, "n3 is struck three times at most")
+    }
+    check(scenario, Cover::RebootLoopBacksOff);
+}
+
+#[test]
+fn late_on_between_two_offs_does_not_defeat_fencing() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut rack = Rack::two_switches();
+        (rack.devices[1].broken, rack.devices[1].slow_ms) = (true, 3000);
+        let mut plan = quiet(seed, 5, rack);
+        plan.add_resource("far", ("priority", "0"), "n5");
+        cut_off(&mut plan, 8000, 3000);
+        plan.act(10_900, "the first switch takes its time", |world| {
+            world.plan.rack.devices[0].slow_ms = 4000
+        });
+        plan.act(12_000 + 20 * seed, "n4, which switches it on, is cut off with n5", |world| {
+            (world.plan.rack.devices[0].slow_ms, world.plan.rack.devices[1].broken) = (0, false);
+            world.split(&[3, 4]);
+        });
+        no_violation(&run(seed, plan, true))
+    }
+    check(scenario, Cover::PowerOffRepeated);
+}
+
+#[test]
+fn refresh_keeps_the_history_of_a_leaving_node() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default());
+        plan.add_resource("far", ("priority", "0"), "n3");
+        plan.act(7000, "maintenance", |world| {
+            drop(world.change(0, |cib| attribute(cib, 2, "maintenance", true)))
+        });
+        plan.act(9000, "n3 is stopped", |world| {
+            // So that it is a member for a moment after it is let go.
+            world.network.link(2, 0).delay_ms = 20;
+            world.network.link(2, 1).delay_ms = 20;
+            world.request(2, Request::Stop);
+        });
+        plan.act(9000 + 3 * seed, "refresh", |world| {
+            world.request(0, Request::Refresh { resource: None, node: None, strict: false });
+        });
+        plan.act(16_000, "start", |world| start_again(world, 2));
+        no_violation(&run(seed, plan, true))
+    }
+    check(scenario, Cover::RefreshSkipsDismissedNode);
+}

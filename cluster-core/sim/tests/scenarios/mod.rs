@@ -1,0 +1,100 @@
+//! Scripted runs, for sequences of faults that random runs rarely produce.
+
+mod agents;
+mod corosync_conf;
+mod departures;
+mod fencing;
+mod migrations;
+mod requests;
+mod restarts;
+mod two_node;
+mod unconfirmed;
+mod unfencing;
+
+use rhapsody_node::Cover;
+use rhapsody_node::QuorumConfig;
+use rhapsody_protocol::{FenceAction, Request};
+use rhapsody_sim::plan::{Plan, Planned};
+use rhapsody_sim::tally::Fault;
+use rhapsody_sim::world::{Event, Rack, World};
+use rhapsody_sim::{Report, run};
+
+const SEEDS: u64 = 40;
+
+/// The scenario must pass with every seed and, in a debug build, hit its coverage mark with at least one.
+fn check(scenario: fn(u64) -> Result<(), String>, mark: Cover) {
+    let is_hit = mark.is_hit_by(|| {
+        for seed in 1..=SEEDS {
+            scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        }
+    });
+    assert!(is_hit || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
+}
+
+/// Nothing goes wrong of itself; a node that is cut off keeps what it runs.
+fn quiet(seed: u64, nodes: usize, rack: Rack) -> Plan {
+    Plan {
+        nodes,
+        rack,
+        policy: "freeze",
+        token_ms: 1000,
+        quorum: QuorumConfig { two_node: nodes == 2, ..QuorumConfig::default() },
+        faults: Vec::new(),
+        clients: Vec::new(),
+        power_on: vec![0; nodes],
+        ..Plan::first(2 * seed)
+    }
+}
+
+/// The last node hears nobody for a while.
+fn cut_off(plan: &mut Plan, at: u64, lasts: u64) {
+    let last = plan.nodes - 1;
+    plan.act(at, "cut off", move |world| {
+        for other in 0..last {
+            world.network.link(last, other).cut = true;
+            world.network.link(other, last).cut = true;
+        }
+        world.later(lasts, |world: &mut World| world.network.heal());
+    });
+}
+
+fn no_violation(report: &Report) -> Result<(), String> {
+    match &report.failure {
+        None => Ok(()),
+        Some(failure) => Err(format!("{:#?}\n{}", failure.violations, log_tail(report))),
+    }
+}
+
+fn log_tail(report: &Report) -> String {
+    let from = report.log.len().saturating_sub(120);
+    report.log[from..].join("\n")
+}
+
+/// Who was without power by the work of a device.
+fn fenced(report: &Report) -> Vec<&str> {
+    let off = report.log.iter().filter(|line| line.contains("POWER OFF (fenced)"));
+    off.filter_map(|line| line.split_whitespace().nth(1)).collect()
+}
+
+fn restart(world: &mut World, m: usize) {
+    world.kill_process(m, false);
+    let boot = world.machines[m].boot;
+    world.after(100, Event::StartProcess { m, boot });
+}
+
+/// The lines of the log with these words: when (in seconds), and where.
+fn seen<'a>(report: &'a Report, words: &str) -> Vec<(f64, &'a str)> {
+    let lines = report.log.iter().filter(|line| line.contains(words)).map(|line| line.split_whitespace());
+    lines.filter_map(|mut line| Some((line.next()?.parse().ok()?, line.next()?))).collect()
+}
+
+/// When these words are in the log from that second on, while things still go wrong.
+fn after(report: &Report, second: f64, words: &str) -> Vec<f64> {
+    seen(report, words).into_iter().map(|(at, _)| at).filter(|at| (second..30.0).contains(at)).collect()
+}
+
+/// The promises of every run are kept, and this one.
+fn must(report: &Report, holds: bool, what: &str) -> Result<(), String> {
+    no_violation(report)?;
+    if holds { Ok(()) } else { Err(format!("not so: {what}\n{}", log_tail(report))) }
+}

@@ -1,0 +1,182 @@
+//! Who asks gets an answer, and it is true.
+
+use super::*;
+use rhapsody_protocol::ConfigVersion;
+use rhapsody_sim::checks::Checks;
+use rhapsody_sim::topics::attribute;
+
+#[test]
+fn request_during_a_join_is_answered() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default());
+        plan.power_on = vec![0, 0, 8000];
+        plan.act(7000, "a long way", |world| world.network.link(1, 0).delay_ms = 5);
+        for at in 8000..8400 {
+            plan.act(at, "ask", |world| _ = world.request(1, Request::CleanFenceHistory { node: None }));
+        }
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "is answered: Done").len() == 400, "all are answered")
+    }
+    check(scenario, Cover::CrossedRequestResent);
+}
+
+#[test]
+fn a_change_while_a_node_is_stopped_is_made() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default());
+        plan.resources.clear();
+        // The DC, or another one.
+        let (leaves, asks) = [(0, 1), (2, 0), (2, 1)][seed as usize % 3];
+        plan.act(8000, "stop", move |world| _ = world.request(leaves, Request::Stop));
+        plan.act(7990 + seed, "change", move |world| _ = world.change(asks, |_| {}));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
+    }
+    check(scenario, Cover::LostChangeRetried);
+}
+
+#[test]
+fn change_adopted_by_a_new_dc_is_acknowledged() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default());
+        plan.act(8000, "change", |world| _ = world.change(1, |_| {}));
+        plan.act(8000 + seed, "cut off", |world| world.isolate(0));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
+    }
+    check(scenario, Cover::AdoptedChangeRetried);
+}
+
+#[test]
+fn change_during_a_short_two_node_split_is_acknowledged() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::one(|device| device.broken = true));
+        cut_off(&mut plan, 8000, 1500);
+        plan.act(7980 + 30 * seed, "change", move |world| _ = world.change(seed as usize % 2, |_| {}));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
+    }
+    check(scenario, Cover::AdoptedChangeRetried);
+}
+
+fn grant(world: &mut World, granted: bool) {
+    let values = Some([("granted".to_owned(), Some(granted.to_string()))].into());
+    world.request(0, Request::SetTicket { ticket: "T".to_owned(), values });
+}
+
+/// `site` runs on n2 as long as the ticket is granted, as it is from the fifth second on.
+fn with_ticket(seed: u64) -> Plan {
+    let mut plan = quiet(seed, 3, Rack::default());
+    plan.add_resource("site", ("priority", "0"), "n2");
+    plan.constraints += "<rsc_ticket id='t' rsc='site' ticket='T' loss-policy='stop'/>";
+    plan.act(5000, "grant", |world| grant(world, true));
+    plan
+}
+
+#[test]
+fn a_ticket_that_is_said_to_be_revoked_is_revoked() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = with_ticket(seed);
+        plan.act(10_000, "revoke", |world| grant(world, false));
+        plan.act(9990 + seed, "cut off", |world| world.isolate(0));
+        let report = run(seed, plan, true);
+        let is_said = seen(&report, "is answered: Done").iter().any(|(at, _)| (10.0..30.0).contains(at));
+        must(
+            &report,
+            if is_said { seen(&report, "EXEC stop site").len() == 1 } else { seed < 30 },
+            "it stops",
+        )
+    }
+    check(scenario, Cover::TicketAwaitsReceipts);
+}
+
+#[test]
+fn a_ticket_outlives_the_processes_of_all_nodes() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = with_ticket(seed);
+        plan.act(10_000, "all restart", |world| (0..3).for_each(|m| restart(world, m)));
+        let report = run(seed, plan, true);
+        let times = |task: &str| seen(&report, &format!("EXEC {task} site")).len();
+        must(&report, (times("start"), times("stop")) == (1, 0), "it runs on")
+    }
+    check(scenario, Cover::TicketsRestored);
+}
+
+#[test]
+fn transition_delay_batches_events() {
+    let mut plan = quiet(1, 3, Rack::default());
+    plan.act(6000, "a delay", |world| {
+        world.change(0, |cib| {
+            let config = cib.crm_config_mut();
+            let set = cib.children(config).next().unwrap();
+            rhapsody_cib::nvpair::set(cib, set, "transition-delay", "2s");
+        });
+    });
+    for (at, node) in [(10_000, "n1"), (11_000, "n2")] {
+        plan.act(at, "refresh", move |world| {
+            world.request(0, Request::Refresh { resource: None, node: Some(node.to_owned()), strict: false });
+        });
+    }
+    let report = run(1, plan, true);
+    let probes: Vec<f64> = seen(&report, "EXEC monitor").into_iter().map(|(at, _)| at).collect();
+    let any = |from, to| probes.iter().any(|at| (from..to).contains(at));
+    must(
+        &report,
+        !any(10.0, 12.0) && any(12.0, 12.2) && !any(12.5, 14.0),
+        "all is probed 2 s after the first",
+    )
+    .unwrap();
+}
+
+#[test]
+fn the_ban_of_a_move_goes_with_the_node_on_which_it_was_typed() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 3, Rack::default());
+        plan.add_resource("far", ("priority", "0"), "n3");
+        // The DC, or another one.
+        let asks = seed as usize % 2;
+        plan.act(8000, "move", move |world| {
+            world.change(asks, |cib| {
+                let id = rhapsody_cib::ids::for_now("cli-ban-far-on-n3", 1, &format!("n{}", asks + 1));
+                let section = cib.constraints_mut();
+                let ban = cib.append(section, "rsc_location");
+                for (name, value) in [("id", &*id), ("rsc", "far"), ("node", "n3"), ("score", "-INFINITY")] {
+                    cib.set_attr(ban, name, value);
+                }
+            });
+        });
+        plan.act(10_000, "its node dies", move |world| world.power_off(asks, "crash"));
+        let report = run(seed, plan, true);
+        let is_back = seen(&report, "far_start_0 on n3").iter().any(|(at, _)| (10.0..20.0).contains(at));
+        must(&report, is_back, "it runs on n3 again")
+    }
+    check(scenario, Cover::OrphanedBanRemoved);
+}
+
+#[test]
+fn empty_change_beats_a_lost_nodes_prepared_change() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 2 + seed as usize % 2, Rack::default());
+        plan.act(8000, "n1 is cut off, prepares a change, and dies", |world| {
+            world.isolate(0);
+            world.change(0, |cib| attribute(cib, 1, "unheard", true));
+            world.later(300, |world| world.power_off(0, "crash"));
+            world.after(1000, Event::Boot { m: 0 });
+        });
+        plan.act(20_000, "n2 is told to leave all as it is", |world| {
+            let Some(process) = &world.machines[1].process else { return };
+            let (admin_epoch, epoch) = process.node.belief().config;
+            let (patch, base) = (String::new(), ConfigVersion { admin_epoch, epoch });
+            world.request(1, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
+        });
+        plan.act(22_000, "n1 is heard again", |world| world.network.heal());
+        plan.act(26_000, "a look", |world| {
+            let process = world.machines[1].process.as_ref();
+            if process.is_none_or(|process| process.node.configuration().to_xml().contains("unheard")) {
+                Checks::fail(world, "the change has come into force".to_owned());
+            }
+        });
+        no_violation(&run(seed, plan, true))
+    }
+    check(scenario, Cover::EmptyChangeWritten);
+}
