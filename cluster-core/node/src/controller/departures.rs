@@ -40,12 +40,11 @@ impl Controller {
     /// A detached node that does not return in time is lost, if fencing is enabled.
     pub(super) fn tick_detached(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        let can_fence = cx.options().fencing_enabled();
         let absent: BTreeMap<NodeId, u64> = cx
             .status()
             .nodes
             .iter()
-            .filter(|(_, state)| can_fence && state.detached && !state.member)
+            .filter(|(_, state)| state.detached && !state.member && cx.options().fencing_enabled())
             .map(|(id, state)| (*id, state.incarnation))
             .collect();
         self.absent.retain(|id, _| absent.contains_key(id));

@@ -33,6 +33,12 @@ pub(crate) struct Calls {
     describing: BTreeMap<u64, (String, u64)>,
 }
 
+impl Calls {
+    pub fn is_idle(&self) -> bool {
+        self.uses.is_empty() && self.describing.is_empty()
+    }
+}
+
 struct DeviceCall {
     call: Call,
     /// The owners that have made this call, with their ids for it.
@@ -413,6 +419,9 @@ impl Fencer {
     }
 
     pub fn tick_calls(&mut self, cx: &mut Context) {
+        if self.calls.is_idle() {
+            return;
+        }
         let now = cx.now.mono_ms;
         let calls = &self.calls;
         let late = |run: &&Run| now >= run.deadline;

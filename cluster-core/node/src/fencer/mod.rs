@@ -209,6 +209,13 @@ impl Fencer {
 
     /// Advances operations and calls by one round. Returns true if a local call ended, so that another round is due.
     pub fn advance(&mut self, cx: &mut Context) -> bool {
+        if self.operations.is_empty()
+            && self.partly_off.is_empty()
+            && self.ended.is_empty()
+            && self.calls.is_idle()
+        {
+            return false;
+        }
         self.advance_operations(cx);
         self.undo_partial_levels(cx);
         self.advance_calls(cx);

@@ -110,7 +110,8 @@ impl Membership {
             self.overrules_conf_of(cx, *id)
                 && told.is_none_or(|(version, at)| *version != held || now >= at + RESEND_MS)
         };
-        let older: Vec<NodeId> = self.connected_peers(cx).into_iter().filter(due).collect();
+        let connected = self.net.rows.get(&cx.me()).into_iter().flat_map(|own| &own.hears);
+        let older: Vec<NodeId> = connected.copied().filter(due).collect();
         for id in older {
             self.conf.told.insert(id, (held, now));
             let corosync = Box::new(cx.config.corosync.clone());

@@ -121,10 +121,9 @@ impl Membership {
         if now >= self.target.valid_until {
             self.retarget(cx);
         }
-        let target = self.target.members.clone();
         match &self.phase {
             Phase::Proposing { members, deadline, flushes, .. } => {
-                if *members != target {
+                if *members != self.target.members {
                     self.phase = Phase::Out;
                     self.target.next_try = now;
                 } else if now >= *deadline {
@@ -152,10 +151,11 @@ impl Membership {
             }
             Phase::Out | Phase::Installed { .. } => {}
         }
-        if !self.needs_view(cx, &target) {
+        if !self.needs_view(cx, &self.target.members) {
             self.demand = Demand::default();
             return;
         }
+        let target = self.target.members.clone();
         let since = *self.demand.needed_since.get_or_insert(now);
         let hold = self.await_restarted(cx, &target).max(self.await_matrix(cx, &target));
         let hold = hold.max(self.await_corosync_conf(cx, &target, since)).max(self.target.awake_from);

@@ -14,7 +14,15 @@ use crate::wire::{Message, Submission};
 use crate::{NodeId, Output, clients, controller, fencer, format, local, membership, replica};
 
 impl Node {
+    /// Most calls are timers with nothing due, so that case is inlined.
+    #[inline]
     pub(super) fn carry_out<E>(&mut self, emitted: Vec<Emitted<E>>, route: fn(&mut Node, E)) {
+        if !emitted.is_empty() {
+            self.carry_out_each(emitted, route);
+        }
+    }
+
+    fn carry_out_each<E>(&mut self, emitted: Vec<Emitted<E>>, route: fn(&mut Node, E)) {
         for one in emitted {
             match one {
                 Emitted::Output(output) => self.output(output),
