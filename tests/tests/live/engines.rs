@@ -78,7 +78,7 @@ fn pacemaker_cluster(name: &str, more: &[&str]) -> Option<Cluster> {
         "resource create web systemd:nginx --group www",
     ];
     c.write("n1", "/tmp/commands", [&commands, more].concat().join("\n"));
-    c.ok("n1", "rhapsody batch /tmp/commands --wait=180");
+    c.ok("n1", "rhapsody batch --wait=180 < /tmp/commands");
     c.see("n1", "nginx runs", 120, |v| v.running("web").len() == 1);
     Some(c)
 }
