@@ -11,6 +11,7 @@ mod booth;
 mod cluster_files;
 mod commands;
 mod connection_limits;
+mod console;
 mod corosync;
 mod daemons;
 mod host_info;

@@ -1,12 +1,12 @@
 //! The router for all paths other than pcs's, which are in [`crate::routes`].
 
 use crate::app::App;
-use crate::v1;
+use crate::{console, v1};
 use axum::Router;
 use std::sync::{Arc, OnceLock};
 
 /// Built at the first request for it: many nodes never get one.
 pub fn get(app: &Arc<App>) -> Router {
     static ROUTER: OnceLock<Router> = OnceLock::new();
-    ROUTER.get_or_init(|| v1::router().with_state(app.clone())).clone()
+    ROUTER.get_or_init(|| v1::router().merge(console::router()).with_state(app.clone())).clone()
 }

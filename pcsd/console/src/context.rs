@@ -1,0 +1,121 @@
+//! What the console needs from the server.
+
+use rhapsody_api::core::Quorum;
+use rhapsody_api::{Message, Report, messages};
+use rhapsody_cib::Cib;
+use rhapsody_ops::Call;
+use rhapsody_rest::state::Members;
+use rhapsody_status::Status;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Acts as the session's user. Its calls block.
+pub trait Backend {
+    fn run(&self, command: &'static str, params: Value, mode: Mode) -> Result<Outcome, Error>;
+
+    /// The newest first.
+    fn failovers(&self) -> Result<Vec<Failover>, Error>;
+}
+
+pub enum Mode {
+    DryRun,
+    Run,
+    /// Fails with status 412 unless the configuration still has this version.
+    RunIfVersion(String),
+}
+
+#[derive(Default)]
+pub struct Outcome {
+    pub result: Value,
+    pub reports: Vec<Report>,
+    /// In a dry run: the change of the configuration.
+    pub diff: Vec<String>,
+    /// In a dry run: what the cluster would do.
+    pub actions: Vec<String>,
+}
+
+#[derive(Debug, Clone)]
+pub struct Error {
+    pub status: u16,
+    pub reports: Vec<Report>,
+}
+
+impl Error {
+    pub fn new(status: u16, message: Message) -> Error {
+        Error { status, reports: vec![Report::error(message)] }
+    }
+
+    pub(crate) fn refused(status: u16, text: impl Into<String>) -> Error {
+        Error::new(status, Message { message: text.into(), ..messages::request_refused("") })
+    }
+
+    pub(crate) fn not_found(noun: &str, id: &str) -> Error {
+        Error::refused(404, format!("There is no {noun} '{id}'."))
+    }
+}
+
+pub struct Failover {
+    pub node: String,
+    /// The resource that failed; `None` if the node was lost.
+    pub resource: Option<String>,
+    pub started_ms: u64,
+    /// `None` while it is in progress.
+    pub duration_ms: Option<u64>,
+    pub phases: Vec<Phase>,
+    /// The new node of each resource.
+    pub recovered: BTreeMap<String, String>,
+}
+
+pub struct Phase {
+    pub name: &'static str,
+    pub start_ms: u64,
+    pub duration_ms: u64,
+}
+
+/// The cluster as the user may see it.
+#[derive(Clone, Copy)]
+pub struct Cluster<'a> {
+    pub cib: &'a Cib,
+    pub status: &'a Status,
+    pub quorum: &'a Quorum,
+    pub members: &'a Members,
+    /// Of the configuration.
+    pub version: &'a str,
+}
+
+#[derive(Default)]
+pub struct Session {
+    pub user: String,
+    pub csrf_token: String,
+    pub may_write: bool,
+    pub may_manage_tokens: bool,
+}
+
+pub struct Context<'a> {
+    pub backend: &'a dyn Backend,
+    pub session: Session,
+    /// The node that serves the console.
+    pub node: &'a str,
+    /// Seconds since 1970.
+    pub now: u64,
+    /// An error while the cluster is stopped on this node.
+    pub cluster: Result<Cluster<'a>, Error>,
+}
+
+impl<'a> Context<'a> {
+    pub(crate) fn cluster(&self) -> Result<Cluster<'a>, Error> {
+        self.cluster.clone()
+    }
+
+    /// Runs a command that changes nothing.
+    pub(crate) fn query<R: Serialize, T: DeserializeOwned>(
+        &self,
+        call: Call<R, T>,
+        request: &R,
+    ) -> Result<T, Error> {
+        let outcome = self.backend.run(call.name, call.params(request), Mode::Run)?;
+        call.answer(outcome.result).map_err(|reason| Error::refused(500, reason))
+    }
+}

@@ -1,0 +1,149 @@
+//! The description of a dialog, and the assignment of errors to its fields.
+
+use super::field::Field;
+use crate::Input;
+use maud::Markup;
+use rhapsody_api::Report;
+use rhapsody_ops::Call;
+use serde_json::Value;
+
+pub struct Command {
+    pub name: &'static str,
+    pub params: Value,
+}
+
+#[derive(Default)]
+pub struct Form {
+    pub title: String,
+    /// The label of the button that runs the command.
+    pub verb: &'static str,
+    /// Shown above the fields.
+    pub introduction: Markup,
+    /// A consequence that the dry run does not show.
+    pub note: &'static str,
+    pub fields: Vec<Field>,
+    /// `None` if the form only leads to another form.
+    pub command: Option<Command>,
+    pub has_dry_run: bool,
+    /// The user must type the `id` to confirm.
+    pub asks_for_name: bool,
+    /// Identifies the state of the edited object, to detect a concurrent edit.
+    pub fingerprint: Option<String>,
+    pub errors: Errors,
+}
+
+#[derive(Default, Clone)]
+pub struct Errors {
+    by_field: Vec<(String, String)>,
+    pub can_be_forced: bool,
+}
+
+impl Errors {
+    /// The field name for errors that belong to no field.
+    pub const GENERAL: &str = "";
+
+    pub fn at(field: &str, text: String) -> Errors {
+        Errors { by_field: vec![(field.to_owned(), text)], can_be_forced: false }
+    }
+
+    pub fn add(&mut self, field: &str, text: String) {
+        self.by_field.push((field.to_owned(), text));
+    }
+
+    pub fn of(&self, field: &str) -> Vec<&str> {
+        self.by_field.iter().filter(|(name, _)| name == field).map(|(_, text)| text.as_str()).collect()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.by_field.is_empty()
+    }
+}
+
+/// The command line only warns when an agent rejects its parameters. A form can ask for a correction.
+pub fn is_agent_objection(report: &Report) -> bool {
+    report.message.code == "AGENT_SELF_VALIDATION_RESULT"
+}
+
+impl Form {
+    pub fn new<R, T>(title: String, verb: &'static str, call: Call<R, T>, params: Value) -> Form {
+        Form {
+            title,
+            verb,
+            command: Some(Command { name: call.name, params }),
+            has_dry_run: true,
+            ..Form::default()
+        }
+    }
+
+    pub fn note(self, note: &'static str) -> Form {
+        Form { note, ..self }
+    }
+
+    pub fn destructive(self) -> Form {
+        Form { asks_for_name: true, ..self }
+    }
+
+    pub fn without_dry_run(self) -> Form {
+        Form { has_dry_run: false, ..self }
+    }
+
+    /// Whether an agent's parameter may be empty is left to the command: it knows the deprecated alternatives.
+    pub fn validate(&self, input: &Input) -> Errors {
+        let mut errors = self.errors.clone();
+        for field in
+            self.fields.iter().filter(|field| field.required && !field.name.starts_with("parameters."))
+        {
+            if field.value(input).trim().is_empty() {
+                errors.add(&field.name, "This is required.".to_owned());
+            }
+        }
+        errors
+    }
+
+    pub fn assign(&self, reports: &[Report], input: &Input) -> Errors {
+        let takes_force =
+            self.command.as_ref().is_some_and(|command| command.params.get("force_flags").is_some());
+        let mut errors = Errors { can_be_forced: takes_force, ..Errors::default() };
+        for report in reports.iter().filter(|report| report.is_error() || is_agent_objection(report)) {
+            errors.can_be_forced &= report.severity.force_code.is_some() || is_agent_objection(report);
+            for field in self.fields_of(report, input) {
+                errors.add(field, report.message.message.clone());
+            }
+        }
+        errors
+    }
+
+    /// The fields that a report names, or else the only one whose value it quotes.
+    fn fields_of(&self, report: &Report, input: &Input) -> Vec<&str> {
+        fn strings(value: &Value) -> impl Iterator<Item = &str> {
+            value.as_array().into_iter().flatten().chain([value]).filter_map(Value::as_str)
+        }
+        let matching = |test: &dyn Fn(&Field) -> bool| -> Vec<&str> {
+            self.fields.iter().filter(|field| test(field)).map(|field| field.name.as_str()).collect()
+        };
+        let payload = &report.message.payload;
+        let names: Vec<&str> = ["option_name", "option_names"]
+            .iter()
+            .filter_map(|key| payload.get(*key))
+            .flat_map(strings)
+            .collect();
+        let named = matching(&|field| names.contains(&field.key()));
+        if !named.is_empty() {
+            return named;
+        }
+        let values: Vec<&str> =
+            payload.values().flat_map(strings).filter(|value| !value.is_empty()).collect();
+        let words: Vec<&str> = report
+            .message
+            .message
+            .split(|c: char| c.is_whitespace() || "'\"[](),=".contains(c))
+            .filter(|word| !word.is_empty())
+            .collect();
+        let guesses = [
+            matching(&|field| values.contains(&field.value(input))),
+            matching(&|field| field.value(input).split([' ', '\n', '=']).any(|word| values.contains(&word))),
+            matching(&|field| words.contains(&field.value(input))),
+        ];
+        guesses.into_iter().find(|fields| fields.len() == 1).unwrap_or(vec![Errors::GENERAL])
+    }
+}

@@ -1,0 +1,111 @@
+//! The document around every page, the login page, and the static files.
+
+use crate::Context;
+use maud::{DOCTYPE, Markup, html};
+
+/// The content type and text of a file below `/ui/assets/`.
+pub fn asset(name: &str) -> Option<(&'static str, &'static str)> {
+    const SCRIPT: &str = "text/javascript; charset=utf-8";
+    Some(match name {
+        "console.css" => (
+            "text/css; charset=utf-8",
+            concat!(
+                include_str!("../assets/base.css"),
+                include_str!("../assets/pages.css"),
+                include_str!("../assets/forms.css")
+            ),
+        ),
+        "live.js" => (SCRIPT, include_str!("../assets/live.js")),
+        "actions.js" => (SCRIPT, include_str!("../assets/actions.js")),
+        "icon.svg" => ("image/svg+xml", include_str!("../assets/icon.svg")),
+        _ => return None,
+    })
+}
+
+fn document(title: &str, head: Markup, body: Markup) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) " · Rhapsody" }
+                link rel="icon" href="/ui/assets/icon.svg";
+                link rel="stylesheet" href="/ui/assets/console.css";
+                (head)
+            }
+            body { (body) }
+        }
+    }
+}
+
+/// `section` is the entry of the navigation that the page belongs to.
+pub fn frame(context: &Context, section: &str, title: &str, content: Markup) -> Markup {
+    let session = &context.session;
+    let name = context
+        .cluster()
+        .ok()
+        .and_then(|cluster| cluster.cib.property("cluster-name"))
+        .unwrap_or(context.node);
+    let mut sections = vec![
+        ("Overview", "/"),
+        ("Resources", "/ui/resources"),
+        ("Constraints", "/ui/constraints"),
+        ("History", "/ui/failovers"),
+    ];
+    sections.extend(session.may_manage_tokens.then_some(("Tokens", "/ui/tokens")));
+    let head = html! {
+        meta name="csrf-token" content=(session.csrf_token);
+        script type="module" src="/ui/assets/live.js" {}
+        script type="module" src="/ui/assets/actions.js" {}
+    };
+    let body = html! {
+        header.top {
+            a.skip href="#main" { "Skip to content" }
+            a.brand href="/" { img src="/ui/assets/icon.svg" alt="" width="26" height="26"; (name) }
+            nav.tabs aria-label="Main" {
+                @for (label, path) in sections {
+                    a href=(path) aria-current=[(label == section).then_some("page")] { (label) }
+                }
+            }
+            span.badge.idle id="connection" role="status" { "Connecting" }
+            form.account method="post" action="/ui/logout" {
+                span.muted { (session.user) " on " (context.node) @if !session.may_write { ", read-only" } }
+                input type="hidden" name="csrf" value=(session.csrf_token);
+                button.quiet { "Log out" }
+            }
+        }
+        div id="stale" role="alert" {}
+        noscript { p.notice.warn { "Without JavaScript this page does not update, and its buttons do not work." } }
+        main id="main" tabindex="-1" { (content) }
+        div id="toast" role="status" {}
+    };
+    document(&format!("{title} · {name}"), head, body)
+}
+
+/// `next` is the address to open after the login.
+pub fn login(next: &str, user: &str, error: Option<&str>) -> String {
+    let body = html! {
+        main.login {
+            form.card method="post" action="/ui/login" {
+                img src="/ui/assets/icon.svg" alt="" width="44" height="44";
+                h1 { "Log in to Rhapsody" }
+                p.muted { "Use hacluster, or another account in the group haclient." }
+                input type="hidden" name="next" value=(next);
+                div.field {
+                    label for="username" { "User name" }
+                    input id="username" name="username" value=(user) autocomplete="username" autocapitalize="none"
+                        required autofocus[user.is_empty()];
+                }
+                div.field {
+                    label for="password" { "Password" }
+                    input id="password" name="password" type="password" autocomplete="current-password"
+                        required autofocus[!user.is_empty()] aria-describedby=[error.map(|_| "error")];
+                    @if let Some(error) = error { p.error id="error" role="alert" { (error) } }
+                }
+                button.primary { "Log in" }
+            }
+        }
+    };
+    document("Log in", html! {}, body).into_string()
+}

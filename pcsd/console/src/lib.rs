@@ -1,0 +1,37 @@
+//! The web console: HTML pages and dialogs as functions of the cluster's state.
+//!
+//! This crate knows no HTTP and keeps no state. pcsd authenticates a request and calls [`page`] or [`dialog`]. Every
+//! change is a command of the tables, which the [`Backend`] runs with the user's permissions. The script in `assets/`
+//! fetches the open page again after each event, and patches the document.
+//!
+//! All markup comes from `maud`, which escapes every value.
+
+mod constraints;
+mod context;
+mod dialogs;
+mod input;
+mod layout;
+mod pages;
+mod problems;
+mod state;
+#[cfg(test)]
+mod tests;
+mod widgets;
+
+pub use context::{Backend, Cluster, Context, Error, Failover, Mode, Outcome, Phase, Session};
+pub use dialogs::dialog;
+pub use input::Input;
+pub use layout::{asset, login};
+pub use pages::page;
+
+/// An HTTP status with a document, or with a part of one.
+pub struct Reply {
+    pub status: u16,
+    pub html: String,
+}
+
+impl Reply {
+    fn new(status: u16, markup: maud::Markup) -> Reply {
+        Reply { status, html: markup.into_string() }
+    }
+}

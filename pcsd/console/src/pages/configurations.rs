@@ -1,0 +1,80 @@
+//! The stored configurations, and the difference between any two.
+
+use super::{Page, history_page};
+use crate::widgets::{self, button, table, time};
+use crate::{Context, Error, Input};
+use maud::{Markup, html};
+use rhapsody_cib::{Cib, secrets};
+use rhapsody_ops::cib_diff;
+use rhapsody_rest::files::CheckpointOf;
+use std::cmp::Reverse;
+
+const CURRENT: &str = "current";
+
+pub fn page(context: &Context, query: &Input) -> Result<Page, Error> {
+    let mut all = context.query(rhapsody_rest::CONFIG_CHECKPOINTS, &Default::default())?.checkpoints;
+    all.sort_by_key(|checkpoint| Reverse((checkpoint.written, checkpoint.number)));
+    let names: Vec<String> = all.iter().map(|checkpoint| checkpoint.number.to_string()).collect();
+    let from = query.get("from").or(names.get(1).or(names.first()).map(String::as_str)).unwrap_or(CURRENT);
+    let to = query.get("to").unwrap_or(CURRENT);
+    let choice = |label: &str, name: &str, chosen: &str| {
+        html! {
+            label for=(name) { (label) }
+            select id=(name) name=(name) {
+                @for option in [CURRENT].into_iter().chain(names.iter().map(String::as_str)) {
+                    option data-key=(option) selected[option == chosen] { (option) }
+                }
+            }
+        }
+    };
+    let rows = html! {
+        @for (index, (checkpoint, name)) in all.iter().zip(&names).enumerate() {
+            tr data-key=(name) {
+                td { b { (name) } }
+                td { (time(checkpoint.written)) }
+                td { div.buttons {
+                    @if let Some(previous) = names.get(index + 1) { a href={ "?from=" (previous) "&to=" (name) } { "What changed" } }
+                    (button(context, "Restore", "restore", &[("id", name)]))
+                } }
+            }
+        }
+    };
+    let content = html! {
+        div.columns.wide-left {
+            section.card {
+                div.heading {
+                    h2 { "Difference" }
+                    form.buttons { (choice("From", "from", from)) (choice("to", "to", to)) button { "Compare" } }
+                }
+                (difference(context, from, to).unwrap_or_else(|error| widgets::error(&error)))
+            }
+            section.card { h2 { "Checkpoints on " (context.node) } (table("Checkpoints", &["Number", "Written", ""], rows)) }
+        }
+    };
+    Ok(history_page("Configurations", content))
+}
+
+fn load(context: &Context, name: &str) -> Result<Cib, Error> {
+    let mut cib = if name == CURRENT {
+        context.cluster()?.cib.clone()
+    } else {
+        let number = name.parse().map_err(|_| Error::not_found("checkpoint", name))?;
+        let xml = context.query(rhapsody_rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
+        Cib::parse(&xml)
+            .map_err(|error| Error::refused(500, format!("Checkpoint {name} is damaged: {error}")))?
+    };
+    secrets::hide(&mut cib);
+    Ok(cib)
+}
+
+fn difference(context: &Context, from: &str, to: &str) -> Result<Markup, Error> {
+    let (old, new) = (load(context, from)?, load(context, to)?);
+    let lines = cib_diff::lines(&old, &new);
+    let attribute = |name| new.attr(new.root(), name);
+    Ok(html! {
+        @if let Some((user, node)) = attribute("update-user").zip(attribute("update-origin")) {
+            p.muted { "The second was written by " (user) " on " (node) "." }
+        }
+        @if lines.is_empty() { p.empty { "No difference. Passwords are not compared." } } @else { (widgets::diff(&lines)) }
+    })
+}

@@ -1,0 +1,55 @@
+//! Failovers as timelines of their phases.
+
+use super::{Page, history_page};
+use crate::widgets::{commas, duration, resource_link, time};
+use crate::{Context, Error, Failover};
+use maud::{Markup, html};
+
+const RECOVERED_SHOWN: usize = 12;
+
+pub fn page(context: &Context) -> Result<Page, Error> {
+    let failovers = context.backend.failovers()?;
+    let content = html! {
+        @for failover in &failovers { article.card data-key=(failover.started_ms) { (timeline(failover)) } }
+        @if failovers.is_empty() { p.card.empty { "This node has seen no failover." } }
+    };
+    Ok(history_page("Failovers", content))
+}
+
+pub fn timeline(failover: &Failover) -> Markup {
+    let total_ms = failover.phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms).max(1);
+    // The last hundredth is left over, so that the shortest phase still has a visible bar.
+    let percent = |ms: u64, least: f64| format!("{:.1}%", (ms as f64 * 99.0 / total_ms as f64).max(least));
+    let recovered = failover.recovered.iter().map(|(id, node)| html! { (resource_link(id)) " on " (node) });
+    html! {
+        div.heading {
+            b {
+                @if let Some(resource) = &failover.resource { (resource) " failed on " (failover.node) }
+                @else { "Node " (failover.node) " was lost" }
+            }
+            @match failover.duration_ms {
+                None => { span.badge.busy { "In progress" } }
+                Some(ms) if failover.recovered.is_empty() => { span.badge.idle { "Ended after " (duration(ms)) ", nothing started" } }
+                Some(ms) => { span.badge.good { "Recovered in " (duration(ms)) } }
+            }
+            span.more { (time(failover.started_ms / 1000)) }
+        }
+        ol.timeline aria-label="Phases" {
+            @for phase in &failover.phases {
+                li.(phase.name) {
+                    span { (phase.name) }
+                    svg aria-hidden="true" {
+                        rect x=(percent(phase.start_ms, 0.0)) width=(percent(phase.duration_ms, 1.0)) height="100%" rx="3" {}
+                    }
+                    span { (duration(phase.duration_ms)) }
+                }
+            }
+        }
+        @if !failover.recovered.is_empty() {
+            p.muted {
+                "Recovered " (commas(recovered.take(RECOVERED_SHOWN)))
+                @if failover.recovered.len() > RECOVERED_SHOWN { " and " (failover.recovered.len() - RECOVERED_SHOWN) " more" }
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! The journal in the words of `rhapsody log`, the newest first.
+
+use super::{Page, history_page};
+use crate::state::Tone;
+use crate::widgets::{self, count, filter, time};
+use crate::{Context, Error};
+use maud::{Markup, html};
+use rhapsody_rest::journal::Log;
+use rhapsody_story::{Line, Priority, Story};
+use std::cmp::Reverse;
+
+const ENTRIES_MAX: usize = 500;
+const RECENT_ENTRIES: usize = 7;
+
+struct Entry {
+    time_ms: u64,
+    is_change: bool,
+    priority: Priority,
+    lines: Vec<Line>,
+}
+
+#[derive(Clone, Copy)]
+struct Scope {
+    days: usize,
+    all_nodes: bool,
+}
+
+impl Scope {
+    const TODAY: Scope = Scope { days: 1, all_nodes: false };
+}
+
+fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry>, Error> {
+    let request =
+        Log { from: context.now.saturating_sub(days as u64 * 86_400), to: context.now + 1, all: all_nodes };
+    let mut entries = Vec::new();
+    for journal in context.query(rhapsody_rest::LOG, &request)? {
+        let mut story = Story::default();
+        entries.extend(journal.events.iter().filter_map(|event| {
+            let lines = story.tell(event);
+            let priority = lines.iter().map(|line| line.priority).min()?;
+            Some(Entry {
+                time_ms: event.wall_ms,
+                is_change: matches!(event.code.as_str(), "change" | "command"),
+                priority,
+                lines,
+            })
+        }));
+    }
+    entries.reverse();
+    entries.sort_by_key(|entry| Reverse(entry.time_ms));
+    Ok(entries)
+}
+
+pub fn page(context: &Context) -> Result<Page, Error> {
+    selection(context, "Log", Scope::TODAY, |_| true)
+}
+
+pub fn failures(context: &Context) -> Result<Page, Error> {
+    selection(context, "Failures", Scope { days: 30, all_nodes: false }, |entry| {
+        entry.priority <= Priority::Warning
+    })
+}
+
+pub fn changes(context: &Context) -> Result<Page, Error> {
+    // A change is recorded on the node where it was requested.
+    selection(context, "Changes", Scope { days: 30, all_nodes: true }, |entry| entry.is_change)
+}
+
+fn selection(
+    context: &Context,
+    title: &str,
+    scope: Scope,
+    is_wanted: fn(&Entry) -> bool,
+) -> Result<Page, Error> {
+    let mut entries = read(context, scope)?;
+    entries.retain(is_wanted);
+    // With Pacemaker, every node records a change.
+    entries.dedup_by(|a, b| a.lines == b.lines && a.time_ms.abs_diff(b.time_ms) < 1000);
+    let content = html! {
+        div.card {
+            div.heading {
+                p.muted {
+                    "From " @if scope.all_nodes { "all nodes that answer" } @else { (context.node) }
+                    ", going back up to " (count(scope.days, "day")) "."
+                    @if entries.len() > ENTRIES_MAX { " These are the newest " (ENTRIES_MAX) " of " (entries.len()) " entries." }
+                }
+                div.buttons { (filter("Filter")) }
+            }
+            (list(&entries, ENTRIES_MAX))
+        }
+    };
+    Ok(history_page(title, content))
+}
+
+/// A part of the overview.
+pub fn recent(context: &Context) -> Markup {
+    read(context, Scope::TODAY)
+        .map_or_else(|error| widgets::error(&error), |entries| list(&entries, RECENT_ENTRIES))
+}
+
+fn list(entries: &[Entry], limit: usize) -> Markup {
+    let tone = |priority| match priority {
+        Priority::Error => Tone::Bad,
+        Priority::Warning => Tone::Warn,
+        Priority::Notice | Priority::Info => Tone::Idle,
+    };
+    html! {
+        @if entries.is_empty() { p.empty { "Nothing was recorded." } }
+        ol.log {
+            @for entry in entries.iter().take(limit) {
+                li data-filter {
+                    (time(entry.time_ms / 1000))
+                    div.mark.(tone(entry.priority)) { div { @for line in &entry.lines { p { (line.text) } } } }
+                }
+            }
+        }
+    }
+}

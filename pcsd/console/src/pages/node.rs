@@ -1,0 +1,75 @@
+//! One node: its resources, links, attributes and fencing.
+
+use super::Page;
+use crate::state::{State, Tone};
+use crate::widgets::{button, resource_link, table, time};
+use crate::{Cluster, Context, Error};
+use maud::{Markup, html};
+use rhapsody_status::{Entry, Node};
+
+pub fn page(context: &Context, name: &str) -> Result<Page, Error> {
+    let cluster = context.cluster()?;
+    let status = cluster.status;
+    let node =
+        status.nodes.iter().find(|node| node.name == name).ok_or_else(|| Error::not_found("node", name))?;
+    let all = status.resources.iter().flat_map(Entry::primitives);
+    let resources = html! {
+        @for one in all.filter(|one| one.nodes.iter().any(|place| place.name == name)) {
+            tr { td { (resource_link(&one.id)) } td { (State::of_resource(one)) } td { (one.agent) } }
+        }
+    };
+    let attributes = html! {
+        @for one in status.node_attributes.iter().filter(|of| of.node == name).flat_map(|of| &of.attributes) {
+            tr { td { (one.name) } td { (one.value) } }
+        }
+    };
+    let fencing = html! {
+        @for event in status.fencing.iter().filter(|event| event.target == name) {
+            tr {
+                td { @if let Some(seconds) = event.completed { (time(seconds as u64)) } }
+                td { (event.action) }
+                td { (event.state.as_str()) @if let Some(reason) = &event.reason { small { (reason) } } }
+            }
+        }
+    };
+    let content = html! {
+        div.heading { h1 { (name) } (State::of_node(node)) div.buttons { (buttons(context, node)) } }
+        (links(cluster, node))
+        section.card { h2 { "Resources" } (table("Resources", &["Name", "State", "Agent"], resources)) }
+        div.columns {
+            section.card { h2 { "Attributes" } (table("Attributes", &["Name", "Value"], attributes)) }
+            section.card { h2 { "Fencing" } (table("Fencing actions", &["Time", "Action", "Result"], fencing)) }
+        }
+    };
+    Ok(Page { title: name.to_owned(), content })
+}
+
+/// As the node that serves the console sees them.
+pub fn links(cluster: Cluster, node: &Node) -> Markup {
+    let Some(member) = cluster.members.members.iter().find(|member| member.name == node.name) else {
+        return html! {};
+    };
+    html! {
+        p.links {
+            @for (index, address) in member.addresses.iter().enumerate() {
+                span {
+                    (address)
+                    @if let Some(up) = member.links.get(index).map(|up| *up && member.online) {
+                        " · " span.state.(if up { Tone::Idle } else { Tone::Bad }) { @if up { "link up" } @else { "link down" } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+pub fn buttons(context: &Context, node: &Node) -> Markup {
+    let action = |label, dialog| button(context, label, dialog, &[("id", &node.name)]);
+    html! {
+        @if node.standby { (action("End standby", "end-standby")) } @else { (action("Standby", "standby")) }
+        @if node.maintenance { (action("End maintenance", "end-maintenance")) }
+        @else if node.online { (action("Maintenance", "maintenance")) }
+        @if !node.online && !node.is_remote() { (action("Start node", "start-node")) }
+        (action("Fence", "fence"))
+    }
+}

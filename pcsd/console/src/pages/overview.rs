@@ -1,0 +1,104 @@
+//! The first page: problems, vital signs, what runs where, and what has just happened.
+
+use super::{Page, board, failovers};
+use crate::state::{State, Tone};
+use crate::widgets::{button, count, filter};
+use crate::{Cluster, Context, Error, problems};
+use maud::{Markup, html};
+use rhapsody_ops::objects::Kind;
+
+/// Further problems are folded, so that the nodes stay in view.
+const PROBLEMS_SHOWN: usize = 4;
+
+pub fn page(context: &Context) -> Result<Page, Error> {
+    let cluster = context.cluster()?;
+    let problems = problems::all(context, cluster);
+    let failover = context.backend.failovers().unwrap_or_default().into_iter().next();
+    let is_failing_over = failover.as_ref().is_some_and(|failover| failover.duration_ms.is_none());
+    let (tone, title) = match problems.iter().filter(|problem| problem.tone != Tone::Idle).count() {
+        0 => (Tone::Good, "No problems".to_owned()),
+        number => (problems[0].tone, count(number, "problem")),
+    };
+    let (first, rest) = problems.split_at(problems.len().min(PROBLEMS_SHOWN));
+    let content = html! {
+        div.heading {
+            h1.mark.(tone) aria-live="polite" { (title) }
+            @if is_failing_over { a.badge.busy href="#failover" { "Failover in progress" } }
+            (vitals(cluster))
+        }
+        @if !first.is_empty() {
+            section id="problems" aria-label="Problems" {
+                ul { @for problem in first { (problem) } }
+                @if !rest.is_empty() {
+                    details { summary { (rest.len()) " more" } ul { @for problem in rest { (problem) } } }
+                }
+            }
+        }
+        div.heading id="board-heading" {
+            h2 { "What runs where" }
+            @if context.session.may_write {
+                span.hint { "To move a resource, drag it, or focus it and press " kbd { "M" } }
+            }
+            div.buttons {
+                (filter("Find a resource"))
+                @if !cluster.status.summary.maintenance_mode {
+                    (button(context, "Maintenance mode", "cluster-maintenance", &[]))
+                }
+                (button(context, "Add resource", "resource", &[]))
+            }
+        }
+        (board::render(context, cluster))
+        div.columns id="latest" {
+            section.card id="failover" {
+                div.heading { h2 { "Latest failover" } a.more href="/ui/failovers" { "All failovers" } }
+                @if let Some(failover) = &failover { (failovers::timeline(failover)) }
+                @else { p.empty { "No failover to show." } }
+            }
+            section.card {
+                div.heading { h2 { "Recent events" } a.more href="/ui/log" { "Whole log" } }
+                // Fetched separately, because reading the journal must not delay the state.
+                div id="recent" data-include="/ui/recent" {}
+            }
+        }
+    };
+    Ok(Page { title, content })
+}
+
+fn vitals(cluster: Cluster) -> Markup {
+    let Cluster { status, quorum, members, .. } = cluster;
+    let share = |all: Vec<bool>, word: &str| match all.iter().filter(|is| **is).count() {
+        _ if all.is_empty() => (Tone::Idle, "None".to_owned()),
+        part => (
+            if part == all.len() { Tone::Good } else { Tone::Warn },
+            format!("{part} of {} {word}", all.len()),
+        ),
+    };
+    let votes =
+        format!("{} of {} votes, {} needed", quorum.total_votes, quorum.expected_votes, quorum.quorum);
+    let fencing = match Kind::FenceDevice.elements(cluster.cib).len() {
+        _ if status.warnings.iter().any(|warning| warning.code == "SEEN_IN_PART") => {
+            (Tone::Idle, "Hidden".to_owned())
+        }
+        _ if !status.summary.stonith_enabled => (Tone::Warn, "Off".to_owned()),
+        0 if cluster.cib.property("have-watchdog") == Some("true") => (Tone::Good, "Watchdog".to_owned()),
+        0 => (Tone::Bad, "No device".to_owned()),
+        devices => (Tone::Good, format!("On, {}", count(devices, "device"))),
+    };
+    let states = status
+        .resources
+        .iter()
+        .map(|entry| State::of_all(&entry.primitives()))
+        .filter(|state| state.tone != Tone::Idle);
+    let peers = members.members.iter().filter(|member| member.name != members.local);
+    let all = [
+        ("Quorum", if quorum.quorate { (Tone::Good, votes) } else { (Tone::Bad, format!("Lost: {votes}")) }),
+        ("Nodes", share(status.nodes.iter().map(|node| node.online).collect(), "online")),
+        ("Resources", share(states.map(|state| state.tone == Tone::Good).collect(), "healthy")),
+        ("Fencing", fencing),
+        (
+            "Links to peers",
+            share(peers.flat_map(|peer| peer.links.iter().map(|up| *up && peer.online)).collect(), "up"),
+        ),
+    ];
+    html! { dl.vitals { @for (name, (tone, text)) in all { div { dt { (name) } dd.mark.(tone) { (text) } } } } }
+}

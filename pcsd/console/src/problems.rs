@@ -1,0 +1,179 @@
+//! What needs attention, in words, each with its next step.
+
+use crate::state::{State, Tone};
+use crate::widgets::{base_id, button, node_url, resource_url};
+use crate::{Cluster, Context};
+use maud::{Markup, Render, html};
+use rhapsody_api::core::FenceState;
+use rhapsody_ops::objects::Kind;
+use rhapsody_status::{Entry, Failure, Health, Node, Warning};
+
+pub struct Problem {
+    pub tone: Tone,
+    text: String,
+    next: Markup,
+}
+
+impl Render for Problem {
+    fn render(&self) -> Markup {
+        html! { li.problem.(self.tone) { p.mark { (self.text) } div.buttons { (self.next) } } }
+    }
+}
+
+/// The most urgent first.
+pub fn all(context: &Context, cluster: Cluster) -> Vec<Problem> {
+    let status = cluster.status;
+    let mut all: Vec<_> =
+        status.warnings.iter().filter_map(|warning| of_warning(context, cluster, warning)).collect();
+    if !cluster.quorum.quorate && status.warnings.iter().all(|warning| warning.code != "NO_QUORUM") {
+        all.push(Problem { tone: Tone::Bad, text: "This partition has no quorum.".into(), next: log_link() });
+    }
+    if status.summary.maintenance_mode {
+        let text = "The cluster is in maintenance mode: nothing is monitored or recovered.".into();
+        all.push(Problem {
+            tone: Tone::Warn,
+            text,
+            next: button(context, "End maintenance", "end-cluster-maintenance", &[]),
+        });
+    }
+    all.extend(status.nodes.iter().filter_map(|node| of_node(context, cluster, node)));
+    all.extend(status.resources.iter().filter_map(|entry| of_resource(context, entry)));
+    all.extend(status.failures.iter().map(|failure| of_failure(context, failure)));
+    all.sort_by_key(|problem| problem.tone);
+    all
+}
+
+fn log_link() -> Markup {
+    html! { a href="/ui/log" { "Read the log" } }
+}
+
+fn of_warning(context: &Context, cluster: Cluster, warning: &Warning) -> Option<Problem> {
+    let add_device = || button(context, "Add fence device", "fence-device", &[]);
+    let mut text = format!("{}.", warning.text.trim_end_matches('.'));
+    let (tone, next) = match warning.code {
+        // Other problems say the same.
+        "NOTHING_STARTS" | "WAITING_FOR_FENCING" | "LINK_DOWN" if !is_only_report(cluster, warning) => {
+            return None;
+        }
+        "SEEN_IN_PART" => (Tone::Idle, html! {}),
+        "NO_STONITH" => {
+            text = "No resource starts until the cluster has a fence device.".into();
+            (Tone::Bad, add_device())
+        }
+        "FENCING_OFF" if Kind::FenceDevice.elements(cluster.cib).is_empty() => (Tone::Warn, add_device()),
+        "FENCING_OFF" => (Tone::Warn, button(context, "Turn fencing on", "enable-fencing", &[])),
+        "NO_QUORUM" => (Tone::Bad, log_link()),
+        _ => (Tone::Warn, log_link()),
+    };
+    Some(Problem { tone, text, next })
+}
+
+/// A link between two other nodes is not among this node's link states.
+fn is_only_report(cluster: Cluster, warning: &Warning) -> bool {
+    warning.code == "LINK_DOWN" && !cluster.status.nodes.iter().any(|node| has_dead_link(cluster, node))
+}
+
+fn has_dead_link(cluster: Cluster, node: &Node) -> bool {
+    cluster
+        .members
+        .members
+        .iter()
+        .any(|member| member.name == node.name && member.online && member.links.contains(&false))
+}
+
+fn of_node(context: &Context, cluster: Cluster, node: &Node) -> Option<Problem> {
+    let name = node.name.as_str();
+    let action = |label, dialog| button(context, label, dialog, &[("id", name)]);
+    let details = || html! { a href=(node_url(name)) { "Details" } };
+    let fencing = cluster.status.fencing.iter().find(|event| event.target == name);
+    let (tone, text, next) = if node.unclean {
+        let text = match fencing.is_some_and(|event| event.state == FenceState::Failed) {
+            true => "could not be fenced. Its resources cannot start elsewhere.",
+            false => "is in an unknown state. Its resources wait until it is fenced.",
+        };
+        (
+            Tone::Bad,
+            text,
+            html! { (details()) (action("Fence", "fence")) (action("Confirm it is off", "confirm-off")) },
+        )
+    } else if !node.online && !node.pending {
+        (
+            Tone::Bad,
+            "is offline.",
+            html! { (details()) @if !node.is_remote() { (action("Start node", "start-node")) } },
+        )
+    } else if has_dead_link(cluster, node) {
+        (Tone::Warn, "has a link that is down.", details())
+    } else if node.maintenance {
+        (
+            Tone::Warn,
+            "is in maintenance: its resources are not recovered.",
+            action("End maintenance", "end-maintenance"),
+        )
+    } else if node.standby_onfail {
+        (
+            Tone::Warn,
+            "is in standby because of a failure.",
+            button(context, "Clean up", "cleanup", &[("node", name)]),
+        )
+    } else if node.standby {
+        (Tone::Warn, "is in standby and takes no resources.", action("End standby", "end-standby"))
+    } else if node.health != Health::Green {
+        (Tone::Warn, "reports poor health.", details())
+    } else {
+        return None;
+    };
+    Some(Problem { tone, text: format!("Node {name} {text}"), next })
+}
+
+fn of_resource(context: &Context, entry: &Entry) -> Option<Problem> {
+    let (id, instances) = (entry.id(), entry.primitives());
+    if instances.iter().all(|instance| instance.orphaned && !instance.active) {
+        return None;
+    }
+    let why = || html! { a href=(resource_url(id)) { "See why" } };
+    let wants_promotion =
+        matches!(entry, Entry::Clone(clone) if clone.promotable) && !instances.iter().any(|one| one.capped);
+    let (tone, text, next) = match State::of_all(&instances).label {
+        "Blocked" => (Tone::Bad, "is blocked: the cluster cannot recover it.", why()),
+        "Failed" => (Tone::Bad, "has failed.", why()),
+        "Stopped" => (Tone::Bad, "is not running.", why()),
+        "Partly started" => (Tone::Bad, "runs only in part.", why()),
+        "Unpromoted" if wants_promotion => (Tone::Bad, "has no promoted instance.", why()),
+        "Unmanaged" => (
+            Tone::Warn,
+            "is unmanaged and is not recovered.",
+            button(context, "Manage", "manage", &[("id", id)]),
+        ),
+        _ => return None,
+    };
+    Some(Problem { tone, text: format!("Resource {id} {text}"), next })
+}
+
+fn of_failure(context: &Context, failure: &Failure) -> Problem {
+    let id = failed_resource(failure);
+    let next = html! {
+        a href=(resource_url(id)) { "Details" }
+        (button(context, "Clean up", "cleanup", &[("id", id), ("node", &failure.node)]))
+    };
+    Problem { tone: Tone::Warn, text: failure_text(failure), next }
+}
+
+pub fn failed_resource(failure: &Failure) -> &str {
+    let key = failure.op_key.as_deref().unwrap_or(&failure.id);
+    let suffix = format!("_{}_{}", failure.task, failure.interval_ms);
+    base_id(key.strip_suffix(&suffix).or_else(|| key.strip_suffix("_last_failure_0")).unwrap_or(key))
+}
+
+pub fn failure_text(failure: &Failure) -> String {
+    // The exit status is the agent's only if it ran to its end.
+    let result = if failure.status_code == 0 { failure.rc_text } else { failure.status }.to_lowercase();
+    let reason =
+        if failure.exit_reason.is_empty() { String::new() } else { format!(" ({})", failure.exit_reason) };
+    format!(
+        "The {} of {} failed on {}: {result}{reason}.",
+        failure.task,
+        failed_resource(failure),
+        failure.node
+    )
+}

@@ -1,0 +1,82 @@
+//! The state of a node or resource as one word and a severity.
+
+use maud::{Markup, Render, html};
+use rhapsody_status::{Node, Resource};
+
+/// The most urgent first. The style sheet gives each a colour and a shape.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Tone {
+    Bad,
+    Warn,
+    Busy,
+    Good,
+    Idle,
+}
+
+impl Render for Tone {
+    fn render_to(&self, class: &mut String) {
+        class.push_str(match self {
+            Tone::Bad => "bad",
+            Tone::Warn => "warn",
+            Tone::Busy => "busy",
+            Tone::Good => "good",
+            Tone::Idle => "idle",
+        });
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct State {
+    pub tone: Tone,
+    pub label: &'static str,
+}
+
+impl State {
+    pub fn of_node(node: &Node) -> State {
+        let (tone, label) = match node {
+            Node { unclean: true, .. } => (Tone::Bad, "Unclean"),
+            Node { pending: true, .. } => (Tone::Busy, "Joining"),
+            Node { online: false, .. } => (Tone::Bad, "Offline"),
+            Node { shutdown: true, .. } => (Tone::Busy, "Leaving"),
+            Node { maintenance: true, .. } => (Tone::Warn, "Maintenance"),
+            Node { standby: true, .. } => (Tone::Warn, "Standby"),
+            _ => (Tone::Good, "Online"),
+        };
+        State { tone, label }
+    }
+
+    pub fn of_resource(resource: &Resource) -> State {
+        let (tone, label) = match resource {
+            Resource { unclean: true, .. } => (Tone::Bad, "Unknown"),
+            Resource { blocked: true, .. } => (Tone::Bad, "Blocked"),
+            Resource { failed: true, .. } => (Tone::Bad, "Failed"),
+            Resource { pending: Some(action), .. } if *action != "Monitoring" => (Tone::Busy, *action),
+            Resource { active: false, disabled: true, .. } => (Tone::Idle, "Disabled"),
+            Resource { active: false, .. } => (Tone::Warn, "Stopped"),
+            Resource { maintenance: true, .. } => (Tone::Warn, "Maintenance"),
+            Resource { managed: false, .. } => (Tone::Warn, "Unmanaged"),
+            _ => (Tone::Good, resource.role),
+        };
+        State { tone, label }
+    }
+
+    /// Of a group or clone. A clone's spare instances do not count while another one runs.
+    pub fn of_all(instances: &[&Resource]) -> State {
+        let is_spare = |one: &Resource| {
+            one.nodes.is_empty() && instances.iter().any(|other| other.active && other.id == one.id)
+        };
+        let worst = instances.iter().filter(|one| !is_spare(one)).map(|one| State::of_resource(one)).min();
+        match worst {
+            Some(State { tone, label: "Stopped" }) if instances.iter().any(|one| one.active) => {
+                State { tone, label: "Partly started" }
+            }
+            _ => worst.unwrap_or(State { tone: Tone::Idle, label: "Stopped" }),
+        }
+    }
+}
+
+impl Render for State {
+    fn render(&self) -> Markup {
+        html! { span.badge.(self.tone) { (self.label) } }
+    }
+}

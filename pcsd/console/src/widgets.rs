@@ -1,0 +1,96 @@
+//! Small pieces of markup and text that several pages share.
+
+use crate::input::encode;
+use crate::{Context, Error};
+use maud::{Markup, html};
+
+/// Opens a dialog. Users who may only read get nothing.
+pub fn button(context: &Context, label: &str, dialog: &str, fields: &[(&str, &str)]) -> Markup {
+    html! {
+        @if context.session.may_write {
+            button type="button" data-dialog=(dialog) data-fields=(encode(fields)) { (label) }
+        }
+    }
+}
+
+/// The id of a clone instance without its number.
+pub fn base_id(instance: &str) -> &str {
+    instance.split_once(':').map_or(instance, |(id, _)| id)
+}
+
+pub fn resource_url(id: &str) -> String {
+    format!("/ui/resource?{}", encode(&[("id", base_id(id))]))
+}
+
+pub fn node_url(name: &str) -> String {
+    format!("/ui/node?{}", encode(&[("id", name)]))
+}
+
+pub fn resource_link(id: &str) -> Markup {
+    html! { a href=(resource_url(id)) { (id) } }
+}
+
+pub fn node_link(name: &str) -> Markup {
+    html! { a href=(node_url(name)) { (name) } }
+}
+
+pub fn commas(items: impl IntoIterator<Item = Markup>) -> Markup {
+    html! { @for (index, item) in items.into_iter().enumerate() { @if index > 0 { ", " } (item) } }
+}
+
+/// The script converts it to the browser's time zone.
+pub fn time(seconds: u64) -> Markup {
+    html! { time data-seconds=(seconds) { (rhapsody_cib::time::format_local(seconds as i64)) } }
+}
+
+pub fn duration(ms: u64) -> String {
+    match ms {
+        0..1000 => format!("{ms} ms"),
+        1000..120_000 => format!("{:.2} s", ms as f64 / 1000.0),
+        _ => format!("{} min {} s", ms / 60_000, ms / 1000 % 60),
+    }
+}
+
+pub fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Hides the `data-filter` elements whose text does not contain what is typed.
+pub fn filter(label: &str) -> Markup {
+    html! { input id="filter" type="search" aria-label=(label) placeholder=(label); }
+}
+
+pub fn table(label: &str, columns: &[&str], rows: Markup) -> Markup {
+    html! {
+        @if rows.0.is_empty() {
+            p.empty { "No " (label.to_lowercase()) "." }
+        } @else {
+            table aria-label=(label) {
+                thead { tr {
+                    @for column in columns { @if column.is_empty() { td {} } @else { th { (column) } } }
+                } }
+                tbody { (rows) }
+            }
+        }
+    }
+}
+
+pub fn diff(lines: &[String]) -> Markup {
+    html! {
+        pre.diff {
+            @for line in lines {
+                @if line.starts_with('+') { ins { (line) } }
+                @else if line.starts_with('-') { del { (line) } }
+                @else { span { (line) } }
+            }
+        }
+    }
+}
+
+pub fn error(error: &Error) -> Markup {
+    html! {
+        @for report in error.reports.iter().filter(|report| report.is_error()) {
+            p.notice.bad { (report.message.message) }
+        }
+    }
+}

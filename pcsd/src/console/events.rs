@@ -1,0 +1,43 @@
+//! Tells an open page when to refresh. The stream carries no data about the cluster.
+
+use super::Refusal;
+use super::session::Session;
+use crate::app::App;
+use crate::serve::Peer;
+use crate::v1::events::{CONTENT_TYPE, Listener};
+use axum::body::Body;
+use axum::extract::{Extension, State};
+use axum::http::{HeaderMap, header};
+use axum::response::{IntoResponse, Response};
+use futures_util::{StreamExt, stream};
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A node that loses power closes no connection, so the page counts missed heartbeats.
+const HEARTBEAT: Duration = Duration::from_secs(2);
+const CHANGED: &str = "data: changed\n\n";
+const ALIVE: &str = "data: alive\n\n";
+const POLL: &str = "retry: 2000\ndata: changed\n\n";
+
+pub async fn stream(
+    State(app): State<Arc<App>>,
+    Extension(peer): Extension<Peer>,
+    headers: HeaderMap,
+) -> Result<Response, Refusal> {
+    let session = Session::find(&app, &headers)?;
+    let headers = [(header::CONTENT_TYPE, CONTENT_TYPE), (header::CONNECTION, "close")];
+    // A user from whom ACLs hide the events polls by reconnecting.
+    let Ok(listener) = Listener::new(&app, &session.user, &peer, None).await else {
+        return Ok((headers, POLL).into_response());
+    };
+    let batches =
+        stream::unfold(listener, |mut listener| async move { Some((listener.next().await?, listener)) });
+    let frames = stream::unfold(Box::pin(batches), |mut batches| async move {
+        let batch = tokio::time::timeout(HEARTBEAT, batches.next()).await.unwrap_or(Some(Vec::new()))?;
+        Some((if batch.is_empty() { ALIVE } else { CHANGED }, batches))
+    });
+    let frames = frames.take_while(move |_| std::future::ready(session.is_valid(&app)));
+    Ok((headers, Body::from_stream(stream::iter([POLL]).chain(frames).map(Ok::<_, Infallible>)))
+        .into_response())
+}

@@ -1,0 +1,89 @@
+//! The routes of the web console. Its pages are in the crate `rhapsody-console`.
+
+mod backend;
+mod events;
+mod session;
+
+use crate::app::App;
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::middleware::map_response;
+use axum::response::{Html, IntoResponse, Response};
+use axum::routing::{get, post};
+use rhapsody_console::Input;
+use session::Session;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
+                      form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+
+/// Separate limits, so that slow commands do not hold up the pages that show their progress.
+static PAGE_THREADS: Semaphore = Semaphore::const_new(16);
+static DIALOG_THREADS: Semaphore = Semaphore::const_new(16);
+
+/// Sent as plain text.
+type Refusal = (StatusCode, String);
+
+pub fn router() -> Router<Arc<App>> {
+    Router::new()
+        .route("/", get(page))
+        .route("/ui", get(page))
+        .route("/ui/", get(page))
+        .route("/ui/{page}", get(page))
+        .route("/ui/dialog/{name}", post(dialog))
+        .route("/ui/assets/{name}", get(asset))
+        .route("/ui/events", get(events::stream))
+        .route("/ui/login", post(session::login).get(async || axum::response::Redirect::to("/")))
+        .route("/ui/logout", post(session::logout))
+        .route_layer(map_response(add_policies))
+}
+
+async fn add_policies(mut response: Response) -> Response {
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+    // With `no-referrer`, browsers would not tell the origin of a form.
+    headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
+    response
+}
+
+async fn asset(Path(name): Path<String>) -> Result<Response, StatusCode> {
+    let (content_type, text) = rhapsody_console::asset(&name).ok_or(StatusCode::NOT_FOUND)?;
+    Ok(([(header::CONTENT_TYPE, content_type)], text).into_response())
+}
+
+async fn page(State(app): State<Arc<App>>, uri: Uri, headers: HeaderMap) -> Result<Response, Refusal> {
+    let Ok(session) = Session::find(&app, &headers) else {
+        return Ok(Html(rhapsody_console::login(&uri.to_string(), "", None)).into_response());
+    };
+    let query = Input::parse(uri.query().unwrap_or_default().as_bytes());
+    backend::render(app, session, &PAGE_THREADS, move |context| {
+        rhapsody_console::page(context, uri.path(), &query)
+    })
+    .await
+}
+
+async fn dialog(
+    State(app): State<Arc<App>>,
+    Path(name): Path<String>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, Refusal> {
+    let session = Session::find(&app, &headers)?;
+    let input = session.read_form(&app, &headers, body).await?;
+    backend::render(app, session, &DIALOG_THREADS, move |context| {
+        rhapsody_console::dialog(context, &name, &input)
+    })
+    .await
+}
+
+fn status(code: u16) -> StatusCode {
+    StatusCode::from_u16(code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+}
+
+fn internal_error(error: impl std::fmt::Display) -> Refusal {
+    tracing::error!("a request of the console failed: {error:#}");
+    (StatusCode::INTERNAL_SERVER_ERROR, "Internal error; see the log of rhapsody-pcsd.".to_owned())
+}

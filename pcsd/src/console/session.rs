@@ -1,0 +1,136 @@
+//! Logins, session cookies and CSRF protection.
+//!
+//! A session is a login token, so it survives a restart of pcsd and ends with the password. Only the console reads its
+//! cookie: the APIs, which check no CSRF token, do not accept it.
+
+use super::{Refusal, internal_error, status};
+use crate::admission::{self, header_text};
+use crate::app::App;
+use crate::auth::{Login, User, refusals};
+use crate::serve::Peer;
+use axum::body::Body;
+use axum::extract::{Extension, State};
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
+use axum::response::{Html, IntoResponse, Redirect, Response};
+use rhapsody_console::Input;
+use sha2::{Digest, Sha256};
+use std::sync::Arc;
+use subtle::ConstantTimeEq;
+
+const COOKIE_ATTRIBUTES: &str = "Path=/; HttpOnly; Secure; SameSite=Strict";
+
+pub struct Session {
+    pub user: User,
+    token: String,
+}
+
+impl Session {
+    pub fn find(app: &App, headers: &HeaderMap) -> Result<Session, Refusal> {
+        let prefix = format!("{}=", cookie_name(headers));
+        let mut cookies = header_text(headers, header::COOKIE).unwrap_or_default().split(';');
+        let token = cookies.find_map(|cookie| cookie.trim().strip_prefix(&prefix)).unwrap_or_default();
+        match app.tokens.user(token, &app.paths) {
+            Some(name) => Ok(Session { user: User::named(&name), token: token.to_owned() }),
+            None => Err((StatusCode::UNAUTHORIZED, "The session has ended. Log in again.".to_owned())),
+        }
+    }
+
+    pub fn is_valid(&self, app: &App) -> bool {
+        app.tokens.user(&self.token, &app.paths).is_some()
+    }
+
+    pub fn csrf_token(&self) -> String {
+        rhapsody_tls::hex(&Sha256::digest(format!("csrf:{}", self.token)))
+    }
+
+    pub async fn read_form(&self, app: &App, headers: &HeaderMap, body: Body) -> Result<Input, Refusal> {
+        let input = read_same_origin(app, headers, body).await?;
+        match bool::from(input.text("csrf").as_bytes().ct_eq(self.csrf_token().as_bytes())) {
+            true => Ok(input),
+            false => Err((
+                StatusCode::FORBIDDEN,
+                "The form belongs to another session. Reload the page.".to_owned(),
+            )),
+        }
+    }
+}
+
+/// Browsers share cookies among ports, and tunnels to several nodes differ only by port.
+fn cookie_name(headers: &HeaderMap) -> String {
+    let port =
+        header_text(headers, header::HOST).and_then(|host| host.rsplit_once(':')?.1.parse::<u16>().ok());
+    format!("__Host-rhapsody-{}", port.unwrap_or(443))
+}
+
+/// Fetch metadata comes first, because a proxy may have rewritten `Host`.
+fn is_same_origin(headers: &HeaderMap) -> bool {
+    match header_text(headers, HeaderName::from_static("sec-fetch-site")) {
+        Some(site) => matches!(site, "same-origin" | "none"),
+        None => header_text(headers, header::ORIGIN)
+            .is_none_or(|origin| origin.strip_prefix("https://") == header_text(headers, header::HOST)),
+    }
+}
+
+async fn read_same_origin(app: &App, headers: &HeaderMap, body: Body) -> Result<Input, Refusal> {
+    if !is_same_origin(headers) {
+        return Err((StatusCode::FORBIDDEN, "The form was sent from another site.".to_owned()));
+    }
+    // No form needs more than the limit for anonymous requests.
+    let (body, _) =
+        admission::read_body(app, None, headers, body).await.map_err(|(code, text)| (status(code), text))?;
+    Ok(Input::parse(&body))
+}
+
+/// A login leads only to the console's own pages.
+fn destination(next: &str) -> &str {
+    if next.starts_with("/ui/") && next.bytes().all(|byte| byte.is_ascii_graphic()) { next } else { "/" }
+}
+
+pub async fn login(
+    State(app): State<Arc<App>>,
+    Extension(peer): Extension<Peer>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, Refusal> {
+    let input = read_same_origin(&app, &headers, body).await?;
+    let (user, next) = (input.text("username"), destination(input.text("next")));
+    let (status, error) = match app.logins.login(&peer.name, user, input.text("password")).await {
+        Login::Accepted => {
+            let token = app.tokens.create(user, &app.paths).map_err(internal_error)?;
+            tracing::info!("{} logged in to the console from {}", refusals::short(user), peer.name);
+            let cookie = format!("{}={token}; {COOKIE_ATTRIBUTES}", cookie_name(&headers));
+            return Ok(([(header::SET_COOKIE, cookie)], Redirect::to(next)).into_response());
+        }
+        Login::Refused => {
+            app.refusals.tell(user, &peer.name);
+            (StatusCode::FORBIDDEN, "The user name or password is wrong.")
+        }
+        Login::TooMany => (StatusCode::TOO_MANY_REQUESTS, "Too many attempts. Try again later."),
+    };
+    Ok((status, Html(rhapsody_console::login(next, user, Some(error)))).into_response())
+}
+
+pub async fn logout(
+    State(app): State<Arc<App>>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, Refusal> {
+    let Ok(session) = Session::find(&app, &headers) else { return Ok(Redirect::to("/").into_response()) };
+    session.read_form(&app, &headers, body).await?;
+    app.tokens.remove(&[session.token]).map_err(internal_error)?;
+    let cookie = format!("{}=; Max-Age=0; {COOKIE_ATTRIBUTES}", cookie_name(&headers));
+    Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_login_never_redirects_to_another_site() {
+        assert_eq!(destination("/ui/resource?id=vip"), "/ui/resource?id=vip");
+        for next in ["", "//example.org", "https://example.org/ui/", "/\\example.org", "/ui/\r\nx: y"] {
+            assert_eq!(destination(next), "/");
+        }
+    }
+}
