@@ -15,7 +15,7 @@ use crate::paths::Dir;
 use crate::probe::{self, ProbeOptions, Report};
 use crate::state::{CLIENT, State};
 use crate::unshare::{self, Kind};
-use crate::{init, keep, machine, power, supervise};
+use crate::{forward, init, keep, machine, power, supervise};
 
 /// A cluster on one machine: each node has its own network, processes, files and power switch.
 #[derive(Parser)]
@@ -79,6 +79,15 @@ enum Words {
     Shell {
         /// The name of the node
         node: String,
+    },
+    /// Forward a node's web console to this machine's loopback address, until the lab is down
+    #[command(after_help = "Example: rhapsody lab console n1 --port 8224")]
+    Console {
+        /// The name of the node
+        node: String,
+        /// The port on 127.0.0.1 (default: a free one)
+        #[arg(long)]
+        port: Option<u16>,
     },
     /// Cut a node's power: its processes and its link die at once
     #[command(after_help = "Example: rhapsody lab crash n2")]
@@ -219,6 +228,11 @@ fn run(words: Words, which: &Which) -> Result<u8> {
                 .exec();
             return Err(error).context("cannot run nsenter");
         }
+        Words::Console { node, port } => {
+            let address = forward::start(&which.lab()?, &node, port.unwrap_or(0))?;
+            println!("console of {node}: https://{address}/");
+            println!("log in as hacluster with the password rhapsody; the certificate is self-signed");
+        }
         Words::Crash { node } => {
             which.lab()?.crash(&node)?;
         }
@@ -289,6 +303,7 @@ fn internal(word: &str, args: &[String]) -> Result<u8> {
             }
         }
         ("__probe", [_, args @ ..]) => probe::run(args)?,
+        ("__forward", [address]) => forward::run(address)?,
         ("__keep", words) => keep::run(words)?,
         _ => bail!("{word} is a word of the lab's own; see: rhapsody lab --help"),
     }

@@ -1,0 +1,67 @@
+//! Forwards a port on the machine's loopback address to a node's pcsd.
+//!
+//! A socket stays in the network namespace in which it was made. So the listener is bound outside, and inherited by a
+//! process in the client's namespace, which reaches the nodes and ends with the lab.
+
+use std::io;
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::os::fd::{AsFd, OwnedFd};
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+
+use crate::enter;
+use crate::lab::Lab;
+use crate::state::CLIENT;
+
+const PCSD_PORT: u16 = 2224;
+const CONNECT_TIME: Duration = Duration::from_secs(2);
+
+/// Port 0 takes a free one.
+pub fn start(lab: &Lab, node: &str, port: u16) -> Result<SocketAddr> {
+    let (state, target) = (lab.state()?, lab.address(node)?);
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+        .with_context(|| format!("cannot listen on 127.0.0.1:{port}"))?;
+    let address = listener.local_addr()?;
+    let mut child = enter::raw(&state, CLIENT)?
+        .arg(&state.program)
+        .args(["lab", "__forward", &target])
+        .current_dir("/")
+        .stdin(OwnedFd::from(listener))
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn()
+        .context("cannot run nsenter")?;
+    let mut ready = child.stdout.take().context("the forwarder has no output")?;
+    io::Read::read_exact(&mut ready, &mut [0; b"ready\n".len()]).context("the forwarder ended at once")?;
+    Ok(address)
+}
+
+/// Standard input is the listener.
+pub fn run(address: &str) -> Result<()> {
+    let target = SocketAddr::new(address.parse()?, PCSD_PORT);
+    let listener = TcpListener::from(io::stdin().as_fd().try_clone_to_owned()?);
+    let _ = rustix::process::setsid();
+    println!("ready");
+    for browser in listener.incoming() {
+        let browser = browser?;
+        std::thread::spawn(move || relay(&browser, target));
+    }
+    Ok(())
+}
+
+fn relay(browser: &TcpStream, target: SocketAddr) -> io::Result<()> {
+    let node = TcpStream::connect_timeout(&target, CONNECT_TIME)?;
+    // Closes both directions, because a node without power never closes its own.
+    let copy = |mut from: &TcpStream, mut to: &TcpStream| {
+        let _ = to.set_nodelay(true);
+        let _ = io::copy(&mut from, &mut to);
+        let _ = to.shutdown(Shutdown::Both);
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| copy(browser, &node));
+        copy(&node, browser);
+    });
+    Ok(())
+}
