@@ -120,7 +120,7 @@ pub trait Service {
     fn set_enabled(&self, enabled: bool) -> Pending<'_, ()>;
     /// What a stopped engine is known to have left running.
     fn leftovers(&self) -> Leftovers;
-    /// Gives the systemd units of resources that were left running back to systemd.
+    /// Forgets the resources that were left running, and gives their units back to systemd.
     fn release_units(&self) -> Pending<'_, ()>;
     /// Takes over those of these systemd units that another engine has left running.
     fn adopt_units(&self, units: Vec<String>) -> Pending<'_, ()>;

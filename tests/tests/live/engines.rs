@@ -25,6 +25,11 @@ fn a_pacemaker_cluster_fails_over_and_switches_there_and_back() {
     c.refused("n1", "rhapsody cluster engine switch embedded", &["'box'", "bundles"]);
     c.ok("n1", "rhapsody resource delete box");
     round_trips(&c, 1);
+
+    // The embedded core has left resources running on this node, which must not count any more.
+    c.ok(&holder, &format!("rhapsody cluster node remove {survivor}"));
+    c.ok(&holder, &format!("rhapsody cluster node add {survivor} --start --wait=180"));
+    c.ok(&survivor, "systemctl is-active pacemaker");
 }
 
 #[test]

@@ -130,6 +130,8 @@ impl Service for Embedded {
 
     fn release_units(&self) -> Pending<'_, ()> {
         Box::pin(async move {
+            // Otherwise they would count as leftovers that only a core can stop.
+            crate::files::remove_tree(&self.paths.run().join("executor"))?;
             match self.core.unit() {
                 Some(_) => systemd::remove_drop_ins(system::DROP_IN).await,
                 None => Ok(()),

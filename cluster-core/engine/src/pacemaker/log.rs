@@ -113,7 +113,7 @@ fn other(level: &str, message: &str) -> Option<Event> {
         };
         return Some(event(
             "configuration",
-            format!("configuration: {id} was {verb}"),
+            format!("Configuration: {id} was {verb}"),
             json!({"resource": id}),
         ));
     }
@@ -181,7 +181,7 @@ mod tests {
             (&json!(2000), &json!(true))
         );
         assert_eq!(events[3].fields["before"], json!(["n2"]));
-        assert_eq!(events[4].text, "configuration: f-password was changed");
+        assert_eq!(events[4].text, "Configuration: f-password was changed");
     }
 
     #[test]
