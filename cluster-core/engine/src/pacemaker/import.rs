@@ -6,10 +6,13 @@ use crate::{Result, node_state};
 use rhapsody_cib::{Cib, Element, nvpair};
 use std::collections::BTreeMap;
 
+/// Pacemaker refuses a feature set above its own, and ignores fail counts in a CIB without one. This is below that
+/// of every 2.1; the DC raises it.
+const FEATURE_SET: &str = "3.7.1";
+
 pub fn prepare(mut cib: Cib) -> Cib {
     let root = cib.root();
-    // Pacemaker refuses a feature set above its own, and its DC fills in a missing one.
-    cib.remove_attr(root, "crm_feature_set");
+    cib.set_attr(root, "crm_feature_set", FEATURE_SET);
     if !cib.schema().is_some_and(tools::has_schema)
         && let Some(schema) =
             (0..=10).rev().map(|minor| format!("pacemaker-3.{minor}")).find(|name| tools::has_schema(name))
@@ -75,6 +78,12 @@ fn agents_in_use(cib: &Cib, node: &str) -> BTreeMap<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_newer_feature_set_is_lowered_and_not_removed() {
+        let cib = prepare(Cib::parse("<cib crm_feature_set='3.20.1'><configuration/></cib>").unwrap());
+        assert_eq!(cib.attr(cib.root(), "crm_feature_set"), Some(FEATURE_SET));
+    }
 
     #[test]
     fn the_value_under_the_newer_name_wins() {
