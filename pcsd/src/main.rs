@@ -14,6 +14,7 @@ mod connection_limits;
 mod console;
 mod corosync;
 mod daemons;
+mod event_stream;
 mod host_info;
 mod host_names;
 mod http;

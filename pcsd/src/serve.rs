@@ -5,6 +5,7 @@ use crate::admission::{self, Room};
 use crate::app::App;
 use crate::auth::{User, accounts};
 use crate::connection_limits::{Place, Places};
+use crate::event_stream;
 use crate::http::{Call, Reply};
 use crate::permissions::Access;
 use crate::routes::{self, Route};
@@ -23,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, UnixListener};
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tower::ServiceExt;
 
 const HEAD_BYTES_MAX: usize = 64 << 10;
@@ -249,35 +250,51 @@ where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let header_time = Duration::from_secs(app.settings.limits.header_seconds);
-    let cut = peer.place.cut.clone();
-    let of_service = cut.clone();
+    let (place, of_service) = (peer.place.clone(), peer.place.cut.clone());
+    let (hand_over, mut handed_over) = mpsc::channel(1);
     let service = service_fn(move |request: Request<hyper::body::Incoming>| {
         let (app, peer, cut) = (app.clone(), peer.clone(), of_service.clone());
+        let hand_over = hand_over.clone();
         // Boxed, so that an idle connection does not keep the room for it.
         Box::pin(async move {
+            let is_get = request.method() == axum::http::Method::GET;
             let is_of_pcs =
                 ["/api/", "/remote/"].iter().any(|prefix| request.uri().path().starts_with(prefix));
             let response = match is_of_pcs || routes::find(request.uri().path()).is_some() {
                 true => respond(app, peer, request, &cut).await,
                 false => respond_by_router(app, peer, request).await,
             };
-            Ok::<_, Infallible>(with_default_headers(response))
+            let response = with_default_headers(response);
+            if is_get && event_stream::is_one(&response) {
+                let _ = hand_over.try_send(Box::new(response));
+                return std::future::pending().await;
+            }
+            Ok::<_, Infallible>(response)
         })
     });
-    let serving = http1::Builder::new()
+    let mut serving = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(header_time)
         .max_headers(HEADERS_MAX)
         .max_buf_size(HEAD_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service);
-    let mut serving = std::pin::pin!(serving);
-    let stopping = tokio::select! {
-        _ = serving.as_mut() => false,
-        _ = cut.notified() => return,
-        stopping = stop.wait_for(|stop| *stop) => stopping.is_ok(),
+    let (stopping, events) = tokio::select! {
+        _ = &mut serving => return,
+        _ = place.cut.notified() => return,
+        stopping = stop.wait_for(|stop| *stop) => (stopping.is_ok(), None),
+        events = handed_over.recv() => (false, events),
     };
-    if stopping {
-        serving.as_mut().graceful_shutdown();
+    if let Some(response) = events {
+        let sending = Box::pin(event_stream::send(Box::new(serving.into_parts().io.into_inner()), *response));
+        // A new task, which frees the memory of this one.
+        tokio::spawn(async move {
+            tokio::select! {
+                _ = sending => {}
+                _ = place.cut.notified() => {}
+            }
+        });
+    } else if stopping {
+        std::pin::Pin::new(&mut serving).graceful_shutdown();
         let _ = serving.await;
     }
 }

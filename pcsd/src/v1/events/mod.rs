@@ -177,6 +177,5 @@ pub(super) async fn stream(call: Call) -> Answer {
     let state = Stream { listener, kinds: call.query.kinds(), token };
     let frames = stream::unfold(state, |mut state| async move { Some((state.next().await?, state)) });
     let body = stream::iter(["retry: 1000\n\n".to_owned()]).chain(frames).map(Ok::<_, Infallible>);
-    Ok(([(header::CONTENT_TYPE, CONTENT_TYPE), (header::CONNECTION, "close")], Body::from_stream(body))
-        .into_response())
+    Ok(([(header::CONTENT_TYPE, CONTENT_TYPE)], Body::from_stream(body)).into_response())
 }

@@ -1,0 +1,40 @@
+//! Sends a stream of events on a connection that hyper has given up.
+//!
+//! hyper keeps buffers for the next request, which would be most of an idle listener's memory. Such a stream ends
+//! with its connection, so it needs neither those nor any framing.
+
+use axum::body::Body;
+use axum::http::{Response, header};
+use futures_util::StreamExt;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+
+pub fn is_one(response: &Response<Body>) -> bool {
+    response.headers().get(header::CONTENT_TYPE).is_some_and(|value| value == crate::v1::events::CONTENT_TYPE)
+}
+
+/// Returns when the body ends or the client disconnects.
+pub async fn send(
+    mut socket: impl AsyncRead + AsyncWrite + Unpin,
+    response: Response<Body>,
+) -> std::io::Result<()> {
+    socket.write_all(&head(&response)).await?;
+    let mut frames = response.into_body().into_data_stream();
+    loop {
+        socket.flush().await?;
+        let frame = tokio::select! {
+            frame = frames.next() => frame,
+            _ = socket.read_u8() => None,
+        };
+        let Some(Ok(frame)) = frame else { return socket.shutdown().await };
+        socket.write_all(&frame).await?;
+    }
+}
+
+fn head(response: &Response<Body>) -> Vec<u8> {
+    let mut head = format!("HTTP/1.1 {}\r\n", response.status()).into_bytes();
+    for (name, value) in response.headers().iter().filter(|(name, _)| **name != header::CONNECTION) {
+        head.extend([name.as_str().as_bytes(), b": ", value.as_bytes(), b"\r\n"].concat());
+    }
+    head.extend(b"connection: close\r\n\r\n");
+    head
+}
