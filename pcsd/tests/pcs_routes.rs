@@ -80,7 +80,13 @@ async fn permissions_are_replaced_and_then_apply() {
     assert_eq!(v1(&pcsd, &joe, "sbd-disable-sbd", json!({})).await["status"], "not_authorized");
     for (command, status) in [(r#"["host", "deauth"]"#, "access_denied"), (r#"["resource"]"#, "bad_command")]
     {
-        assert!(pcsd.post(&joe, "/run_pcs", &[("command", command)]).await.1.contains(status), "{command}");
+        assert!(
+            pcsd.post(&joe, "/run_pcs", &[("command", command), ("options", r#"["--request-timeout", 5]"#)])
+                .await
+                .1
+                .contains(status),
+            "{command}"
+        );
     }
     for (seconds, status) in [("soon", 400), ("60", 200)] {
         assert_eq!(

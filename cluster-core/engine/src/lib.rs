@@ -18,7 +18,7 @@ pub mod systemd;
 #[cfg(test)]
 mod testing;
 mod timeout;
-mod tool;
+pub mod tool;
 mod types;
 
 pub use capabilities::{Capabilities, Feature};

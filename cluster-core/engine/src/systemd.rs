@@ -6,8 +6,6 @@ use std::path::Path;
 use std::time::Duration;
 use tokio::process::Command;
 
-pub use crate::tool::{Output, run};
-
 const UNIT_DIRECTORIES: [&str; 5] = [
     system::ADMIN_UNITS,
     system::RUNTIME_UNITS,

@@ -1,7 +1,7 @@
 //! What a quorum device needs on the nodes besides its section in corosync.conf: certificates and a running
 //! client. It follows from the difference of the files, so every command that changes the section has it.
 
-use super::conf::push::{self, Nodes};
+use super::conf::push::Nodes;
 use super::qdevice::{decode, step};
 use super::services::{self, ask_all, control_on};
 use super::{Ctx, Done, Stop, conf};
@@ -25,11 +25,6 @@ pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> D
         return Ok(());
     }
     services::require(ctx, Daemon::Qdevice)?;
-    let quorum = before.settings().quorum;
-    if quorum.auto_tie_breaker.is_some() || quorum.last_man_standing {
-        let replaced = ["auto_tie_breaker and last_man_standing, which a quorum device replaces"];
-        push::must_be_stopped(ctx, &replaced, &nodes.running)?;
-    }
     check_installed(ctx, after, &nodes.reached).await?;
     if certificate_authority(after) != certificate_authority(before) {
         distribute_certificate(ctx, after, &nodes.reached).await?;

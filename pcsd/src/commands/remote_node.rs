@@ -106,7 +106,8 @@ fn default_address(ctx: &Ctx, command: &str, params: &mut Value) -> Done {
 }
 
 async fn change_cib(ctx: &Ctx, command: &str, params: Value, hosts_are_handled: bool) -> Done<Value> {
-    let inner = Ctx { reports: Sink::default(), ..ctx.clone() };
+    // Only the list is its own: the required and the resulting version are still the caller's.
+    let inner = Ctx { reports: Sink { reports: Default::default(), ..ctx.reports.clone() }, ..ctx.clone() };
     let done = live::run(&inner, command, params).await;
     for report in inner.reports.list() {
         if !(hosts_are_handled && LEFT_TO_CALLER.contains(&report.message.code.as_str())) {

@@ -53,11 +53,7 @@ impl Session<'_> {
     }
 
     /// Runs the script; `input` becomes the file of its option `-c`.
-    pub async fn run(
-        &self,
-        words: &[&str],
-        input: Option<&[u8]>,
-    ) -> Result<rhapsody_engine::systemd::Output> {
+    pub async fn run(&self, words: &[&str], input: Option<&[u8]>) -> Result<rhapsody_engine::tool::Output> {
         let file = self.paths.pcsd("certificate.tmp");
         let name = file.to_string_lossy();
         let mut words = words.to_vec();

@@ -1,7 +1,7 @@
 //! Finds and runs the distribution's programs.
 
 use anyhow::{Context, Result};
-use rhapsody_engine::systemd::{self as tool, Output};
+use rhapsody_engine::tool::{self, Output};
 use rhapsody_host::Paths;
 use std::path::PathBuf;
 use std::time::Duration;

@@ -7,7 +7,7 @@ use super::v0_command::required_json;
 use crate::auth::{self, User, accounts};
 use crate::http::{Call, Reply};
 use crate::permissions::{Access, Permission};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::process::Command;
 use tokio::sync::Semaphore;
@@ -82,9 +82,11 @@ pub async fn run(call: Call) -> Result<Reply, Reply> {
     let refusal = |status: &str| Reply::v0(&json!({"status": status, "data": {}}));
     let form = call.form();
     let words: Vec<String> = required_json(&call, "command")?;
-    let mut options: Vec<String> =
+    let options: Vec<Value> =
         form.get("options").map_or(Ok(Vec::new()), |_| required_json(&call, "options"))?;
-    options.retain(|option| option != "--debug");
+    // pcs sends the value of --request-timeout as a number.
+    let word = |option: &Value| option.as_str().map_or_else(|| option.to_string(), str::to_owned);
+    let options: Vec<String> = options.iter().map(word).filter(|option| option != "--debug").collect();
     let as_root = is_among(AS_ROOT, &words);
     if !(as_root || is_among(AS_CALLER, &words)) || !are_allowed(&options) {
         return Err(refusal("bad_command"));
@@ -94,6 +96,9 @@ pub async fn run(call: Call) -> Result<Reply, Reply> {
     }
     let program =
         rhapsody_engine::programs::find("rhapsody").map_err(|error| Reply::refused(error.to_string()))?;
+    if as_root {
+        tracing::info!("{}: {} as root", call.user.name, words[..2].join(" "));
+    }
     let mut command = Command::new(program);
     command.args(options).arg("--").args(words).current_dir("/").env("RHAPSODY_USE_SOCKET", "1");
     if !as_root && !call.user.is_superuser() {
@@ -102,7 +107,7 @@ pub async fn run(call: Call) -> Result<Reply, Reply> {
     }
     let _process = PROCESSES.try_acquire().map_err(|_| Reply::refused("Too many commands are running"))?;
     let output =
-        rhapsody_engine::systemd::run(&mut command, form.get("stdin").unwrap_or_default(), TIMEOUT).await;
+        rhapsody_engine::tool::run(&mut command, form.get("stdin").unwrap_or_default(), TIMEOUT).await;
     let output = output.map_err(|error| Reply::refused(error.to_string()))?;
     let data = json!({"stdout": output.stdout, "stderr": output.stderr, "code": output.code.unwrap_or(1)});
     Ok(Reply::v0(&json!({"status": "ok", "data": data})))

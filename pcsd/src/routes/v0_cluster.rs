@@ -23,7 +23,11 @@ pub async fn destroy(call: Call) -> Reply {
     let note =
         |()| if call.form().get("added").is_some() { local_node::note_added(&call.app) } else { Ok(()) };
     match local_node::destroy(&call.app).await.and_then(select).and_then(note) {
-        Ok(()) => Reply::text("Successfully destroyed cluster"),
+        // Again for the engine just selected: Debian enables sbd on installation, and Corosync then needs a watchdog.
+        Ok(()) => match crate::daemons::leave_cluster(&call.app).await {
+            Ok(()) => Reply::text("Successfully destroyed cluster"),
+            Err(error) => Reply::refused(format!("{error:#}")),
+        },
         Err(error) => Reply::refused(error),
     }
 }

@@ -66,7 +66,7 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     let had = push::Had::unchanged(&there.reached, &before);
     if push::send(ctx, &new, None, &after, false).await.is_err()
         || quorum_device::distribute_certificate(ctx, &after, &new).await.is_err()
-        || sbd::setup::install_on_new_nodes(ctx, &new, &sbd_plan).await.is_err()
+        || sbd::setup::install(ctx, &sbd_plan, &Default::default()).await.is_err()
         || push::send(ctx, &there.reached, Some(&had), &after, skip_offline).await.is_err()
     {
         return Err(taken_back(ctx, &new).await);

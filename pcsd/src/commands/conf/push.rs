@@ -153,7 +153,14 @@ pub fn omitted(report: Report, skip_offline: bool) -> Report {
 
 /// What a running cluster cannot take is refused while one runs.
 pub fn check_running(ctx: &Ctx, before: &Conf, after: &Conf, running: &[String]) -> Result<(), Stop> {
-    let stops = needs_stop(&before.settings(), &after.settings());
+    let (old, new) = (before.settings(), after.settings());
+    let mut stops = needs_stop(&old, &new);
+    // Corosync takes these only at its start; sbd and the quorum device rely on the file being in force.
+    let [old, new] =
+        [old.quorum, new.quorum].map(|quorum| (quorum.auto_tie_breaker, quorum.last_man_standing));
+    if old != new && ctx.app.engine().capabilities().external_daemons {
+        stops.push("auto_tie_breaker and last_man_standing".to_owned());
+    }
     if stops.is_empty() || running.is_empty() {
         return Ok(());
     }

@@ -78,20 +78,12 @@ pub async fn plan_new_nodes(ctx: &Ctx, nodes: &[NewNode], check_watchdogs: bool)
     Ok(plan)
 }
 
-pub async fn install_on_new_nodes(ctx: &Ctx, nodes: &[String], plan: &Plan) -> Done {
-    if !plan.is_empty() {
-        return install(ctx, plan, &Options::new()).await;
-    }
-    // Debian enables sbd when it is installed, and Corosync then does not start without a watchdog.
-    if Daemon::Sbd.supported(&ctx.app).is_ok() {
-        services::ask_all(ctx, nodes, &Ask::get("remote/sbd_disable", &ctx.user)).await?;
-    }
-    Ok(())
-}
-
 /// Writes the nodes' files and enables sbd there. All are made from this node's, so that the timeouts agree.
-async fn install(ctx: &Ctx, plan: &Plan, options: &Options) -> Done {
+pub async fn install(ctx: &Ctx, plan: &Plan, options: &Options) -> Done {
     const PATH: &str = "remote/set_sbd_config";
+    if plan.is_empty() {
+        return Ok(());
+    }
     let template = local_config(ctx, Nothing {}).await?.unwrap_or_default();
     let nodes: Vec<String> = plan.keys().cloned().collect();
     let ask =
