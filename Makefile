@@ -12,7 +12,7 @@ RELEASE := target/release
 SHARED  := ../shared
 
 .DEFAULT_GOAL := help
-.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes clients engines soak fuzz completions rest reference man docs install install-files deb clean
+.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes daemons clients engines soak fuzz completions rest reference man docs install install-files deb clean
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -84,6 +84,9 @@ api-example: programs ## generates the Python client and runs examples/python in
 
 openapi: ## regenerates docs/openapi.json from the routes and types
 	UPDATE=1 $(CARGO) test -q -p rhapsody-pcsd --bins openapi
+
+daemons: programs ## Debian's qdevice, qnetd, pacemaker-remote and sbd under our commands (root; ONLY='qdevice remote sbd')
+	@tests/daemons $(BIN) $(ONLY)
 
 soak: ## many simulated worlds (SEEDS=50000)
 	RHAPSODY_SEEDS=$(SEEDS) $(CARGO) test --release -p rhapsody-sim -- --nocapture
