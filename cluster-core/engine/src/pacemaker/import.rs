@@ -91,6 +91,6 @@ mod tests {
             <nvpair id='a' name='stonith-enabled' value='false'/><nvpair id='b' name='fencing-enabled' value='true'/>\
             </cluster_property_set></crm_config></configuration></cib>";
         let xml = prepare(Cib::parse(text).unwrap()).to_xml();
-        assert!(xml.contains(r#"name="stonith-enabled" value="true""#) && !xml.contains("false"), "{xml}");
+        assert!(xml.contains("name='stonith-enabled' value='true'") && !xml.contains("false"), "{xml}");
     }
 }
