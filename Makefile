@@ -57,7 +57,7 @@ test-unit: ## unit tests, cli sessions, three thousand simulated worlds and the 
 test-live: programs ## real processes in namespaces
 	$(CARGO) test -q -p rhapsody-tests
 
-bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|api|machines|reboots|engines; OLDER=PROGRAM)
+bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|api|console|machines|reboots|engines; OLDER=PROGRAM)
 	@tests/bench $(RELEASE) $(SHARED)
 
 conformance: programs ## scores by every yardstick that is beside this tree (ONLY='scheduler pcs tools crm live promises')

@@ -1,7 +1,7 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|api|machines|reboots|engines] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|api|console|machines|reboots|engines] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
 //! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`.
 
@@ -11,6 +11,8 @@ mod api;
 mod clusters;
 #[path = "bench/commands.rs"]
 mod commands;
+#[path = "bench/console.rs"]
+mod console;
 #[path = "bench/crm.rs"]
 mod crm;
 #[path = "bench/engines.rs"]
@@ -64,6 +66,9 @@ fn main() {
     }
     if wanted("api") {
         api::measure(&mut table, runs);
+    }
+    if wanted("console") {
+        console::measure(&mut table, runs);
     }
     if wanted("machines") {
         machines::measure(&mut table, runs);

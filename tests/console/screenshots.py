@@ -1,0 +1,77 @@
+"""Renders the main views of a cluster that has just lost a node, in light, dark and narrow, into a directory."""
+
+import sys
+
+from harness import Lab, chromium, cluster, log_in, new_page, press, tile
+from playwright.sync_api import Page, expect
+
+SERVICES = """
+    create() { name=$1 agent=$2 text=$3; shift 3
+        rhapsody resource create $name ocf:heartbeat:$agent "$@"
+        cibadmin --modify --xml-text "<primitive id='$name' description='$text'/>"
+    }
+    rhapsody property set stop-all-resources=true
+    create db Stateful 'Orders database' promotable
+    create vip IPaddr2 10.77.0.100 ip=10.77.0.100 cidr_netmask=24 --group website
+    create web Dummy Storefront --group website
+    create queue Dummy 'Job queue' state=/run/queue op monitor interval=1s
+    create mailer Dummy 'Order mail'
+    create reports Dummy 'Monthly reports' --disabled
+    rhapsody constraint location website prefers n3=80 n2=50
+    rhapsody constraint location queue prefers n1=50
+    rhapsody constraint order promote db-clone then queue kind=Optional
+    rhapsody constraint order queue then mailer
+    rhapsody constraint order queue then reports
+    rhapsody constraint colocation add mailer with queue
+    rhapsody property set stop-all-resources=
+    rhapsody status wait
+"""
+
+
+def shoot(page: Page, name: str) -> None:
+    for variant, width in [("narrow", 390), ("dark", 1280), ("light", 1280)]:
+        page.emulate_media(color_scheme="dark" if variant == "dark" else "light")
+        page.set_viewport_size({"width": width, "height": 800})
+        whole = page.get_by_role("dialog").count() == 0
+        page.screenshot(path=f"{sys.argv[1]}/{name}-{variant}.png", full_page=whole, animations="disabled")
+
+
+def tour(page: Page, lab: Lab) -> None:
+    shoot(page, "login")
+    log_in(page)
+    tile(page, "website", "n3").drag_to(page.locator("#node-n2"))
+    expect(page.locator(".plan")).to_be_visible()
+    shoot(page, "move")
+    press(page, "Cancel")
+    press(page, "Add resource")
+    press(page, "Virtual IP")
+    page.get_by_label("Name", exact=True).fill("admin-ip")
+    press(page, "Review")
+    expect(page.locator("[aria-invalid]")).to_be_visible()
+    shoot(page, "form")
+    press(page, "Cancel")
+    lab.run("crash", "n3")
+    expect(page.locator("#failover")).to_contain_text("Recovered in")
+    page.reload()
+    expect(page.locator("#recent")).to_contain_text("started on n2")
+    shoot(page, "overview")
+    lab.shell("rm /run/queue")
+    expect(page.locator("#problems")).to_contain_text("monitor of queue failed")
+    for path in ("resources", "resource?id=queue", "constraints", "failovers", "changes", "configurations"):
+        page.goto(f"/ui/{path}")
+        shoot(page, path.partition("?")[0])
+    page.goto("/")
+    lab.run("partition", "n1,n2 / client")
+    expect(page.locator("#stale")).to_contain_text("Connection lost")
+    shoot(page, "disconnected")
+
+
+def main() -> None:
+    with cluster("screenshots", token_ms=1000) as lab, chromium() as browser:
+        lab.shell(SERVICES)
+        tour(new_page(browser, lab), lab)
+    print(f"the screenshots are in {sys.argv[1]}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,232 @@
+"""An operator's session in the web console. Each step builds on the one before."""
+
+import re
+import time
+
+from axe_playwright_python.sync_playwright import Axe
+from harness import Lab, chromium, cluster, log_in, new_page, press, tile
+from playwright.sync_api import Page, expect
+
+SCRIPT = '"><script>alert(1)</script><img src=x onerror=alert(1)>'
+AXE_TAGS = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
+
+
+def audit(page: Page) -> None:
+    found = Axe().run(page, options={"runOnly": AXE_TAGS, "resultTypes": ["violations"]})
+    serious = [one for one in found.response["violations"] if one["impact"] in ("serious", "critical")]
+    assert not serious, f"{page.url}: {found.generate_report()}"
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth"), f"{page.url} scrolls sideways"
+    expect(page.locator("body script, [onerror]")).to_have_count(0)
+
+
+def confirm(page: Page, verb: str, name: str = "") -> None:
+    dialog = page.get_by_role("dialog")
+    if name:
+        dialog.get_by_label(f"Type {name} to confirm").fill(name)
+    press(dialog, verb)
+    expect(dialog).to_have_count(0)
+
+
+def csrf_token(page: Page) -> str:
+    return page.locator("meta[name=csrf-token]").get_attribute("content") or ""
+
+
+def login(page: Page, _: Lab) -> None:
+    page.get_by_label("User name").fill(SCRIPT)
+    page.get_by_label("Password").fill("wrong")
+    press(page, "Log in")
+    expect(page.get_by_role("alert")).to_contain_text("is wrong")
+    expect(page.get_by_label("User name")).to_have_value(SCRIPT)
+    audit(page)
+    log_in(page)
+    [cookie] = page.context.cookies()
+    assert cookie["httpOnly"] and cookie["secure"] and cookie["sameSite"] == "Strict", cookie
+    assert "default-src 'none'; script-src 'self';" in page.request.get("/").headers["content-security-policy"]
+    expect(page.locator("h1")).to_have_text("No problems")
+
+
+def create_a_vip(page: Page, lab: Lab) -> None:
+    press(page, "Add resource")
+    press(page, "Virtual IP")
+    name, address = (page.get_by_label(label, exact=True) for label in ("Name", "ip"))
+    name.fill(SCRIPT)
+    address.fill("10.77.0.100")
+    page.get_by_label("Description").fill(SCRIPT)
+    press(page, "Review")
+    expect(name).to_have_accessible_description(re.compile("invalid resource name"))
+    expect(name).to_have_value(SCRIPT)
+    audit(page)
+    name.fill("vip")
+    for wrong, error in [("", "is missing"), ("10.77.0.300", "10.77.0.300")]:
+        address.fill(wrong)
+        press(page, "Review")
+        expect(address).to_have_accessible_description(re.compile(error))
+    address.fill("10.77.0.100")
+    press(page, "Review")
+    expect(page.locator(".plan")).to_contain_text("Start vip (n2)")
+    assert "vip" not in lab.shell("rhapsody resource config")
+    confirm(page, "Create")
+    expect(tile(page, "vip", "n2")).to_contain_text(f"{SCRIPT} Started")
+
+
+def move_by_drag(page: Page, lab: Lab) -> None:
+    tile(page, "vip", "n2").drag_to(page.locator("#node-n1"))
+    expect(page.locator(".plan")).to_contain_text("Move vip (n2 → n1)")
+    audit(page)
+    confirm(page, "Move")
+    expect(tile(page, "vip", "n1")).to_contain_text("Started")
+    assert "10.77.0.100" in lab.shell("ip address")
+
+
+def move_by_keyboard(page: Page, _: Lab) -> None:
+    tile(page, "vip", "n1").get_by_role("link").press("m")
+    expect(page.get_by_label("To node")).to_be_focused()
+    for key in ("n", "3", "Tab", "Tab", "Enter"):
+        page.keyboard.press(key)
+    expect(page.locator(".plan")).to_contain_text("Move vip (n1 → n3)")
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("dialog")).to_have_count(0)
+    expect(tile(page, "vip", "n3").get_by_role("link")).to_be_focused()
+
+
+def outdated_preview(page: Page, lab: Lab) -> None:
+    press(page.locator("#node-n2"), "Standby")
+    expect(page.get_by_role("dialog")).to_contain_text("What the cluster would do")
+    lab.shell("rhapsody constraint location vip prefers n2=50", "n2")
+    press(page, "Put in standby")
+    expect(page.get_by_role("dialog")).to_contain_text("has changed since your review")
+    confirm(page, "Put in standby")
+    press(page.locator("#problems"), "End standby")
+    confirm(page, "End standby")
+    page.goto("/ui/changes")
+    expect(page.locator(".log")).to_contain_text(re.compile("User hacluster .*User root [^.]*location-vip"))
+    audit(page)
+
+
+def tokens(page: Page, _: Lab) -> None:
+    page.goto("/ui/tokens")
+    press(page, "Add token")
+    page.get_by_label("Name").fill("monitor")
+    press(page, "Review")
+    press(page, "Create")
+    bearer = {"Authorization": "Bearer " + page.locator(".secret").inner_text()}
+    press(page, "Close")
+    assert page.request.get("/v1/cluster", headers=bearer).status == 200
+    audit(page)
+    press(page, "Revoke")
+    confirm(page, "Revoke", "monitor")
+    assert page.request.get("/v1/cluster", headers=bearer).status == 401
+
+
+def access(page: Page, lab: Lab) -> None:
+    def disable(who: Page, csrf: str, origin: str = lab.url) -> int:
+        return who.request.post("/ui/dialog/disable", form={"id": "vip", "csrf": csrf}, headers={"Origin": origin}).status
+
+    assert disable(page, csrf_token(page)) == 200
+    assert disable(page, "") == 403
+    assert disable(page, csrf_token(page), "null") == 403
+    assert page.request.get("/v1/cluster").status == 401, "the API must not accept the session cookie"
+    lab.shell("""
+        echo rhapsody | rhapsody-pcsd passwd reader
+        rhapsody permission set group haclient read
+    """)
+    assert page.context.browser
+    reader = new_page(page.context.browser, lab)
+    log_in(reader, "reader")
+    expect(tile(reader, "vip", "n3")).to_be_visible()
+    expect(reader.locator("main button, [draggable]")).to_have_count(0)
+    csrf, cookies = csrf_token(reader), reader.context.cookies()
+    assert disable(reader, csrf) == 403
+    assert reader.request.get("/ui/tokens").status == 403
+    press(reader, "Log out")
+    expect(reader.get_by_label("Password")).to_be_visible()
+    reader.context.add_cookies(cookies)
+    assert disable(reader, csrf) == 401
+    reader.close()
+
+
+def crash_and_timeline(page: Page, lab: Lab) -> None:
+    page.goto("/")
+    lab.run("crash", "n3")
+    expect(tile(page, "vip", "n2")).to_contain_text("Started")
+    expect(page.locator("#problems")).to_contain_text("Node n3 is offline")
+    expect(page.locator("#failover")).to_contain_text(re.compile("n3 was lost.*Recovered in.*vip on n2"))
+    audit(page)
+    page.emulate_media(color_scheme="dark")
+    page.set_viewport_size({"width": 320, "height": 700})
+    audit(page)
+    page.get_by_role("link", name="History").click()
+    expect(page.locator(".timeline li")).to_contain_text(["detection", "fencing", "recovery"])
+    audit(page)
+
+
+def explain_delete_and_restore(page: Page, _: Lab) -> None:
+    page.goto("/ui/configurations")
+    checkpoint = page.locator("tbody b").first.inner_text()
+    page.goto("/ui/resource?id=vip")
+    expect(page.locator("#why")).to_contain_text("assigned to n2, which has the highest score")
+    expect(page.locator(".graph")).to_contain_text("prefers")
+    audit(page)
+    press(page.locator("#actions"), "Delete")
+    confirm(page, "Delete", "vip")
+    expect(page.locator("h1")).to_have_text("Resources")
+    page.goto(f"/ui/configurations?from={checkpoint}")
+    expect(page.locator(".diff del").first).to_contain_text("vip")
+    audit(page)
+    press(page.locator(f"tr[data-key='{checkpoint}']"), "Restore")
+    confirm(page, "Restore", checkpoint)
+    page.goto("/")
+    expect(tile(page, "vip", "n2")).to_contain_text("Started")
+
+
+def lost_connection(page: Page, lab: Lab) -> None:
+    lab.run("partition", "n1,n2 / client")
+    expect(page.locator("#stale")).to_contain_text("Connection lost")
+    lab.run("heal")
+    expect(page.locator("#connection")).to_have_text("Live")
+
+
+def fence(page: Page, lab: Lab) -> None:
+    press(page.locator("#node-n2"), "Fence")
+    press(page.get_by_role("dialog"), "Fence")
+    expect(page.get_by_label("Type n2 to confirm")).to_have_attribute("aria-invalid", "true")
+    assert "10.77.0.12  on" in lab.run("list")
+    confirm(page, "Fence", "n2")
+    assert "10.77.0.12  off" in lab.run("list")
+    expect(page.locator("#problems")).to_contain_text("no quorum")
+
+
+STEPS = [
+    login,
+    create_a_vip,
+    move_by_drag,
+    move_by_keyboard,
+    outdated_preview,
+    tokens,
+    access,
+    crash_and_timeline,
+    explain_delete_and_restore,
+    lost_connection,
+    fence,
+]
+
+
+def main() -> None:
+    with cluster("test") as lab, chromium() as browser:
+        page = new_page(browser, lab)
+        errors: list[object] = []
+        page.on("pageerror", lambda error: errors.append(error))
+        page.on("request", lambda request: None if request.url.startswith(lab.url) else errors.append(request))
+        for step in STEPS:
+            started = time.monotonic()
+            try:
+                step(page, lab)
+            except Exception:
+                print(page.locator("body").inner_text())
+                raise
+            assert not errors, errors
+            print(f"console: {step.__name__} passed in {time.monotonic() - started:.1f} s", flush=True)
+
+
+if __name__ == "__main__":
+    main()
