@@ -51,13 +51,13 @@ def create_a_vip(page: Page, lab: Lab) -> None:
     name, address = (page.get_by_label(label, exact=True) for label in ("Name", "ip"))
     name.fill(SCRIPT)
     address.fill("10.77.0.100")
-    page.get_by_label("Description").fill(SCRIPT)
+    page.get_by_label("Description").fill(f"shop {SCRIPT}")
     press(page, "Review")
     expect(name).to_have_accessible_description(re.compile("invalid resource name"))
     expect(name).to_have_value(SCRIPT)
     audit(page)
     name.fill("vip")
-    for wrong, error in [("", "is missing"), ("10.77.0.300", "10.77.0.300")]:
+    for wrong, error in [("", "is missing"), ("10.77.0.300", "from agent")]:
         address.fill(wrong)
         press(page, "Review")
         expect(address).to_have_accessible_description(re.compile(error))
@@ -165,6 +165,7 @@ def explain_delete_and_restore(page: Page, _: Lab) -> None:
     checkpoint = page.locator("tbody b").first.inner_text()
     page.goto("/ui/resource?id=vip")
     expect(page.locator("#why")).to_contain_text("assigned to n2, which has the highest score")
+    page.set_viewport_size({"width": 1280, "height": 800})
     expect(page.locator(".graph")).to_contain_text("prefers")
     audit(page)
     press(page.locator("#actions"), "Delete")

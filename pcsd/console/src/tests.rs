@@ -101,7 +101,7 @@ fn an_invalid_form_marks_the_field_and_changes_nothing() {
     let before = console.cib.borrow().to_xml();
     for (dialog, fields, wrong) in [
         ("group", "name=&members=web", "name"),
-        ("group", "name=1st&members=web", "name"),
+        ("group", "name=1st&members=web&description=1st", "name"),
         ("group", "name=g&members=web%0Aabsent", "members"),
         ("group", "name=g&members=web&meta=priority", "meta"),
         ("constraint", "type=location&name=home&resource=web&node=n1", "name"),

@@ -119,7 +119,12 @@ impl Form {
             value.as_array().into_iter().flatten().chain([value]).filter_map(Value::as_str)
         }
         let matching = |test: &dyn Fn(&Field) -> bool| -> Vec<&str> {
-            self.fields.iter().filter(|field| test(field)).map(|field| field.name.as_str()).collect()
+            // A description is free text, and often repeats the name.
+            self.fields
+                .iter()
+                .filter(|field| field.name != "description" && test(field))
+                .map(|field| field.name.as_str())
+                .collect()
         };
         let payload = &report.message.payload;
         let names: Vec<&str> = ["option_name", "option_names"]
@@ -144,6 +149,13 @@ impl Form {
             matching(&|field| field.value(input).split([' ', '\n', '=']).any(|word| values.contains(&word))),
             matching(&|field| words.contains(&field.value(input))),
         ];
-        guesses.into_iter().find(|fields| fields.len() == 1).unwrap_or(vec![Errors::GENERAL])
+        // Many agents do not say which parameter they reject.
+        let edited = matching(&|field| {
+            is_agent_objection(report)
+                && field.name.starts_with("parameters.")
+                && field.value(input) != field.initial
+        });
+        let fallback = if edited.is_empty() { vec![Errors::GENERAL] } else { edited };
+        guesses.into_iter().find(|fields| fields.len() == 1).unwrap_or(fallback)
     }
 }

@@ -2,10 +2,11 @@
 
 use super::node;
 use crate::state::State;
-use crate::widgets::{node_link, resource_url};
+use crate::widgets::{node_link, resource_url, time};
 use crate::{Cluster, Context};
 use maud::{Markup, html};
-use rhapsody_status::{Entry, Resource};
+use rhapsody_api::core::FenceState;
+use rhapsody_status::{Entry, Node, Resource};
 use std::collections::{BTreeMap, HashMap};
 
 /// Beyond either, each node is one row of small tiles.
@@ -62,12 +63,29 @@ pub fn render(context: &Context, cluster: Cluster) -> Markup {
                         @if !dense { (node::links(cluster, node)) }
                     }
                     @if let Some(tiles) = tiles.get(&Some(node.name.as_str())) { (list(tiles)) }
-                    @else { p.empty { "Nothing runs here" } }
+                    @else { (vacancy(cluster, node)) }
                     @if !dense { footer.buttons { (node::buttons(context, node)) } }
                 }
             }
             @if let Some(tiles) = tiles.get(&None) {
                 section.node.idle id="stopped" { header { h3 { "Not running" } } (list(tiles)) }
+            }
+        }
+    }
+}
+
+fn vacancy(cluster: Cluster, node: &Node) -> Markup {
+    let fenced = cluster.status.fencing.iter().find(|event| {
+        !node.online
+            && event.target == node.name
+            && event.action != "on"
+            && event.state == FenceState::Success
+    });
+    html! {
+        p.empty {
+            @if node.unclean { "What runs here is unknown" } @else { "Nothing runs here" }
+            @if let Some(seconds) = fenced.and_then(|event| event.completed) {
+                small { "Last fenced: " (time(seconds as u64)) }
             }
         }
     }

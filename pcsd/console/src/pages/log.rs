@@ -15,6 +15,8 @@ const RECENT_ENTRIES: usize = 7;
 struct Entry {
     time_ms: u64,
     is_change: bool,
+    /// The board and the timeline of the overview show it already.
+    is_progress: bool,
     priority: Priority,
     lines: Vec<Line>,
 }
@@ -40,6 +42,8 @@ fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry
             let priority = lines.iter().map(|line| line.priority).min()?;
             Some(Entry {
                 time_ms: event.wall_ms,
+                is_progress: priority > Priority::Warning
+                    && (event.code == "transition" || event.fields["phase"] == "start"),
                 is_change: matches!(event.code.as_str(), "change" | "command"),
                 priority,
                 lines,
@@ -94,8 +98,13 @@ fn selection(
 
 /// A part of the overview.
 pub fn recent(context: &Context) -> Markup {
-    read(context, Scope::TODAY)
-        .map_or_else(|error| widgets::error(&error), |entries| list(&entries, RECENT_ENTRIES))
+    read(context, Scope::TODAY).map_or_else(
+        |error| widgets::error(&error),
+        |mut entries| {
+            entries.retain(|entry| !entry.is_progress);
+            list(&entries, RECENT_ENTRIES)
+        },
+    )
 }
 
 fn list(entries: &[Entry], limit: usize) -> Markup {

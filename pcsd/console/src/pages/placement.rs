@@ -56,7 +56,8 @@ fn scores(reasons: &Reasons) -> Markup {
                 td.nowrap { @if let Some(score) = node.score { (Score(score)) } @else { "none" } }
                 td {
                     @for obstacle in &node.obstacles { p { (obstacle) } }
-                    @for part in &node.parts { (contribution(part)) }
+                    // That other resources avoid an unavailable node explains nothing.
+                    @for part in node.parts.iter().filter(|part| node.obstacles.is_empty() || part.other.is_none()) { (contribution(part)) }
                     @if node.obstacles.is_empty() && node.parts.is_empty() { span.muted { "no preference" } }
                 }
             }
