@@ -96,7 +96,12 @@ impl Daemon {
             }
             other => other.words().0,
         };
-        tool::run(paths, "systemctl", &[verb, unit]).await.map(drop)
+        tool::run(paths, "systemctl", &[verb, unit]).await?;
+        if verb == "stop" {
+            // The client can fail as its device leaves corosync.conf, and the host would stay degraded.
+            let _ = tool::run(paths, "systemctl", &["reset-failed", unit]).await;
+        }
+        Ok(())
     }
 }
 
