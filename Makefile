@@ -36,7 +36,7 @@ quick: ## format, lints and unit tests of the crates that you changed (BASE=REV)
 	@tests/quick
 
 test: setup ## everything: format, lints, unit tests, simulation, live clusters
-	@tests/run $(MAKE) --no-print-directory format lint-scripts test-all
+	@tests/run $(MAKE) --no-print-directory format lint-scripts test-all test-browser
 
 format:
 	$(CARGO) fmt --all --check
@@ -56,6 +56,17 @@ test-unit: ## unit tests, cli sessions, three thousand simulated worlds and the 
 
 test-live: programs ## real processes in namespaces
 	$(CARGO) test -q -p rhapsody-tests
+
+.PHONY: test-browser test-console screenshots
+# With the programs of test-all, which `programs` would build again.
+test-browser: test-all
+	@tests/console/run test $(BIN)
+
+test-console: programs ## the web console in Chromium, with axe-core (root; ENGINE=pacemaker)
+	@tests/console/run test $(BIN)
+
+screenshots: programs ## the web console in light, dark and narrow, to target/screenshots (root)
+	@tests/console/run screenshots $(BIN) target/screenshots
 
 bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|api|console|machines|reboots|engines; OLDER=PROGRAM)
 	@tests/bench $(RELEASE) $(SHARED)

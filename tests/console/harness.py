@@ -9,6 +9,7 @@ from contextlib import contextmanager
 
 from playwright.sync_api import Browser, Locator, Page, expect, sync_playwright
 
+ENGINE = os.environ.get("ENGINE", "embedded")
 TIMEOUT_MS = 60_000
 expect.set_options(timeout=TIMEOUT_MS)
 
@@ -28,11 +29,11 @@ class Lab:
         return self.run("exec", node, "--", "sh", "-ec", script)
 
     def start(self, token_ms: int) -> None:
-        self.run("up", "--token", str(token_ms))
+        self.run("up", *(["--systemd"] if ENGINE == "pacemaker" else []))
         hosts = " ".join(f"n{n} addr=10.77.0.1{n}" for n in (1, 2, 3))
         self.shell(f"""
             rhapsody host auth {hosts} -u hacluster -p rhapsody
-            rhapsody cluster setup shop {hosts} --start --enable --wait
+            rhapsody cluster setup shop {hosts} totem token={token_ms} --engine {ENGINE} --start --wait=180
             rhapsody property set stonith-action=off
             rhapsody resource defaults update resource-stickiness=100
             rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2 n3'
@@ -42,7 +43,7 @@ class Lab:
 
 @contextmanager
 def cluster(name: str, token_ms: int = 3000) -> Iterator[Lab]:
-    lab = Lab(f"console-{name}")
+    lab = Lab(f"console-{name}-{ENGINE}")
     lab.run("down", check=False)
     try:
         lab.start(token_ms)

@@ -4,7 +4,7 @@ import re
 import time
 
 from axe_playwright_python.sync_playwright import Axe
-from harness import Lab, chromium, cluster, log_in, new_page, press, tile
+from harness import ENGINE, Lab, chromium, cluster, log_in, new_page, press, tile
 from playwright.sync_api import Page, expect
 
 SCRIPT = '"><script>alert(1)</script><img src=x onerror=alert(1)>'
@@ -103,6 +103,35 @@ def outdated_preview(page: Page, lab: Lab) -> None:
     audit(page)
 
 
+def other_actions(page: Page, lab: Lab) -> None:
+    """Their dialogs work like the ones above, so only the requests are made."""
+    csrf = csrf_token(page)
+    for dialog, fields, expected in [
+        ("resource", {"name": "job", "agent": "ocf:rhapsody:Dummy"}, "job .*Started"),
+        ("restart", {"id": "job"}, "job .*Started"),
+        ("cleanup", {"id": "job"}, "job .*Started"),
+        ("disable", {"id": "job"}, "job .*Disabled"),
+        ("enable", {"id": "job"}, "job .*Started"),
+        ("unmanage", {"id": "job"}, "job is unmanaged"),
+        ("manage", {"id": "job"}, "No problems"),
+        ("delete", {"id": "job", "confirm": "job"}, "2 of 2 healthy"),
+        ("maintenance", {"id": "n2"}, "n2 is in maintenance"),
+        ("end-maintenance", {"id": "n2"}, "No problems"),
+        ("cluster-maintenance", {}, "is in maintenance mode"),
+        ("end-cluster-maintenance", {}, "No problems"),
+        ("fence-device", {"id": "power", "description": "PDU", "parameters.pcmk_off_retries": "3"}, "power PDU"),
+    ]:
+        path, form = f"/ui/dialog/{dialog}", {**fields, "csrf": csrf}
+        review = page.request.post(path, form={**form, "step": "review"}).text()
+        version = re.search('name="version" value="(.*?)"', review)
+        assert version, review
+        result = page.request.post(path, form={**form, "step": "apply", "version": version[1]}).text()
+        assert "data-done" in result, result
+        lab.shell("rhapsody status wait")
+        text = re.sub("<.*?>", "", page.request.get("/").text().replace("</li>", "\n"))
+        assert re.search(expected, text), f"{dialog}: {text}"
+
+
 def tokens(page: Page, _: Lab) -> None:
     page.goto("/ui/tokens")
     press(page, "Add token")
@@ -126,10 +155,11 @@ def access(page: Page, lab: Lab) -> None:
     assert disable(page, "") == 403
     assert disable(page, csrf_token(page), "null") == 403
     assert page.request.get("/v1/cluster").status == 401, "the API must not accept the session cookie"
-    lab.shell("""
-        echo rhapsody | rhapsody-pcsd passwd reader
-        rhapsody permission set group haclient read
-    """)
+    if ENGINE == "pacemaker":
+        lab.shell("useradd -G haclient reader; echo reader:rhapsody | chpasswd")
+    else:
+        lab.shell("echo rhapsody | rhapsody-pcsd passwd reader")
+    lab.shell("rhapsody permission set group haclient read")
     assert page.context.browser
     reader = new_page(page.context.browser, lab)
     log_in(reader, "reader")
@@ -137,7 +167,7 @@ def access(page: Page, lab: Lab) -> None:
     expect(reader.locator("main button, [draggable]")).to_have_count(0)
     csrf, cookies = csrf_token(reader), reader.context.cookies()
     assert disable(reader, csrf) == 403
-    assert reader.request.get("/ui/tokens").status == 403
+    assert reader.request.post("/ui/dialog/token", form={"name": "mine", "step": "apply", "csrf": csrf}).status == 403
     press(reader, "Log out")
     expect(reader.get_by_label("Password")).to_be_visible()
     reader.context.add_cookies(cookies)
@@ -203,6 +233,7 @@ STEPS = [
     move_by_drag,
     move_by_keyboard,
     outdated_preview,
+    other_actions,
     tokens,
     access,
     crash_and_timeline,
