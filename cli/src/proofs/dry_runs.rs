@@ -43,6 +43,7 @@ const QUESTIONS: &[(&str, &[&str])] = &[
     ("log", &[""]),
     ("pcsd", &["status"]),
     ("permission", &["", "config"]),
+    ("token", &["", "list"]),
     ("plan", &[""]),
     ("property", &["", "config", "defaults", "describe", "get_cluster_properties_definition", "list"]),
     ("qdevice", &["status"]),
@@ -173,6 +174,8 @@ const ACTS: &[(&str, &str)] = &[
     ("quorum unblock", DAEMONS),
     ("permission set", TOKEN),
     ("permission remove", TOKEN),
+    ("token create", TOKEN),
+    ("token revoke", TOKEN),
     ("host auth", TOKEN),
     ("host deauth", TOKEN),
     (
