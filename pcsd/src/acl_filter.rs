@@ -1,4 +1,4 @@
-//! What of a CIB a user may see: what the ACLs let him, and no secrets unless he may change them.
+//! Filters a CIB for a user: by the ACLs, and without secrets unless the user may change them.
 
 use crate::app::App;
 use crate::auth::User;
@@ -6,12 +6,12 @@ use crate::permissions::{Access, Permission};
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, patch, secrets};
 
-/// `None`: nothing of it.
+/// The part of `cib` that the user may see; `None` if that is nothing.
 pub fn of(app: &App, user: &User, cib: Cib) -> Option<Cib> {
     by_acls(app, user, None, cib)
 }
 
-/// What he may see of an earlier CIB: its own ACLs are history, those of `now` count.
+/// The same for an earlier CIB, by the ACLs of `now` and not its own.
 pub fn of_earlier(app: &App, user: &User, now: &Cib, earlier: Cib) -> Option<Cib> {
     by_acls(app, user, Some(now), earlier)
 }
@@ -27,12 +27,12 @@ fn by_acls(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> 
     Some(cib)
 }
 
-/// Who may change secrets may see them.
+/// A user who may change secrets may see them.
 pub fn knows_secrets(app: &App, user: &User) -> bool {
     user.is_superuser() || Access::Needs(Permission::Write).allows(user, &app.paths)
 }
 
-/// Elements of a CIB: who sees fewer than there are sees a part of it.
+/// The number of elements, which shows whether filtering removed any.
 pub fn elements(cib: &Cib) -> usize {
     cib.descendants(cib.root()).count()
 }
@@ -55,7 +55,7 @@ fn permitted(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib
     Cib::try_from(seen).ok()
 }
 
-/// Whether the ACLs let him do what is written into the status: cleaning up, fencing.
+/// Whether the ACLs allow actions that write to the status, such as cleanup and fencing.
 pub fn may_act(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
     if !acl::concern(cib, &user.name) {
         return Ok(());
@@ -65,8 +65,8 @@ pub fn may_act(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
         .map_err(|denied| denied.to_string())
 }
 
-/// Whether the ACLs let him change the configuration as `old` and `new` differ, which he has seen a part
-/// of. The core judges that, too, but something may have to be done before.
+/// Whether the ACLs allow the change from `old` to `new`, which are filtered views of `cib`. The engine checks
+/// that too, but a command may have to act before it applies the change.
 pub fn may_change(app: &App, user: &User, cib: &Cib, old: &Cib, new: &Cib) -> Result<(), String> {
     let Some(difference) = patch::diff(old, new).filter(|_| acl::concern(cib, &user.name)) else {
         return Ok(());

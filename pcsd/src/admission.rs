@@ -3,7 +3,7 @@
 use crate::app::App;
 use crate::auth::{User, api_tokens, cookies};
 use crate::permissions::{Access, Permission};
-use crate::request_cost::{is_intricate, weight};
+use crate::request_cost::{cost, is_too_costly};
 use crate::serve::{Peer, kib};
 use axum::body::{Body, Bytes, HttpBody};
 use axum::http::{HeaderMap, HeaderName, header};
@@ -12,8 +12,8 @@ use tokio::sync::OwnedSemaphorePermit;
 
 /// The longest body of a login, or of a user who may only read.
 const SHORT_BYTES_MAX: usize = 64 << 10;
-/// The highest [`weight`] of such a body: many of them wait at a time.
-const SHORT_WEIGHT_MAX: usize = 128 << 10;
+/// The highest [`cost`] of such a body: many of them wait at a time.
+const SHORT_COST_MAX: usize = 128 << 10;
 /// A long request that takes longer than this makes room for the next.
 const ROOM_TIME: Duration = Duration::from_secs(60);
 
@@ -46,7 +46,7 @@ pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option
     }
     let owner = owner(app, token(headers)?).await?;
     if owner.is_superuser() {
-        peer.place.keep();
+        peer.slot.keep();
     }
     let cookies = cookies::parse(header_text(headers, header::COOKIE).unwrap_or_default());
     Some(owner.acting_as(cookies.user, cookies.groups()))
@@ -99,7 +99,7 @@ pub async fn read_body(
         }
         Err(_) => return Err((408, "The request body took too long".to_owned())),
     };
-    if is_intricate(&body) || (bytes_max <= SHORT_BYTES_MAX && weight(&body) > SHORT_WEIGHT_MAX) {
+    if is_too_costly(&body) || (bytes_max <= SHORT_BYTES_MAX && cost(&body) > SHORT_COST_MAX) {
         return Err((413, "The request has too many parts for its length".to_owned()));
     }
     Ok((body, Room(room)))

@@ -2,7 +2,7 @@
 
 use crate::auth::{Logins, api_tokens::ApiTokens, refusals::Refusals, tokens::Tokens};
 use crate::commands::cluster_lock;
-use crate::commands::request_limits::Turns;
+use crate::commands::request_limits::RequestLimits;
 use crate::known_hosts::KnownHosts;
 use crate::outbox::Outbox;
 use crate::peers::Peers;
@@ -34,9 +34,9 @@ pub struct App {
     pub outbox: Arc<Outbox>,
     /// For long requests and what is made of them, in KiB.
     pub room: Arc<Semaphore>,
-    pub turns: Turns,
-    /// Whose turn it is to change what all nodes share.
-    pub alone: cluster_lock::Place,
+    pub request_limits: RequestLimits,
+    /// This node's part of the cluster lock.
+    pub lease: cluster_lock::Lease,
     /// Changes of the configuration that lost a race are made one after the other.
     pub changes: Arc<tokio::sync::Mutex<()>>,
     pub refusals: Refusals,
@@ -81,8 +81,8 @@ impl App {
             tasks: Tasks::new(settings.limits.tasks),
             outbox: Arc::default(),
             room: Arc::new(Semaphore::new(crate::serve::kib(settings.limits.body_bytes) as usize)),
-            turns: Turns::default(),
-            alone: cluster_lock::Place::default(),
+            request_limits: RequestLimits::default(),
+            lease: cluster_lock::Lease::default(),
             changes: Arc::default(),
             refusals: Refusals::default(),
             status: crate::status::Cache::default(),

@@ -1,6 +1,5 @@
-//! Places for connections. Whoever connects has his share, so that nobody takes those of others: the
-//! nodes of the cluster, root's tools and other people always find one. Users on a node come from its address:
-//! there the oldest connection makes room that has not shown the token of a node.
+//! Connection slots. Each source has its own quota, so that nodes, root's tools and other users always find one.
+//! Users on a node share its address: there, the oldest connection without a node's token is evicted.
 
 use crate::app::App;
 use crate::{cluster_files, corosync};
@@ -16,12 +15,12 @@ const ROOT_MAX: usize = 512;
 /// Of another local user, and of all of them.
 const USER_MAX: usize = 64;
 const USERS_MAX: usize = 256;
-/// So long the addresses of the nodes are taken for known.
+/// How long the addresses of the nodes are cached.
 const NODES_KNOWN: Duration = Duration::from_secs(5);
 
-/// Who has a share.
+/// What a quota applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Who {
+pub enum Source {
     Node(IpAddr),
     Network(IpAddr),
     User(u32),
@@ -37,99 +36,99 @@ pub fn network(address: IpAddr) -> IpAddr {
 }
 
 #[derive(Default)]
-pub struct Places {
-    taken: Mutex<HashMap<Who, usize>>,
+pub struct Slots {
+    taken: Mutex<HashMap<Source, usize>>,
     last: AtomicU64,
     /// Connections from the addresses of nodes that may be anybody's, the oldest first.
-    unproven: Mutex<BTreeMap<u64, (Who, Arc<Notify>)>>,
+    unproven: Mutex<BTreeMap<u64, (Source, Arc<Notify>)>>,
     total: watch::Sender<usize>,
     nodes: Mutex<Option<(Instant, BTreeSet<IpAddr>)>>,
 }
 
-/// A place that is taken until this is dropped.
-pub struct Place {
-    places: Arc<Places>,
-    who: Who,
+/// A slot that is taken until this is dropped.
+pub struct Slot {
+    slots: Arc<Slots>,
+    source: Source,
     number: u64,
     released: AtomicBool,
     /// Ends its connection.
     pub cut: Arc<Notify>,
 }
 
-impl Place {
-    /// It has shown the token of a node, or is over: nobody takes it away.
+impl Slot {
+    /// Protects a connection from eviction, once it has shown the token of a node.
     pub fn keep(&self) {
-        self.places.unproven().remove(&self.number);
+        self.slots.unproven().remove(&self.number);
     }
 
-    /// Frees the place, also for a connection that stays open under another limit.
+    /// Frees the slot, also for a connection that stays open under another limit.
     pub fn release(&self) {
         if self.released.swap(true, Ordering::Relaxed) {
             return;
         }
         self.keep();
-        let mut taken = self.places.taken();
-        if let Some(count) = taken.get_mut(&self.who) {
+        let mut taken = self.slots.taken();
+        if let Some(count) = taken.get_mut(&self.source) {
             *count -= 1;
             if *count == 0 {
-                taken.remove(&self.who);
+                taken.remove(&self.source);
             }
         }
-        self.places.total.send_modify(|total| *total -= 1);
+        self.slots.total.send_modify(|total| *total -= 1);
     }
 }
 
-impl Places {
-    fn unproven(&self) -> MutexGuard<'_, BTreeMap<u64, (Who, Arc<Notify>)>> {
+impl Slots {
+    fn unproven(&self) -> MutexGuard<'_, BTreeMap<u64, (Source, Arc<Notify>)>> {
         self.unproven.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    fn makes_room(&self, who: Who) -> bool {
+    fn evict_oldest(&self, source: Source) -> bool {
         let mut unproven = self.unproven();
-        let oldest = unproven.iter().find(|(_, (other, _))| *other == who).map(|(number, _)| *number);
+        let oldest = unproven.iter().find(|(_, (other, _))| *other == source).map(|(number, _)| *number);
         oldest.and_then(|number| unproven.remove(&number)).map(|(_, cut)| cut.notify_one()).is_some()
     }
 
-    fn taken(&self) -> MutexGuard<'_, HashMap<Who, usize>> {
+    fn taken(&self) -> MutexGuard<'_, HashMap<Source, usize>> {
         self.taken.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    pub fn of_address(self: &Arc<Self>, address: IpAddr, app: &App) -> Option<Place> {
+    pub fn of_address(self: &Arc<Self>, address: IpAddr, app: &App) -> Option<Slot> {
         let address = address.to_canonical();
         let limits = &app.settings.limits;
-        let who = match self.is_node(address, app) {
-            true => Who::Node(address),
-            false => Who::Network(network(address)),
+        let source = match self.is_node(address, app) {
+            true => Source::Node(address),
+            false => Source::Network(network(address)),
         };
-        self.take(who, limits.connections_per_address, limits.connections)
+        self.take(source, limits.connections_per_address, limits.connections)
     }
 
-    pub fn of_user(self: &Arc<Self>, uid: u32) -> Option<Place> {
+    pub fn of_user(self: &Arc<Self>, uid: u32) -> Option<Slot> {
         match uid {
-            0 => self.take(Who::User(0), ROOT_MAX, ROOT_MAX),
-            uid => self.take(Who::User(uid), USER_MAX, USERS_MAX),
+            0 => self.take(Source::User(0), ROOT_MAX, ROOT_MAX),
+            uid => self.take(Source::User(uid), USER_MAX, USERS_MAX),
         }
     }
 
-    fn take(self: &Arc<Self>, who: Who, own_max: usize, together_max: usize) -> Option<Place> {
+    fn take(self: &Arc<Self>, source: Source, own_max: usize, together_max: usize) -> Option<Slot> {
         let mut taken = self.taken();
-        let shares = |other: &Who| match (who, other) {
-            (Who::Network(_), Who::Network(_)) => true,
-            (Who::User(uid), Who::User(other)) => (uid == 0) == (*other == 0),
+        let shares = |other: &Source| match (source, other) {
+            (Source::Network(_), Source::Network(_)) => true,
+            (Source::User(uid), Source::User(other)) => (uid == 0) == (*other == 0),
             _ => false,
         };
         let together: usize = taken.iter().filter(|(other, _)| shares(other)).map(|(_, count)| count).sum();
-        let own = taken.get(&who).copied().unwrap_or(0);
-        if together >= together_max || (own >= own_max && !self.makes_room(who)) {
+        let own = taken.get(&source).copied().unwrap_or(0);
+        if together >= together_max || (own >= own_max && !self.evict_oldest(source)) {
             return None;
         }
-        taken.insert(who, own + 1);
+        taken.insert(source, own + 1);
         self.total.send_modify(|total| *total += 1);
         let (number, cut) = (self.last.fetch_add(1, Ordering::Relaxed), Arc::<Notify>::default());
-        if matches!(who, Who::Node(_)) {
-            self.unproven().insert(number, (who, cut.clone()));
+        if matches!(source, Source::Node(_)) {
+            self.unproven().insert(number, (source, cut.clone()));
         }
-        Some(Place { places: self.clone(), who, number, released: AtomicBool::new(false), cut })
+        Some(Slot { slots: self.clone(), source, number, released: AtomicBool::new(false), cut })
     }
 
     fn is_node(&self, address: IpAddr, app: &App) -> bool {
@@ -150,13 +149,13 @@ impl Places {
     }
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
         self.release();
     }
 }
 
-/// As they are written; those who are known by names only share the places of all hosts.
+/// Only literal addresses; nodes that are listed by name share the quota of all hosts.
 fn addresses_of_nodes(app: &App) -> BTreeSet<IpAddr> {
     let of_links =
         corosync::membership(app).unwrap_or_default().nodes.into_iter().flat_map(|node| node.addresses);
@@ -175,34 +174,34 @@ mod tests {
 
     #[tokio::test]
     async fn a_user_on_a_node_does_not_keep_that_node_out() {
-        let (places, node) = (Arc::new(Places::default()), Who::Node("192.0.2.1".parse().unwrap()));
-        let [own, users] = [(); 2].map(|()| places.take(node, 2, 5).unwrap());
+        let (slots, node) = (Arc::new(Slots::default()), Source::Node("192.0.2.1".parse().unwrap()));
+        let [own, users] = [(); 2].map(|()| slots.take(node, 2, 5).unwrap());
         own.keep();
-        let next = places.take(node, 2, 5).unwrap();
+        let next = slots.take(node, 2, 5).unwrap();
         users.cut.notified().await;
         drop(users);
         next.keep();
-        assert!(places.take(node, 2, 5).is_none());
+        assert!(slots.take(node, 2, 5).is_none());
     }
 
     #[test]
     fn everybody_has_a_share() {
-        let places = Arc::new(Places::default());
-        let host = |text: &str| Who::Network(network(text.parse().unwrap()));
+        let slots = Arc::new(Slots::default());
+        let host = |text: &str| Source::Network(network(text.parse().unwrap()));
         assert_eq!(host("2001:db8::1"), host("2001:db8::2:3"));
         assert_ne!(host("2001:db8:0:1::1"), host("2001:db8::1"));
         assert_eq!(host("::ffff:192.0.2.1"), host("192.0.2.1"));
         assert_eq!(host("127.0.1.1"), host("127.3.2.1"));
-        let mut kept: Vec<Place> =
-            (0..9).map_while(|n| places.take(host(&format!("2001:db8::{n}")), 3, 5)).collect();
+        let mut kept: Vec<Slot> =
+            (0..9).map_while(|n| slots.take(host(&format!("2001:db8::{n}")), 3, 5)).collect();
         assert_eq!(kept.len(), 3, "one host with many addresses");
-        kept.extend((0..9).map_while(|n| places.take(host(&format!("192.0.2.{n}")), 3, 5)));
+        kept.extend((0..9).map_while(|n| slots.take(host(&format!("192.0.2.{n}")), 3, 5)));
         assert_eq!(kept.len(), 5, "all hosts together");
-        assert!(places.take(Who::Node("192.0.2.1".parse().unwrap()), 3, 5).is_some());
-        let users: Vec<Place> = (0..300).map_while(|_| places.of_user(1000)).collect();
+        assert!(slots.take(Source::Node("192.0.2.1".parse().unwrap()), 3, 5).is_some());
+        let users: Vec<Slot> = (0..300).map_while(|_| slots.of_user(1000)).collect();
         assert_eq!(users.len(), USER_MAX);
-        assert!(places.of_user(1001).is_some() && places.of_user(0).is_some());
+        assert!(slots.of_user(1001).is_some() && slots.of_user(0).is_some());
         drop((kept, users));
-        assert!(places.taken().is_empty() && places.take(host("192.0.2.1"), 1, 1).is_some());
+        assert!(slots.taken().is_empty() && slots.take(host("192.0.2.1"), 1, 1).is_some());
     }
 }

@@ -149,7 +149,7 @@ fn serve() -> anyhow::Result<()> {
         tokio::spawn(app.engines.supervise());
         tokio::spawn(renewal::run(app.clone()));
         tokio::spawn(commands::api_tokens::keep_synchronized(app.clone()));
-        commands::resource::undo_log::settle(&app);
+        commands::resource::undo_log::recover(&app);
         tokio::spawn(commands::permissions::keep_up(app.clone()));
         let (stop, stopped) = tokio::sync::watch::channel(false);
         let serving = tokio::spawn(listeners.serve(app, stopped));

@@ -1,16 +1,16 @@
-//! What a request will take in memory, told from its text before anything is made of it.
+//! Estimates the memory that a request needs, from its text and before it is parsed.
 
 /// Each element, attribute and value takes more memory than its text: a request of nothing but the
 /// smallest of them would take fifty times its length. No CIB is like that.
-pub fn is_intricate(body: &[u8]) -> bool {
-    weight(body) > (2 << 20) + body.len() / 2 * 7
+pub fn is_too_costly(body: &[u8]) -> bool {
+    cost(body) > (2 << 20) + body.len() / 2 * 7
 }
 
-/// About the bytes that its parts take in memory.
-pub fn weight(body: &[u8]) -> usize {
-    let (mut weight, mut in_text, mut escaped) = (0, false, false);
+/// Roughly the bytes of the parsed request.
+pub fn cost(body: &[u8]) -> usize {
+    let (mut cost, mut in_text, mut escaped) = (0, false, false);
     for byte in body {
-        weight += match (in_text, byte) {
+        cost += match (in_text, byte) {
             // Of XML in a string; `\u003c` may be one, too.
             (true, b'<') => 48,
             (true, b'u') if escaped => 60,
@@ -23,7 +23,7 @@ pub fn weight(body: &[u8]) -> usize {
         in_text ^= *byte == b'"' && !escaped;
         escaped = *byte == b'\\' && !escaped;
     }
-    weight
+    cost
 }
 
 #[cfg(test)]
@@ -37,12 +37,12 @@ mod tests {
         let pair = "<nvpair id=\"a-i-ip\" name=\"ip\" value=\"1\"/>";
         let operation =
             "<lrm_rsc_op id=\"a_last_0\" transition-magic=\"0:0;5:2:0:2c5f\" call-id=\"9\" rc-code=\"0\"/>";
-        assert!(!is_intricate(task(pair, 100_000).as_bytes()));
-        assert!(!is_intricate(task(operation, 50_000).as_bytes()));
+        assert!(!is_too_costly(task(pair, 100_000).as_bytes()));
+        assert!(!is_too_costly(task(operation, 50_000).as_bytes()));
         for grows in ["<a/>", "&&&&", "\"\"\"\"", "\n\n\n\n"] {
-            assert!(is_intricate(task(grows, 800_000).as_bytes()), "{grows}");
+            assert!(is_too_costly(task(grows, 800_000).as_bytes()), "{grows}");
         }
-        assert!(is_intricate(task("<a/>", 500_000).replace('<', "\\u003c").as_bytes()));
-        assert!(is_intricate(format!("[{}0]", "0,".repeat(500_000)).as_bytes()));
+        assert!(is_too_costly(task("<a/>", 500_000).replace('<', "\\u003c").as_bytes()));
+        assert!(is_too_costly(format!("[{}0]", "0,".repeat(500_000)).as_bytes()));
     }
 }

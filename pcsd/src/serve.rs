@@ -4,7 +4,7 @@
 use crate::admission::{self, Room};
 use crate::app::App;
 use crate::auth::{User, accounts};
-use crate::connection_limits::{Place, Places};
+use crate::connection_limits::{Slot, Slots};
 use crate::event_stream;
 use crate::http::{Call, Reply};
 use crate::permissions::Access;
@@ -65,14 +65,14 @@ impl Listeners {
 
     /// Serves until `stop` says so.
     pub async fn serve(self, app: Arc<App>, stop: watch::Receiver<bool>) {
-        let places = Arc::new(Places::default());
+        let slots = Arc::new(Slots::default());
         let mut accepting = tokio::task::JoinSet::new();
         for listener in self.tcp {
-            accepting.spawn(accept_tls(app.clone(), listener, places.clone(), stop.clone()));
+            accepting.spawn(accept_tls(app.clone(), listener, slots.clone(), stop.clone()));
         }
-        accepting.spawn(accept_local(app, self.unix, places.clone(), stop));
+        accepting.spawn(accept_local(app, self.unix, slots.clone(), stop));
         while accepting.join_next().await.is_some() {}
-        let _ = tokio::time::timeout(GRACE, places.all_left()).await;
+        let _ = tokio::time::timeout(GRACE, slots.all_left()).await;
     }
 }
 
@@ -165,7 +165,7 @@ fn listen_unix(app: &App) -> anyhow::Result<UnixListener> {
 async fn accept_tls(
     app: Arc<App>,
     listener: TcpListener,
-    places: Arc<Places>,
+    slots: Arc<Slots>,
     mut stop: watch::Receiver<bool>,
 ) {
     loop {
@@ -184,7 +184,7 @@ async fn accept_tls(
         };
         let address = address.ip().to_canonical();
         // Too many: closed at once, so that a client knows.
-        let Some(place) = places.of_address(address, &app) else { continue };
+        let Some(slot) = slots.of_address(address, &app) else { continue };
         let (app, stop) = (app.clone(), stop.clone());
         let tls = tokio_rustls::TlsAcceptor::from(app.tls.config());
         tokio::spawn(async move {
@@ -192,10 +192,10 @@ async fn accept_tls(
             let time = Duration::from_secs(app.settings.limits.header_seconds);
             let stream = tokio::select! {
                 stream = tokio::time::timeout(time, tls.accept(stream)) => stream,
-                _ = place.cut.notified() => return,
+                _ = slot.cut.notified() => return,
             };
             let Ok(Ok(stream)) = stream else { return };
-            let peer = Peer { name: address.to_string().into(), user: None, place: Arc::new(place) };
+            let peer = Peer { name: address.to_string().into(), user: None, slot: Arc::new(slot) };
             connection(app, stream, peer, stop).await;
         });
     }
@@ -204,7 +204,7 @@ async fn accept_tls(
 async fn accept_local(
     app: Arc<App>,
     listener: UnixListener,
-    places: Arc<Places>,
+    slots: Arc<Slots>,
     mut stop: watch::Receiver<bool>,
 ) {
     loop {
@@ -217,7 +217,7 @@ async fn accept_local(
             continue;
         };
         let Ok(credentials) = stream.peer_cred() else { continue };
-        let Some(place) = places.of_user(credentials.uid()) else { continue };
+        let Some(slot) = slots.of_user(credentials.uid()) else { continue };
         let (app, stop) = (app.clone(), stop.clone());
         tokio::spawn(async move {
             let user = match credentials.uid() {
@@ -228,7 +228,7 @@ async fn accept_local(
             connection(
                 app,
                 stream,
-                Peer { name: "unix".into(), user: Some(user), place: Arc::new(place) },
+                Peer { name: "unix".into(), user: Some(user), slot: Arc::new(slot) },
                 stop,
             )
             .await;
@@ -242,7 +242,7 @@ pub struct Peer {
     pub name: Arc<str>,
     /// Known from the local socket; over TLS a token tells.
     pub user: Option<User>,
-    pub place: Arc<Place>,
+    pub slot: Arc<Slot>,
 }
 
 async fn connection<S>(app: Arc<App>, stream: S, peer: Peer, mut stop: watch::Receiver<bool>)
@@ -250,7 +250,7 @@ where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let header_time = Duration::from_secs(app.settings.limits.header_seconds);
-    let (place, of_service) = (peer.place.clone(), peer.place.cut.clone());
+    let (slot, of_service) = (peer.slot.clone(), peer.slot.cut.clone());
     let (hand_over, mut handed_over) = mpsc::channel(1);
     let service = service_fn(move |request: Request<hyper::body::Incoming>| {
         let (app, peer, cut) = (app.clone(), peer.clone(), of_service.clone());
@@ -280,7 +280,7 @@ where
         .serve_connection(TokioIo::new(stream), service);
     let (stopping, events) = tokio::select! {
         _ = &mut serving => return,
-        _ = place.cut.notified() => return,
+        _ = slot.cut.notified() => return,
         stopping = stop.wait_for(|stop| *stop) => (stopping.is_ok(), None),
         events = handed_over.recv() => (false, events),
     };
@@ -290,7 +290,7 @@ where
         tokio::spawn(async move {
             tokio::select! {
                 _ = sending => {}
-                _ = place.cut.notified() => {}
+                _ = slot.cut.notified() => {}
             }
         });
     } else if stopping {

@@ -1,10 +1,9 @@
-//! What all nodes share is changed by one command at a time in the whole cluster: it has the turn at every
-//! node that answers, from before it reads until all nodes have what it wrote.
+//! A cluster-wide lock for files outside the CIB. A command holds a lease on every node that answers, from before
+//! it reads until all nodes have what it wrote.
 //!
-//! At every node and not at a chosen one, so that nobody has to agree on which that is: two who reach any
-//! node in common meet there, whatever else is down, cut off, or just joining or leaving. Of two who meet
-//! half way the one who came first stays, the other gives back what he has. A turn is a lease: who crashes
-//! is in nobody's way for longer than that. A node that does not know of turns yet has no say.
+//! Locking every node avoids electing one: two commands that reach any common node conflict there, whatever else
+//! is down, cut off, joining or leaving. If each holds some nodes, the later command releases its leases. Those of
+//! a crashed holder expire. A node whose version has no leases is skipped.
 
 use super::{Ctx, Done};
 use crate::app::App;
@@ -22,68 +21,68 @@ use tokio::sync::oneshot;
 
 const LEASE: Duration = Duration::from_secs(15);
 const RENEWAL: Duration = Duration::from_secs(5);
-/// So long another one is waited for: longer than for one who crashed.
-pub const PATIENCE: Duration = Duration::from_secs(20);
+/// How long a command waits for the lock: longer than the lease of a crashed holder.
+pub const TIMEOUT: Duration = Duration::from_secs(20);
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(250);
 
-/// The turn at this node.
+/// The holder of the lease on this node, and its expiry.
 #[derive(Default)]
-pub struct Place(Mutex<Option<(Holder, Instant)>>);
+pub struct Lease(Mutex<Option<(Holder, Instant)>>);
 
-impl Place {
+impl Lease {
     fn now(&self) -> MutexGuard<'_, Option<(Holder, Instant)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Gives or renews it; who has it, where that is somebody else.
+    /// Grants or renews the lease. Returns the holder if that is another command.
     fn take(&self, wanted: &Holder) -> Option<Holder> {
-        let mut place = self.now();
-        match &*place {
+        let mut lease = self.now();
+        match &*lease {
             Some((holder, until)) if holder.id != wanted.id && *until > Instant::now() => {
                 Some(holder.clone())
             }
             _ => {
-                *place = Some((wanted.clone(), Instant::now() + LEASE));
+                *lease = Some((wanted.clone(), Instant::now() + LEASE));
                 None
             }
         }
     }
 
-    fn leave(&self, id: &str) {
-        let mut place = self.now();
-        if place.as_ref().is_some_and(|(holder, _)| holder.id == id) {
-            *place = None;
+    fn release(&self, id: &str) {
+        let mut lease = self.now();
+        if lease.as_ref().is_some_and(|(holder, _)| holder.id == id) {
+            *lease = None;
         }
     }
 }
 
-/// Another node's request for the turn at this one; the answer is who has it instead.
+/// Handles a peer's request for the lease. Returns the holder if that is another command.
 pub async fn at_this_node(ctx: &Ctx, asking: Holder) -> Done<Option<Holder>> {
     if !Access::Needs(Permission::Full).allows(&ctx.user, &ctx.app.paths) {
         return Err(ctx.stop(messages::not_authorized_to_change_all_nodes()));
     }
     if asking.what.is_none() {
-        ctx.app.alone.leave(&asking.id);
+        ctx.app.lease.release(&asking.id);
         return Ok(None);
     }
-    Ok(ctx.app.alone.take(&asking))
+    Ok(ctx.app.lease.take(&asking))
 }
 
-/// The turn in the whole cluster, until this is dropped.
-pub struct Turn(#[allow(dead_code)] oneshot::Sender<()>);
+/// Holds the lock until it is dropped.
+pub struct Guard(#[allow(dead_code)] oneshot::Sender<()>);
 
-/// Waits for the turn; where that takes longer than `patience`, what the other one does. `more`: hosts that
-/// the command makes nodes of this cluster.
+/// Waits for the lock. After `timeout`, the error says what the holder is doing. `more`: hosts that the command
+/// adds to the cluster.
 pub async fn take(
     app: &Arc<App>,
     what: String,
     more: &BTreeSet<String>,
-    patience: Duration,
-) -> Result<Turn, String> {
+    timeout: Duration,
+) -> Result<Guard, String> {
     let came = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
     let wanted = Holder { id: format!("{came:016}-{}", uuid::Uuid::new_v4().simple()), what: Some(what) };
-    let deadline = Instant::now() + patience;
+    let deadline = Instant::now() + timeout;
     let mut pause = PAUSE_MIN;
     let mut asked = BTreeSet::new();
     let mut answering: Vec<String> = Vec::new();
@@ -92,7 +91,7 @@ pub async fn take(
         asked.extend(new.iter().cloned());
         answering.extend(new);
         let Some(other) = take_at(app, &mut answering, &wanted).await else {
-            // Who had the turn before may have changed which nodes there are.
+            // The previous holder may have changed the node list.
             if others(app, more).is_subset(&asked) {
                 return Ok(hold(app.clone(), asked.into_iter().collect(), wanted));
             }
@@ -100,7 +99,7 @@ pub async fn take(
         };
         let is_late = Instant::now() >= deadline;
         if is_late || other.id < wanted.id {
-            leave(app, &answering, &wanted.id).await;
+            release(app, &answering, &wanted.id).await;
         }
         if is_late {
             return Err(other.what.unwrap_or_default());
@@ -115,10 +114,10 @@ fn others(app: &App, more: &BTreeSet<String>) -> BTreeSet<String> {
     nodes.filter(|name| *name != app.host).collect()
 }
 
-/// Takes or renews the turn here and at the nodes; those that have nothing to say to it are left out from
-/// then on. Who came first of those that have it instead.
+/// Takes or renews the lease here and on `nodes`, and drops those that do not answer from the list. Returns the
+/// earliest other holder.
 async fn take_at(app: &Arc<App>, nodes: &mut Vec<String>, wanted: &Holder) -> Option<Holder> {
-    if let Some(other) = app.alone.take(wanted) {
+    if let Some(other) = app.lease.take(wanted) {
         return Some(other);
     }
     let mut others: Vec<Holder> = Vec::new();
@@ -133,25 +132,25 @@ async fn take_at(app: &Arc<App>, nodes: &mut Vec<String>, wanted: &Holder) -> Op
     others.into_iter().min_by(|a, b| a.id.cmp(&b.id))
 }
 
-async fn leave(app: &Arc<App>, nodes: &[String], id: &str) {
-    app.alone.leave(id);
+async fn release(app: &Arc<App>, nodes: &[String], id: &str) {
+    app.lease.release(id);
     ask(app, nodes, &Holder { id: id.to_owned(), what: None }).await;
 }
 
 async fn ask(app: &Arc<App>, nodes: &[String], holder: &Holder) -> peers::Answers<Option<Holder>> {
-    // Whether the user may do what he wants the turn for is decided already.
+    // The command that wants the lock is already authorised.
     peers::call_all(app, nodes, rest::CLUSTER_TURN, holder, &User::superuser(), peers::STATUS_TIME).await
 }
 
-fn hold(app: Arc<App>, nodes: Vec<String>, holder: Holder) -> Turn {
-    let (turn, mut ended) = oneshot::channel::<()>();
+fn hold(app: Arc<App>, nodes: Vec<String>, holder: Holder) -> Guard {
+    let (guard, mut ended) = oneshot::channel::<()>();
     tokio::spawn(async move {
         while tokio::time::timeout(RENEWAL, &mut ended).await.is_err() {
             take_at(&app, &mut nodes.clone(), &holder).await;
         }
-        leave(&app, &nodes, &holder.id).await;
+        release(&app, &nodes, &holder.id).await;
     });
-    Turn(turn)
+    Guard(guard)
 }
 
 #[cfg(test)]
@@ -159,18 +158,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_has_one_holder() {
-        let place = Place::default();
+    fn a_lease_has_one_holder() {
+        let lease = Lease::default();
         let holder = |id: &str| Holder { id: id.to_owned(), what: Some(format!("what {id} does")) };
-        assert_eq!(place.take(&holder("1")), None);
-        assert_eq!(place.take(&holder("1")), None, "renewed");
-        assert_eq!(place.take(&holder("2")), Some(holder("1")));
-        place.leave("2");
-        assert_eq!(place.take(&holder("2")), Some(holder("1")));
-        place.leave("1");
-        assert_eq!(place.take(&holder("2")), None);
-        // Of one who crashed nothing is left.
-        place.now().as_mut().unwrap().1 = Instant::now();
-        assert_eq!(place.take(&holder("3")), None);
+        assert_eq!(lease.take(&holder("1")), None);
+        assert_eq!(lease.take(&holder("1")), None, "renewed");
+        assert_eq!(lease.take(&holder("2")), Some(holder("1")));
+        lease.release("2");
+        assert_eq!(lease.take(&holder("2")), Some(holder("1")));
+        lease.release("1");
+        assert_eq!(lease.take(&holder("2")), None);
+        // The lease of a crashed holder expires.
+        lease.now().as_mut().unwrap().1 = Instant::now();
+        assert_eq!(lease.take(&holder("3")), None);
     }
 }

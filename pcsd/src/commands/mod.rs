@@ -110,7 +110,7 @@ pub struct Ctx {
     /// Held from the first lost race of a change until it is made.
     pub turn: Arc<tokio::sync::Mutex<Option<OwnedMutexGuard<()>>>>,
     /// Of a command that changes what all nodes share.
-    alone: Arc<Mutex<Option<cluster_lock::Turn>>>,
+    alone: Arc<Mutex<Option<cluster_lock::Guard>>>,
 }
 
 /// The command did not succeed; its reports say why.
@@ -131,7 +131,7 @@ impl Ctx {
         let named = named.filter_map(|node| Some(node["name"].as_str()?.to_owned())).collect();
         let words = command.trim_start_matches("rhapsody.").replace(['.', '_'], " ");
         let what = format!("'{words}' of {} on {}", self.user.name, self.app.host);
-        let patience = cluster_lock::PATIENCE.min(self.request_time(cluster_lock::PATIENCE));
+        let patience = cluster_lock::TIMEOUT.min(self.request_time(cluster_lock::TIMEOUT));
         let turn = cluster_lock::take(&self.app, what, &named, patience)
             .await
             .map_err(|other| self.stop(messages::another_change_in_progress(&other)))?;
@@ -225,7 +225,7 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
         reports.push(Report::error(messages::not_authorized(&user.name, &command_name)));
         return (TaskFinish::Fail, Value::Null);
     }
-    let _turn = app.turns.next(&user, &command_name, access).await;
+    let _permit = app.request_limits.acquire(&user, &command_name, access).await;
     let ctx = Ctx::new(app.clone(), user.clone(), options, reports.clone());
     let is_alone = own.map_or_else(|| conf::changes(&command_name), |row| row.alone);
     if is_alone && ctx.others_wait(&command_name, &params).await.is_err() {

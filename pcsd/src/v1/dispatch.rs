@@ -42,7 +42,7 @@ pub struct Call {
 
 impl Call {
     pub fn reply(&self, status: u16, content_type: &'static str, body: Bytes) -> Response {
-        let mut response = Response::new(self.app.outbox.body(body, &self.peer.place.cut));
+        let mut response = Response::new(self.app.outbox.body(body, &self.peer.slot.cut));
         *response.status_mut() = StatusCode::from_u16(status).unwrap_or_default();
         response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
         response

@@ -64,7 +64,7 @@ pub async fn run(
         reports: sink.list(),
     };
     if options.dry_run {
-        let _permit = app.turns.next(&user, name, access).await;
+        let _permit = app.request_limits.acquire(&user, name, access).await;
         let ctx = Ctx::new(app.clone(), user, Default::default(), sink.clone());
         let (preview, result) = Box::pin(preview::run(&ctx, name, params)).await.map_err(|_| failed())?;
         return Ok(outcome(

@@ -1,6 +1,6 @@
 //! `resource.move_autoclean`: away from a node and stay away, without a constraint left behind.
 
-use super::undo_log::Owed;
+use super::undo_log::UndoEntry;
 use super::{Step, Trial, attempt, effects, inside, nodes_of, touched_by};
 use crate::commands::cib::current;
 use crate::commands::live::ATTEMPTS_MAX;
@@ -19,20 +19,20 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     let wait = Wait::seconds(params.wait_timeout);
     let id = &params.resource_id;
     let step = step(&params);
-    let mut owed = None;
+    let mut undo = None;
     for n in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, &step).await?;
         let made = check(ctx, &params, &trial).await?;
-        owed = Owed::constraint(ctx, trial, &made, n < ATTEMPTS_MAX).await?;
-        if owed.is_some() {
+        undo = UndoEntry::constraint(ctx, trial, &made, n < ATTEMPTS_MAX).await?;
+        if undo.is_some() {
             break;
         }
     }
     ctx.info(messages::resource_move_constraint_created_for_now(id));
     let arrived = wait::idle(ctx, wait).await;
     // Taken back in any case: it was for the moment only.
-    if let Some(owed) = owed {
-        owed.pay(ctx).await?;
+    if let Some(undo) = undo {
+        undo.roll_back(ctx).await?;
     }
     ctx.info(messages::resource_move_constraint_removed(id));
     arrived?;

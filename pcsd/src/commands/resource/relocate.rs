@@ -1,6 +1,6 @@
 //! `resource relocate run`: resources to where they would be if nothing kept them where they are.
 
-use super::undo_log::Owed;
+use super::undo_log::UndoEntry;
 use super::{Step, change, simulate};
 use crate::commands::cib::current;
 use crate::commands::wait;
@@ -45,14 +45,14 @@ pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
                 ..Request::default()
             };
             made.push(
-                Owed::by(ctx, &Step::new(table::CONSTRAINT_LOCATION_ADD, &request), &constraint).await?,
+                UndoEntry::by(ctx, &Step::new(table::CONSTRAINT_LOCATION_ADD, &request), &constraint).await?,
             );
         }
     }
     ctx.info(messages::wait_for_idle_started(None));
     let arrived = wait::quietly(ctx, Wait::AsLongAsUsual).await;
-    for owed in made {
-        owed.pay(ctx).await?;
+    for undo in made {
+        undo.roll_back(ctx).await?;
     }
     arrived?;
     wait::quietly(ctx, Wait::AsLongAsUsual).await?;

@@ -1,7 +1,7 @@
 //! `resource.restart`: stop and start, everywhere or on one node, and leave the configuration as it was.
 
 use super::stopping::Kept;
-use super::undo_log::Owed;
+use super::undo_log::UndoEntry;
 use super::{Step, attempt, nodes_of};
 use crate::commands::cib::{self, current};
 use crate::commands::wait;
@@ -89,10 +89,10 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<B
 async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
     let ban = Request { resource_id: id.to_owned(), node: Some(node.to_owned()), ..Request::default() };
     let (step, name) = (Step::new(table::RESOURCE_BAN, &ban), format!("cli-ban-{id}-on-{node}"));
-    let owed = Owed::by(ctx, &step, &name).await?;
+    let undo = UndoEntry::by(ctx, &step, &name).await?;
     let stopped = wait::quietly(ctx, wait).await;
     let left = current(ctx).await.map(|cib| nodes_of(&cib, id, false));
-    owed.pay(ctx).await?;
+    undo.roll_back(ctx).await?;
     stopped?;
     left
 }

@@ -1,6 +1,6 @@
-//! What a command has changed for the moment only, it owes to take back. That is written down first: the
-//! command may be ended, and so may this daemon (an upgrade, a power cut); then the next one does it. While
-//! this node is no member, the coordinator of our own engine does not wait for that.
+//! Rolls back the temporary changes of a command. The rollback is written to disk first, so that the next pcsd
+//! completes it if this one ends (an upgrade, a power cut). While this node is not a member, the DC of the
+//! embedded engine rolls back by itself.
 
 use super::{Step, Trial, attempt, change};
 use crate::app::App;
@@ -16,25 +16,26 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// Where there is no quorum it is tried again so often, and so long. By then somebody has looked.
-const AGAIN: Duration = Duration::from_secs(2);
+/// Without quorum a rollback is retried for ten minutes.
+const RETRY: Duration = Duration::from_secs(2);
 const TRIES: u32 = 300;
 
 #[must_use]
-pub struct Owed {
+pub struct UndoEntry {
     app: Arc<App>,
     path: PathBuf,
-    note: Step,
+    rollback: Step,
     is_open: bool,
 }
 
-impl Owed {
+impl UndoEntry {
     /// Runs an operation that makes the constraint `id`.
-    pub(super) async fn by(ctx: &Ctx, step: &Step, id: &str) -> Result<Owed, Stop> {
+    pub(super) async fn by(ctx: &Ctx, step: &Step, id: &str) -> Result<UndoEntry, Stop> {
         for n in 1..=ATTEMPTS_MAX {
-            if let Some(owed) = Owed::constraint(ctx, attempt(ctx, step).await?, id, n < ATTEMPTS_MAX).await?
+            if let Some(undo) =
+                UndoEntry::constraint(ctx, attempt(ctx, step).await?, id, n < ATTEMPTS_MAX).await?
             {
-                return Ok(owed);
+                return Ok(undo);
             }
         }
         Err(Stop)
@@ -48,7 +49,7 @@ impl Owed {
         trial: Trial,
         id: &str,
         again: bool,
-    ) -> Result<Option<Owed>, Stop> {
+    ) -> Result<Option<UndoEntry>, Stop> {
         let Trial { old, mut new, .. } = trial;
         let own = rhapsody_cib::ids::for_now(id, old.version().epoch, &own_name(&ctx.app));
         if let Some(made) = ids::find(&new, id) {
@@ -57,73 +58,77 @@ impl Owed {
         if let Some((section, before)) = new.constraints().zip(ids::find(&old, id)) {
             new.copy_from(section, usize::MAX, &old, before);
         }
-        let owed = Owed::note(ctx, Step::remove_constraints(vec![own]));
+        let undo = UndoEntry::record(ctx, Step::remove_constraints(vec![own]));
         if apply(ctx, &old, new, false, again).await? {
-            return Ok(Some(owed));
+            return Ok(Some(undo));
         }
-        owed.forget();
+        undo.forget();
         Ok(None)
     }
 
-    /// To be said before the change: the operation that takes it back.
-    fn note(ctx: &Ctx, note: Step) -> Owed {
+    /// Records the rollback; call it before the change.
+    fn record(ctx: &Ctx, rollback: Step) -> UndoEntry {
         static LAST: AtomicU64 = AtomicU64::new(0);
-        let folder = ctx.app.paths.pcsd("owed");
+        let directory = ctx.app.paths.pcsd("owed");
         let number = LAST.fetch_add(1, Ordering::Relaxed);
-        let path = folder.join(format!("{}-{}-{number}.json", unix_seconds(), std::process::id()));
-        let text = serde_json::to_vec(&note).unwrap_or_default();
-        let kept = files::private_folder(&folder).and_then(|()| files::write_whole(&path, &text, 0o600));
+        let path = directory.join(format!("{}-{}-{number}.json", unix_seconds(), std::process::id()));
+        let text = serde_json::to_vec(&rollback).unwrap_or_default();
+        let kept = files::private_folder(&directory).and_then(|()| files::write_whole(&path, &text, 0o600));
         if let Err(error) = kept {
             // The command works all the same, as long as this daemon does.
             tracing::warn!("{} cannot be written: {error}", path.display());
         }
-        Owed { app: ctx.app.clone(), path, note, is_open: true }
+        UndoEntry { app: ctx.app.clone(), path, rollback, is_open: true }
     }
 
-    pub async fn pay(self, ctx: &Ctx) -> Result<(), Stop> {
-        change(ctx, &self.note).await?;
+    pub async fn roll_back(self, ctx: &Ctx) -> Result<(), Stop> {
+        change(ctx, &self.rollback).await?;
         self.forget();
         Ok(())
     }
 
-    /// Nothing was changed, or it is taken back.
+    /// Nothing was changed, or it is rolled back.
     fn forget(mut self) {
         self.is_open = false;
         let _ = files::remove(&self.path);
     }
 }
 
-impl Drop for Owed {
+impl Drop for UndoEntry {
     fn drop(&mut self) {
         if let (true, Ok(runtime)) = (self.is_open, tokio::runtime::Handle::try_current()) {
-            runtime.spawn(pay_later(self.app.clone(), self.path.clone(), self.note.clone()));
+            runtime.spawn(retry_rollback(self.app.clone(), self.path.clone(), self.rollback.clone()));
         }
     }
 }
 
-async fn pay_later(app: Arc<App>, path: PathBuf, note: Step) {
+async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
     for _ in 0..TRIES {
         let reports = Sink::default();
         let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), reports.clone());
-        let done = change(&ctx, &note).await.is_ok();
-        // Or somebody else has taken it back.
+        let done = change(&ctx, &rollback).await.is_ok();
+        // It may have been rolled back already.
         if done || reports.list().iter().any(|report| report.message.code.ends_with("_NOT_FOUND")) {
-            tracing::info!("{} completed the rollback of an interrupted command", note.command);
+            tracing::info!("{} completed the rollback of an interrupted command", rollback.command);
             let _ = files::remove(&path);
             return;
         }
-        tokio::time::sleep(AGAIN).await;
+        tokio::time::sleep(RETRY).await;
     }
-    tracing::error!("{} {} failed; an interrupted command was not rolled back", note.command, note.params);
+    tracing::error!(
+        "{} {} failed; an interrupted command was not rolled back",
+        rollback.command,
+        rollback.params
+    );
     let _ = files::remove(&path);
 }
 
-/// What an earlier daemon has left.
-pub fn settle(app: &Arc<App>) {
+/// Completes the rollbacks that an earlier pcsd left.
+pub fn recover(app: &Arc<App>) {
     let notes = std::fs::read_dir(app.paths.pcsd("owed")).into_iter().flatten().flatten();
     for path in notes.map(|entry| entry.path()) {
         match read(&path) {
-            Some(note) => drop(tokio::spawn(pay_later(app.clone(), path, note))),
+            Some(rollback) => drop(tokio::spawn(retry_rollback(app.clone(), path, rollback))),
             None => drop(files::remove(&path)),
         }
     }

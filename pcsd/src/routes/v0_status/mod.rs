@@ -28,7 +28,7 @@ pub async fn status(call: Call) -> Reply {
     if form.get("brief").is_some() {
         return Reply::v0(&json!({"node": node}));
     }
-    let _turn = app.turns.next(&call.user, &call.path, Access::Needs(Permission::Read)).await;
+    let _permit = app.request_limits.acquire(&call.user, &call.path, Access::Needs(Permission::Read)).await;
     let cib = cib::current(&context(&call)).await.unwrap_or_else(|_| Cib::empty());
     let with_operations = form.get("operations") == Some("1");
     let built = tokio::task::spawn_blocking(move || {

@@ -79,11 +79,11 @@ impl Listener {
     ) -> Result<Listener, Problem> {
         let hidden = authorize(app, user).await?;
         let hub = Hub::of(app).await;
-        let (mut log, cut) = (lock(&hub.log), peer.place.cut.clone());
+        let (mut log, cut) = (lock(&hub.log), peer.slot.cut.clone());
         let (position, gap) = log.position_after(last_event_id);
         let id = log.register(position, &user.name, cut.clone());
         let id = id.ok_or_else(|| Problem::refused(429, "there are too many event listeners"))?;
-        peer.place.release();
+        peer.slot.release();
         let (gap, published) = (gap.map(Arc::new), hub.published.subscribe());
         Ok(Listener {
             app: app.clone(),
