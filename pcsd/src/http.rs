@@ -4,7 +4,6 @@ use crate::app::App;
 use crate::auth::User;
 use axum::body::Bytes;
 use serde_json::{Value, json};
-use std::borrow::Cow;
 use std::sync::Arc;
 
 /// A request whose sender may make it.
@@ -126,36 +125,14 @@ impl Form {
 }
 
 fn decode_into(text: &str, pairs: &mut Vec<(String, String)>) {
-    for part in text.split('&').filter(|part| !part.is_empty()) {
-        let (name, value) = part.split_once('=').unwrap_or((part, ""));
-        pairs.push((decode(name).into_owned(), decode(value).into_owned()));
-    }
+    pairs.extend(form_urlencoded::parse(text.as_bytes()).into_owned());
 }
 
-/// `%41` and `+`; broken escapes stay as they are, broken UTF-8 is replaced.
-fn decode(text: &str) -> Cow<'_, str> {
-    if !text.contains(['%', '+']) {
-        return Cow::Borrowed(text);
-    }
-    Cow::Owned(String::from_utf8_lossy(&decode_bytes(text.as_bytes())).into_owned())
-}
-
+/// `form_urlencoded` decodes only to text.
 fn decode_bytes(bytes: &[u8]) -> Vec<u8> {
-    let mut out = Vec::with_capacity(bytes.len());
-    let mut index = 0;
-    while index < bytes.len() {
-        let digits = bytes.get(index + 1..index + 3).and_then(|two| std::str::from_utf8(two).ok());
-        match (bytes[index], digits.and_then(|two| u8::from_str_radix(two, 16).ok())) {
-            (b'%', Some(byte)) => {
-                out.push(byte);
-                index += 2;
-            }
-            (b'+', _) => out.push(b' '),
-            (byte, _) => out.push(byte),
-        }
-        index += 1;
-    }
-    out
+    let parts =
+        bytes.split(|byte| *byte == b'+').map(|part| percent_encoding::percent_decode(part).collect());
+    parts.collect::<Vec<Vec<u8>>>().join(&b' ')
 }
 
 /// Encodes form pairs for a peer.
@@ -171,27 +148,11 @@ pub fn encode_bytes(pairs: &[(&str, &[u8])]) -> String {
         if !out.is_empty() {
             out.push('&');
         }
-        encode_into(name.as_bytes(), &mut out);
+        out.extend(form_urlencoded::byte_serialize(name.as_bytes()));
         out.push('=');
-        encode_into(value, &mut out);
+        out.extend(form_urlencoded::byte_serialize(value));
     }
     out
-}
-
-fn encode_into(bytes: &[u8], out: &mut String) {
-    for byte in bytes {
-        match *byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
-                out.push(char::from(*byte))
-            }
-            byte => {
-                const DIGITS: &[u8; 16] = b"0123456789ABCDEF";
-                out.push('%');
-                out.push(DIGITS[usize::from(byte >> 4)] as char);
-                out.push(DIGITS[usize::from(byte & 15)] as char);
-            }
-        }
-    }
 }
 
 #[cfg(test)]

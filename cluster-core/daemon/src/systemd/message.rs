@@ -2,7 +2,6 @@
 
 use anyhow::{Context as _, ensure};
 use serde::Serialize;
-use zbus::zvariant;
 use zvariant::serialized::{Context, Data};
 use zvariant::{Endian, OwnedValue, Signature, Structure, StructureBuilder, Type, Value};
 
