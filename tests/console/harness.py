@@ -30,6 +30,9 @@ class Lab:
 
     def start(self, token_ms: int) -> None:
         self.run("up", *(["--systemd"] if ENGINE == "pacemaker" else []))
+        if ENGINE == "pacemaker":
+            for node in ("n1", "n2", "n3"):
+                self.shell("ln -sf rhapsody-agent /usr/sbin/fence_rhapsody_lab", node)
         hosts = " ".join(f"n{n} addr=10.77.0.1{n}" for n in (1, 2, 3))
         self.shell(f"""
             rhapsody host auth {hosts} -u hacluster -p rhapsody

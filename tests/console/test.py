@@ -221,9 +221,9 @@ def fence(page: Page, lab: Lab) -> None:
     press(page.locator("#node-n2"), "Fence")
     press(page.get_by_role("dialog"), "Fence")
     expect(page.get_by_label("Type n2 to confirm")).to_have_attribute("aria-invalid", "true")
-    assert "10.77.0.12  on" in lab.run("list")
+    assert "of n2" not in lab.shell("rhapsody stonith history")
     confirm(page, "Fence", "n2")
-    assert "10.77.0.12  off" in lab.run("list")
+    assert "of n2 successful" in lab.shell("rhapsody stonith history")
     expect(page.locator("#problems")).to_contain_text("no quorum")
 
 
