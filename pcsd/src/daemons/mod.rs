@@ -98,7 +98,7 @@ impl Daemon {
         };
         tool::run(paths, "systemctl", &[verb, unit]).await?;
         if verb == "stop" {
-            // The client can fail as its device leaves corosync.conf, and the host would stay degraded.
+            // The client sometimes ends as a failed unit, and the host would stay degraded.
             let _ = tool::run(paths, "systemctl", &["reset-failed", unit]).await;
         }
         Ok(())
@@ -107,6 +107,9 @@ impl Daemon {
 
 /// Leaves nothing that would start, or speak for the cluster, on a host that is no longer its node.
 pub async fn leave_cluster(app: &App) -> Result<()> {
+    if Daemon::Qdevice.supported(app).is_ok() {
+        Daemon::Qdevice.control(app, ServiceAction::Stop).await?;
+    }
     for daemon in [Daemon::Qdevice, Daemon::Sbd] {
         if daemon.supported(app).is_ok() && daemon.state(app).await.enabled {
             daemon.control(app, ServiceAction::Disable).await?;
