@@ -99,7 +99,9 @@ def outdated_preview(page: Page, lab: Lab) -> None:
     press(page.locator("#problems"), "End standby")
     confirm(page, "End standby")
     page.goto("/ui/changes")
-    expect(page.locator(".log")).to_contain_text(re.compile("User hacluster .*User root [^.]*location-vip"))
+    # Pacemaker's log names no users.
+    users = "User hacluster .*User root [^.]*" if ENGINE == "embedded" else ""
+    expect(page.locator(".log")).to_contain_text(re.compile(f"{users}location-vip"))
     audit(page)
 
 
@@ -107,7 +109,7 @@ def other_actions(page: Page, lab: Lab) -> None:
     """Their dialogs work like the ones above, so only the requests are made."""
     csrf = csrf_token(page)
     for dialog, fields, expected in [
-        ("resource", {"name": "job", "agent": "ocf:rhapsody:Dummy"}, "job .*Started"),
+        ("resource", {"name": "job", "agent": "ocf:heartbeat:Dummy"}, "job .*Started"),
         ("restart", {"id": "job"}, "job .*Started"),
         ("cleanup", {"id": "job"}, "job .*Started"),
         ("disable", {"id": "job"}, "job .*Disabled"),
@@ -186,7 +188,8 @@ def crash_and_timeline(page: Page, lab: Lab) -> None:
     page.set_viewport_size({"width": 320, "height": 700})
     audit(page)
     page.get_by_role("link", name="History").click()
-    expect(page.locator(".timeline li")).to_contain_text(["detection", "fencing", "recovery"])
+    detection = ["detection"] if ENGINE == "embedded" else []
+    expect(page.locator(".timeline li")).to_contain_text([*detection, "fencing", "recovery"])
     audit(page)
 
 

@@ -44,7 +44,7 @@ fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry
                 time_ms: event.wall_ms,
                 is_progress: priority > Priority::Warning
                     && (event.code == "transition" || event.fields["phase"] == "start"),
-                is_change: matches!(event.code.as_str(), "change" | "command"),
+                is_change: matches!(event.code.as_str(), "change" | "command" | "configuration"),
                 priority,
                 lines,
             })
