@@ -29,14 +29,14 @@ class Lab:
         return self.run("exec", node, "--", "sh", "-ec", script)
 
     def start(self, token_ms: int) -> None:
-        self.run("up", *(["--systemd"] if ENGINE == "pacemaker" else []))
+        self.run("up", "--systemd" if ENGINE == "pacemaker" else f"--token={token_ms}")
         if ENGINE == "pacemaker":
             for node in ("n1", "n2", "n3"):
                 self.shell("ln -sf rhapsody-agent /usr/sbin/fence_rhapsody_lab", node)
         hosts = " ".join(f"n{n} addr=10.77.0.1{n}" for n in (1, 2, 3))
         self.shell(f"""
             rhapsody host auth {hosts} -u hacluster -p rhapsody
-            rhapsody cluster setup shop {hosts} totem token={token_ms} --engine {ENGINE} --start --wait=180
+            rhapsody cluster setup shop {hosts} --engine {ENGINE} --start --wait=180
             rhapsody property set stonith-action=off
             rhapsody resource defaults update resource-stickiness=100
             rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2 n3'
