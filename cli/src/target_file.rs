@@ -13,6 +13,7 @@ use rhapsody_ops::Env;
 use rhapsody_ops::batch::{Batch, Invalid};
 use rhapsody_ops::work::NodeNames;
 use serde_json::Value;
+use std::cell::OnceCell;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -26,6 +27,8 @@ pub struct FileTarget {
     pub(crate) batch: Option<Batch>,
     /// This is a copy of the live CIB.
     live: bool,
+    /// The nodes of corosync.conf, read once for all commands of a batch.
+    nodes: OnceCell<Vec<NodeNames>>,
 }
 
 /// What a new file begins with: a schema that every Pacemaker since 2.0 knows.
@@ -59,7 +62,7 @@ impl FileTarget {
             Err(error) => return Err(unreadable(&path, &error)),
         };
         let cib = parse(&path, seen.as_deref())?;
-        Ok(FileTarget { path, cib, seen, agents: agents(), batch: None, live: false })
+        Ok(FileTarget { path, cib, seen, agents: agents(), batch: None, live: false, nodes: OnceCell::new() })
     }
 
     /// A copy of the live CIB, which is never written to a file.
@@ -67,19 +70,43 @@ impl FileTarget {
         let cib = Cib::parse(text)
             .map_err(|error| Failure::Message(format!("unable to parse the live CIB: {error}")))?;
         let batch = Some(Batch::new(&cib));
-        Ok(FileTarget { path: PathBuf::new(), cib, seen: None, agents: agents(), batch, live: true })
+        Ok(FileTarget {
+            path: PathBuf::new(),
+            cib,
+            seen: None,
+            agents: agents(),
+            batch,
+            live: true,
+            nodes: OnceCell::new(),
+        })
     }
 
     /// A CIB that is only shown.
     pub fn to_be_read(cib: Cib) -> Self {
-        FileTarget { path: PathBuf::new(), cib, seen: None, agents: agents(), batch: None, live: false }
+        FileTarget {
+            path: PathBuf::new(),
+            cib,
+            seen: None,
+            agents: agents(),
+            batch: None,
+            live: false,
+            nodes: OnceCell::new(),
+        }
     }
 
     /// A CIB that is written nowhere.
     #[cfg(test)]
     pub fn in_memory(cib: Cib, agents: Box<dyn Agents>) -> Self {
         let batch = Some(Batch::new(&cib));
-        FileTarget { path: PathBuf::new(), cib, seen: None, agents, batch, live: false }
+        FileTarget {
+            path: PathBuf::new(),
+            cib,
+            seen: None,
+            agents,
+            batch,
+            live: false,
+            nodes: OnceCell::new(),
+        }
     }
 
     /// Changes stay in memory from now on.
@@ -93,7 +120,12 @@ impl FileTarget {
     }
 
     pub fn env(&self) -> Env<'_> {
-        Env { agents: &*self.agents, now: now(), live: self.live, nodes: nodes() }
+        Env {
+            agents: &*self.agents,
+            now: now(),
+            live: self.live,
+            nodes: self.nodes.get_or_init(nodes).clone(),
+        }
     }
 
     pub fn cib(&self) -> &Cib {
@@ -110,7 +142,12 @@ impl FileTarget {
     }
 
     pub fn run_command(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
-        let env = Env { agents: &*self.agents, now: now(), live: self.live, nodes: nodes() };
+        let env = Env {
+            agents: &*self.agents,
+            now: now(),
+            live: self.live,
+            nodes: self.nodes.get_or_init(nodes).clone(),
+        };
         let mut outcome = match &mut self.batch {
             Some(batch) => batch.run(name, params.clone(), &mut self.cib, &env),
             None => rhapsody_ops::run(name, params.clone(), &mut self.cib, &env),
