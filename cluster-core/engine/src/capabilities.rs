@@ -41,6 +41,8 @@ pub struct Capabilities {
     pub all_settings: bool,
     /// Membership passes a token around, so its timeout has to grow with the number of nodes.
     pub token_ring: bool,
+    /// Tabs and line breaks in values are stored unchanged.
+    pub keeps_whitespace: bool,
     /// Otherwise the cluster may run without our pcsd, and root's commands start a private one.
     pub needs_pcsd: bool,
     pub nodes_max: Option<usize>,
@@ -52,6 +54,7 @@ const EMBEDDED: Capabilities = Capabilities {
     external_daemons: false,
     all_settings: false,
     token_ring: false,
+    keeps_whitespace: true,
     needs_pcsd: true,
     nodes_max: Some(32),
 };
@@ -69,6 +72,7 @@ const PACEMAKER: Capabilities = Capabilities {
     external_daemons: true,
     all_settings: true,
     token_ring: true,
+    keeps_whitespace: false,
     needs_pcsd: false,
     nodes_max: None,
 };

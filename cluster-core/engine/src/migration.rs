@@ -4,6 +4,7 @@
 use crate::{AttributeUpdate, Capabilities, Feature, TicketValues, node_state};
 use rhapsody_cib::{Cib, Element, Version, nvpair, unsupported};
 use rhapsody_conf::Conf;
+use rhapsody_status::Status;
 use std::collections::BTreeSet;
 
 pub const MAINTENANCE: &str = "maintenance-mode";
@@ -42,6 +43,17 @@ pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
             feature.description()
         ));
     }
+    found.obstacles.extend(blocked(cib).iter().map(|id| {
+format!("resource '{id}' is blocked by a failure that the new engine would not know of; repair it and run 'rhapsody resource cleanup'")
+}));
+    if !target.keeps_whitespace {
+        found.obstacles.extend(with_line_breaks(cib).map(|id| {
+            format!(
+                "'{id}' has a tab or line break in its value, which the {} engine would change",
+                target.engine
+            )
+        }));
+    }
     if let Some(max) = target.nodes_max.filter(|max| settings.nodes.len() > *max) {
         found.obstacles.push(format!("the {} engine supports at most {max} nodes", target.engine));
     }
@@ -58,6 +70,22 @@ pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
         found.warnings.push(format!("The token timeout is short for Corosync; consider 'rhapsody cluster config update totem token={TOKEN_RING_MS}'"));
     }
     found
+}
+
+fn blocked(cib: &Cib) -> BTreeSet<String> {
+    let status = Status::new(cib, rhapsody_host::unix_seconds() as i64);
+    let all = status.resources.iter().flat_map(|entry| entry.primitives());
+    all.filter(|resource| resource.failed && resource.blocked)
+        .map(|resource| resource.id.to_string())
+        .collect()
+}
+
+/// The ids of parameters, attributes and expressions that are carried over and contain a tab or a line break.
+fn with_line_breaks(cib: &Cib) -> impl Iterator<Item = &str> {
+    cib.descendants(cib.root())
+        .filter(|element| cib.attr(*element, "name").is_none_or(is_carried))
+        .filter(|element| cib.attr(*element, "value").is_some_and(|value| value.contains(['\t', '\n', '\r'])))
+        .filter_map(|element| cib.attr(element, "id"))
 }
 
 fn resource_elements(cib: &Cib) -> impl Iterator<Item = Element> {
@@ -109,10 +137,8 @@ pub fn without_status(mut cib: Cib) -> Cib {
 
 /// The CIB as if every node had been told to stop, to see that maintenance protects every resource.
 pub fn shutting_down(mut cib: Cib) -> Cib {
-    for state in node_state::all(&cib).map(|(_, state)| state).collect::<Vec<_>>() {
-        let transient = nvpair::block_mut(&mut cib, state, "transient_attributes");
-        let set = nvpair::block_mut(&mut cib, transient, "instance_attributes");
-        nvpair::set(&mut cib, set, "shutdown", "1");
+    for node in node_state::all(&cib).map(|(node, _)| node.to_owned()).collect::<Vec<_>>() {
+        set_attribute(&mut cib, &node, "shutdown", "1");
     }
     cib
 }
@@ -130,12 +156,21 @@ pub fn without_failures(mut cib: Cib) -> Cib {
     cib
 }
 
+fn is_carried(attribute: &str) -> bool {
+    UNFENCING.contains(&attribute)
+        || !(attribute.starts_with('#') || matches!(attribute, "shutdown" | "terminate" | "probe_complete"))
+}
+
+/// Sets a transient attribute in a saved CIB.
+pub fn set_attribute(cib: &mut Cib, node: &str, name: &str, value: &str) {
+    let Some(state) = cib.node_state(node) else { return };
+    let transient = nvpair::block_mut(cib, state, "transient_attributes");
+    let set = nvpair::block_mut(cib, transient, "instance_attributes");
+    nvpair::set(cib, set, name, value);
+}
+
 /// Fail counts and promotion scores are among them.
 pub fn attributes(cib: &Cib) -> Vec<AttributeUpdate> {
-    let is_carried = |name: &str| {
-        UNFENCING.contains(&name)
-            || !(name.starts_with('#') || matches!(name, "shutdown" | "terminate" | "probe_complete"))
-    };
     let online = node_state::all(cib).filter(|(_, state)| node_state::is_online(cib, *state));
     let all = online.flat_map(|(node, state)| {
         node_state::attributes(cib, state).map(move |(name, value)| (node, name, value))
@@ -160,6 +195,25 @@ pub fn tickets(cib: &Cib) -> Vec<(String, TicketValues)> {
         ))
     };
     section.into_iter().flat_map(|section| cib.children(section)).filter_map(ticket).collect()
+}
+
+/// Updates the tickets of a saved CIB with what the nodes saw later. If they disagree, a revocation wins, because
+/// another site may hold the ticket by now.
+pub fn update_tickets(cib: &mut Cib, mut seen: Vec<(String, TicketValues)>) {
+    let is_granted = |values: &TicketValues| {
+        values.iter().any(|(name, value)| name == "granted" && value.as_deref() == Some("true"))
+    };
+    seen.sort_by_key(|(_, values)| !is_granted(values));
+    let status = cib.status_mut();
+    for (id, values) in seen {
+        let section = cib.child(status, "tickets").unwrap_or_else(|| cib.append(status, "tickets"));
+        let known = cib.children(section).find(|state| cib.attr(*state, "id") == Some(&id));
+        let state = known.unwrap_or_else(|| cib.append(section, "ticket_state"));
+        cib.set_attr(state, "id", &id);
+        for (name, value) in values.iter().filter_map(|(name, value)| Some((name, value.as_ref()?))) {
+            cib.set_attr(state, name, value);
+        }
+    }
 }
 
 /// The full names of the systemd units that resources may stand for.
@@ -234,6 +288,39 @@ mod tests {
         );
         let names: Vec<String> = attributes(&cib("", &state)).into_iter().map(|update| update.name).collect();
         assert_eq!(names, ["fail-count-a#start_0", "#node-unfenced"]);
+    }
+
+    #[test]
+    fn a_value_that_the_target_would_change_is_an_obstacle() {
+        let cib = cib(
+            "<primitive id='r'><instance_attributes><nvpair id='p' name='p' value='a&#10;b'/></instance_attributes></primitive>",
+            "",
+        );
+        let obstacles = |engine| check(Capabilities::of(engine), &cib, &Conf::new()).obstacles;
+        assert!(obstacles(EngineKind::Pacemaker)[0].starts_with("'p' has a tab or line break"));
+        assert!(obstacles(EngineKind::Embedded).is_empty());
+    }
+
+    #[test]
+    fn a_blocked_resource_is_an_obstacle() {
+        let cib = Cib::parse(
+            "<cib have-quorum='1'><configuration><nodes><node id='1' uname='n1'/></nodes><resources>
+             <primitive id='r' class='lsb' type='x'><operations><op id='o' name='stop' interval='0' on-fail='block'/>
+             </operations></primitive></resources></configuration><status>
+             <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'><lrm><lrm_resources>
+             <lrm_resource id='r' class='lsb' type='x'><lrm_rsc_op id='r_last_0' operation='stop' call-id='2' interval='0'
+             op-status='0' rc-code='1' transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>");
+        let found = check(Capabilities::of(EngineKind::Embedded), &cib.unwrap(), &Conf::new());
+        assert!(found.obstacles[0].starts_with("resource 'r' is blocked"), "{found:?}");
+    }
+
+    #[test]
+    fn a_ticket_that_was_revoked_later_stays_revoked() {
+        let with =
+            |granted| cib("", &format!("<tickets><ticket_state id='t' granted='{granted}'/></tickets>"));
+        let mut saved = with(true);
+        update_tickets(&mut saved, [tickets(&with(false)), tickets(&with(true))].concat());
+        assert_eq!(tickets(&saved), tickets(&with(false)));
     }
 
     #[test]

@@ -9,15 +9,25 @@ use crate::peers;
 use anyhow::{Context, ensure};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
-use rhapsody_engine::{EngineError, EngineKind, migration};
+use rhapsody_engine::{EngineError, EngineKind, TicketValues, migration, node_state};
 use rhapsody_rest::ENGINE_SWITCH_PART;
 use rhapsody_rest::cluster::engine::SwitchPart;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 const TASK_TIME: Duration = Duration::from_secs(300);
+const STATUS_POLL: Duration = Duration::from_millis(50);
+
+/// What a node saw last of the status that is carried over.
+#[derive(Default, Serialize, Deserialize)]
+pub struct LastStatus {
+    /// Its own transient attributes.
+    pub attributes: BTreeMap<String, String>,
+    pub tickets: BTreeMap<String, TicketValues>,
+}
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -27,6 +37,7 @@ pub enum Task {
     /// Returns the reasons why this engine could not run this CIB here.
     Check(EngineKind, String),
     Record(Option<State>),
+    /// Returns [`LastStatus`].
     Stop,
     StopMembership,
     Install,
@@ -95,7 +106,7 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
             app.engines.record(engine.capabilities().engine)?;
             state::store(&app.paths, state.as_ref())?;
         }
-        Task::Stop => stop(app).await?,
+        Task::Stop => return Ok(json!(stop(app).await?)),
         Task::StopMembership => engine.stop_membership().await?,
         Task::Install => install(app).await?,
         Task::Start => engine.start().await?,
@@ -104,7 +115,7 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
     Ok(Value::Null)
 }
 
-async fn stop(app: &App) -> anyhow::Result<()> {
+async fn stop(app: &App) -> anyhow::Result<LastStatus> {
     let engine = app.engine();
     match engine.snapshot().await {
         Ok(snapshot) => ensure!(
@@ -116,7 +127,32 @@ async fn stop(app: &App) -> anyhow::Result<()> {
     }
     // A node that reboots from here on must not come back with this engine.
     engine.set_enabled(false).await?;
-    Ok(engine.stop().await?)
+    let mut last = LastStatus::default();
+    read_status(app, &mut last).await;
+    // The engine accepts attributes while it stops, and erases them when the node has left.
+    let follow = async {
+        loop {
+            tokio::time::sleep(STATUS_POLL).await;
+            read_status(app, &mut last).await;
+        }
+    };
+    tokio::select! {
+        stopped = engine.stop() => stopped?,
+        () = follow => {}
+    }
+    Ok(last)
+}
+
+async fn read_status(app: &App, last: &mut LastStatus) {
+    let Some(cib) = app.engine().snapshot().await.ok().and_then(|now| Cib::parse(&now.cib).ok()) else {
+        return;
+    };
+    last.tickets.extend(migration::tickets(&cib));
+    if let Some(state) = cib.node_state(&cluster_files::own_name(app)) {
+        last.attributes.extend(
+            node_state::attributes(&cib, state).map(|(name, value)| (name.to_owned(), value.to_owned())),
+        );
+    }
 }
 
 async fn install(app: &App) -> anyhow::Result<()> {

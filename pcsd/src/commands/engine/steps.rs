@@ -55,11 +55,20 @@ fn parse(ctx: &Ctx, xml: &str) -> Done<Cib> {
 }
 
 async fn stop(ctx: &Ctx, state: &mut State) -> Done {
-    everywhere(ctx, Task::Stop).await?;
+    let mut saved = parse(ctx, &state.cib)?;
+    let mut tickets = Vec::new();
+    for (node, last) in node::on::<node::LastStatus>(ctx, &ctx.nodes()?, Task::Stop).await? {
+        last.attributes
+            .iter()
+            .for_each(|(name, value)| migration::set_attribute(&mut saved, &node, name, value));
+        tickets.extend(last.tickets);
+    }
+    migration::update_tickets(&mut saved, tickets);
+    state.cib = saved.to_xml();
     everywhere(ctx, Task::StopMembership).await?;
     // Another administrator may have changed the configuration after it was saved.
     let stored = ctx.app.engine().stored_cib().map_err(|error| refused(ctx, &error.into()))?;
-    let (saved, Some(stored)) = (parse(ctx, &state.cib)?, stored) else { return Ok(()) };
+    let Some(stored) = stored else { return Ok(()) };
     let mut stored = parse(ctx, &stored)?;
     if stored.version().base() > saved.version().base() {
         let (root, empty) = (stored.root(), stored.status_mut());
@@ -95,10 +104,12 @@ async fn start(ctx: &Ctx) -> Done {
 }
 
 async fn restore(ctx: &Ctx, state: &State) -> Done {
-    let (engine, saved) = (ctx.app.engine(), parse(ctx, &state.cib)?);
+    let (engine, mut saved) = (ctx.app.engine(), parse(ctx, &state.cib)?);
     for update in migration::attributes(&saved) {
         engine.set_attribute(update).await.map_err(|error| refused(ctx, &error))?;
     }
+    // What was done to a ticket on the new engine is newer.
+    migration::update_tickets(&mut saved, migration::tickets(&cib::whole(ctx).await?));
     for (ticket, values) in migration::tickets(&saved) {
         engine.set_ticket(ticket, Some(values)).await.map_err(|error| refused(ctx, &error))?;
     }
