@@ -27,7 +27,8 @@ pub struct ResourceSpec {
     /// Meta attributes, such as `target-role` and `resource-stickiness`.
     #[serde(default)]
     pub meta: Attributes,
-    /// Each has a `name`, and options such as `interval` and `timeout`. The agent's defaults are added.
+    /// Each has a `name`, and options such as `interval` and `timeout`. A new resource also gets the agent's
+    /// defaults, and an action that an update leaves out returns to its default.
     #[serde(default)]
     pub operations: Vec<OperationOptions>,
     #[serde(default)]
@@ -145,7 +146,7 @@ fn update(
     Ok(())
 }
 
-/// Leaves the operations that a new resource would get. Unchanged ones keep their elements and ids.
+/// Operations are changed in place, because a spec does not show all that is nested in them.
 fn set_operations(
     work: &mut Work<'_>,
     target: &Target<'_>,
@@ -156,18 +157,31 @@ fn set_operations(
     let metadata = agent::metadata(work, agent, force);
     operations::check(work, &mut given, metadata.as_deref(), force);
     work.check()?;
+    let kind = |operation: &OperationOptions| {
+        (operation.get("name").cloned(), operation.get("role").and_then(|role| values::role(role)))
+    };
+    let mut existing: Vec<_> =
+        op_elements(&work.cib, primitive).into_iter().map(|op| (op, read_op(&work.cib, op))).collect();
+    let kinds: Vec<_> = given.iter().chain(existing.iter().map(|(_, options)| options)).map(kind).collect();
     let mut missing = operations::complete(work, given, metadata.as_deref(), true);
+    // Defaults for further actions would override the cluster's `op_defaults`.
+    missing.retain(|operation| kinds.contains(&kind(operation)));
     let cib = &mut work.cib;
-    for op in op_elements(cib, primitive) {
-        let current = read_op(cib, op);
-        let is_same = |wanted: &OperationOptions| {
-            comparable(wanted.iter().map(|(name, value)| (name.as_str(), value.as_str()))) == current
-        };
-        match missing.iter().position(is_same) {
-            Some(at) => drop(missing.remove(at)),
-            None => cib.remove(op),
-        }
+    for by_interval in [true, false] {
+        existing.retain(|(op, current)| {
+            let is_match = |wanted: &OperationOptions| {
+                kind(wanted) == kind(current)
+                    && (!by_interval || wanted.get("interval") == current.get("interval"))
+            };
+            let Some(at) = missing.iter().position(is_match) else { return true };
+            let wanted = missing.remove(at);
+            if comparable(wanted.iter().map(|(name, value)| (name.as_str(), value.as_str()))) != *current {
+                operations::rewrite(cib, *op, &wanted);
+            }
+            false
+        });
     }
+    existing.into_iter().for_each(|(op, _)| cib.remove(op));
     let parent = cib.child(primitive, "operations").unwrap_or_else(|| cib.append(primitive, "operations"));
     for operation in &missing {
         operations::append(cib, parent, target.id, operation);

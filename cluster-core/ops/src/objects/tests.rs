@@ -117,3 +117,16 @@ fn bad_specs_are_refused_with_their_cause() {
         assert!(!outcome.done && is_named, "{spec}: {outcome:?}");
     }
 }
+
+#[test]
+fn a_changed_operation_keeps_what_is_nested_in_it_and_brings_no_defaults() {
+    let cib = &mut cluster();
+    let stop = |timeout| json!({"operations": [{"name": "stop", "interval": "0s", "timeout": timeout}]});
+    assert!(run(OBJECT_PATCH, cib, Kind::Resource, "a", &stop("5")).changed);
+    let op = cib.by_id("a-stop-interval-0s").unwrap();
+    crate::nvset::update(cib, op, "meta_attributes", &[("on-fail".to_owned(), "block".to_owned())]);
+    assert!(run(OBJECT_PATCH, cib, Kind::Resource, "a", &stop("9")).changed);
+    assert_eq!(Kind::Resource.get(cib, "a").unwrap()["operations"], stop("9")["operations"]);
+    let op = cib.by_id("a-stop-interval-0s").unwrap();
+    assert_eq!(crate::nvset::value(cib, op, "meta_attributes", "on-fail"), Some("block"));
+}

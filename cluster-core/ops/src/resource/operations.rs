@@ -258,17 +258,8 @@ pub fn append(
         Some(id) => id.to_owned(),
         None => ids::free(doc, &format!("{resource}-{name}-interval-{}", ids::sanitized_part(interval))),
     };
-    let schema = doc.attr(doc.root(), "validate-with").map(str::to_owned);
     let op = doc.append(operations, "op");
-    for attribute in ATTRIBUTES {
-        match option(operation, attribute) {
-            Some(role) if *attribute == "role" => {
-                doc.set_attr(op, attribute, &values::role_for_schema(role, schema.as_deref()))
-            }
-            Some(value) => doc.set_attr(op, attribute, value),
-            None => {}
-        }
-    }
+    set_attributes(doc, op, operation);
     doc.set_attr(op, "id", &id);
     if let Some(level) = option(operation, "OCF_CHECK_LEVEL").filter(|level| !level.is_empty()) {
         nvset::create(
@@ -280,4 +271,28 @@ pub fn append(
         );
     }
     op
+}
+
+/// Gives an existing `op` these options. It keeps its id, and whatever else is nested in it.
+pub fn rewrite(doc: &mut Document, op: Element, operation: &OperationOptions) {
+    const LEVEL: &str = "OCF_CHECK_LEVEL";
+    set_attributes(doc, op, operation);
+    match option(operation, LEVEL).filter(|level| !level.is_empty()) {
+        Some(level) => nvset::update(doc, op, "instance_attributes", &[(LEVEL.to_owned(), level.to_owned())]),
+        None => nvset::unset(doc, op, "instance_attributes", LEVEL),
+    }
+}
+
+fn set_attributes(doc: &mut Document, op: Element, operation: &OperationOptions) {
+    let schema = doc.attr(doc.root(), "validate-with").map(str::to_owned);
+    for attribute in ATTRIBUTES {
+        match option(operation, attribute) {
+            Some(role) if *attribute == "role" => {
+                doc.set_attr(op, attribute, &values::role_for_schema(role, schema.as_deref()))
+            }
+            Some(value) => doc.set_attr(op, attribute, value),
+            None if *attribute == "id" => {}
+            None => drop(doc.remove_attr(op, attribute)),
+        }
+    }
 }

@@ -45,10 +45,10 @@ fn on_resource(name: &str, id: &str, input: &Input) -> Option<Form> {
                 .note("The cluster forgets the failures and checks the state again.")
         }
         "ungroup" => named("Ungroup", id, ops::RESOURCE_UNGROUP, json!({"group_id": id}))
-            .note("The group is deleted. Its members stay.")
+            .note("The group is deleted, with its constraints and meta attributes. Its members stay.")
             .destructive(),
         "unclone" => named("Unclone", id, ops::RESOURCE_UNCLONE, json!({"resource_id": id}))
-            .note("The clone is deleted. Its resource stays.")
+            .note("The clone is deleted, with its constraints and meta attributes. Its resource stays.")
             .destructive(),
         "delete" => named("Delete", id, ops::CIB_REMOVE_ELEMENTS, json!({"ids": [id]}))
             .note("Everything that it contains, and every reference to it, is deleted too.")

@@ -74,7 +74,7 @@ fn form(context: &Context, input: &Input, catalog: &Catalog) -> Result<Form, Err
     }
     editor.add_existing(&mut fields, "parameters", None);
     add_common(&editor, &mut fields);
-    let help = "One on each line, such as: monitor interval=10s timeout=20s. The agent's defaults are added.";
+    let help = "One on each line, such as: monitor interval=10s timeout=20s. A new resource also gets the agent's defaults.";
     fields.push(Field::new("operations", "Operations", help).lines().folded("Monitoring and timeouts"));
     Ok(Form { introduction, ..editor.form(catalog.kind.noun(), fields) })
 }

@@ -77,7 +77,9 @@ fn read(spec: &Value, path: &str) -> String {
     let line = |item: &Value| match item.as_object() {
         Some(operation) => {
             let options = operation.iter().filter(|(name, _)| *name != "name");
-            options.fold(text(&item["name"]), |line, (name, value)| format!("{line} {name}={}", text(value)))
+            options.fold(text(&item["name"]), |line, (name, value)| {
+                format!("{line} {name}={}", quoted(&text(value)))
+            })
         }
         None => text(item),
     };
@@ -85,6 +87,10 @@ fn read(spec: &Value, path: &str) -> String {
         Value::Array(items) => items.iter().map(line).collect::<Vec<_>>().join("\n"),
         value => text(value),
     }
+}
+
+fn quoted(value: &str) -> String {
+    shlex::try_quote(value).unwrap_or(value.into()).into_owned()
 }
 
 fn write(spec: &mut Value, path: &str, text: &str) -> Result<(), String> {
@@ -114,7 +120,8 @@ fn pair(text: &str) -> Result<(&str, &str), String> {
 }
 
 fn operation(line: &str) -> Result<Value, String> {
-    let mut words = line.split_whitespace();
+    let words = shlex::split(line).ok_or_else(|| format!("'{line}' has an unclosed quote."))?;
+    let mut words = words.iter().map(String::as_str);
     let name = words
         .next()
         .filter(|name| !name.contains('='))
@@ -125,6 +132,14 @@ fn operation(line: &str) -> Result<Value, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_option_of_an_operation_may_have_spaces() {
+        let spec = json!({"operations": [{"name": "monitor", "description": "it's two words"}]});
+        let mut again = json!({});
+        write(&mut again, "operations", &read(&spec, "operations")).unwrap();
+        assert_eq!(again, spec);
+    }
 
     #[test]
     fn accepted_text_survives_a_round_trip() {
