@@ -82,15 +82,22 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<(Preview, Value)>
     let actions = resource::simulate(ctx, move || {
         let stopped = restarted.map_or_else(|| tree::gone(&old, &new), |resource| vec![resource]);
         let first = preview::with_stopped(&old, stopped, simulation.now);
-        let mut lines = preview::transition_summary(first.as_ref().unwrap_or(&new), simulation)?;
-        lines
-            .extend(first.map(|_| "Then what was stopped may start again, unless it was deleted".to_owned()));
-        Ok(lines
-            .iter()
-            .map(|line| line.trim_start_matches([' ', '*']).split_whitespace().collect::<Vec<_>>().join(" "))
-            .collect())
+        let now = simulation.now;
+        let mut planned = actions(&new, simulation)?;
+        let Some(first) = first else { return Ok(planned) };
+        let mut lines = actions(&first, Request { now, ..Request::default() })?;
+        planned.retain(|action| !lines.contains(action));
+        lines.push("Then what was stopped may start again, unless it was deleted".to_owned());
+        lines.extend(planned);
+        Ok(lines)
     });
     Ok((Preview { diff, actions: actions.await? }, result))
+}
+
+fn actions(cib: &Cib, simulation: Request) -> Result<Vec<String>, String> {
+    let plain =
+        |line: &String| line.trim_start_matches([' ', '*']).split_whitespace().collect::<Vec<_>>().join(" ");
+    Ok(preview::transition_summary(cib, simulation)?.iter().map(plain).collect())
 }
 
 /// Removes the fail counts and failure records that a cleanup covers.

@@ -85,8 +85,12 @@ fn status_of(code: &str) -> u16 {
         "NOT_AUTHORIZED" => 403,
         "TOKEN_NOT_FOUND" => 404,
         "CONFIG_VERSION_MISMATCH" => 412,
-        "INTERNAL_ERROR" | "API_INVALID_RESULT" | "CIB_LOAD_ERROR" | "CIB_NOT_DURABLE" => 500,
-        "CLUSTER_NOT_RUNNING" | "CLUSTER_NOT_READY" | "NO_QUORUM" | "WAIT_FOR_IDLE_ERROR" => 503,
+        "INTERNAL_ERROR" | "API_INVALID_RESULT" | "CIB_LOAD_ERROR" => 500,
+        "CLUSTER_NOT_RUNNING"
+        | "CLUSTER_NOT_READY"
+        | "NO_QUORUM"
+        | "CIB_NOT_DURABLE"
+        | "WAIT_FOR_IDLE_ERROR" => 503,
         "CLUSTER_TIMED_OUT" | "CLUSTER_OUTCOME_UNKNOWN" => 504,
         "CONFIG_APPLY_FAILED" => 422,
         _ if has(&["_TO_SAVE_", "_NOT_SAVED"]) => 500,

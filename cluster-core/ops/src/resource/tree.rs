@@ -51,13 +51,16 @@ pub fn primitives_in(doc: &Document, resource: Element) -> Vec<Element> {
     doc.descendants(resource).filter(|element| doc.name(*element) == "primitive").collect()
 }
 
-/// The outermost resources that `new` does not have any more.
+/// The outermost resources that `new` does not have any more. A group or clone whose primitives remain is only
+/// dissolved, and not among them.
 pub fn gone(old: &Document, new: &Document) -> Vec<Element> {
     let mut found = Vec::new();
     let mut todo: Vec<Element> = sections::get(old, "resources").into_iter().collect();
     while let Some(parent) = todo.pop() {
         for child in old.children(parent).filter(|child| is_resource(old, *child)) {
-            let there = find(new, &id(old, child)).is_some();
+            let remains = |resource| find(new, &id(old, resource)).is_some();
+            let there = remains(child)
+                || (old.name(child) != "bundle" && primitives_in(old, child).into_iter().any(remains));
             if there { todo.push(child) } else { found.push(child) }
         }
     }

@@ -46,15 +46,15 @@ impl Awaited {
         let mut met = true;
         for (id, place) in self.0 {
             let now = nodes_of(&cib, &id, false);
+            let places = places(&cib, &id);
             let good = match place {
                 Place::Anywhere => true,
-                Place::Somewhere => !now.is_empty(),
+                Place::Somewhere => !now.is_empty() && !places.is_empty(),
                 Place::Nowhere => now.is_empty(),
                 Place::On(node) => now.contains(&node),
                 Place::Beside(left) => !now.is_empty() && now != left,
             };
             met &= good;
-            let places = places(&cib, &id);
             let message = match places.is_empty() {
                 true => messages::resource_does_not_run(&id),
                 false => messages::resource_running_on_nodes(&id, &places),
@@ -82,15 +82,39 @@ fn place(awaited: &rhapsody_ops::awaited::Awaited, old: &Cib) -> Place {
     }
 }
 
-/// The nodes by role, where there are some.
+/// The nodes by role, where there are some. An instance that is blocked after a failure does not count as running.
 fn places(cib: &Cib, id: &str) -> Vec<(&'static str, BTreeSet<String>)> {
     let status = Status::new(cib, unix_seconds() as i64);
     let mut by_role = ["Promoted", "Unpromoted", "Started"].map(|role| (role, BTreeSet::new()));
     for member in inside(cib, &[id.to_owned()]) {
-        for resource in status.find(&member).into_iter().filter(|found| found.active) {
+        for resource in
+            status.find(&member).into_iter().filter(|found| found.active && !(found.failed && found.blocked))
+        {
             let at = by_role.iter().position(|(role, _)| *role == resource.role).unwrap_or(2);
             by_role[at].1.extend(resource.nodes.iter().map(|node| node.name.clone()));
         }
     }
     by_role.into_iter().filter(|(_, nodes)| !nodes.is_empty()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_and_blocked_instance_is_not_running() {
+        let with_start = |rc: u8| {
+            Cib::parse(&format!(
+                "<cib have-quorum='1'><configuration><nodes><node id='1' uname='n1'/></nodes><resources>
+                 <primitive id='r' class='lsb' type='x'><operations>
+                 <op id='o' name='start' interval='0' on-fail='block'/></operations></primitive></resources></configuration>
+                 <status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'>
+                 <lrm><lrm_resources><lrm_resource id='r' class='lsb' type='x'>
+                 <lrm_rsc_op id='r_last_0' operation='start' call-id='2' interval='0' op-status='0' rc-code='{rc}'
+                 transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+            ))
+            .unwrap()
+        };
+        assert_eq!([0, 1].map(|rc| places(&with_start(rc), "r").len()), [1, 0]);
+    }
 }

@@ -75,5 +75,6 @@ mod tests {
         check("<primitive id='c'/>", &["a", "b", "g"]);
         check("<group id='g'><primitive id='a'/></group><primitive id='c'/>", &["b"]);
         check(group, &["c"]);
+        check("<primitive id='a'/><primitive id='c'/>", &["b"]);
     }
 }
