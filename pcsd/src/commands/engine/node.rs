@@ -49,6 +49,7 @@ pub enum Task {
 pub struct Facts {
     pub engine: EngineKind,
     pub enabled: bool,
+    pub has_rebooted: bool,
     pub corosync_conf: String,
     pub state: Option<State>,
 }
@@ -90,6 +91,7 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
             return Ok(json!(Facts {
                 engine: engine.capabilities().engine,
                 enabled: engine.is_enabled(),
+                has_rebooted: state::has_rebooted(&app.paths),
                 corosync_conf: conf,
                 state: state::load(&app.paths)?,
             }));

@@ -76,6 +76,15 @@ fn path(paths: &Paths) -> PathBuf {
     paths.state().join("engine-switch.json")
 }
 
+fn boot_marker(paths: &Paths) -> PathBuf {
+    paths.run().join("engine-switch")
+}
+
+/// Whether this machine has booted since the cluster's state was saved.
+pub fn has_rebooted(paths: &Paths) -> bool {
+    !boot_marker(paths).exists()
+}
+
 pub fn load(paths: &Paths) -> anyhow::Result<Option<State>> {
     let what = || format!("cannot read {}", path(paths).display());
     let bytes = files::read_optional(&path(paths)).with_context(what)?;
@@ -84,6 +93,11 @@ pub fn load(paths: &Paths) -> anyhow::Result<Option<State>> {
 
 /// `None`: the switch is finished.
 pub fn store(paths: &Paths, state: Option<&State>) -> anyhow::Result<()> {
+    if state.is_some_and(|state| state.step == Step::Freeze) {
+        let marker = boot_marker(paths);
+        files::write_volatile(&marker, b"", 0o600)
+            .with_context(|| format!("cannot write {}", marker.display()))?;
+    }
     let path = path(paths);
     let stored = match state {
         Some(state) => files::write_whole(&path, &serde_json::to_vec(state)?, 0o600),

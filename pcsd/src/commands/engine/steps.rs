@@ -105,7 +105,12 @@ async fn start(ctx: &Ctx) -> Done {
 
 async fn restore(ctx: &Ctx, state: &State) -> Done {
     let (engine, mut saved) = (ctx.app.engine(), parse(ctx, &state.cib)?);
-    for update in migration::attributes(&saved) {
+    // A node's transient attributes end with its boot. An old promotion score would promote stale data.
+    let mut updates = migration::attributes(&saved);
+    for (node, facts) in node::on::<node::Facts>(ctx, &ctx.nodes()?, Task::Describe).await? {
+        updates.retain(|update| !(facts.has_rebooted && update.node.as_ref() == Some(&node)));
+    }
+    for update in updates {
         engine.set_attribute(update).await.map_err(|error| refused(ctx, &error))?;
     }
     // What was done to a ticket on the new engine is newer.
