@@ -36,7 +36,7 @@ const LIMITS: &[(&str, Unit, &str)] = &[
     ("Message between nodes", Bytes, "cluster-core/node/src/channel/mod.rs:MESSAGE_BYTES_MAX"),
     ("HTTP request to pcsd: header section", Bytes, "pcsd/src/serve.rs:HEAD_BYTES_MAX"),
     ("HTTP request to pcsd: number of headers", Count("headers"), "pcsd/src/serve.rs:HEADERS_MAX"),
-    ("HTTP request to pcsd: body of a login", Bytes, "pcsd/src/serve.rs:LOGIN_BYTES_MAX"),
+    ("HTTP request to pcsd: body of a login", Bytes, "pcsd/src/admission.rs:SHORT_BYTES_MAX"),
     ("User name or password for pcsd", Bytes, "pcsd/src/auth/mod.rs:CREDENTIAL_BYTES_MAX"),
 ];
 
