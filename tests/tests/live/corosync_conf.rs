@@ -132,9 +132,12 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
     c.ok("n2", "cp /run/all.conf /etc/corosync/corosync.conf");
     assert!(conf(&c).contains("name: n3"));
 
-    // A file that somebody changed by hand is no newer one; sending it to all makes it one.
+    // A reload gives a manually edited file the next version, and every member takes it.
     c.ok("n2", "sed -i 's/token: 700/token: 800/' /etc/corosync/corosync.conf");
-    c.refused("n2", "rhapsody cluster reload corosync", &["config_version", "cluster sync corosync"]);
+    c.ok("n2", "rhapsody cluster reload corosync");
+    for node in c.nodes() {
+        c.shows(node, "cat /etc/corosync/corosync.conf", &["token: 800", "config_version: 5"]);
+    }
     c.ok("n2", "rhapsody cluster sync corosync");
     assert!(conf(&c).contains("token: 800"));
     c.ok("n2", "rhapsody cluster reload corosync");
