@@ -232,7 +232,7 @@ pub fn units(cib: &Cib) -> Vec<String> {
         .collect()
 }
 
-/// The lines of a simulation's transition summary, except those about fence devices, which every engine starts anew.
+/// The lines of a simulation's transition summary, except those about fence devices, which every engine starts again.
 pub fn planned_actions(cib: &Cib, simulation: &str) -> Vec<String> {
     let class = |element| {
         cib.attr(cib.attr(element, "template").and_then(|id| cib.by_id(id)).unwrap_or(element), "class")

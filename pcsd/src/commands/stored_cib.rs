@@ -6,7 +6,7 @@ use rhapsody_api::messages;
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_rest::Nothing;
 
-/// For `pcs cluster rename`. The cluster writes the name anew from corosync.conf.
+/// For `pcs cluster rename`. The cluster writes the name again from corosync.conf.
 pub async fn remove_cluster_name(ctx: &Ctx, _: Nothing) -> Done {
     remove_properties(ctx, &["cluster-name"])
 }
