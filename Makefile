@@ -6,7 +6,7 @@ DESTDIR ?=
 SEEDS   ?= 50000
 SECONDS_EACH ?= 60
 
-# One build serves demo, tests and yardsticks; RELEASE is what is installed and measured.
+# BIN serves demo, tests and yardsticks; RELEASE is what is installed and measured.
 BIN     := target/debug
 RELEASE := target/release
 SHARED  := ../shared
@@ -24,9 +24,9 @@ programs:
 	$(CARGO) build -q --workspace --bins
 
 demo: ## boots three nodes on this machine, crashes one, shows the failover
-	@echo "Building takes two to six minutes the first time, the demo itself half a minute."
+	@echo "Building takes about three minutes the first time, the demo itself half a minute."
 	@tests/setup/packages --demo
-	$(CARGO) build --workspace --bins
+	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace --exclude rhapsody-tests --bins
 	@tests/demo $(BIN)
 
 setup: ## what the tests need from the distribution (asks apt-get where it may)
