@@ -45,7 +45,7 @@ impl FenceAction {
 
     /// The past participle, for the log.
     pub fn done(self) -> &'static str {
-        if self == FenceAction::On { "let in" } else { "fenced" }
+        if self == FenceAction::On { "unfenced" } else { "fenced" }
     }
 
     pub fn is_off_or_reboot(self) -> bool {

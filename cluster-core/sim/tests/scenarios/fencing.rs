@@ -303,9 +303,9 @@ fn fabric_fenced_node_is_unfenced_before_starts() {
         plan.faults = vec![Planned { at: 7500, lasts: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
         cut_off(&mut plan, 8000 + seed, 5000);
         let report = run(seed, plan, true);
-        let let_in = seen(&report, "n3 was let in").get(1).map_or(f64::MAX, |(at, _)| *at);
-        let too_soon = |(at, node): &(f64, &str)| *node == "n3" && (8.0..let_in).contains(at);
-        must(&report, !seen(&report, "EXEC start r").iter().any(too_soon), "n3 is let in first")
+        let unfenced = seen(&report, "n3 was unfenced").get(1).map_or(f64::MAX, |(at, _)| *at);
+        let too_soon = |(at, node): &(f64, &str)| *node == "n3" && (8.0..unfenced).contains(at);
+        must(&report, !seen(&report, "EXEC start r").iter().any(too_soon), "n3 is unfenced first")
     }
     check(scenario, Cover::UnfencedFlagCleared);
 }

@@ -10,7 +10,7 @@ fn is_unfenced_again(report: &Report) -> Result<(), String> {
     let off = of_n3("STORAGE off").next_back().ok_or("n3 is never shut out")?;
     let on = of_n3("STORAGE on").find(|at| *at > off);
     let is_well = on.is_some_and(|on| on < 30.0 && !of_n3("EXEC start r").any(|at| (off..on).contains(&at)));
-    must(report, is_well, "n3 is let in before it works")
+    must(report, is_well, "n3 is unfenced before it works")
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn new_incarnation_is_unfenced_without_backoff() {
     });
     let report = run(1, plan, true);
     let is_soon = |(at, node): &(f64, &str)| *node == "n3" && (19.0..20.5).contains(at);
-    must(&report, seen(&report, "STORAGE on").iter().any(is_soon), "it is let in").unwrap();
+    must(&report, seen(&report, "STORAGE on").iter().any(is_soon), "it is unfenced").unwrap();
 }
 
 #[test]
@@ -160,9 +160,9 @@ fn blind_probes_and_hung_unfencing_block_no_other_node() {
         must(&report, seen(&report, "EXEC stop stays").is_empty(), "what runs well is left alone")?;
         let of_n3 =
             |words| seen(&report, words).into_iter().filter(|(_, node)| *node == "n3").map(|(at, _)| at);
-        let let_in = of_n3("STORAGE on").next_back().unwrap_or_default();
-        let after = |words| of_n3(words).any(|at| at >= let_in);
-        let is_early = |(at, _): &(f64, &str)| (8.0..let_in).contains(at);
+        let unfenced = of_n3("STORAGE on").next_back().unwrap_or_default();
+        let after = |words| of_n3(words).any(|at| at >= unfenced);
+        let is_early = |(at, _): &(f64, &str)| (8.0..unfenced).contains(at);
         must(
             &report,
             !seen(&report, "EXEC stop r9").iter().any(is_early),
