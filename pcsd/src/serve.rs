@@ -14,12 +14,14 @@ use anyhow::{Context, anyhow, bail};
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Request, Response, StatusCode, header};
 use axum::response::IntoResponse;
+use futures_util::FutureExt;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use std::convert::Infallible;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::fs::PermissionsExt;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -305,11 +307,8 @@ async fn respond_by_router(
     mut request: Request<hyper::body::Incoming>,
 ) -> Response<Body> {
     request.extensions_mut().insert(peer);
-    // In a task, a panic becomes a response. The set cancels the task when the client disconnects.
-    let mut task = tokio::task::JoinSet::new();
-    task.spawn(crate::router::get(&app).oneshot(request));
-    match task.join_next().await {
-        Some(Ok(Ok(response))) => response,
+    match AssertUnwindSafe(crate::router::get(&app).oneshot(request)).catch_unwind().await {
+        Ok(Ok(response)) => response,
         _ => Problem::from(rhapsody_api::messages::internal_error()).into_response(),
     }
 }

@@ -4,6 +4,7 @@
 //! [`Capabilities`]. This crate acts on the local node only, and does not authenticate anybody.
 
 mod capabilities;
+mod coalesce;
 mod embedded;
 mod error;
 pub mod files;
@@ -22,6 +23,7 @@ pub mod tool;
 mod types;
 
 pub use capabilities::{Capabilities, Feature};
+pub use coalesce::Coalesced;
 pub use error::EngineError;
 pub use rhapsody_rest::cluster::engine::EngineKind;
 pub use selection::{Engines, detect};

@@ -10,7 +10,7 @@ use axum::body::Bytes;
 use rhapsody_api::core::Quorum;
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl, secrets};
-use rhapsody_engine::VersionKey;
+use rhapsody_engine::{Coalesced, EngineError, VersionKey};
 use rhapsody_rest::state::Members;
 use rhapsody_status::Status;
 use std::collections::{BTreeSet, HashMap};
@@ -57,6 +57,8 @@ impl View {
 
 #[derive(Default)]
 pub struct Cache {
+    /// Finding the engine reads files, and asking it is a round trip.
+    version: Coalesced<Result<Option<VersionKey>, EngineError>>,
     views: Mutex<Vec<Arc<View>>>,
     /// One request computes a view; the others wait for it.
     computing: tokio::sync::Mutex<()>,
@@ -66,7 +68,7 @@ pub struct Cache {
 pub async fn get(app: &Arc<App>, user: &User) -> Result<Arc<View>, Problem> {
     let (cache, asked) = (&app.v1.views, Instant::now());
     let with_secrets = acl_filter::knows_secrets(app, user);
-    let key = app.engine().version().await?;
+    let key = cache.version.get(async { app.engine().version().await }).await?;
     let is_current =
         |view: &View| view.made >= asked || (key.is_some() && view.key == key && view.made + AGE_MAX > asked);
     let is_for_user = |view: &View| {

@@ -22,7 +22,7 @@ use rhapsody_host::Paths;
 use rhapsody_status::{Warning, effects};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// For what the core answers from memory.
@@ -40,10 +40,7 @@ pub struct Embedded {
     socket: PathBuf,
     link: tokio::sync::Mutex<Option<Arc<Link>>>,
     pub core: Arc<CoreProcess>,
-    /// How many checks of the version have begun.
-    checks_begun: AtomicU64,
-    /// The last check that ended, and its number.
-    checked: tokio::sync::Mutex<(u64, Result<Option<VersionKey>, EngineError>)>,
+    version: crate::Coalesced<Result<Option<VersionKey>, EngineError>>,
     /// The running core does not know `Request::Version`.
     without_version: AtomicBool,
     /// Stops share it, a start has it alone: one that finds a core which has not heard of its stop yet would
@@ -58,8 +55,7 @@ impl Embedded {
             socket: paths.core_socket(),
             link: tokio::sync::Mutex::default(),
             core: Arc::new(CoreProcess::new(paths.clone())),
-            checks_begun: AtomicU64::new(0),
-            checked: tokio::sync::Mutex::new((0, Ok(None))),
+            version: Default::default(),
             without_version: AtomicBool::new(false),
             turn: tokio::sync::RwLock::default(),
         }
@@ -132,18 +128,8 @@ impl Engine for Embedded {
         })
     }
 
-    /// Askers who come while a check is under way share the next one: each gets an answer that was
-    /// asked for after he came.
     fn version(&self) -> Pending<'_, Option<VersionKey>> {
-        Box::pin(async move {
-            let before = self.checks_begun.load(Ordering::SeqCst);
-            let mut checked = self.checked.lock().await;
-            if checked.0 <= before {
-                let number = self.checks_begun.fetch_add(1, Ordering::SeqCst) + 1;
-                *checked = (number, self.check_version().await);
-            }
-            checked.1.clone()
-        })
+        Box::pin(self.version.get(self.check_version()))
     }
 
     fn apply(&self, change: Change) -> Pending<'_, ConfigVersion> {

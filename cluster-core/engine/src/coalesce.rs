@@ -1,0 +1,67 @@
+//! Lets concurrent callers share a read, without giving any of them a result from before its call.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use tokio::sync::{Mutex, watch};
+
+pub struct Coalesced<T> {
+    begun: AtomicU64,
+    reading: Mutex<()>,
+    /// The number and result of the last read that ended.
+    ended: watch::Sender<Option<(u64, T)>>,
+}
+
+impl<T> Default for Coalesced<T> {
+    fn default() -> Self {
+        Coalesced { begun: AtomicU64::new(0), reading: Mutex::new(()), ended: watch::Sender::new(None) }
+    }
+}
+
+impl<T: Clone> Coalesced<T> {
+    /// Callers that arrive during a read share the next one. If its caller is cancelled, another takes over.
+    pub async fn get(&self, read: impl Future<Output = T>) -> T {
+        let before = self.begun.load(Ordering::SeqCst);
+        let mut ended = self.ended.subscribe();
+        let shared = async {
+            let fresh = ended.wait_for(|last| last.as_ref().is_some_and(|(number, _)| *number > before));
+            fresh.await.ok()?.clone()
+        };
+        // A result wakes all its callers at once; handing the lock down the queue would serialise them.
+        tokio::select! {
+            biased;
+            Some((_, result)) = shared => result,
+            _reading = self.reading.lock() => {
+                let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
+                let result = read.await;
+                self.ended.send_replace(Some((number, result.clone())));
+                result
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[tokio::test]
+    async fn callers_during_a_read_share_the_next_one() {
+        let (shared, reads) = (Coalesced::default(), AtomicU64::new(0));
+        let get = || {
+            shared.get(async {
+                tokio::task::yield_now().await;
+                reads.fetch_add(1, Ordering::SeqCst) + 1
+            })
+        };
+        assert_eq!(tokio::join!(get(), get(), get(), get()), (1, 2, 2, 2));
+        assert_eq!(get().await, 3);
+    }
+
+    #[tokio::test]
+    async fn a_cancelled_read_does_not_block_the_others() {
+        let shared = Coalesced::default();
+        let cancelled = tokio::time::timeout(Duration::from_millis(1), shared.get(std::future::pending()));
+        let (first, second) = tokio::join!(cancelled, shared.get(async { 7 }));
+        assert_eq!((first.ok(), second), (None, 7));
+    }
+}
