@@ -7,6 +7,7 @@ use rhapsody_ops::booth::FOLDER;
 use rhapsody_ops::booth::file::BoothConf;
 use rhapsody_text::input::{self, Kind};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// An instance as hosts send it to each other, in pcs's shape.
@@ -55,6 +56,19 @@ pub fn read(paths: &Paths, instance: &str) -> anyhow::Result<Option<Instance>> {
         }
     };
     Ok(Some(Instance { config: File { name: Some(name), data: Some(text) }, authfile }))
+}
+
+/// The names of the tickets of each instance on this host.
+pub fn tickets_by_instance(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec<String>>> {
+    let mut all = BTreeMap::new();
+    for file in rhapsody_engine::files::names_in(&paths.booth()) {
+        let Some(instance) = file.strip_suffix(".conf") else { continue };
+        let text = read(paths, instance)?.and_then(|found| found.config.data).unwrap_or_default();
+        let conf =
+            BoothConf::parse(&text).map_err(|error| anyhow!("{file}: unexpected line: {}", error.0))?;
+        all.insert(instance.to_owned(), conf.tickets().iter().map(|ticket| ticket.name.clone()).collect());
+    }
+    Ok(all)
 }
 
 /// The file in booth's folder that a configuration names as its key; one elsewhere is not ours.

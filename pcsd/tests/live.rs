@@ -308,3 +308,28 @@ async fn fencing_history_is_read_and_forgotten_per_node() {
     asked.retain(|request| !matches!(request, Request::Note { .. }));
     assert_eq!(asked, [Request::CleanFenceHistory { node: Some("n3".into()) }], "n2 has a later entry");
 }
+
+#[tokio::test]
+async fn ticket_cleanup_keeps_the_tickets_of_all_booth_instances() {
+    let (pcsd, core, token) = with_core("tickets").await;
+    let states = ["a", "b", "old"].map(|id| format!("<ticket_state id='{id}' granted='true'/>")).concat();
+    let cib = core.cib().replace("</status>", &format!("<tickets>{states}</tickets></status>"));
+    core.state.lock().unwrap().cib = rhapsody_cib::Cib::parse(&cib).unwrap();
+    let finish = async |name, params| pcsd.run_command(&token, name, params).await["task_finish_type"].take();
+
+    assert_eq!(finish("booth.ticket_cleanup_auto", json!({})).await, "FAIL", "without a configuration");
+    assert_eq!(finish("booth.ticket_standby", json!({"ticket_name": "typo"})).await, "FAIL");
+    let booth = pcsd.root.join("etc/booth");
+    std::fs::create_dir_all(&booth).unwrap();
+    std::fs::write(booth.join("booth.conf"), "ticket = \"a\"\n").unwrap();
+    std::fs::write(booth.join("other.conf"), "ticket = \"b\"\n").unwrap();
+    assert_eq!(finish("booth.ticket_cleanup_auto", json!({})).await, "SUCCESS");
+    assert_eq!(finish("booth.ticket_standby", json!({"ticket_name": "a"})).await, "SUCCESS");
+
+    let asked = core.state.lock().unwrap().asked.clone();
+    let changes = asked.iter().filter_map(|request| match request {
+        Request::SetTicket { ticket, values } => Some(json!([ticket, values])),
+        _ => None,
+    });
+    assert_eq!(changes.collect::<Vec<_>>(), [json!(["old", null]), json!(["a", {"standby": "true"}])]);
+}

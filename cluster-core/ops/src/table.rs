@@ -177,6 +177,7 @@ changes! {
     RESOURCE_CREATE_IN_BUNDLE "rhapsody.resource.create_in_bundle" Write resource::bundle::create_in: resource::bundle::CreateInRequest, |r, cib| started(&r.primitive.resource_id, cib);
     RESOURCE_CREATE_IN_GROUP "resource.create_in_group" Write resource::group::create: resource::group::CreateRequest, |r, cib| started(&r.primitive.resource_id, cib);
     RESOURCE_DISABLE "resource.disable" Write resource::switch::disable: resource::switch::Request, |r, cib| each(&r.resource_or_tag_ids, Wish::Stopped, cib);
+    RESOURCE_STOP "resource.stop" Write resource::switch::disable: resource::switch::Request, |r, cib| each(&r.resource_or_tag_ids, Wish::Stopped, cib);
     RESOURCE_ENABLE "resource.enable" Write resource::switch::enable: resource::switch::Request, |r, cib| each(&r.resource_or_tag_ids, Wish::Running, cib);
     RESOURCE_GROUP_ADD "resource.group_add" Write resource::group::add: resource::group::AddRequest, |r, _| any(&r.group_id);
     RESOURCE_MANAGE "resource.manage" Write resource::switch::manage: resource::switch::ManageRequest, nothing;

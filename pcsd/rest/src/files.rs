@@ -45,6 +45,19 @@ pub struct BoothOf {
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+pub struct BoothTicket {
+    pub ticket_name: String,
+}
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BoothInstance {
+    /// `booth` by default.
+    pub instance_name: Option<String>,
+}
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct BoothSync {
     #[serde(default = "default_name")]
     pub instance_name: String,

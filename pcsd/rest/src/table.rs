@@ -86,6 +86,10 @@ commands! {
     BOOTH_CONFIG_OF "rhapsody.booth.config_of" Full: files::BoothOf => Option<String>;
     BOOTH_PULL "rhapsody.booth.pull" Full: files::BoothOf => ();
     BOOTH_SYNC "rhapsody.booth.sync" Full alone: files::BoothSync => ();
+    BOOTH_TICKET_STANDBY "booth.ticket_standby" Write: files::BoothTicket => ();
+    BOOTH_TICKET_UNSTANDBY "booth.ticket_unstandby" Write: files::BoothTicket => ();
+    BOOTH_TICKET_CLEANUP "booth.ticket_cleanup" Write: files::BoothTicket => ();
+    BOOTH_TICKET_CLEANUP_AUTO "booth.ticket_cleanup_auto" Write: files::BoothInstance => ();
 
     DR_CONFIG "rhapsody.dr.config" Read: Nothing => dr::Sites;
     DR_SET_RECOVERY_SITE "rhapsody.dr.set_recovery_site" Full alone: dr::SetSite => ();

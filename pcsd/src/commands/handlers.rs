@@ -4,7 +4,7 @@
 use super::{
     Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, engine,
     history, hosts, lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd, scsi,
-    services, setup, stored_cib, sync_options, tokens, transitions, wait,
+    services, setup, stored_cib, sync_options, tickets, tokens, transitions, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -97,6 +97,10 @@ handlers! {
     BOOTH_CONFIG_OF => booth::config;
     BOOTH_PULL => booth::pull;
     BOOTH_SYNC => booth::sync;
+    BOOTH_TICKET_STANDBY => tickets::standby;
+    BOOTH_TICKET_UNSTANDBY => tickets::unstandby;
+    BOOTH_TICKET_CLEANUP => tickets::cleanup;
+    BOOTH_TICKET_CLEANUP_AUTO => tickets::cleanup_unconfigured;
 
     DR_CONFIG => dr::config;
     DR_SET_RECOVERY_SITE => dr::set_recovery_site;

@@ -34,6 +34,7 @@ pub mod services;
 mod setup;
 mod stored_cib;
 pub mod sync_options;
+mod tickets;
 mod tokens;
 mod transitions;
 pub mod versions;

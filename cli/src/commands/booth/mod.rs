@@ -5,6 +5,7 @@ mod file;
 mod nodes;
 mod resource;
 mod service;
+mod tickets;
 
 use super::{Noun, Verb};
 
@@ -35,6 +36,9 @@ pub const NOUN: Noun = Noun {
         Verb { words: "status", options: &["--name"], run: service::status },
         Verb { words: "ticket grant", options: &["--name"], run: service::grant },
         Verb { words: "ticket revoke", options: &["--name"], run: service::revoke },
+        Verb { words: "ticket standby", options: &[], run: tickets::standby },
+        Verb { words: "ticket unstandby", options: &[], run: tickets::unstandby },
+        Verb { words: "ticket cleanup", options: &["--name"], run: tickets::cleanup },
         Verb {
             words: "enable",
             options: &["--name"],

@@ -1,0 +1,51 @@
+//! `booth ticket standby`, `unstandby`, `cleanup`: the state of tickets in this site's CIB.
+
+use super::{Ctx, Done, cib, cluster};
+use crate::booth;
+use rhapsody_api::messages;
+use rhapsody_engine::TicketValues;
+use rhapsody_rest::files::{BoothInstance, BoothTicket};
+use std::collections::BTreeSet;
+
+pub async fn standby(ctx: &Ctx, request: BoothTicket) -> Done {
+    set(ctx, request, Some([("standby".to_owned(), Some("true".to_owned()))].into())).await
+}
+
+pub async fn unstandby(ctx: &Ctx, request: BoothTicket) -> Done {
+    set(ctx, request, Some([("standby".to_owned(), Some("false".to_owned()))].into())).await
+}
+
+pub async fn cleanup(ctx: &Ctx, request: BoothTicket) -> Done {
+    set(ctx, request, None).await
+}
+
+/// Keeps the tickets of the host's other booth instances too: their resources would stop.
+pub async fn cleanup_unconfigured(ctx: &Ctx, request: BoothInstance) -> Done {
+    let name = request.instance_name.as_deref().unwrap_or("booth");
+    let by_instance = booth::tickets_by_instance(&ctx.app.paths)
+        .map_err(|error| ctx.stop(messages::booth_config_read_error(error)))?;
+    if !by_instance.contains_key(name) {
+        return Err(ctx.stop(messages::booth_config_read_error_none(name)));
+    }
+    let configured = by_instance.into_values().flatten().collect();
+    for ticket_name in &in_cib(ctx).await? - &configured {
+        cleanup(ctx, BoothTicket { ticket_name }).await?;
+    }
+    Ok(())
+}
+
+async fn set(ctx: &Ctx, request: BoothTicket, values: Option<TicketValues>) -> Done {
+    cluster::check_acls(ctx).await?;
+    let ticket = request.ticket_name;
+    if !in_cib(ctx).await?.contains(&ticket) {
+        return Err(ctx.stop(messages::booth_ticket_does_not_exist(&ticket)));
+    }
+    ctx.app.engine().set_ticket(ticket, values).await.map_err(|error| cluster::refused(ctx, &error))
+}
+
+async fn in_cib(ctx: &Ctx) -> Done<BTreeSet<String>> {
+    let cib = cib::current(ctx).await?;
+    let tickets = cib.status().and_then(|status| cib.child(status, "tickets"));
+    let states = tickets.into_iter().flat_map(|tickets| cib.children(tickets));
+    Ok(states.filter_map(|state| cib.attr(state, "id")).map(str::to_owned).collect())
+}
