@@ -55,6 +55,9 @@ enum Words {
         /// Boot a real systemd in each node, with Rhapsody's units: for reboots, logins, services
         #[arg(long)]
         systemd: bool,
+        /// Give each node a /dev/watchdog that cuts its power
+        #[arg(long)]
+        watchdog: bool,
         /// Namespaces only, no daemons (with --systemd: none of Rhapsody's)
         #[arg(long, conflicts_with_all = ["token", "cluster"])]
         bare: bool,
@@ -125,6 +128,9 @@ enum Words {
     Pause {
         /// The name of the node
         node: String,
+        /// Also stop the timer of its watchdog, as happens to a software watchdog
+        #[arg(long)]
+        stop_watchdog: bool,
     },
     /// Resume a suspended node
     #[command(after_help = "Example: rhapsody lab resume n2")]
@@ -206,9 +212,10 @@ fn code(args: impl IntoIterator<Item = OsString>) -> u8 {
 
 fn run(words: Words, which: &Which) -> Result<u8> {
     match words {
-        Words::Up { nodes, token, cluster, systemd, bare, private } => {
+        Words::Up { nodes, token, cluster, systemd, watchdog, bare, private } => {
             let name = which.name.as_deref().unwrap_or(DEFAULT_NAME);
-            let options = Options { bare, systemd, token_ms: token, private, ..Options::new(name, nodes) };
+            let options =
+                Options { bare, systemd, watchdog, token_ms: token, private, ..Options::new(name, nodes) };
             up(&options, cluster)?;
         }
         Words::List => list(which.name.as_deref()),
@@ -242,7 +249,8 @@ fn run(words: Words, which: &Which) -> Result<u8> {
         }
         Words::Partition { groups } => which.lab()?.partition(&groups.join(" "))?,
         Words::Heal => which.lab()?.heal()?,
-        Words::Pause { node } => which.lab()?.pause(&node)?,
+        Words::Pause { node, stop_watchdog: true } => which.lab()?.pause_with_watchdog(&node)?,
+        Words::Pause { node, .. } => which.lab()?.pause(&node)?,
         Words::Resume { node } => which.lab()?.resume(&node)?,
         Words::Probe { from: Some(file), .. } => println!("{}", Report::read(&file, probe::GAP, None)?),
         Words::Probe { address, crash, count, duration, interval, log, from: None } => {
@@ -403,6 +411,7 @@ fn list(only: Option<&str>) {
         println!("{name}{supervisor}");
         for (node, n) in &state.nodes {
             let mut notes = vec![if n.is_on() { "on" } else { "off" }];
+            notes.extend(n.watchdog_expired.then_some("watchdog expired"));
             notes.extend(n.paused.then_some("paused"));
             notes.extend((!n.link).then_some("link down"));
             println!("  {node}  {}  {}", n.address, notes.join(", "));

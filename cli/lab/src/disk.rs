@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_bind_recursive, mount_change};
 
+use crate::devices;
 use crate::overlay::{self, begin_empty, like, make_folder};
 use crate::paths::Dir;
 use crate::state::State;
@@ -31,6 +32,7 @@ pub fn mount_all(dir: &Dir, state: &State, node: &str) -> Result<()> {
         .context("cannot detach from the host's mounts")?;
     let disk = state.disks.join(node);
     etc(&disk, state)?;
+    devices::share_with_machine(dir, state, node)?;
     state_folders(&disk_folder(&disk, "/var/lib"), &state.private)?;
     let log = disk_folder(&disk, "/var/log");
     if !log.exists() {
@@ -58,6 +60,7 @@ pub fn mount_all(dir: &Dir, state: &State, node: &str) -> Result<()> {
     bind(&run, Path::new("/run"))?;
     tmpfs(Path::new("/dev/shm"), c"mode=1777,size=256m")?;
     mount("proc", "/proc", "proc", MountFlags::empty(), None).context("cannot mount the node's /proc")?;
+    devices::hide_sysrq()?;
     // Shows the node's interfaces under /sys/class/net. Some containers forbid it; agents that
     // read there would then see the host's.
     if let Err(e) = mount("sysfs", "/sys", "sysfs", MountFlags::empty(), None) {

@@ -22,6 +22,7 @@ use crate::programs;
 use crate::state::{BRIDGE, CLIENT, NodeState, State, lock};
 use crate::systemd;
 use crate::unshare::Kind;
+use crate::watchdog;
 use rhapsody_host::Process;
 
 /// Commands in a node end within this, unless the caller says otherwise.
@@ -38,6 +39,8 @@ pub struct Options {
     pub bare: bool,
     /// Nodes boot a real systemd, with our units in it.
     pub systemd: bool,
+    /// Each node has a `/dev/watchdog` that cuts its power.
+    pub watchdog: bool,
     /// What `cluster setup` in the nodes takes as the token timeout when it is told none.
     pub token_ms: Option<u32>,
     /// Further folders that each node has for itself.
@@ -53,6 +56,7 @@ impl Options {
             nodes,
             bare: false,
             systemd: false,
+            watchdog: false,
             token_ms: None,
             private: Vec::new(),
             program: None,
@@ -88,6 +92,9 @@ impl Lab {
         if options.systemd {
             systemd::check()?;
         }
+        if options.watchdog {
+            watchdog::open_fuse()?;
+        }
         let program = match &options.program {
             Some(path) => path.clone(),
             None => programs::own()?,
@@ -110,6 +117,7 @@ impl Lab {
                 init: None,
                 link: true,
                 paused: false,
+                watchdog_expired: false,
             };
             (format!("n{number}"), node)
         };
@@ -119,6 +127,7 @@ impl Lab {
             rootless: !paths::is_root(),
             bare: options.bare,
             systemd: options.systemd,
+            watchdog: options.watchdog,
             token_ms: options.token_ms,
             private: options.private.clone(),
             disks,
@@ -284,8 +293,19 @@ impl Lab {
         power::pause(&self.dir, node, true)
     }
 
+    /// Pauses a node together with the timer of its watchdog, as happens to a software watchdog.
+    pub fn pause_with_watchdog(&self, node: &str) -> Result<()> {
+        if !self.state()?.watchdog {
+            bail!("lab {} has no watchdogs; they need `lab up --watchdog`", self.name);
+        }
+        self.pause(node)?;
+        fs::write(watchdog::stop_marker(&self.dir, node), "").context("cannot stop the watchdog")
+    }
+
     pub fn resume(&self, node: &str) -> Result<()> {
-        power::pause(&self.dir, node, false)
+        power::pause(&self.dir, node, false)?;
+        let _ = fs::remove_file(watchdog::stop_marker(&self.dir, node));
+        Ok(())
     }
 
     /// Watches an address from the client, in the background.

@@ -79,6 +79,7 @@ fn switch_on(dir: &Dir, node: &str, before: Option<Process>) -> Result<Option<Pr
     let init = power::spawn(dir, &state, Kind::Node, node)?;
     let entry = state.node_mut(node)?;
     entry.init = Some(init);
+    entry.watchdog_expired = false;
     entry.paused = false;
     state.save(dir)?;
     Ok(Some(init))

@@ -182,6 +182,7 @@ mod tests {
     fn state(nodes: u8) -> State {
         let node = |number| {
             let node = NodeState {
+                watchdog_expired: false,
                 number,
                 address: address(host_of(number)),
                 init: None,
@@ -191,6 +192,7 @@ mod tests {
             (format!("n{number}"), node)
         };
         State {
+            watchdog: false,
             name: "t".into(),
             program: PathBuf::new(),
             rootless: false,

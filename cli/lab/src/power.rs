@@ -53,6 +53,7 @@ pub fn boot(dir: &Dir, node: &str) -> Result<()> {
     let init = spawn(dir, &state, Kind::Node, node)?;
     let entry = state.node_mut(node)?;
     entry.init = Some(init);
+    entry.watchdog_expired = false;
     entry.paused = false;
     state.save(dir)?;
     net::wire(&state, node)
@@ -63,7 +64,21 @@ pub fn boot(dir: &Dir, node: &str) -> Result<()> {
 /// torn down. Returns when the cable was out: nothing of the node was heard after that.
 pub fn crash(dir: &Dir, node: &str) -> Result<u64> {
     let _lock = lock(dir)?;
+    cut_power(dir, State::load(dir)?, node)
+}
+
+/// Cuts the power, unless the boot that `init` belongs to has already ended.
+pub fn expire_watchdog(dir: &Dir, node: &str, init: Process) -> Result<()> {
+    let _lock = lock(dir)?;
     let mut state = State::load(dir)?;
+    if state.node(node)?.init == Some(init) {
+        state.node_mut(node)?.watchdog_expired = true;
+        cut_power(dir, state, node)?;
+    }
+    Ok(())
+}
+
+fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
     let Some(init) = state.node(node)?.init.filter(|p| p.is_alive()) else {
         // Off is off; and who is between the halves of a reboot does not come back.
         state.node_mut(node)?.init = None;

@@ -24,6 +24,9 @@ pub struct State {
     /// PID 1 of the nodes is a systemd.
     #[serde(default)]
     pub systemd: bool,
+    /// Each node has a `/dev/watchdog` that cuts its power.
+    #[serde(default)]
+    pub watchdog: bool,
     /// What `cluster setup` in the nodes takes as the token timeout when it is told none.
     #[serde(default)]
     pub token_ms: Option<u32>,
@@ -49,6 +52,9 @@ pub struct NodeState {
     /// False after `link NODE down`: the cable is out.
     pub link: bool,
     pub paused: bool,
+    /// The watchdog has cut the power, and the node was not booted since.
+    #[serde(default)]
+    pub watchdog_expired: bool,
 }
 
 impl NodeState {

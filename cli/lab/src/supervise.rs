@@ -1,20 +1,28 @@
 //! The supervisor: the management board of the lab's nodes.
 //!
-//! It only listens on a socket that every node sees and does what `fence_rhapsody_lab` asks: one
+//! It listens on a socket that every node sees and does what `fence_rhapsody_lab` asks: one
 //! line in, one line out. A lab whose supervisor is dead still works and can be ended; its nodes
-//! cannot be fenced.
+//! cannot be fenced. It also serves the nodes' watchdogs.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, IoSlice, IoSliceMut, Read, Write};
+use std::mem::MaybeUninit;
+use std::os::fd::{BorrowedFd, OwnedFd};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use rhapsody_host::Process;
+use rustix::net::{
+    self, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage,
+    SendFlags,
+};
 
 use crate::paths::Dir;
 use crate::power;
 use crate::state::State;
+use crate::watchdog;
 
 const CONNECTIONS_MAX: usize = 64;
 const REQUEST_BYTES_MAX: u64 = 256;
@@ -49,9 +57,18 @@ pub fn run(dir: Dir) -> Result<()> {
 fn serve(dir: &Dir, stream: &UnixStream) -> Result<()> {
     stream.set_read_timeout(Some(Duration::from_secs(5)))?;
     stream.set_write_timeout(Some(Duration::from_secs(5)))?;
+    let fuse = peek_descriptor(stream)?;
     let mut line = String::new();
     BufReader::new(stream.take(REQUEST_BYTES_MAX)).read_line(&mut line)?;
     let line = line.trim();
+    if let Some((node, fuse)) = line.strip_prefix("watchdog ").zip(fuse) {
+        let pid = net::sockopt::socket_peercred(stream)?.pid.as_raw_nonzero().get();
+        let init =
+            Process::of(pid.try_into()?).with_context(|| format!("{node} went off while it booted"))?;
+        let (dir, node) = (dir.clone(), node.to_owned());
+        std::thread::spawn(move || watchdog::serve(&dir, &node, init, fuse.into()));
+        return Ok(());
+    }
     let answer = match answer(dir, line) {
         Ok(text) => format!("ok {text}\n"),
         Err(e) => format!("error {}\n", format!("{e:#}").replace('\n', " ")),
@@ -60,6 +77,29 @@ fn serve(dir: &Dir, stream: &UnixStream) -> Result<()> {
     let mut stream = stream;
     stream.write_all(answer.as_bytes())?;
     Ok(())
+}
+
+/// Passes the FUSE connection of a watchdog from a node's init to the supervisor.
+pub fn pass_watchdog(dir: &Dir, node: &str, fuse: BorrowedFd) -> Result<()> {
+    let stream = UnixStream::connect(dir.socket())?;
+    let (line, descriptors) = (format!("watchdog {node}\n"), [fuse]);
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    control.push(SendAncillaryMessage::ScmRights(&descriptors));
+    net::sendmsg(&stream, &[IoSlice::new(line.as_bytes())], &mut control, SendFlags::empty())?;
+    Ok(())
+}
+
+/// The descriptor that comes with a request, whose text stays unread.
+fn peek_descriptor(stream: &UnixStream) -> Result<Option<OwnedFd>> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    let flags = RecvFlags::PEEK | RecvFlags::CMSG_CLOEXEC;
+    net::recvmsg(stream, &mut [IoSliceMut::new(&mut [0])], &mut control, flags)?;
+    Ok(control.drain().find_map(|message| match message {
+        RecvAncillaryMessage::ScmRights(mut descriptors) => descriptors.next(),
+        _ => None,
+    }))
 }
 
 fn answer(dir: &Dir, line: &str) -> Result<String> {

@@ -24,7 +24,7 @@ use crate::install;
 use crate::overlay::{self, begin_empty, make_folder};
 use crate::paths::{self, Dir};
 use crate::state::State;
-use crate::{cgroup, net, programs, unshare};
+use crate::{cgroup, devices, net, programs, unshare};
 use rhapsody_host::Process;
 
 const SYSTEMD: &str = "/lib/systemd/systemd";
@@ -115,7 +115,7 @@ fn make_root(dir: &Dir, state: &State, node: &str) -> Result<bool> {
         make_folder(&root.join(name))?;
         tmpfs(&root.join(name), options)?;
     }
-    devices(&root.join("dev"))?;
+    devices::populate(dir, state, node, &root.join("dev"))?;
     for (machine, lent) in [
         (dir.shared().as_path(), SHARED),
         (programs::folder(&state.program).unwrap_or(Path::new("/usr/bin")), install::PROGRAMS),
@@ -177,30 +177,6 @@ fn random_id() -> Result<String> {
     Ok(id.trim().to_owned())
 }
 
-fn devices(dev: &Path) -> Result<()> {
-    for name in ["pts", "shm", "mqueue"] {
-        make_folder(&dev.join(name))?;
-    }
-    let options = c"newinstance,ptmxmode=666,mode=620,gid=5";
-    mount("devpts", dev.join("pts"), "devpts", MountFlags::NOSUID | MountFlags::NOEXEC, Some(options))
-        .context("cannot mount terminals")?;
-    tmpfs(&dev.join("shm"), c"mode=1777")?;
-    for name in ["null", "zero", "full", "random", "urandom", "tty"] {
-        File::create(dev.join(name))?;
-        bind(&Path::new("/dev").join(name), &dev.join(name))?;
-    }
-    for (link, target) in [
-        ("ptmx", "pts/ptmx"),
-        ("fd", "/proc/self/fd"),
-        ("stdin", "fd/0"),
-        ("stdout", "fd/1"),
-        ("stderr", "fd/2"),
-    ] {
-        symlink(target, dev.join(link))?;
-    }
-    Ok(())
-}
-
 /// In the new root.
 fn kernel_interfaces() -> Result<()> {
     mount("proc", "/proc", "proc", MountFlags::empty(), None).context("cannot mount the node's /proc")?;
@@ -212,9 +188,7 @@ fn kernel_interfaces() -> Result<()> {
     mount_bind(boot_id, "/proc/sys/kernel/random/boot_id").context("cannot give the boot an id")?;
     mount_remount("/proc/sys", MountFlags::BIND | MountFlags::RDONLY, "")
         .context("cannot protect the machine's settings")?;
-    if Path::new("/proc/sysrq-trigger").exists() {
-        mount_bind("/dev/null", "/proc/sysrq-trigger")?;
-    }
+    devices::hide_sysrq()?;
     mount("sysfs", "/sys", "sysfs", MountFlags::RDONLY, None).context("cannot mount the node's /sys")?;
     mount("cgroup2", "/sys/fs/cgroup", "cgroup2", MountFlags::empty(), None)
         .context("cannot mount the node's control groups")?;

@@ -1,0 +1,82 @@
+//! A node's /dev, and the kernel interfaces by which a node could reset the machine.
+
+use std::fs::{self, DirEntry, File};
+use std::os::unix::fs::symlink;
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use rustix::mount::{MountFlags, mount};
+
+use crate::disk::{bind, tmpfs};
+use crate::overlay::make_folder;
+use crate::paths::Dir;
+use crate::state::State;
+use crate::watchdog;
+
+/// Fills an empty directory with the devices that every node has.
+pub fn populate(dir: &Dir, state: &State, node: &str, dev: &Path) -> Result<()> {
+    for name in ["pts", "shm", "mqueue"] {
+        make_folder(&dev.join(name))?;
+    }
+    let options = match state.rootless {
+        // The group tty is not mapped.
+        true => c"newinstance,ptmxmode=666,mode=620",
+        false => c"newinstance,ptmxmode=666,mode=620,gid=5",
+    };
+    mount("devpts", dev.join("pts"), "devpts", MountFlags::NOSUID | MountFlags::NOEXEC, Some(options))
+        .context("cannot mount terminals")?;
+    tmpfs(&dev.join("shm"), c"mode=1777")?;
+    for name in ["null", "zero", "full", "random", "urandom", "tty"] {
+        File::create(dev.join(name))?;
+        bind(&Path::new("/dev").join(name), &dev.join(name))?;
+    }
+    for (link, target) in [
+        ("ptmx", "pts/ptmx"),
+        ("fd", "/proc/self/fd"),
+        ("stdin", "fd/0"),
+        ("stdout", "fd/1"),
+        ("stderr", "fd/2"),
+    ] {
+        symlink(target, dev.join(link))?;
+    }
+    if state.watchdog {
+        watchdog::attach(dir, node, dev)?;
+    }
+    Ok(())
+}
+
+/// A node without a systemd has the machine's devices, but never its watchdogs.
+pub fn share_with_machine(dir: &Dir, state: &State, node: &str) -> Result<()> {
+    let is_watchdog = |entry: &DirEntry| entry.file_name().to_string_lossy().starts_with("watchdog");
+    let (watchdogs, others): (Vec<_>, Vec<_>) = fs::read_dir("/dev")?.flatten().partition(is_watchdog);
+    if watchdogs.is_empty() && !state.watchdog {
+        return Ok(());
+    }
+    let dev = state.disks.join(node).join("dev");
+    make_folder(&dev)?;
+    tmpfs(&dev, c"mode=755")?;
+    populate(dir, state, node, &dev)?;
+    for entry in others {
+        let (path, kind) = (dev.join(entry.file_name()), entry.file_type()?);
+        if path.symlink_metadata().is_ok() {
+            continue;
+        }
+        if kind.is_symlink() {
+            symlink(fs::read_link(entry.path())?, path)?;
+            continue;
+        }
+        if kind.is_dir() {
+            make_folder(&path)?;
+        } else {
+            File::create_new(&path)?;
+        }
+        bind(&entry.path(), &path)?;
+    }
+    bind(&dev, Path::new("/dev"))
+}
+
+/// Software that fences its own node tries sysrq first.
+pub fn hide_sysrq() -> Result<()> {
+    let paths = ["/proc/sysrq-trigger", "/proc/sys/kernel/sysrq"].map(Path::new);
+    paths.iter().filter(|path| path.exists()).try_for_each(|path| bind(Path::new("/dev/null"), path))
+}

@@ -1,0 +1,123 @@
+//! The behaviour of a Linux watchdog device with magic close, without I/O.
+
+use std::time::Duration;
+
+use rustix::io::{Errno, Result};
+
+// The low 16 bits of the `WDIOC_*` requests, which are the same on all architectures.
+const GETSUPPORT: u16 = 0x5700;
+const GETSTATUS: u16 = 0x5701;
+const GETBOOTSTATUS: u16 = 0x5702;
+const KEEPALIVE: u16 = 0x5705;
+const SETTIMEOUT: u16 = 0x5706;
+const GETTIMEOUT: u16 = 0x5707;
+const GETTIMELEFT: u16 = 0x570a;
+/// `WDIOF_SETTIMEOUT | WDIOF_MAGICCLOSE | WDIOF_KEEPALIVEPING`
+const FEATURES: u32 = 0x8180;
+/// The size of `struct watchdog_info`.
+const INFO_BYTES: usize = 40;
+
+pub struct Device {
+    timeout_s: u32,
+    /// `None` while it is disarmed.
+    remaining: Option<Duration>,
+    is_open: bool,
+    /// The last write contained `V`.
+    may_disarm: bool,
+}
+
+impl Default for Device {
+    fn default() -> Device {
+        Device { timeout_s: 60, remaining: None, is_open: false, may_disarm: false }
+    }
+}
+
+impl Device {
+    pub fn remaining(&self) -> Option<Duration> {
+        self.remaining
+    }
+
+    /// Advances the timer. True once, when it runs out.
+    pub fn expires_within(&mut self, elapsed: Duration) -> bool {
+        self.remaining = self.remaining.map(|remaining| remaining.saturating_sub(elapsed));
+        self.remaining.take_if(|remaining| remaining.is_zero()).is_some()
+    }
+
+    pub fn open(&mut self) -> Result<()> {
+        if self.is_open {
+            return Err(Errno::BUSY);
+        }
+        (self.is_open, self.may_disarm) = (true, false);
+        self.feed();
+        Ok(())
+    }
+
+    pub fn write(&mut self, bytes: &[u8]) {
+        self.may_disarm = bytes.contains(&b'V');
+        self.feed();
+    }
+
+    pub fn close(&mut self) {
+        self.is_open = false;
+        if self.may_disarm { self.remaining = None } else { self.feed() }
+    }
+
+    /// `WDIOC_SETOPTIONS` is missing: it is declared as a read, so FUSE does not pass its argument.
+    pub fn ioctl(&mut self, request: u16, argument: Option<u32>) -> Result<Vec<u8>> {
+        let value = match request {
+            GETSUPPORT => {
+                let mut info = [&FEATURES.to_ne_bytes()[..], &[0; 4], b"Rhapsody lab watchdog"].concat();
+                info.resize(INFO_BYTES, 0);
+                return Ok(info);
+            }
+            GETSTATUS | GETBOOTSTATUS => 0,
+            KEEPALIVE => {
+                self.feed();
+                // Callers pass a null pointer, to which nothing can be copied.
+                return Ok(Vec::new());
+            }
+            SETTIMEOUT => {
+                self.timeout_s = argument.filter(|s| (1..=65_535).contains(s)).ok_or(Errno::INVAL)?;
+                self.feed();
+                self.timeout_s
+            }
+            GETTIMEOUT => self.timeout_s,
+            GETTIMELEFT => self.remaining.unwrap_or_default().as_secs() as u32,
+            _ => return Err(Errno::NOTTY),
+        };
+        Ok(value.to_ne_bytes().to_vec())
+    }
+
+    fn feed(&mut self) {
+        self.remaining = Some(Duration::from_secs(self.timeout_s.into()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_close_directly_after_v_disarms() {
+        for (writes, expires) in [(&["V"][..], false), (&["V", "x"], true), (&[], true)] {
+            let mut device = Device::default();
+            device.open().unwrap();
+            assert_eq!(device.open(), Err(Errno::BUSY));
+            writes.iter().for_each(|text| device.write(text.as_bytes()));
+            device.close();
+            assert_eq!(device.expires_within(Duration::from_secs(60)), expires, "{writes:?}");
+        }
+    }
+
+    #[test]
+    fn feeding_restarts_the_timeout_that_was_set() {
+        let (mut device, two) = (Device::default(), Duration::from_secs(2));
+        device.open().unwrap();
+        device.ioctl(SETTIMEOUT, Some(3)).unwrap();
+        assert_eq!(device.ioctl(SETTIMEOUT, Some(0)), Err(Errno::INVAL));
+        assert_eq!(device.ioctl(GETTIMEOUT, None).unwrap(), 3_u32.to_ne_bytes());
+        assert!(!device.expires_within(two));
+        device.ioctl(KEEPALIVE, None).unwrap();
+        assert_eq!([(); 3].map(|()| device.expires_within(two)), [false, true, false]);
+    }
+}
