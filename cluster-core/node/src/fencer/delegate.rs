@@ -3,7 +3,7 @@
 
 use super::{Context, Effect, Fencer, Reads};
 use crate::coverage::cover;
-use crate::fencing::agents::Agent;
+use crate::fencing::agents::{Agent, parse_list};
 use crate::fencing::devices::{Check, Device};
 use crate::fencing::wire::{Call, End, FenceAction};
 use crate::fencing::{UNFENCED, devices};
@@ -450,12 +450,6 @@ impl Fencer {
 /// As with Pacemaker there is no retry when most of the timeout is used up.
 fn may_retry(tries: u32, tries_max: u32, elapsed_ms: u64, timeout_ms: u64) -> bool {
     tries < tries_max && elapsed_ms < timeout_ms * 7 / 10
-}
-
-/// `port,alias,...` or `port alias ...`, one machine a line.
-fn parse_list(stdout: &str) -> BTreeSet<String> {
-    let names = stdout.split(['\n', ',', ' ', '\t', ';']).map(|s| s.trim_matches(['\'', '"', '\r']));
-    names.filter(|s| !s.is_empty()).map(str::to_ascii_lowercase).collect()
 }
 
 impl Reads<'_> {

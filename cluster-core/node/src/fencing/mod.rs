@@ -1,10 +1,8 @@
-//! What the configuration says about fencing, and the fencing messages. It has no state; that is in `fencer`.
+//! The messages and node attributes of fencing. It has no state; that is in `fencer`.
 
-pub(crate) mod agents;
-pub(crate) mod bans;
-pub(crate) mod devices;
-pub(crate) mod topology;
 pub mod wire;
+
+pub(crate) use rhapsody_fencing::{agents, bans, devices, topology};
 
 /// The attribute that says when a node was unfenced.
 pub(crate) const UNFENCED: &str = "#node-unfenced";

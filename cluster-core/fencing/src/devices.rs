@@ -1,10 +1,9 @@
 //! Configured fence devices: their targets, parameters and limits.
 
+use super::FenceAction;
 use super::agents::Agent;
 use super::bans;
-use super::wire::FenceAction;
-use crate::Cib;
-use rhapsody_cib::{Element, RuleContext, duration, nvpair};
+use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair};
 use std::collections::BTreeMap;
 
 /// Tries of one action, where `pcmk_ACTION_retries` does not say otherwise.
@@ -12,7 +11,7 @@ const TRIES: u32 = 2;
 
 /// A stonith resource as far as fencing needs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Device {
+pub struct Device {
     pub id: String,
     pub agent: String,
     pub params: BTreeMap<String, String>,
@@ -22,7 +21,7 @@ pub(crate) struct Device {
 
 /// How to find out whether a device fences a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Check {
+pub enum Check {
     Yes,
     No,
     /// By its `list` action.
@@ -33,7 +32,7 @@ pub(crate) enum Check {
 
 /// The devices of a CIB, in order, with the parameters that they have when `node` runs the agent. Disabled ones
 /// are left out.
-pub(crate) fn devices(cib: &Cib, node: &str, now: i64) -> Vec<Device> {
+pub fn devices(cib: &Cib, node: &str, now: i64) -> Vec<Device> {
     let enabled = elements(cib).filter(|e| !disabled(cib, *e, &RuleContext::at(now)));
     let attributes = bans::attributes(cib, node, now);
     let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
@@ -41,14 +40,14 @@ pub(crate) fn devices(cib: &Cib, node: &str, now: i64) -> Vec<Device> {
 }
 
 /// One of them.
-pub(crate) fn device(cib: &Cib, id: &str, node: &str, now: i64) -> Option<Device> {
+pub fn device(cib: &Cib, id: &str, node: &str, now: i64) -> Option<Device> {
     let e = elements(cib).find(|e| cib.attr(*e, "id") == Some(id))?;
     let attributes = bans::attributes(cib, node, now);
     let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
     (!disabled(cib, e, &RuleContext::at(now))).then(|| read(cib, e, &context))
 }
 
-pub(crate) fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
+pub fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
     cib.resources()
         .into_iter()
         .flat_map(|resources| cib.descendants(resources))
@@ -56,7 +55,7 @@ pub(crate) fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
 }
 
 /// What names the agent of a resource: its template, or itself.
-pub(crate) fn kind(cib: &Cib, e: Element) -> Element {
+pub fn kind(cib: &Cib, e: Element) -> Element {
     let template =
         |id| cib.children_named(cib.resources()?, "template").find(|t| cib.attr(*t, "id") == Some(id));
     cib.attr(e, "template").and_then(template).unwrap_or(e)
@@ -260,7 +259,7 @@ fn pairs(text: &str) -> Vec<(String, String)> {
 }
 
 /// As with Pacemaker, an agent without `reboot` gets `off`.
-pub(crate) fn agent_action(word: FenceAction, agent: &Agent) -> &'static str {
+pub fn agent_action(word: FenceAction, agent: &Agent) -> &'static str {
     if word == FenceAction::Reboot && !agent.reboots { FenceAction::Off.as_str() } else { word.as_str() }
 }
 

@@ -1,10 +1,11 @@
 //! The parts of a fence agent's metadata that fencing uses.
 
 use rhapsody_agents_catalog::Metadata;
+use std::collections::BTreeSet;
 
 /// The default, for an agent without metadata, assumes that it has all actions.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Agent {
+pub struct Agent {
     pub reboots: bool,
     pub lists: bool,
     pub has_status: bool,
@@ -56,6 +57,12 @@ impl Agent {
         // The library of fence-agents treats these two as one, whatever the metadata say.
         a == b || declared.chain([("port", "plug")]).any(|pair| pair == (a, b) || pair == (b, a))
     }
+}
+
+/// The names in the output of `list`, in lower case: `port,alias,...` or `port alias ...`, one machine a line.
+pub fn parse_list(stdout: &str) -> BTreeSet<String> {
+    let names = stdout.split(['\n', ',', ' ', '\t', ';']).map(|s| s.trim_matches(['\'', '"', '\r']));
+    names.filter(|s| !s.is_empty()).map(str::to_ascii_lowercase).collect()
 }
 
 #[cfg(test)]

@@ -1,24 +1,23 @@
 //! Which devices fence a node, level by level: the fencing topology, or what there is.
 
+use super::FenceAction;
 use super::devices::Device;
-use super::wire::FenceAction;
-use crate::Cib;
 use regex::RegexBuilder;
-use rhapsody_cib::{Element, nvpair};
+use rhapsody_cib::{Cib, Element, nvpair};
 use std::collections::BTreeMap;
 
 /// Devices that must all succeed; one that is disabled or not there never does.
-pub(crate) type Level = Vec<Member>;
+pub type Level = Vec<Member>;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Member {
+pub struct Member {
     pub device: String,
     /// After a reboot by several devices it is switched on again.
     pub comes_on: bool,
 }
 
 /// The levels for a node, in order. Without a topology every device is a level of its own.
-pub(crate) fn levels(cib: &Cib, devices: &[Device], node: &str, action: FenceAction) -> Vec<Level> {
+pub fn levels(cib: &Cib, devices: &[Device], node: &str, action: FenceAction) -> Vec<Level> {
     let member = |id: &str| {
         let device = devices.iter().find(|d| d.id == id);
         // An unfencing device is switched on when the node rejoins.
@@ -63,7 +62,7 @@ fn topology<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
     levels
 }
 
-pub(super) fn fits(pattern: &str, name: &str) -> bool {
+pub(crate) fn fits(pattern: &str, name: &str) -> bool {
     const MAX_SIZE: usize = 1 << 20;
     RegexBuilder::new(pattern).size_limit(MAX_SIZE).build().is_ok_and(|regex| regex.is_match(name))
 }
@@ -85,7 +84,7 @@ fn means(cib: &Cib, level: Element, node: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fencing::devices::devices;
+    use crate::devices::devices;
 
     fn shown(cib: &Cib, node: &str, action: FenceAction) -> Vec<String> {
         let show = |level: Level| level.into_iter().map(|m| m.device).collect::<Vec<_>>().join("+");

@@ -3,10 +3,9 @@
 //! A rule about an attribute that is not in the configuration bans no member: a useless attempt is better than none.
 
 use super::{devices, topology};
-use crate::Cib;
-use rhapsody_cib::{Element, RuleContext, Score, nvpair, rules};
+use rhapsody_cib::{Cib, Element, RuleContext, Score, nvpair, rules};
 
-pub(crate) fn is_banned(cib: &Cib, device: &str, node: &str, now: i64) -> bool {
+pub fn is_banned(cib: &Cib, device: &str, node: &str, now: i64) -> bool {
     let device = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(device));
     let with_its_parents = std::iter::successors(device, |e| cib.parent(*e));
     let ids: Vec<&str> = with_its_parents.filter_map(|e| cib.attr(e, "id")).collect();
@@ -35,7 +34,7 @@ fn is_about(cib: &Cib, location: Element, id: &str) -> bool {
 }
 
 /// What rules can ask about a node, as far as the configuration has it.
-pub(super) fn attributes(cib: &Cib, node: &str, now: i64) -> nvpair::Values {
+pub(crate) fn attributes(cib: &Cib, node: &str, now: i64) -> nvpair::Values {
     let mut all = cib.nodes().into_iter().flat_map(|all| cib.children_named(all, "node"));
     let own = all.find(|e| cib.attr(*e, "uname") == Some(node));
     let id = own.and_then(|e| cib.attr(e, "id"));

@@ -1,0 +1,81 @@
+//! Requests to a fence device that switch nothing: `status`, `list` and `monitor`.
+
+use crate::exec::{self, Command, End};
+use crate::installed::{Installed, LIST_BYTES_MAX};
+use crate::local_secrets;
+use crate::surroundings::Surroundings;
+use rhapsody_agents_catalog::AgentName;
+use rhapsody_host::Paths;
+use std::collections::BTreeMap;
+
+/// The exit status of `status` for a machine that is off.
+const OFF: i32 = 2;
+/// A `pcmk_ACTION_action` may name one of these. Without an action, agents reboot.
+const SWITCHING: &[&str] =
+    &["", "on", "off", "reboot", "reset", "cycle", "poweron", "poweroff", "enable", "disable", "diag"];
+
+pub struct Query<'a> {
+    /// The id of the stonith resource.
+    pub device: &'a str,
+    pub agent: &'a AgentName,
+    pub action: &'a str,
+    /// The agent's input, with its own name for the action.
+    pub params: BTreeMap<String, String>,
+    pub timeout_ms: u64,
+}
+
+pub struct Reply {
+    pub stdout: String,
+    pub is_off: bool,
+}
+
+impl Installed {
+    /// The error may quote the agent, and so the device's secrets.
+    pub fn query_fence_device(&self, paths: &Paths, query: Query) -> Result<Reply, String> {
+        let Query { device, agent, action, mut params, timeout_ms } = query;
+        let (program, args) =
+            self.program(agent).ok_or_else(|| format!("{agent} is not installed on this node"))?;
+        let temporary = paths.at("/run/resource-agents");
+        let surroundings = Surroundings::find(&paths.run(), &paths.log(), temporary, paths.root());
+        local_secrets::resolve(&surroundings.secrets, device, &mut params)?;
+        let mut command = Command { args, ..Command::new(program) }.timeout_ms(timeout_ms);
+        surroundings.give_to_fence_agent(&mut command);
+        command.stdout_bytes_max = LIST_BYTES_MAX;
+        let unsafe_action = || format!("pcmk_{action}_action could switch the machine, so it was not run");
+        command.stdin = Some(input(params).ok_or_else(unsafe_action)?);
+        let finished = exec::run(&command);
+        match finished.end {
+            _ if finished.stdout.len() >= LIST_BYTES_MAX => {
+                Err(format!("the answer to '{action}' is longer than {} MiB", LIST_BYTES_MAX >> 20))
+            }
+            End::Exited(code) if code == 0 || (code == OFF && action == "status") => {
+                Ok(Reply { stdout: finished.stdout, is_off: code == OFF })
+            }
+            End::TimedOut => Err(format!("no answer to '{action}' within {} s", timeout_ms / 1000)),
+            _ => Err(format!("'{action}' failed: {}", finished.stderr.trim())),
+        }
+    }
+}
+
+/// `None` if the action could switch the machine.
+fn input(mut params: BTreeMap<String, String>) -> Option<String> {
+    // A line break would begin another parameter, and `option` is the older name of `action`.
+    params.retain(|name, value| name != "option" && !name.contains(['\n', '=']) && !value.contains('\n'));
+    let action = params.remove("action")?;
+    let is_safe = !SWITCHING.contains(&action.trim().trim_matches('"').to_lowercase().as_str());
+    let lines: String = params.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
+    is_safe.then(|| format!("{lines}action={action}\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_query_never_switches() {
+        let input = |action| {
+            let params = [("action", action), ("option", "off"), ("x", "\naction=off"), ("port", "7")];
+            super::input(params.map(|(name, value): (&str, &str)| (name.into(), value.into())).into())
+        };
+        assert_eq!(input("status").unwrap(), "port=7\naction=status\n");
+        assert_eq!(["Off ", "", "status\naction=off"].map(input), [None, None, None]);
+    }
+}

@@ -1,0 +1,11 @@
+//! What a CIB says about fencing: which devices fence a node, in which order, from where, and with which parameters.
+//!
+//! The core fences by these rules, and `stonith test` checks by the same. Nothing here has state or does I/O.
+
+mod action;
+pub mod agents;
+pub mod bans;
+pub mod devices;
+pub mod topology;
+
+pub use action::FenceAction;
