@@ -8,6 +8,7 @@ mod executor;
 mod links;
 mod log;
 mod node_process;
+mod service_events;
 mod store;
 mod sys;
 mod systemd;

@@ -46,6 +46,8 @@ pub enum Input {
     Persisted { seq: u64, result: Result<(), String> },
     /// An [`Output::Execute`] ended.
     Executed(Executed),
+    /// Something has happened that may have changed the state of a resource here, such as the exit of its process.
+    ServiceEvent { resource: String, reason: String },
     /// An [`Output::Fence`] ended.
     Fenced { id: u64, result: FenceResult },
     /// What an agent says about its parameters: before the first result for which

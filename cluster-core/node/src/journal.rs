@@ -22,6 +22,7 @@ pub(crate) enum EventKind {
     Dc,
     Detached,
     Disk,
+    EarlyMonitor,
     Fence,
     FenceHistoryCleaned,
     Fenced,

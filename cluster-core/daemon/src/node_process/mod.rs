@@ -29,6 +29,7 @@ use crate::alerts::Alerts;
 use crate::executor::protocol::{Known, OperationResult, ToNode};
 use crate::links::search::Searching;
 use crate::links::{Addresses, Heard, Links, Secret};
+use crate::service_events::ServiceEvents;
 use crate::store::journal::Recent;
 use crate::{clock, log, sys, systemd};
 use agents::Agents;
@@ -66,6 +67,10 @@ const LOAD_MS: u64 = 10_000;
 pub enum Happened {
     Heard(Heard),
     Executor(ToNode),
+    ServiceEvent {
+        resource: String,
+        reason: String,
+    },
     ExecutorGone {
         connection: u64,
     },
@@ -140,6 +145,7 @@ struct Shell {
     searching: Option<Searching>,
     executor: ExecutorLink,
     agents: Agents,
+    service_events: ServiceEvents,
     alerts: Alerts,
     workers: Workers,
     clients: Clients,
@@ -280,6 +286,9 @@ impl Shell {
                 self.exit(Exit::Restart { reason: "asked by SIGHUP".to_owned() })
             }
             Happened::Executor(ToNode::Hello { .. }) | Happened::Signal(_) => None,
+            Happened::ServiceEvent { resource, reason } => {
+                self.handle(Input::ServiceEvent { resource, reason })
+            }
             Happened::ExecutorGone { connection } => {
                 self.executor.gone(connection);
                 None

@@ -38,6 +38,7 @@ impl Shell {
                     let reserved = Some(self.operations_reserved.to_string());
                     self.executor.remember(format!("{OWN}next_operation"), reserved);
                 }
+                self.service_events.on_operation(&operation);
                 self.begin_run(|agents| agents.execute(&operation));
                 if let Some(run) = self.agents.ask_beforehand(&operation) {
                     self.executor.run(run);
@@ -48,6 +49,7 @@ impl Shell {
                 None => self.executor.cancel(id),
             },
             Output::LeftAlone(resource) => {
+                self.service_events.forget(&resource.id);
                 if matches!(resource.class.as_str(), "systemd" | "service") {
                     crate::systemd::unit::leave_alone(&resource.agent);
                 }

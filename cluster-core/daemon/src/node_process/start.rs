@@ -14,6 +14,7 @@ use super::{Happened, OPERATION_STEP, OWN, Options, Shell, found, sbd, socket};
 use crate::agent::Places;
 use crate::alerts::Alerts;
 use crate::links::{Links, Secret, Sessions};
+use crate::service_events::ServiceEvents;
 use crate::store::cib::Store;
 use crate::store::journal::Recent;
 use crate::store::{fence_history, incarnation};
@@ -92,6 +93,10 @@ impl Shell {
         let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
         let workers = Workers::start(paths, &setup.name, store, &to_loop)?;
         watch_signals(signals, to_loop.clone())?;
+        let events = to_loop.clone();
+        let service_events = ServiceEvents::new(agents.places().systemd_runs, move |resource, reason| {
+            let _ = events.send(Happened::ServiceEvent { resource: resource.to_owned(), reason });
+        });
         if options.paths.root().is_none() && agents.places().systemd_runs {
             let to_loop = to_loop.clone();
             systemd::shutdown::watch(move || drop(to_loop.send(Happened::Signal(libc::SIGTERM))))?;
@@ -114,6 +119,7 @@ impl Shell {
             notices,
             executor,
             agents,
+            service_events,
             alerts,
             workers,
             clients,
@@ -167,6 +173,7 @@ impl Shell {
         for known in greeting.operations {
             self.finished_already(known);
         }
+        self.machine.monitored().for_each(|(resource, params)| self.service_events.watch(resource, params));
     }
 }
 

@@ -8,7 +8,7 @@ use anyhow::{Context, bail};
 use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, recvmsg};
 use std::io::{IoSliceMut, Write};
 use std::mem::MaybeUninit;
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
@@ -36,6 +36,12 @@ impl std::error::Error for Refused {}
 impl std::fmt::Display for Refused {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} ({})", self.text, self.name)
+    }
+}
+
+impl AsFd for Bus {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.stream.as_fd()
     }
 }
 
@@ -87,8 +93,7 @@ impl Bus {
         member: &str,
         args: &[&str],
     ) -> anyhow::Result<Result<Message, Refused>> {
-        self.serial += 1;
-        self.stream.write_all(&message::encode_call(self.serial, object, member, args)?)?;
+        self.send(object, member, args)?;
         for _ in 0..SIGNALS_MAX {
             let message = self.next()?;
             if message.reply_serial == self.serial {
@@ -99,6 +104,13 @@ impl Bus {
             }
         }
         bail!("no answer among {SIGNALS_MAX} messages")
+    }
+
+    /// Sends a call, and returns the serial that its reply will have.
+    pub fn send(&mut self, object: Object, member: &str, args: &[&str]) -> anyhow::Result<u32> {
+        self.serial += 1;
+        self.stream.write_all(&message::encode_call(self.serial, object, member, args)?)?;
+        Ok(self.serial)
     }
 
     /// The next message, whatever it is.

@@ -39,6 +39,8 @@ pub struct Message {
     /// The serial of the call that this replies to; 0 for a signal.
     pub reply_serial: u32,
     pub member: String,
+    /// The object that a signal is about.
+    pub path: String,
     /// The name of the error, if the call failed.
     pub error: Option<String>,
     body: Option<OwnedValue>,
@@ -105,6 +107,7 @@ impl Message {
         for field in fields {
             match field {
                 (field::MEMBER, Value::Str(name)) => message.member = name.to_string(),
+                (field::PATH, Value::ObjectPath(path)) => message.path = path.to_string(),
                 (field::ERROR_NAME, Value::Str(name)) => message.error = Some(name.to_string()),
                 (field::REPLY_SERIAL, Value::U32(serial)) => message.reply_serial = serial,
                 (field::SIGNATURE, Value::Signature(signature)) => {

@@ -1,12 +1,14 @@
 //! Where a systemd runs: units as resources, and a shutdown that waits until this node has left.
 //!
 //! - [`bus`]: calls over D-Bus; [`unit`]: what is done with a resource's unit (`rhapsody-core unit`)
+//! - [`subscription`]: follows the state of units
 //! - [`shutdown`]: hears of a shutdown before anything of it happens
 
 mod bus;
 mod message;
 pub mod shutdown;
 mod state;
+pub mod subscription;
 pub mod unit;
 
 /// Tells the service manager that has started us, if one has, that all is there.

@@ -26,7 +26,11 @@ pub fn is_settled(state: &State) -> bool {
 }
 
 pub fn serves(state: &State) -> bool {
-    matches!(state.active.as_str(), "active" | "reloading" | "refreshing")
+    is_active(&state.active)
+}
+
+pub fn is_active(active_state: &str) -> bool {
+    matches!(active_state, "active" | "reloading" | "refreshing")
 }
 
 pub fn judge(unit: &str, state: &State) -> End {

@@ -26,12 +26,12 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-const SOCKET: &str = "/run/systemd/private";
+pub(super) const SOCKET: &str = "/run/systemd/private";
 /// As versions before this one called the drop-in; a running unit may have it still.
 const DROP_IN_BEFORE: &str = "50-rhapsody.conf";
 /// Active since the core was first started: it ends after the core, and has a job at a shutdown only.
 const RESOURCES: &str = "rhapsody-resources.target";
-const MANAGER: Object = Object {
+pub(super) const MANAGER: Object = Object {
     service: "org.freedesktop.systemd1",
     path: "/org/freedesktop/systemd1",
     interface: "org.freedesktop.systemd1.Manager",

@@ -4,6 +4,7 @@
 //! the executor *before* it is acted on.
 
 pub(crate) mod agents;
+mod early_monitor;
 pub(crate) mod inspect;
 mod migration;
 mod no_quorum;
@@ -50,6 +51,7 @@ pub(crate) struct LocalOperations {
     queues: BTreeMap<String, VecDeque<Job>>,
     /// By (history resource, operation key).
     recurring: BTreeMap<(String, String), recurring::Recurring>,
+    early_monitors: early_monitor::RateLimit,
     /// The start parameters of each resource that may be active.
     started: BTreeMap<String, started::Started>,
     /// Likewise for stopped resources, while they have a history.

@@ -1,11 +1,14 @@
 //! Recurring monitors. Only a changed result is reported to the cluster.
 
+use super::early_monitor::Trigger;
 use super::{Context, Job, LocalOperations, Purpose, Reads};
 use crate::bugs::planted;
+use crate::journal::EventKind;
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::replica::entry::{Entry, Intent, Outcome};
 use crate::{Executed, OpStatus};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 /// A unit is active as soon as its process is there. Pacemaker has every start wait this long and looks again; here
 /// the monitor does, and nothing waits.
@@ -18,12 +21,24 @@ pub(crate) struct Recurring {
     pub due: Option<u64>,
     /// (status, rc) that the cluster knows; `None` before the first result.
     pub last: Option<(ExecStatus, OcfCode)>,
+    #[serde(skip)]
+    pub trigger: Option<Trigger>,
+    /// The event that has caused the current run.
+    #[serde(skip)]
+    cause: Option<String>,
+}
+
+impl Recurring {
+    fn schedule(&mut self, at: u64) {
+        self.due = Some(self.trigger.as_ref().map_or(at, |trigger| trigger.at.min(at)));
+    }
 }
 
 impl LocalOperations {
     pub(super) fn add_recurring(&mut self, cx: &mut Context, intent: &Intent) {
         let key = (intent.resource.id.clone(), intent.key.clone());
-        let recurring = Recurring { intent: intent.clone(), due: None, last: None };
+        let recurring =
+            Recurring { intent: intent.clone(), due: None, last: None, trigger: None, cause: None };
         self.recurring.insert(key.clone(), recurring);
         self.remember_recurring(cx, &key);
     }
@@ -51,7 +66,7 @@ impl LocalOperations {
             recurring.last = Some((outcome.record.status, outcome.record.rc));
             let soon = if intent.resource.class == "systemd" { RECHECK_MS } else { u64::MAX };
             let wait = Some(intent.delay_ms()).filter(|ms| *ms > 0).unwrap_or(intent.interval_ms.min(soon));
-            recurring.due = Some(now.saturating_add(wait));
+            recurring.schedule(now.saturating_add(wait));
             self.remember_recurring(cx, &key);
         }
     }
@@ -77,11 +92,11 @@ impl LocalOperations {
             return;
         }
         let Some(recurring) = self.recurring.get_mut(&key) else { return };
-        recurring.due = Some(now + job.intent.interval_ms);
+        recurring.schedule(now + job.intent.interval_ms);
         if matches!(executed.status, OpStatus::NotExecuted | OpStatus::Lost | OpStatus::Cancelled) {
             return;
         }
-        let last = recurring.last;
+        let (last, cause) = (recurring.last, recurring.cause.take());
         let outcome = self.outcome_of(cx, job, executed, false);
         let seen = Some((outcome.record.status, outcome.record.rc));
         if seen == last {
@@ -89,6 +104,15 @@ impl LocalOperations {
         }
         if let Some(recurring) = self.recurring.get_mut(&key) {
             recurring.last = seen;
+        }
+        // Events without an effect, such as the exit of an agent's helper process, are not logged.
+        if let Some(reason) = cause {
+            let fields = json!({"node": cx.name(cx.me()), "resource": key.0, "reason": reason});
+            cx.event(
+                EventKind::EarlyMonitor,
+                format!("the monitor of {} ran early: {reason}", key.0),
+                fields,
+            );
         }
         // In this order, a crash between the two reports the result twice rather than never.
         self.publish_outcome(cx, outcome);
@@ -127,6 +151,7 @@ impl LocalOperations {
         for key in due {
             let Some(recurring) = self.recurring.get_mut(&key) else { continue };
             recurring.due = None;
+            recurring.cause = recurring.trigger.take().map(|trigger| trigger.reason);
             let intent = recurring.intent.clone();
             let job = self.new_job(cx, intent, Purpose::Repeat, None);
             self.enqueue(cx, job);

@@ -58,6 +58,13 @@ impl Node {
         self.replica.status().nodes.values().any(|state| state.resources.contains_key(resource))
     }
 
+    /// The resource and parameters of each recurring monitor on this node that has no start-delay.
+    pub fn monitored(
+        &self,
+    ) -> impl Iterator<Item = (&rhapsody_transition::ActionResource, &BTreeMap<String, String>)> {
+        self.local.monitored()
+    }
+
     /// A transient attribute of this node, even if it is not sequenced yet.
     pub fn own_attribute(&self, name: &str) -> Option<&str> {
         self.local.own_state().attributes.get(name).map(String::as_str)

@@ -143,6 +143,9 @@ impl Node {
                 }
             }
             Input::Executed(executed) => self.local(|l, cx| l.handle_executed(cx, executed)),
+            Input::ServiceEvent { resource, reason } => {
+                self.local(|l, cx| l.handle_service_event(cx, &resource, reason))
+            }
             Input::Agent(agent) => self.local.handle_agent(agent),
             Input::Fenced { id, result } => self.fencer(|f, cx| f.handle_fence_result(cx, id, result)),
             Input::Request { id, request } => self.route_request(id, request),

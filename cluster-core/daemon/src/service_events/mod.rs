@@ -1,0 +1,72 @@
+//! Watches monitored resources for signs of a failure: a process exits, a unit stops, an address or a carrier is lost.
+//!
+//! An event only makes the node run the resource's monitor early. A wrong event therefore costs one monitor, and a
+//! missed one leaves the failure to the interval. Each source has its own thread, so that none delays another.
+
+mod identify;
+mod network;
+mod processes;
+mod source;
+mod units;
+
+use crate::systemd::unit;
+use rhapsody_node::Operation;
+use rhapsody_transition::ActionResource;
+use source::{Report, Watcher};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub struct ServiceEvents {
+    processes: Watcher<processes::Processes>,
+    network: Watcher<network::Network>,
+    /// `None` without a systemd.
+    units: Option<Watcher<units::Units>>,
+}
+
+impl ServiceEvents {
+    /// `report` gets the resource and what has happened.
+    pub fn new(systemd_runs: bool, report: impl Fn(&str, String) + Send + Sync + 'static) -> ServiceEvents {
+        let report: Report = Arc::new(report);
+        ServiceEvents {
+            processes: Watcher::new(report.clone()),
+            network: Watcher::new(report.clone()),
+            units: systemd_runs.then(|| Watcher::new(report)),
+        }
+    }
+
+    /// A watch begins with the monitor and not with its result, so that an event during the run is seen.
+    pub fn on_operation(&mut self, operation: &Operation) {
+        match operation.task.as_str() {
+            "monitor" if operation.interval_ms > 0 => self.watch(&operation.resource, &operation.params),
+            "start" | "stop" | "promote" | "demote" | "migrate_to" => self.forget(&operation.resource.id),
+            _ => {}
+        }
+    }
+
+    pub fn watch(&mut self, resource: &ActionResource, params: &BTreeMap<String, String>) {
+        let params = || {
+            let all = params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+            all.filter(|(name, _)| !name.starts_with("CRM_meta_") && *name != "crm_feature_set")
+        };
+        match (resource.class.as_str(), &mut self.units) {
+            ("systemd" | "service", Some(units)) => {
+                units.watch(&resource.id, unit::full_name(&resource.agent))
+            }
+            ("ocf" | "lsb" | "service", _) => {
+                self.processes.watch(&resource.id, identify::Service::new(&resource.agent, params()));
+                let subjects: Vec<_> =
+                    params().filter_map(|(_, value)| network::Subject::parse(value)).collect();
+                if !subjects.is_empty() {
+                    self.network.watch(&resource.id, subjects);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub fn forget(&mut self, resource: &str) {
+        self.processes.forget(resource);
+        self.network.forget(resource);
+        self.units.iter().for_each(|units| units.forget(resource));
+    }
+}

@@ -1,0 +1,60 @@
+//! Reports a systemd unit that stops being active.
+
+use super::source::{Report, Source, is_readable};
+use crate::systemd::subscription::Subscription;
+use std::collections::BTreeMap;
+use std::os::fd::{AsFd, BorrowedFd};
+use std::time::{Duration, Instant};
+
+/// systemd closes the connection when it executes itself again.
+const RECONNECT: Duration = Duration::from_millis(500);
+
+#[derive(Default)]
+pub struct Units {
+    /// The unit of each resource.
+    watches: BTreeMap<String, String>,
+    subscription: Option<Subscription>,
+}
+
+impl Source for Units {
+    const THREAD: &'static str = "watch-units";
+    type Target = String;
+
+    fn watch(&mut self, resource: String, unit: String) {
+        self.subscription.take_if(|subscription| subscription.add(&unit).is_err());
+        self.watches.insert(resource, unit);
+    }
+
+    fn forget(&mut self, resource: &str) {
+        if let Some((unit, subscription)) = self.watches.remove(resource).zip(self.subscription.as_mut()) {
+            subscription.remove(&unit);
+        }
+    }
+
+    fn check(&mut self, report: &Report) -> Option<Instant> {
+        let subscription = self.subscription.take();
+        if self.watches.is_empty() {
+            return None;
+        }
+        self.subscription = self.receive(subscription, report).ok();
+        self.subscription.is_none().then(|| Instant::now() + RECONNECT)
+    }
+
+    fn descriptors(&self) -> Vec<BorrowedFd<'_>> {
+        self.subscription.iter().map(AsFd::as_fd).collect()
+    }
+}
+
+impl Units {
+    fn receive(&self, subscription: Option<Subscription>, report: &Report) -> anyhow::Result<Subscription> {
+        let mut subscription = subscription.map_or_else(|| Subscription::open(self.watches.values()), Ok)?;
+        if is_readable(&subscription)
+            && let Some((unit, state)) = subscription.receive()?
+        {
+            for (resource, _) in self.watches.iter().filter(|(_, watched)| **watched == unit) {
+                report(resource, format!("{unit} changed to '{state}'"));
+            }
+        }
+        Ok(subscription)
+    }
+}
