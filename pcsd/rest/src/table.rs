@@ -157,6 +157,8 @@ commands! {
     STONITH_HISTORY_CLEANUP "rhapsody.stonith.history_cleanup" Write: fencing::CleanHistory => ();
     STONITH_FENCE "rhapsody.stonith.fence" Write: fencing::Fence => ();
     STONITH_CONFIRM "rhapsody.stonith.confirm" Write: fencing::Confirm => ();
+    STONITH_TEST "rhapsody.stonith.test" Write: fencing::Test => Vec<fencing::TestedNode>;
+    STONITH_TEST_PART "rhapsody.stonith.test_part" Write: fencing::ProbeDevices => fencing::Probed;
     STATUS "rhapsody.status" Read: state::StatusOf => state::Shown;
     STATUS_XML "rhapsody.status.xml" Read: Nothing => String;
     STATUS_FULL_CLUSTER_STATUS_PLAINTEXT "status.full_cluster_status_plaintext" Read: state::Plaintext => String;

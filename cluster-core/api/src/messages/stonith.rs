@@ -9,6 +9,20 @@ pub fn no_stonith_means_would_be_left() -> Message {
     Message::new("NO_STONITH_MEANS_WOULD_BE_LEFT", text)
 }
 
+pub fn fencing_test_failed(node: &str, reason: &str) -> Message {
+    let text = format!("Fencing test of node '{node}' failed: {reason}");
+    Message::new("FENCING_TEST_FAILED", text).with("node", node).with("reason", reason)
+}
+
+pub fn fencing_test_refused(reason: &str) -> Message {
+    Message::new("FENCING_TEST_REFUSED", format!("No node was fenced: {reason}")).with("reason", reason)
+}
+
+/// `kind` is `race`, `timeout`, `device` or `quorum`.
+pub fn fencing_at_risk(kind: &str, text: String) -> Message {
+    Message::new("FENCING_AT_RISK", text).with("kind", kind)
+}
+
 /// Setting `action` makes every fence action the same.
 pub fn stonith_deprecated_action() -> Message {
     let message = deprecated_option("stonith", "action", &["pcmk_off_action", "pcmk_reboot_action"]);
