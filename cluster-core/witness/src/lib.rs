@@ -1,0 +1,140 @@
+//! The witness of a cluster (a quorum device): corosync-qnetd's protocol, and both of its ends as state machines.
+//!
+//! There are no sockets, clocks or files here. `rhapsody-core` and the simulation pass in bytes and the time, and carry
+//! out the outputs. `docs/protocol.md` explains the leases, and the extension by which the witness remembers.
+
+pub mod client;
+pub mod message;
+pub mod server;
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+pub type NodeId = u32;
+
+/// A view of the cluster: its number, and the node that proposed it.
+pub type Ring = (u64, NodeId);
+
+/// The section `quorum.device` of corosync.conf.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Settings {
+    pub host: String,
+    pub port: u16,
+    /// 4 or 6; `None` for either.
+    pub ip_version: Option<u8>,
+    pub tls: Tls,
+    pub votes: u32,
+    pub algorithm: Algorithm,
+    pub tie_breaker: TieBreaker,
+    /// Of two equal partitions, the one that had the vote keeps it.
+    pub keep_active: bool,
+    /// The witness drops a client that is silent for 1.5 times this.
+    pub heartbeat_ms: u64,
+    /// The longest that a node counts a vote after it is cut off. Shorter than 1.5 heartbeats.
+    pub lease_ms: u64,
+    /// The longest that a node keeps its resources while it waits for the vote.
+    pub vote_wait_ms: u64,
+    pub connect_timeout_ms: u64,
+    pub heuristics: Option<Heuristics>,
+}
+
+impl Settings {
+    /// Whether clients with these settings compete for the same vote.
+    pub fn is_same_witness(&self, other: &Settings) -> bool {
+        (&self.host, self.port, self.tls == Tls::Off) == (&other.host, other.port, other.tls == Tls::Off)
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Heuristics {
+    pub commands: Vec<String>,
+    /// For the run after a change of members.
+    pub sync_timeout_ms: u64,
+    /// For regular runs.
+    pub timeout_ms: u64,
+    /// `None`: there are no regular runs.
+    pub interval_ms: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Tls {
+    Off,
+    #[default]
+    On,
+    Required,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Algorithm {
+    #[default]
+    FiftyFiftySplit,
+    LastManStanding,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TieBreaker {
+    #[default]
+    Lowest,
+    Highest,
+    Node(NodeId),
+}
+
+/// A version of the cluster's configuration.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Revision {
+    pub made_in: Ring,
+    /// (admin_epoch, epoch); zero on a node that has no configuration.
+    pub version: (u64, u64),
+    pub digest: u64,
+}
+
+/// How recent a node's configuration is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Position {
+    /// The latest quorate view in which it was in force.
+    pub since: Ring,
+    pub revision: Revision,
+}
+
+impl Position {
+    /// A later quorate view began with every earlier change. Within one view, a rolled-back change may have had the
+    /// same version.
+    pub fn includes(&self, change: &Revision) -> bool {
+        self.revision == *change || (self.since, self.revision.version) > (change.made_in, change.version)
+    }
+}
+
+/// What the vote means to a partition.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Need {
+    /// It has no quorum even with the vote.
+    #[default]
+    Insufficient,
+    Decisive,
+    /// It has quorum without the vote.
+    Redundant,
+}
+
+/// A partition, as its members describe it to the witness.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Partition {
+    pub ring: Ring,
+    pub members: BTreeSet<NodeId>,
+    pub need: Need,
+}
+
+/// The vote for one partition.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Grant {
+    /// The first and last view number that may use it; later grants have higher ones. `None` from a witness that
+    /// remembers nothing.
+    pub views: Option<(u64, u64)>,
+}
+
+impl Grant {
+    pub fn covers(&self, view: u64) -> bool {
+        self.views.is_none_or(|(first, last)| (first..=last).contains(&view))
+    }
+}

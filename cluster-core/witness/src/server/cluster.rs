@@ -1,0 +1,336 @@
+//! The clients of one cluster, and the steps by which the vote moves between them.
+//!
+//! Refusals go out first. The winner gets the vote when they are confirmed, no lost client can still count it, and the
+//! decision is on disk.
+
+use super::election::{self, Candidate};
+use super::{ClusterId, ConnectionId, Memory, Output};
+use crate::message::{Health, Kind, List, Message, Vote, error};
+use crate::{Algorithm, Need, NodeId, Partition, Position, Revision, Ring, TieBreaker};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+const HEARTBEAT_MS: RangeInclusive<u32> = 1000..=120_000;
+/// The view numbers that one vote is valid for.
+const VIEWS_PER_GRANT: u64 = 8;
+
+#[derive(Debug, Default)]
+pub struct Cluster {
+    id: ClusterId,
+    remembers: bool,
+    memory: Memory,
+    /// The numbers of the last write that was requested, and of the last that is done.
+    requested: u64,
+    written: u64,
+    clients: BTreeMap<NodeId, Client>,
+    /// The last winner, with its view numbers.
+    winner: Option<(Partition, (u64, u64))>,
+    /// A holder that is no longer connected may count the vote until then.
+    reserved_until: Option<u64>,
+}
+
+#[derive(Debug, Default)]
+pub struct Client {
+    pub connection: ConnectionId,
+    pub extended: bool,
+    pub algorithm: Algorithm,
+    pub tie_breaker: TieBreaker,
+    pub keep_active: bool,
+    pub heartbeat_ms: u64,
+    pub configured: BTreeSet<NodeId>,
+    pub config_version: u64,
+    pub ring: Ring,
+    pub partition: Option<Partition>,
+    pub position: Option<Position>,
+    pub health: Health,
+    /// An administrator accepts the loss of changes. It counts for one grant.
+    pub forced: bool,
+    /// What it was sent for its current partition.
+    pub decision: Option<Decision>,
+    heard_at: u64,
+    /// Of the last vote sent.
+    sequence: u32,
+    /// It got the vote, and has not confirmed a refusal since.
+    may_hold: bool,
+    /// The reply to its last record, until that is on disk.
+    receipt: Option<Vec<u8>>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Decision {
+    Granted((u64, u64)),
+    Refused,
+    Stale(Revision),
+}
+
+fn silence_ms(heartbeat_ms: u64) -> u64 {
+    heartbeat_ms.min((*HEARTBEAT_MS.end()).into()) * 3 / 2
+}
+
+impl Client {
+    pub fn expires(&self) -> u64 {
+        self.heard_at + silence_ms(self.heartbeat_ms)
+    }
+
+    fn send(&mut self, decision: Decision, out: &mut Vec<Output>) {
+        if self.decision.replace(decision) == Some(decision) {
+            return;
+        }
+        let (vote, views, revision) = match decision {
+            Decision::Granted(views) => (Vote::Yes, Some(views), None),
+            Decision::Refused => (Vote::No, None, None),
+            Decision::Stale(revision) => (Vote::No, None, Some(revision)),
+        };
+        self.may_hold |= vote == Vote::Yes;
+        self.forced = false;
+        self.sequence = self.sequence.wrapping_add(1);
+        let message = Message {
+            sequence: Some(self.sequence),
+            ring: Some(self.ring),
+            vote: Some(vote),
+            views: views.filter(|_| self.extended),
+            revision: revision.filter(|_| self.extended),
+            ..Message::new(Kind::VoteInfo)
+        };
+        out.push(Output::Send(self.connection, message.encode()));
+    }
+
+    /// The vote for the reply. Decisions always follow as messages of their own.
+    fn handle_list(&mut self, message: &Message, node: NodeId) -> Option<Vote> {
+        let nodes: BTreeSet<NodeId> = message.nodes.iter().copied().collect();
+        match message.list? {
+            List::FirstConfiguration | List::ChangedConfiguration => {
+                (self.configured, self.config_version) = (nodes, message.config_version.unwrap_or(0));
+            }
+            List::Members => {
+                self.ring = message.ring.filter(|_| nodes.contains(&node))?;
+                self.forced = message.forced.unwrap_or_default();
+                self.partition = Some(Partition {
+                    ring: self.ring,
+                    members: nodes,
+                    need: message.need.unwrap_or_default(),
+                });
+                (self.position, self.decision) = (message.position.filter(|_| self.extended), None);
+                self.health = message.health.unwrap_or_default();
+                return Some(Vote::Wait);
+            }
+            List::Quorum => {}
+        }
+        Some(Vote::Unchanged)
+    }
+}
+
+impl Cluster {
+    /// Without a `memory` nothing is stored.
+    pub fn new(now: u64, id: ClusterId, memory: Option<Memory>) -> Cluster {
+        let (remembers, memory) = (memory.is_some(), memory.unwrap_or_default());
+        let reserved_until = (!memory.holders.is_empty()).then(|| now + silence_ms(memory.heartbeat_ms));
+        Cluster { id, remembers, memory, reserved_until, ..Cluster::default() }
+    }
+
+    pub fn clients(&self) -> &BTreeMap<NodeId, Client> {
+        &self.clients
+    }
+
+    pub fn memory(&self) -> &Memory {
+        &self.memory
+    }
+
+    pub fn is_unused(&self) -> bool {
+        self.clients.is_empty() && (!self.remembers || self.memory == Memory::default())
+    }
+
+    pub fn join(
+        &mut self,
+        now: u64,
+        connection: ConnectionId,
+        init: &Message,
+        extended: bool,
+    ) -> Result<NodeId, u16> {
+        let Message {
+            node: Some(node),
+            algorithm: Some(algorithm),
+            tie_breaker: Some(tie_breaker),
+            ring: Some(ring),
+            ..
+        } = *init
+        else {
+            return Err(error::UNEXPECTED);
+        };
+        let heartbeat_ms =
+            init.heartbeat_ms.filter(|ms| HEARTBEAT_MS.contains(ms)).ok_or(error::HEARTBEAT)?.into();
+        match self.clients.values().next() {
+            Some(other) if other.algorithm != algorithm => return Err(error::ALGORITHM_DIFFERS),
+            Some(other) if other.tie_breaker != tie_breaker => return Err(error::TIE_BREAKER_DIFFERS),
+            _ if self.clients.contains_key(&node) => return Err(error::DUPLICATE_NODE),
+            _ => {}
+        }
+        let client = Client {
+            connection,
+            extended,
+            algorithm,
+            tie_breaker,
+            heartbeat_ms,
+            ring,
+            heard_at: now,
+            ..Client::default()
+        };
+        self.clients.insert(node, client);
+        Ok(node)
+    }
+
+    pub fn leave(&mut self, now: u64, node: NodeId, out: &mut Vec<Output>) {
+        let holder = self.clients.remove(&node).filter(|client| client.may_hold && self.remembers);
+        self.reserved_until = self.reserved_until.max(holder.map(|client| client.expires()));
+        self.decide(now, out);
+    }
+
+    /// `None` if the message is unexpected, or lacks an option.
+    pub fn handle(&mut self, now: u64, node: NodeId, message: &Message, out: &mut Vec<Output>) -> Option<()> {
+        let client = self.clients.get_mut(&node)?;
+        client.heard_at = now;
+        let with_vote =
+            |kind, ring, vote| Message { ring: Some(ring), vote: Some(vote), ..message.reply(kind) };
+        let reply = match message.kind {
+            Kind::Echo => {
+                out.push(Output::Send(client.connection, message.reply(Kind::EchoReply).encode()));
+                return Some(());
+            }
+            Kind::SetOption => {
+                let Message { heartbeat_ms, keep_active, .. } = *message;
+                if let Some(ms) = heartbeat_ms {
+                    client.heartbeat_ms = HEARTBEAT_MS.contains(&ms).then_some(ms)?.into();
+                }
+                client.keep_active = keep_active.unwrap_or(client.keep_active);
+                Some(Message { heartbeat_ms, keep_active, ..message.reply(Kind::SetOptionReply) })
+            }
+            Kind::NodeList => {
+                let vote = client.handle_list(message, node)?;
+                Some(Message { list: message.list, ..with_vote(Kind::NodeListReply, client.ring, vote) })
+            }
+            Kind::Heuristics => {
+                client.health = message.health?;
+                Some(Message {
+                    health: message.health,
+                    ..with_vote(Kind::HeuristicsReply, client.ring, Vote::Unchanged)
+                })
+            }
+            Kind::AskForVote => Some(with_vote(Kind::AskForVoteReply, client.ring, Vote::Unchanged)),
+            Kind::VoteInfoReply => {
+                let is_refusal = matches!(client.decision, Some(Decision::Refused | Decision::Stale(_)));
+                client.may_hold &= !(is_refusal && message.sequence == Some(client.sequence));
+                None
+            }
+            Kind::Record if client.extended => return self.record(node, message, out),
+            _ => return None,
+        };
+        out.extend(reply.map(|reply| Output::Send(client.connection, reply.encode())));
+        self.decide(now, out);
+        Some(())
+    }
+
+    /// A change counts only while all members hold the vote. The client's own timeout covers the other cases.
+    fn record(&mut self, node: NodeId, message: &Message, out: &mut Vec<Output>) -> Option<()> {
+        let revision = message.revision?;
+        let holds =
+            |id| self.clients.get(id).is_some_and(|it| matches!(it.decision, Some(Decision::Granted(_))));
+        let members = self.winner.as_ref().map(|(winner, _)| &winner.members);
+        if members.is_some_and(|members| members.contains(&node) && members.iter().all(holds)) {
+            let client = self.clients.get_mut(&node)?;
+            client.position = Some(Position { since: revision.made_in, revision });
+            client.receipt =
+                Some(Message { revision: Some(revision), ..message.reply(Kind::RecordReply) }.encode());
+            self.store(Memory { revision, ..self.memory.clone() }, out);
+        }
+        Some(())
+    }
+
+    fn store(&mut self, memory: Memory, out: &mut Vec<Output>) {
+        self.memory = memory.clone();
+        if self.remembers {
+            self.requested += 1;
+            out.push(Output::Store { cluster: self.id.clone(), number: self.requested, memory });
+        }
+    }
+
+    pub fn stored(&mut self, now: u64, number: u64, out: &mut Vec<Output>) {
+        self.written = self.written.max(number);
+        for client in self.clients.values_mut().filter(|_| self.written == self.requested) {
+            out.extend(client.receipt.take().map(|receipt| Output::Send(client.connection, receipt)));
+        }
+        self.decide(now, out);
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        self.reserved_until
+    }
+
+    pub fn tick(&mut self, now: u64, out: &mut Vec<Output>) {
+        if self.reserved_until.is_some_and(|until| now >= until) {
+            self.decide(now, out);
+        }
+    }
+
+    fn decide(&mut self, now: u64, out: &mut Vec<Output>) {
+        self.reserved_until.take_if(|until| now >= *until);
+        let Some(candidates) = election::candidates(&self.clients, &self.memory) else { return };
+        let winner = election::winner(&candidates);
+        if self.reserved_until.is_some() && winner.is_some_and(|winner| !winner.is_active) {
+            return;
+        }
+        let mut is_contested = false;
+        for loser in
+            candidates.iter().filter(|it| winner.is_none_or(|winner| winner.partition != it.partition))
+        {
+            let decision =
+                if loser.is_stale { Decision::Stale(self.memory.revision) } else { Decision::Refused };
+            // Its other members may be about to connect, and a refusal would stop its resources.
+            if winner.is_some() || !loser.awaits_members {
+                for client in self.members_of(loser) {
+                    client.send(decision, out);
+                    is_contested |= client.may_hold;
+                }
+            }
+        }
+        if let Some(winner) = winner.filter(|_| !is_contested) {
+            self.grant(winner, out);
+        }
+    }
+
+    fn grant(&mut self, winner: &Candidate, out: &mut Vec<Output>) {
+        let (partition, mut memory) = (&winner.partition, self.memory.clone());
+        let views = match &self.winner {
+            Some((last, views)) if last == partition => *views,
+            _ => {
+                // A majority of the nodes shares a member with every quorum, which already orders their views.
+                let floor = if partition.need == Need::Decisive { memory.views } else { 0 };
+                let first = floor.saturating_add(1).max(partition.ring.0);
+                out.push(Output::Log(format!(
+                    "cluster {:?}: the vote goes to {:?}",
+                    self.id.name, partition.members
+                )));
+                (first, first.saturating_add(VIEWS_PER_GRANT))
+            }
+        };
+        self.winner = Some((partition.clone(), views));
+        (memory.holders, memory.heartbeat_ms) = (partition.members.clone(), winner.heartbeat_ms);
+        memory.views = memory.views.max(views.1);
+        if let Some((revision, config_version)) = winner.latest {
+            if winner.overrides_memory || memory.revision.version == (0, 0) {
+                (memory.revision, memory.config_version) = (revision, config_version);
+            }
+            memory.config_version = memory.config_version.max(config_version);
+        }
+        if memory != self.memory {
+            self.store(memory, out);
+        }
+        let is_stored = self.written == self.requested;
+        for client in self.members_of(winner).filter(|client| is_stored || !client.extended) {
+            client.send(Decision::Granted(views), out);
+        }
+    }
+
+    fn members_of(&mut self, candidate: &Candidate) -> impl Iterator<Item = &mut Client> {
+        self.clients.values_mut().filter(|client| client.partition.as_ref() == Some(&candidate.partition))
+    }
+}

@@ -1,0 +1,108 @@
+//! Which partition of a cluster should have the vote.
+
+use super::Memory;
+use super::cluster::Client;
+use crate::message::Health;
+use crate::{Algorithm, Need, NodeId, Partition, Revision, TieBreaker};
+use std::collections::BTreeMap;
+
+pub struct Candidate {
+    pub partition: Partition,
+    pub heartbeat_ms: u64,
+    /// It shares a node with the last winner.
+    pub is_active: bool,
+    /// It needs the vote on every member, and not all are connected.
+    pub awaits_members: bool,
+    pub is_stale: bool,
+    /// It lacks what the witness remembers, but has all nodes or an administrator's consent. A cluster that was set up
+    /// again under its old name is such a case.
+    pub overrides_memory: bool,
+    /// Its configuration and the version of its corosync.conf; `None` from clients without the extension.
+    pub latest: Option<(Revision, u64)>,
+    /// `None` if the vote is of no use to it.
+    rank: Option<Rank>,
+}
+
+/// Compared in the order of the fields.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_majority: bool,
+    /// With `lms` a newcomer never takes the vote from an active partition.
+    is_incumbent: bool,
+    score: usize,
+    clients: usize,
+    keeps_vote: bool,
+    tie_breaker: (bool, i64),
+}
+
+/// `None` while the clients contradict each other, because some have yet to notice a change.
+pub fn candidates(clients: &BTreeMap<NodeId, Client>, memory: &Memory) -> Option<Vec<Candidate>> {
+    let mut found: Vec<Candidate> = Vec::new();
+    for (node, client) in clients {
+        match &client.partition {
+            // It has reconnected, and is running its heuristics.
+            None if memory.holders.contains(node) => return None,
+            Some(partition) if found.iter().all(|known| known.partition != *partition) => {
+                let members: Vec<&Client> =
+                    partition.members.iter().filter_map(|id| clients.get(id)).collect();
+                if members.iter().any(|member| member.partition != client.partition) {
+                    return None;
+                }
+                found.push(assess(partition, client, &members, memory));
+            }
+            _ => {}
+        }
+    }
+    Some(found)
+}
+
+pub fn winner(candidates: &[Candidate]) -> Option<&Candidate> {
+    let eligible = candidates.iter().filter(|it| it.rank.is_some() && !it.is_stale && !it.awaits_members);
+    eligible.max_by_key(|candidate| candidate.rank)
+}
+
+fn assess(partition: &Partition, first: &Client, members: &[&Client], memory: &Memory) -> Candidate {
+    let nodes = &partition.members;
+    let is_complete = members.len() == nodes.len();
+    let is_active = !nodes.is_disjoint(&memory.holders);
+    let is_lms = first.algorithm == Algorithm::LastManStanding;
+    let positions = || members.iter().filter_map(|member| member.position);
+    let latest = positions().max_by_key(|position| (position.since, position.revision.version));
+    let lacks_change =
+        memory.revision.version != (0, 0) && !positions().any(|position| position.includes(&memory.revision));
+    let is_behind =
+        is_complete && latest.is_some() && (lacks_change || first.config_version < memory.config_version);
+    let overrides_memory =
+        is_behind && (members.iter().any(|member| member.forced) || nodes.is_superset(&first.configured));
+    let is_decisive = first.extended && partition.need == Need::Decisive;
+    // Without the extension, only the number of nodes is known, and not their votes.
+    let (is_usable, is_majority) = match first.extended {
+        true => (partition.need != Need::Insufficient, partition.need == Need::Redundant),
+        false if is_lms => (true, false),
+        false => (2 * nodes.len() >= first.configured.len(), 2 * nodes.len() > first.configured.len()),
+    };
+    let count = |health| members.iter().filter(|member| member.health == health).count();
+    let [lowest, highest] = [nodes.first(), nodes.last()].map(|id| id.copied().map_or(0, i64::from));
+    let rank = Rank {
+        is_majority,
+        is_incumbent: is_lms && is_active,
+        score: members.len() + count(Health::Pass) - count(Health::Fail),
+        clients: members.len(),
+        keeps_vote: is_active && members.iter().all(|member| member.keep_active),
+        tie_breaker: match first.tie_breaker {
+            TieBreaker::Lowest => (false, -lowest),
+            TieBreaker::Highest => (false, highest),
+            TieBreaker::Node(node) => (nodes.contains(&node), -lowest),
+        },
+    };
+    Candidate {
+        partition: partition.clone(),
+        heartbeat_ms: first.heartbeat_ms,
+        is_active,
+        awaits_members: is_decisive && !is_complete,
+        is_stale: is_decisive && is_behind && !overrides_memory,
+        overrides_memory,
+        latest: latest.map(|position| (position.revision, first.config_version)),
+        rank: is_usable.then_some(rank),
+    }
+}

@@ -1,0 +1,252 @@
+//! The witness's end: admits connections, and hands their messages to the [`cluster`] that they belong to.
+
+mod cluster;
+mod election;
+mod status;
+
+use crate::message::{self, Decoder, Kind, Message, error};
+use crate::{NodeId, Revision, Tls};
+use cluster::Cluster;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Clients without a certificate may take half of these.
+pub const CLIENTS_MAX: usize = 256;
+/// Connections that have not finished the handshake.
+pub const HANDSHAKES_MAX: usize = 32;
+/// With certificates, and as many without.
+const CLUSTERS_MAX: usize = 512;
+const HANDSHAKE_MS: u64 = 10_000;
+/// A handshake that has taken this long makes room for a new one.
+const SLOW_HANDSHAKE_MS: u64 = 1000;
+/// corosync-qdevice insists on being offered [`message::BYTES_MAX`], but the longest valid node list is shorter than this.
+const REQUEST_BYTES_MAX: usize = 8192;
+
+pub type ConnectionId = u64;
+
+/// Clients without a certificate cannot change what is remembered for those with one.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ClusterId {
+    pub name: String,
+    pub authenticated: bool,
+}
+
+/// What the witness persists for a cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Memory {
+    /// The partition that got the vote last, and its heartbeat.
+    pub holders: BTreeSet<NodeId>,
+    pub heartbeat_ms: u64,
+    /// The highest view number that a vote was valid for.
+    pub views: u64,
+    /// A partition needs this change, and this version of corosync.conf.
+    pub revision: Revision,
+    pub config_version: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Output {
+    Send(ConnectionId, Vec<u8>),
+    /// Pass on further data only from a client with a certificate for `cluster`. `received` begins the handshake.
+    StartTls {
+        connection: ConnectionId,
+        cluster: String,
+        received: Vec<u8>,
+        own_client: bool,
+    },
+    Close(ConnectionId),
+    /// Call [`Server::stored`] when this is on disk. It replaces earlier ones for the cluster.
+    Store {
+        cluster: ClusterId,
+        number: u64,
+        memory: Memory,
+    },
+    Log(String),
+}
+
+#[derive(Debug, Default)]
+pub struct Server {
+    /// The extension is offered.
+    remembers: bool,
+    connections: BTreeMap<ConnectionId, Connection>,
+    clusters: BTreeMap<ClusterId, Cluster>,
+    outputs: Vec<Output>,
+}
+
+#[derive(Debug, Default)]
+struct Connection {
+    address: String,
+    decoder: Decoder,
+    accepted_at: u64,
+    /// From the hello on.
+    cluster: Option<ClusterId>,
+    own_client: bool,
+    /// From the end of the handshake on.
+    node: Option<NodeId>,
+}
+
+impl Server {
+    pub fn new(now: u64, stored: impl IntoIterator<Item = (ClusterId, Memory)>) -> Server {
+        let restore = |(id, memory): (ClusterId, Memory)| (id.clone(), Cluster::new(now, id, Some(memory)));
+        Server { remembers: true, clusters: stored.into_iter().map(restore).collect(), ..Server::default() }
+    }
+
+    /// A witness that has only the plain protocol and stores nothing, like corosync-qnetd.
+    pub fn without_memory() -> Server {
+        Server::default()
+    }
+
+    pub fn accept(&mut self, now: u64, id: ConnectionId, address: String) {
+        if self.handshakes().count() >= HANDSHAKES_MAX {
+            match self.handshakes().min().filter(|(since, _)| now >= since + SLOW_HANDSHAKE_MS) {
+                Some((_, oldest)) => self.close(now, oldest, "too many connections"),
+                None => return self.outputs.push(Output::Close(id)),
+            }
+        }
+        self.connections.insert(id, Connection { address, accepted_at: now, ..Connection::default() });
+    }
+
+    pub fn receive(&mut self, now: u64, id: ConnectionId, bytes: &[u8]) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        connection.decoder.push(bytes);
+        while let Some(connection) = self.connections.get_mut(&id) {
+            let Some(message) = connection.decoder.next_message(REQUEST_BYTES_MAX).transpose() else {
+                return;
+            };
+            if let Err(reason) = message.and_then(|message| self.handle(now, id, &message)) {
+                self.close(now, id, &reason);
+            }
+        }
+    }
+
+    /// Also for a connection that the client has closed.
+    pub fn close(&mut self, now: u64, id: ConnectionId, reason: &str) {
+        let Some(connection) = self.connections.remove(&id) else { return };
+        self.outputs.push(Output::Close(id));
+        let Some(cluster) = connection.cluster else { return };
+        let text = format!("cluster {:?}: {} is disconnected: {reason}", cluster.name, connection.address);
+        self.outputs.push(Output::Log(text));
+        if let Some((cluster, node)) = self.clusters.get_mut(&cluster).zip(connection.node) {
+            cluster.leave(now, node, &mut self.outputs);
+        }
+    }
+
+    pub fn stored(&mut self, now: u64, cluster: &ClusterId, number: u64) {
+        if let Some(cluster) = self.clusters.get_mut(cluster) {
+            cluster.stored(now, number, &mut self.outputs);
+        }
+    }
+
+    pub fn tick(&mut self, now: u64) {
+        for (_, id) in self.timeouts().filter(|(at, _)| now >= *at).collect::<Vec<_>>() {
+            self.close(now, id, "it is silent");
+        }
+        self.clusters.values_mut().for_each(|cluster| cluster.tick(now, &mut self.outputs));
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        self.timeouts().map(|(at, _)| at).chain(self.clusters.values().filter_map(Cluster::deadline)).min()
+    }
+
+    pub fn take_outputs(&mut self) -> Vec<Output> {
+        std::mem::take(&mut self.outputs)
+    }
+
+    fn handshakes(&self) -> impl Iterator<Item = (u64, ConnectionId)> {
+        let open = self.connections.iter().filter(|(_, connection)| connection.node.is_none());
+        open.map(|(id, connection)| (connection.accepted_at, *id))
+    }
+
+    fn timeouts(&self) -> impl Iterator<Item = (u64, ConnectionId)> {
+        let clients = self.clusters.values().flat_map(|cluster| cluster.clients().values());
+        let handshakes = self.handshakes().map(|(since, id)| (since + HANDSHAKE_MS, id));
+        handshakes.chain(clients.map(|client| (client.expires(), client.connection)))
+    }
+
+    fn handle(&mut self, now: u64, id: ConnectionId, message: &Message) -> Result<(), String> {
+        let Some(connection) = self.connections.get_mut(&id) else { return Ok(()) };
+        let unexpected = || format!("an unexpected or incomplete message ({:?})", message.kind);
+        match (&mut connection.cluster, connection.node, message.kind) {
+            (None, _, Kind::Hello) => {
+                let name = message.cluster.clone().ok_or_else(unexpected)?;
+                connection.cluster = Some(ClusterId { name, authenticated: false });
+                connection.own_client = message.knows(message::EXTENSION);
+                let reply = Message {
+                    tls: Some(Tls::On),
+                    wants_certificate: Some(true),
+                    ..message.reply(Kind::HelloReply)
+                };
+                self.outputs.push(Output::Send(id, reply.encode()));
+            }
+            (Some(cluster), None, Kind::StartTls) if !cluster.authenticated => {
+                cluster.authenticated = true;
+                self.outputs.push(Output::StartTls {
+                    connection: id,
+                    cluster: cluster.name.clone(),
+                    received: connection.decoder.take_rest(),
+                    own_client: connection.own_client,
+                });
+            }
+            (Some(cluster), None, Kind::Init) => {
+                let cluster = cluster.clone();
+                self.make_room(now, &cluster)?;
+                return self.admit(now, id, cluster, message);
+            }
+            (Some(cluster), Some(node), _) => {
+                let cluster = self.clusters.get_mut(cluster);
+                cluster
+                    .and_then(|it| it.handle(now, node, message, &mut self.outputs))
+                    .ok_or_else(unexpected)?;
+            }
+            _ => return Err(unexpected()),
+        }
+        Ok(())
+    }
+
+    fn make_room(&mut self, now: u64, id: &ClusterId) -> Result<(), String> {
+        // Otherwise a cluster whose nodes disagree about TLS would have two votes.
+        const MIXED: &str = "other nodes of this cluster use TLS";
+        let namesake = self.clusters.get(&ClusterId { authenticated: !id.authenticated, ..id.clone() });
+        let rivals = namesake.into_iter().flat_map(|cluster| cluster.clients().values());
+        for rival in rivals.map(|client| client.connection).collect::<Vec<_>>() {
+            if !id.authenticated {
+                return Err(MIXED.to_owned());
+            }
+            self.close(now, rival, MIXED);
+        }
+        self.clusters.retain(|_, cluster| !cluster.is_unused());
+        let alike = || self.clusters.iter().filter(|(other, _)| other.authenticated == id.authenticated);
+        let clients_alike: usize = alike().map(|(_, cluster)| cluster.clients().len()).sum();
+        if self.connections.len() - self.handshakes().count() >= CLIENTS_MAX
+            || (!id.authenticated && clients_alike >= CLIENTS_MAX / 2)
+        {
+            return Err("too many clients".to_owned());
+        }
+        if alike().count() >= CLUSTERS_MAX && !self.clusters.contains_key(id) {
+            return Err("too many clusters".to_owned());
+        }
+        Ok(())
+    }
+
+    fn admit(&mut self, now: u64, id: ConnectionId, name: ClusterId, init: &Message) -> Result<(), String> {
+        let Some(connection) = self.connections.get_mut(&id) else { return Ok(()) };
+        let extended = self.remembers && init.knows(message::EXTENSION);
+        let new = || Cluster::new(now, name.clone(), self.remembers.then(Memory::default));
+        let joined = self.clusters.entry(name.clone()).or_insert_with(new).join(now, id, init, extended);
+        let reply = Message {
+            error: Some(joined.err().unwrap_or(error::NONE)),
+            known_messages: Some(message::known_messages()),
+            known_options: Some(message::known_options(extended)),
+            known_algorithms: Some(vec![1, 3]),
+            request_bytes_max: Some(message::BYTES_MAX as u32),
+            reply_bytes_max: Some(message::BYTES_MAX as u32),
+            ..init.reply(Kind::InitReply)
+        };
+        self.outputs.push(Output::Send(id, reply.encode()));
+        let node = *connection.node.insert(joined.map_err(error::text)?);
+        let text = format!("cluster {:?}: node {node} is connected from {}", name.name, connection.address);
+        self.outputs.push(Output::Log(text));
+        Ok(())
+    }
+}
