@@ -7,7 +7,7 @@ use rhapsody_options::{Setting, Support, corosync_option};
 /// An option that is set and has no effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ignored {
-    /// Such as `totem.ip_dscp`; `quorum.device.*` for a whole section.
+    /// Such as `totem.ip_dscp`; `nozzle.*` for a whole section.
     pub path: String,
     pub line: usize,
     /// `None`: the option is unknown.
@@ -73,7 +73,9 @@ impl Conf {
     pub fn unsafe_since(&self, before: &Conf) -> Option<Problem> {
         let known = before.ignored();
         let is_new = |new: &Ignored| !known.iter().any(|old| old.affects_safety && old.path == new.path);
-        self.ignored().iter().find(|new| new.affects_safety && is_new(new)).map(Ignored::problem)
+        let option =
+            self.ignored().iter().find(|new| new.affects_safety && is_new(new)).map(Ignored::problem);
+        option.or_else(|| self.witness_problem().filter(|_| before.witness_problem().is_none()))
     }
 }
 
@@ -124,7 +126,9 @@ mod tests {
                 support => vec![(setting.name.to_owned(), support == Support::Unsafe)],
             };
             assert_eq!(found, expected);
-            assert_eq!(conf.unsafe_since(&Conf::new()).is_some(), setting.support == Support::Unsafe);
+            // One option alone is an incomplete quorum device.
+            let is_refused = setting.support == Support::Unsafe || setting.name.starts_with("quorum.device.");
+            assert_eq!(conf.unsafe_since(&Conf::new()).is_some(), is_refused);
             assert_eq!(conf.unsafe_since(&conf), None);
             for value in setting.neutral.iter().chain(&setting.default) {
                 assert_eq!(with_option(setting.name, value).ignored(), [], "{}: {value}", setting.name);

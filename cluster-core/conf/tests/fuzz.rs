@@ -3,9 +3,9 @@
 use rhapsody_conf::Conf;
 use std::time::{Duration, Instant};
 
-const SEED: &str = "# c\ntotem {\n version: 2\n token: 1000\n interface {\n  linknumber: 0\n  mcastport: 5405\n }\n}\n\
+const SEED: &str = "# c\ntotem {\n version: 2\n cluster_name: c\n token: 1000\n interface {\n  linknumber: 0\n  mcastport: 5405\n }\n}\n\
 nodelist {\n node {\n  ring0_addr: a\n  name: a\n  nodeid: 1\n }\n}\nquorum {\n provider: corosync_votequorum\n \
-two_node: 1\n device {\n  model: net\n  net {\n   host: q\n  }\n }\n}\n";
+two_node: 0\n device {\n  model: net\n  net {\n   host: q\n  }\n }\n}\n";
 
 #[test]
 fn broken_bytes() {
@@ -35,6 +35,7 @@ fn broken_bytes() {
         let Ok(mut conf) = Conf::parse(&text) else { continue };
         conf.check();
         conf.settings();
+        conf.witness();
         conf.set("totem", "token", "5");
         conf.root_mut().add_section("nodelist").add_section("node").set("name", "x");
         let again = Conf::parse(&conf.to_text()).unwrap_or_else(|e| panic!("seed {seed}: {e}"));

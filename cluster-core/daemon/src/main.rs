@@ -13,6 +13,7 @@ mod store;
 mod sys;
 mod systemd;
 mod upgrade;
+mod witness;
 
 use rhapsody_client::Client;
 use rhapsody_host::Paths;
@@ -33,6 +34,10 @@ Usage: rhapsody-core [--node-name NAME]     run in the foreground until the node
        rhapsody-core status                 whether it runs: exit code 0, or 3 if not
        rhapsody-core unit ACTION UNIT MS    what the cluster does with a unit of systemd: start, stop,
                                             monitor, reload; ends like an agent
+       rhapsody-core witness [--listen ADDRESS:PORT]
+                                            run the witness that `rhapsody qdevice setup` has set up
+       rhapsody-core witness status [--full] [CLUSTER]
+                                            show its clients and their votes
        rhapsody-core --version | --help
 
 SIGTERM is the same as `stop`, SIGHUP reads /etc/corosync/corosync.conf again. RHAPSODY_ROOT=DIR
@@ -59,7 +64,10 @@ fn main() -> ExitCode {
         let limit = Duration::from_millis(timeout_ms.parse().unwrap_or(0));
         return ExitCode::from(u8::try_from(systemd::unit::run(action, unit, limit)).unwrap_or(1));
     }
-    let code = parse(std::env::args().skip(1)).map_err(anyhow::Error::msg).and_then(run);
+    let code = match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
+        [word, rest @ ..] if word == "witness" => witness::server::main(Paths::from_env(), rest).map(|()| 0),
+        arguments => parse(arguments.iter().cloned()).map_err(anyhow::Error::msg).and_then(run),
+    };
     match code {
         Ok(code) => ExitCode::from(u8::try_from(code).unwrap_or(1)),
         Err(error) => {

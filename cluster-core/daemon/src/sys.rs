@@ -1,5 +1,5 @@
-//! The few system calls that have no safe wrapper in our dependencies. The only unsafe code of
-//! this crate; each function says why it is sound.
+//! The few system calls that have no safe wrapper in our dependencies. Each
+//! function says why it is sound.
 
 #![allow(unsafe_code)]
 

@@ -58,6 +58,7 @@ format!("resource '{id}' is blocked by a failure that the new engine would not k
         found.obstacles.push(format!("the {} engine supports at most {max} nodes", target.engine));
     }
     if !target.all_settings {
+        found.obstacles.extend(conf.witness_problem().map(|problem| problem.to_string()));
         let of_cib =
             unsupported::all(cib).into_iter().map(|setting| (setting.affects_safety, setting.to_string()));
         let of_conf =

@@ -49,6 +49,36 @@ impl Paths {
     pub fn corosync_uidgid(&self) -> PathBuf {
         self.at("/etc/corosync/uidgid.d")
     }
+    /// The certificates of corosync-qdevice.
+    pub fn qdevice_nssdb(&self) -> PathBuf {
+        self.at("/etc/corosync/qdevice/net/nssdb")
+    }
+    /// The certificate authority of this node's witness.
+    pub fn qdevice_ca(&self) -> PathBuf {
+        self.at("/etc/corosync/qdevice/net/ca.pem")
+    }
+    /// The certificate and key with which the core connects to the witness.
+    pub fn qdevice_identity(&self) -> PathBuf {
+        self.at("/etc/corosync/qdevice/net/node.pem")
+    }
+    /// The state of the witness that runs on this host. It is independent of any cluster here.
+    pub fn witness(&self) -> PathBuf {
+        self.at("/var/lib/rhapsody-witness")
+    }
+    pub fn witness_ca(&self) -> PathBuf {
+        self.witness().join("ca.pem")
+    }
+    /// Its certificate and key.
+    pub fn witness_identity(&self) -> PathBuf {
+        self.witness().join("server.pem")
+    }
+    pub fn witness_socket(&self) -> PathBuf {
+        self.at("/run/rhapsody-witness/status.sock")
+    }
+    /// Its text is `PID START_TIME`.
+    pub fn witness_pid(&self) -> PathBuf {
+        self.at("/run/rhapsody-witness/witness.pid")
+    }
     pub fn pacemaker_authkey(&self) -> PathBuf {
         self.at("/etc/pacemaker/authkey")
     }

@@ -70,6 +70,9 @@ pub struct QuorumConfig {
     pub auto_tie_breaker: bool,
     /// `auto_tie_breaker_node: lowest | highest | list`.
     pub auto_tie_breaker_node: TieBreaker,
+    /// The quorum device. It is not in the [mark](CorosyncConf::mark), because older nodes ignore it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub device: Option<rhapsody_witness::Settings>,
 }
 
 /// Which node decides an even split.

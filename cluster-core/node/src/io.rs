@@ -40,6 +40,8 @@ pub enum Input {
     Load(u32),
     /// A datagram of a peer's [`Output::Datagram`].
     Datagram { from: NodeId, bytes: Vec<u8> },
+    /// From the connection to the witness, or from the heuristics.
+    Witness(rhapsody_witness::client::Input),
     /// The transition for an [`Output::Schedule`].
     Scheduled { request: u64, transition: Result<Box<Runner>, String> },
     /// The document of an [`Output::Persist`] is on disk (file and directory synced), or is not.
@@ -93,6 +95,7 @@ pub enum Output {
         to: NodeId,
         bytes: Vec<u8>,
     },
+    Witness(rhapsody_witness::client::Output),
     /// Give this to the heartbeat ([`crate::Heartbeat::advertise`]).
     Advertise(Beacon),
     /// Render this CIB and run the scheduler on it, off the event loop. `now` is in seconds since 1970.

@@ -65,9 +65,25 @@ pub struct Verdict {
     /// As corosync-quorumtool spells them.
     pub flags: Vec<String>,
     pub waiting: bool,
+    /// The votes of the quorum device. They are among the expected ones, but never in `total`.
+    #[serde(default, skip_serializing_if = "crate::format::is_default")]
+    pub device: u32,
+}
+
+/// How a quorum device counts for a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DeviceVote {
+    /// As if there were none, because a member does not know it.
+    Ignored,
+    Withheld,
+    Cast,
 }
 
 impl QuorumConfig {
+    pub fn has_same_witness(&self, other: &QuorumConfig) -> bool {
+        self.device.as_ref().zip(other.device.as_ref()).is_some_and(|(one, other)| one.is_same_witness(other))
+    }
+
     /// Whether each of two nodes has quorum alone. With a tie breaker only one of them may.
     pub fn is_two_node(&self) -> bool {
         self.two_node && !self.auto_tie_breaker
@@ -93,23 +109,29 @@ pub fn votes(config: &Config) -> BTreeMap<NodeId, u32> {
     config.corosync.nodes.iter().map(|p| (p.id, p.votes)).collect()
 }
 
-/// Is a partition with these members quorate?
+/// Is a partition with these members quorate, without the vote of a quorum device?
 pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Verdict {
+    judge_with(config, memory, members, DeviceVote::Withheld)
+}
+
+pub fn judge_with(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>, vote: DeviceVote) -> Verdict {
     let options = &config.corosync.quorum;
-    let count = Count::of(&config.corosync, memory, members);
+    let count = Count::with(&config.corosync, memory, members, vote);
     let agreed = memory.before.iter().all(|old| {
         // Added nodes have no data, and do not replace those that the old file waits for.
         let has_new = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
         let has_new = has_new || memory.edited;
         let lacks = old.nodes.iter().any(|peer| !members.contains(&peer.id));
         let waits = has_new && lacks && old.quorum.waits_for_all() && !memory.waited;
-        Count::of(old, memory, members).enough && !waits
+        let vote = if old.quorum.has_same_witness(options) { vote } else { DeviceVote::Withheld };
+        Count::with(old, memory, members, vote).enough && !waits
     });
     let by_next = || Memory { standing: memory.next_standing.clone(), ..memory.clone() };
     let agreed = agreed
         && (memory.next_standing.is_empty() || Count::of(&config.corosync, &by_next(), members).enough);
     let waits = options.waits_for_all() && !planted!(config, IgnoresWaitForAll);
-    let unseen = (waits || memory.standing_unknown) && !memory.waited && count.total < count.configured;
+    let unseen =
+        (waits || memory.standing_unknown) && !memory.waited && count.total + count.device < count.configured;
     let waiting = unseen || (count.enough && !agreed) || count.lacks_the_standing;
     let quorate = count.enough && !waiting;
     let mut flags = Vec::new();
@@ -119,6 +141,7 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
         (options.waits_for_all(), "WaitForAll"),
         (options.last_man_standing, "LastManStanding"),
         (options.auto_tie_breaker, "AutoTieBreaker"),
+        (options.device.is_some(), "Qdevice"),
     ] {
         if on {
             flags.push(flag.to_owned());
@@ -132,6 +155,7 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
         quorum: count.quorum,
         flags,
         waiting,
+        device: count.device,
     }
 }
 
@@ -140,6 +164,7 @@ struct Count {
     configured: u32,
     expected: u32,
     total: u32,
+    device: u32,
     quorum: u32,
     enough: bool,
     /// A majority of all nodes, but not of the `last_man_standing` set, which may be quorate elsewhere.
@@ -148,6 +173,10 @@ struct Count {
 
 impl Count {
     fn of(corosync: &CorosyncConf, memory: &Memory, members: &BTreeSet<NodeId>) -> Count {
+        Count::with(corosync, memory, members, DeviceVote::Withheld)
+    }
+
+    fn with(corosync: &CorosyncConf, memory: &Memory, members: &BTreeSet<NodeId>, vote: DeviceVote) -> Count {
         let options = &corosync.quorum;
         let votes = |counts: &dyn Fn(&NodeId) -> bool| -> u32 {
             corosync.nodes.iter().filter(|peer| counts(&peer.id)).map(|peer| peer.votes).sum()
@@ -158,13 +187,18 @@ impl Count {
             (0, wanted) if !options.unasked => wanted.max(votes(&|id| memory.met.contains(id))),
             (0, votes) | (votes, _) => votes,
         };
+        // Votes that an administrator has set are those of nodes alone.
+        let device = options.device.as_ref().filter(|_| vote != DeviceVote::Ignored && memory.ordered == 0);
+        let device = device.map_or(0, |device| device.votes);
+        // `expected_votes` may or may not include the device.
+        let configured = if device > 0 { configured.max(votes(&|_| true) + device) } else { configured };
         let total = votes(&|id| members.contains(id));
         let some_stand = options.last_man_standing && memory.ordered == 0 && !memory.standing.is_empty();
         let (here, voters) = if some_stand {
             let standing = &memory.standing;
             (votes(&|id| standing.contains(id) && members.contains(id)), votes(&|id| standing.contains(id)))
         } else {
-            (total, configured.max(total))
+            (total + if vote == DeviceVote::Cast { device } else { 0 }, configured.max(total))
         };
         let expected = voters.max(total);
         // Whatever their votes: votequorum(5) sets the quorum of such a two-node cluster to 1.
@@ -186,7 +220,7 @@ impl Count {
         let are_most = some_stand && total * 2 > configured;
         let outnumbers = are_most && here * 2 == voters && !options.auto_tie_breaker;
         let enough = total > 0 && (two_node || tie || outnumbers || here * 2 > voters);
-        Count { configured, expected, total, quorum, enough, lacks_the_standing: are_most && !enough }
+        Count { configured, expected, total, device, quorum, enough, lacks_the_standing: are_most && !enough }
     }
 }
 
@@ -303,7 +337,7 @@ pub fn remember(
     let mut next = memory.clone();
     // All nodes of an edited file are not all that the one before it waits for.
     let are_all = verdict.quorate || !memory.edited || memory.before.is_empty();
-    next.waited |= are_all && verdict.total >= verdict.highest_expected;
+    next.waited |= are_all && verdict.total + verdict.device >= verdict.highest_expected;
     next.met.extend(members);
     if next.ordered > 0 {
         // A returned node raises the expected votes for good.

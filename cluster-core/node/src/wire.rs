@@ -113,6 +113,21 @@ pub struct FlushState {
     /// Its disk does not have the number of the new view.
     #[serde(default)]
     pub owes_note: bool,
+    /// `None` if it counts no quorum device.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ballot: Option<Ballot>,
+}
+
+/// A member's state with the witness.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Ballot {
+    /// What it has reported, and the vote that it holds for that.
+    pub partition: Option<rhapsody_witness::Partition>,
+    pub grant: Option<rhapsody_witness::Grant>,
+    /// How much longer it may hold its resources without quorum.
+    pub hold_ms: u64,
+    /// Nodes that it knows at first hand to have gone down.
+    pub seen_down: BTreeSet<NodeId>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

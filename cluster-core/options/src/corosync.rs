@@ -121,11 +121,29 @@ pub const COROSYNC: &[Setting] = &[
     ),
     option("quorum.votes", "1", "Former way to give this node's votes")
         .refused(&["1"], "These votes would not be counted; set `quorum_votes` in the nodelist instead."),
-    option("quorum.device.*", "", "A quorum device (corosync-qdevice)").refused(
-        &[],
-        "The vote of a quorum device would not be counted, so losing one node could stop the cluster. Remove the \
-         device (`rhapsody quorum device remove`), or replace it with another node.",
-    ),
+    option("quorum.device.model", "", "Kind of quorum device; must be `net`")
+        .note("A device excludes `two_node`, `auto_tie_breaker` and `last_man_standing`."),
+    option("quorum.device.votes", "", "Votes of the device: 1 with `ffsplit`, one fewer than all nodes with `lms`")
+        .note("It never has as many as all nodes together."),
+    option("quorum.device.timeout", "1250", "Silence of the witness after which its vote ends")
+        .note("The default is also the minimum; that of corosync-qdevice is 10000."),
+    option("quorum.device.sync_timeout", "30000", "Twice the default of the heuristics' `sync_timeout`")
+        .note("The wait for the vote is computed from `timeout`, `token` and the heuristics."),
+    option("quorum.device.net.host", "", "Address or host name of the witness"),
+    option("quorum.device.net.port", "5403", "TCP port of the witness"),
+    option("quorum.device.net.algorithm", "ffsplit", "`ffsplit` votes for one half, `lms` also for the last node"),
+    option("quorum.device.net.tie_breaker", "lowest", "Decides between equal partitions: `lowest`, `highest` or a node ID"),
+    option("quorum.device.net.keep_active_partition_tie_breaker", "on", "In a tie, the partition with the vote keeps it"),
+    option("quorum.device.net.tls", "on", "`required`, `off`, or `on` where the witness offers it"),
+    option("quorum.device.net.connect_timeout", "8000", "Limit for one attempt to connect"),
+    option("quorum.device.net.force_ip_version", "0", "Address family of the witness: 4, 6, or 0 for either"),
+    option("quorum.device.heuristics.mode", "off", "Run them when the members change (`sync`), or also regularly (`on`)"),
+    option("quorum.device.heuristics.exec_*", "", "A command; the heuristics pass if all commands succeed"),
+    option("quorum.device.heuristics.sync_timeout", "15000", "Limit for a run after a change of members"),
+    option("quorum.device.heuristics.timeout", "5000", "Limit for a regular run")
+        .note("Where the device has a `timeout`, the default is half of that."),
+    option("quorum.device.heuristics.interval", "30000", "Pause between regular runs")
+        .note("Where the device has a `timeout`, the default is three times that."),
     option("logging.to_syslog", "yes", "Log to the journal or to syslog"),
     option("logging.syslog_facility", "daemon", "Facility for syslog: `daemon` or `local0` to `local7`"),
     option("logging.syslog_priority", "info", "Least severe level that goes to syslog"),

@@ -6,7 +6,7 @@
 //!
 //! ```
 //! use rhapsody_options::{Support, corosync_option};
-//! assert_eq!(corosync_option("quorum.device.net.host").unwrap().support, Support::Unsafe);
+//! assert_eq!(corosync_option("quorum.votes").unwrap().support, Support::Unsafe);
 //! ```
 
 mod corosync;
@@ -55,6 +55,8 @@ pub struct Setting {
 
 /// Node attribute with the paths of the corosync.conf options that the node ignores, separated by spaces.
 pub const IGNORED_OPTIONS_ATTRIBUTE: &str = "#ignored-options";
+/// Node attribute with the reason why the node cannot get the vote of the quorum device.
+pub const WITNESS_ATTRIBUTE: &str = "#witness-problem";
 /// Node attribute that is set while the node uses another link key than the configured one, or a peer does.
 pub const AUTHKEY_ATTRIBUTE: &str = "#authkey-differs";
 

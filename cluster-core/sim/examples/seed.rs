@@ -1,5 +1,6 @@
 //! `cargo run -p rhapsody-sim --example seed -- FROM [COUNT] [first]`: runs runs; of a single one it prints
 //! the log. With `first` they are drawn without the topics, as the runs of old are known.
+//! With `witness`, seeds without a quorum device are skipped.
 
 use rhapsody_sim::{Plan, run, tally::Tally};
 
@@ -12,7 +13,10 @@ fn main() {
     let mut tally = Tally::default();
     let mut failed = 0;
     let begun = std::time::Instant::now();
-    for seed in first..first + count {
+    let only_witness = std::env::args().any(|a| a == "witness");
+    for seed in
+        (first..).filter(|seed| !only_witness || plan(*seed).quorum.device.is_some()).take(count as usize)
+    {
         let report = run(seed, plan(seed), count == 1);
         tally.add(&report.tally);
         if let Some(failure) = &report.failure {

@@ -16,6 +16,8 @@ pub struct Plan {
     pub fencing: bool,
     pub policy: &'static str,
     pub quorum: QuorumConfig,
+    /// The witness of `quorum.device` stores nothing, like corosync-qnetd.
+    pub witness_forgets: bool,
     pub token_ms: u64,
     pub resources: Vec<String>,
     pub faults: Vec<Planned>,
@@ -196,6 +198,7 @@ impl Plan {
             fencing,
             policy,
             quorum,
+            witness_forgets: false,
             token_ms: *rng.pick(&[300, 1000, 1000]),
             resources: ["r1", "r2", "r3"].map(str::to_owned).to_vec(),
             faults,

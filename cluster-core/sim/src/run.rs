@@ -56,6 +56,7 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         let m = world.rng.below(world.plan.nodes as u64) as usize;
         world.at(at, Event::Client { m, tries: 3 });
     }
+    world.start_witness();
     world.at(0, Event::Check);
     world.at(LAST_MS, Event::EndOfFaults);
     for after in [10_000, 40_000, 80_000] {

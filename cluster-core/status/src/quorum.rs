@@ -64,7 +64,7 @@ fn members(quorum: &Quorum, device: bool) -> String {
         "    Nodeid      Votes Name\n"
     });
     // No quorum device is registered; it does not vote for this partition; it does.
-    let state = device_votes.map_or("NR", |votes| if votes == 0 { "NV" } else { "V" });
+    let state = device_votes.map_or("NR", |votes| if votes == 0 { "A,NV,NMW" } else { "A,V,NMW" });
     let column = if device { format!("{state:>11}") } else { String::new() };
     let mut members: Vec<_> = quorum.members.iter().collect();
     members.sort_by_key(|m| m.id);
@@ -105,6 +105,6 @@ mod tests {
             "    Nodeid      Votes    Qdevice Name\n         2          1         NR n2 (local)\n"
         ));
         let text = membership_text(&Quorum { total_votes: 2, flags: vec!["Qdevice".into()], ..quorum });
-        assert!(text.ends_with(" V n2 (local)\n         0          1            Qdevice\n"), "{text}");
+        assert!(text.ends_with(" A,V,NMW n2 (local)\n         0          1            Qdevice\n"), "{text}");
     }
 }

@@ -29,6 +29,19 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
         );
     }
 
+    let mut problems: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (name, state) in &nodes {
+        if let Some(problem) = attribute(cib, *state, rhapsody_options::WITNESS_ATTRIBUTE) {
+            problems.entry(problem).or_default().push(name);
+        }
+    }
+    for (problem, names) in problems {
+        warn(
+            "QDEVICE_NO_VOTE",
+            format!("The quorum device gives no vote to {}: {problem}", names.join(", ")),
+        );
+    }
+
     let names = |matches: &dyn Fn(Element) -> bool| {
         let names: Vec<&str> =
             nodes.iter().filter(|(_, state)| matches(*state)).map(|(name, _)| *name).collect();

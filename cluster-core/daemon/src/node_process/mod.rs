@@ -66,6 +66,7 @@ const LOAD_MS: u64 = 10_000;
 /// What the loop is told.
 pub enum Happened {
     Heard(Heard),
+    Witness(rhapsody_witness::client::Input),
     Executor(ToNode),
     ServiceEvent {
         resource: String,
@@ -138,6 +139,7 @@ struct Shell {
     names: Names,
     machine: Node,
     links: Links,
+    witness: crate::witness::link::Link,
     link_watch: LinkWatch,
     key_reader: authkey::KeyReader,
     notices: notices::Notices,
@@ -260,6 +262,7 @@ impl Shell {
                 self.key_reader.read_again();
                 None
             }
+            Happened::Witness(input) => self.handle(Input::Witness(input)),
             Happened::KeyOnDisk(key) => {
                 self.links.offer_secret(Secret::new(&key, self.setup.encrypted));
                 None

@@ -2,7 +2,7 @@
 
 use super::Shell;
 use rhapsody_cib::sbd::DISKS_ATTRIBUTE;
-use rhapsody_options::{AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE};
+use rhapsody_options::{AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE};
 
 /// Peers take a new key within a fraction of this time if they have it.
 const KEY_TIMEOUT_MS: u64 = 5000;
@@ -13,6 +13,7 @@ pub struct Notices {
     /// Since when a connected peer has not taken this node's key.
     key_differs_since: Option<u64>,
     logged_small_buffers: bool,
+    witness_problem: Option<String>,
 }
 
 impl Notices {
@@ -22,6 +23,22 @@ impl Notices {
 }
 
 impl Shell {
+    /// Also logs each change of it.
+    fn witness_problem(&mut self) -> Option<String> {
+        let problem =
+            self.machine.witness_status().map_or_else(|| self.setup.witness_problem.clone(), |it| it.problem);
+        match (std::mem::replace(&mut self.notices.witness_problem, problem.clone()), &problem) {
+            (before, _) if before == problem => {}
+            (_, Some(text)) => self.own_event("witness", format!("the quorum device gives no vote: {text}")),
+            _ => self.tell(
+                "witness",
+                "the problem with the quorum device is over".to_owned(),
+                serde_json::Value::Null,
+            ),
+        }
+        problem
+    }
+
     /// Called periodically, because a request may be lost between two views.
     pub fn publish_notices(&mut self, now_ms: u64) -> Option<i32> {
         let links = self.links.state();
@@ -37,6 +54,7 @@ impl Shell {
         self.notices.key_differs_since = since;
         let key_differs = self.setup.has_former_key || since.is_some_and(|at| now_ms >= at + KEY_TIMEOUT_MS);
         for (name, value) in [
+            (WITNESS_ATTRIBUTE, self.witness_problem()),
             (IGNORED_OPTIONS_ATTRIBUTE, Some(self.setup.ignored.join(" ")).filter(|paths| !paths.is_empty())),
             (AUTHKEY_ATTRIBUTE, key_differs.then(|| "true".to_owned())),
             (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),

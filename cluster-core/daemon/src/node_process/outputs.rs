@@ -25,6 +25,7 @@ impl Shell {
     fn carry_out(&mut self, output: Output) -> Option<i32> {
         match output {
             Output::Datagram { to, bytes } => self.links.send(to, bytes),
+            Output::Witness(output) => self.witness.carry_out(output),
             Output::Advertise(beacon) => self.links.advertise(beacon),
             Output::Schedule { request, picture, basis, now } => {
                 self.workers.schedule(request, picture, basis, now)

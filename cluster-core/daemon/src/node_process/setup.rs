@@ -39,6 +39,8 @@ pub struct Setup {
     pub has_former_key: bool,
     /// Paths of the options that have no effect.
     pub ignored: Vec<String>,
+    /// Why the quorum device of a file that was already in force is not used.
+    pub witness_problem: Option<String>,
     pub ip_version: String,
     pub routing: Routing,
     pub nodes: Vec<Peer>,
@@ -300,6 +302,7 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
     Ok(Setup {
         has_former_key: false,
         ignored: conf.ignored().iter().take(IGNORED_MAX.0).map(|ignored| word(&ignored.path)).collect(),
+        witness_problem: conf.witness_problem().map(|problem| problem.to_string()),
         ip_version: settings.ip_version.clone(),
         routing: Routing::of(&settings),
         version: settings.config_version,
@@ -317,17 +320,21 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
             .iter()
             .map(|node| Peer { id: node.id, name: node.name.clone(), votes: node.votes })
             .collect(),
-        quorum: quorum(&settings.quorum),
+        quorum: quorum(
+            &settings.quorum,
+            conf.witness().map(|it| crate::witness::settings(it, settings.token_ms)),
+        ),
         ports,
     })
 }
 
-fn quorum(quorum: &rhapsody_conf::Quorum) -> QuorumConfig {
+fn quorum(quorum: &rhapsody_conf::Quorum, device: Option<rhapsody_witness::Settings>) -> QuorumConfig {
     let tie_breaker = quorum.auto_tie_breaker.clone();
     QuorumConfig {
         unasked: quorum.provider.is_none(),
         // For members that do not know the field above.
         expected_votes: if quorum.provider.is_some() { quorum.expected_votes } else { 1 },
+        device,
         two_node: quorum.two_node,
         wait_for_all: Some(quorum.wait_for_all),
         last_man_standing: quorum.last_man_standing,
@@ -399,14 +406,14 @@ mod tests {
         fs::write(paths.corosync_conf(), &hash_only).unwrap();
         assert!(refusal().contains("cannot read the authkey"), "{}", refusal());
         fs::write(paths.corosync_conf(), &with_device).unwrap();
-        assert!(refusal().contains("`quorum.device` is not supported"), "{}", refusal());
+        assert!(refusal().contains("`host` is missing"), "{}", refusal());
 
         // What release 0.1.0 leaves for its successor.
         fs::write(paths.node_name(), "n1").unwrap();
         fs::write(paths.corosync_conf_in_force(), &with_device).unwrap();
         let setup = start().unwrap();
         assert!(setup.has_former_key && setup.authkey == authkey::NO_KEY);
-        assert_eq!(setup.ignored, ["quorum.device.*"]);
+        assert!(setup.witness_problem.is_some() && setup.quorum.device.is_none());
 
         // A device that was added to the file since then does not come into force.
         fs::write(paths.corosync_conf_in_force(), &hash_only).unwrap();

@@ -88,6 +88,10 @@ impl Shell {
         let described = std::fs::read(paths.descriptions()).unwrap_or_default();
         agents.descriptions = Descriptions::read(&described, agents.places());
         let links = start_links(&setup, addresses.clone(), &config, &to_loop)?;
+        let sender = to_loop.clone();
+        let witness = crate::witness::link::Link::new(paths.clone(), move |input| {
+            drop(sender.send(Happened::Witness(input)))
+        });
         let recent = Arc::new(Recent::open(&paths.journal()));
         let clients = socket::listen(&paths.core_socket(), hello, recent.clone(), to_loop.clone())?;
         let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
@@ -113,6 +117,7 @@ impl Shell {
             names,
             machine: Node::new(config),
             links,
+            witness,
             searching,
             link_watch: LinkWatch::default(),
             key_reader,

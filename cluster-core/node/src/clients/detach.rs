@@ -8,7 +8,7 @@ use crate::journal::EventKind;
 use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
-use crate::{Exit, NodeId, Output, quorum};
+use crate::{Exit, NodeId, Output};
 use rhapsody_protocol::{CoreError, Response};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -36,9 +36,7 @@ impl Clients {
             |id: &NodeId| nodes.get(id).is_some_and(|state| state.attributes.contains_key("shutdown"));
         let others: BTreeSet<NodeId> =
             others.into_iter().filter(|id| *id != cx.me() && !leaves(id)).collect();
-        let is_needed = cx.quorate()
-            && !others.is_empty()
-            && !quorum::judge(&cx.config, cx.quorum_memory(), &others).quorate;
+        let is_needed = cx.quorate() && !others.is_empty() && !cx.would_have_quorum(&others);
         let refusal = match cx.lost_peer().map(|id| cx.name(id)) {
             Some(name) => Some(format!(
                 "{name} is lost and not fenced, and would not wait for this node; try again when it is fenced or back"

@@ -52,7 +52,7 @@ impl Reads<'_> {
             quorate,
             expected_votes: q.expected,
             highest_expected: q.highest_expected,
-            total_votes: q.total,
+            total_votes: q.total + if self.view().is_some() { self.device_votes() } else { 0 },
             quorum: q.quorum,
             flags: q.flags.into_iter().filter(|f| quorate || f != "Quorate").collect(),
             view: self.view().map_or(0, |v| v.id.counter),

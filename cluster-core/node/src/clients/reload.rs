@@ -3,6 +3,7 @@
 use super::{Clients, Context};
 use crate::Output;
 use crate::config::CorosyncConf;
+use crate::coverage::cover;
 use crate::replica::entry::Entry;
 use rhapsody_protocol::{CoreError, Response};
 
@@ -18,7 +19,10 @@ impl Clients {
     pub fn handle_reload(&mut self, cx: &mut Context, id: u64, corosync: CorosyncConf) {
         let held = cx.config.corosync.version;
         let newer = corosync.version > held;
-        let refusal = if newer && cx.would_stay_without_quorum(&corosync) {
+        let refusal = if let Some(text) = cx.device_change_refusal(&corosync).filter(|_| newer) {
+            cover!(DeviceChangeRefused);
+            Some(CoreError::Refused { text: text.to_owned() })
+        } else if newer && cx.would_stay_without_quorum(&corosync) {
             let text = "this part of the cluster has no quorum, and the new corosync.conf changes the quorum: it applies once a quorum of the nodes has it. Bring more nodes up; where they are gone for \
                         good, 'rhapsody quorum expected-votes' says how many votes are left";
             Some(CoreError::Refused { text: text.to_owned() })

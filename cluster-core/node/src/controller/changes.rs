@@ -57,6 +57,8 @@ pub(super) struct Preparing {
     pub force: bool,
     /// A new view has put it in force; only the acknowledgement is missing.
     pub committed: bool,
+    /// Until when the witness may take to record it. It cannot be rolled back from here on.
+    pub recording_until: Option<u64>,
 }
 
 impl Changes {
@@ -77,13 +79,13 @@ impl Controller {
         }
         let race_until = cx.fence_race_until();
         let due = changes.preparing().filter(|_| cx.counts_by_the_view());
-        let due = due.map(|p| race_until.max(p.since + cx.disk_timeout_ms()));
+        let due = due.map(|p| race_until.max(p.recording_until.unwrap_or(p.since + cx.disk_timeout_ms())));
         due.or(Some(race_until.max(cx.durability_deadline())).filter(|at| *at > cx.now.mono_ms))
     }
 
     pub(super) fn queue_change(&mut self, cx: &mut Context, wanted: ChangeRequest) {
         let origin = wanted.origin;
-        let refusal = if !cx.may_decide() && !wanted.force {
+        let refusal = if !cx.may_decide() && !cx.awaits_vote() && !wanted.force {
             Some(CoreError::NoQuorum)
         } else if self.changes.queue.len() >= QUEUE_MAX {
             Some(CoreError::NotReady { text: "too many changes are waiting; try again".to_owned() })
@@ -108,6 +110,7 @@ impl Controller {
         let is_asked = self.changes.queue.front().is_some_and(|wanted| wanted.origin.is_some());
         if self.worked_in_step
             || self.changes.preparing().is_some()
+            || cx.awaits_vote()
             || cx.now.mono_ms < cx.durability_deadline()
             || (is_asked && cx.now.mono_ms < cx.fence_race_until())
         {
@@ -198,6 +201,7 @@ impl Controller {
             since,
             force,
             committed: false,
+            recording_until: None,
         });
         cx.sequence(Entry::Prepare { stamp, change, origin: wanted.origin });
         if planted!(cx.config, AcknowledgesBeforeSync)
@@ -218,7 +222,7 @@ impl Controller {
     pub fn tick_changes(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let due = self.changes_deadline(cx).is_some_and(|at| now >= at);
-        if due {
+        if due || self.changes.preparing().is_some_and(|p| p.recording_until.is_some()) {
             self.decide_change(cx);
         }
     }
@@ -255,6 +259,10 @@ impl Reads<'_> {
     /// not do this, because their write would override it.
     fn needs_empty_change(&self) -> bool {
         let Some(view) = self.view().filter(|_| self.quorate()) else { return false };
+        if view.needs_vote() {
+            let remembers = self.witness().grant().is_some_and(|grant| grant.views.is_some());
+            return remembers && !self.witness().has_recorded(self.replica.committed().stamp.revision());
+        }
         let knows_all = self.quorum_memory().ordered == 0
             && self.two_node_peer().is_none_or(|other| {
                 self.quorum_memory().met.contains(&other) && self.options().fencing_enabled()

@@ -8,6 +8,7 @@ use crate::coverage::cover;
 use crate::membership::ViewInstalled;
 use crate::membership::view::ViewId;
 use crate::replica::config::Stamp;
+use crate::replica::disk::SLOW_MS;
 use crate::replica::entry::Entry;
 use rhapsody_protocol::{CoreError, Response};
 use std::collections::BTreeSet;
@@ -66,7 +67,15 @@ impl Controller {
         let least = if p.force { 1 } else { view.quorum.quorum };
         // A DC whose own disk fails rolls the change back before it hands over.
         let hopeless = p.refused.contains(&view.dc);
-        if enough || (all_that_can && mine && sum(&p.stored) >= least) {
+        let disks = sum(&p.stored);
+        if enough
+            || p.recording_until.is_some()
+            || (all_that_can && mine && disks + cx.device_votes() >= least)
+        {
+            let needs_witness = view.witness.is_some() && view.quorum.quorate && disks < view.quorum.quorum;
+            let Some(is_safe) = (if needs_witness { self.record_change(cx) } else { Some(true) }) else {
+                return;
+            };
             let Stage::Preparing(p) = std::mem::take(&mut self.changes.stage) else { return };
             for node in awaited.iter().filter(|_| late) {
                 cx.sequence(Entry::Persisting { node: *node, ok: false });
@@ -74,7 +83,13 @@ impl Controller {
             if !p.committed {
                 cx.sequence(Entry::Commit { stamp: p.stamp.clone() });
             }
-            self.answer_change(cx, p.origin, &p.stamp);
+            match p.origin.filter(|_| !is_safe) {
+                None => self.answer_change(cx, p.origin, &p.stamp),
+                Some(origin) => {
+                    let text = "the change is in force, but the witness has not stored it; check the witness and its disk";
+                    cx.answer(origin, Response::Error(CoreError::NotReady { text: text.to_owned() }));
+                }
+            }
             cx.emit(Effect::ChangeDecided);
         } else if all_that_can || hopeless {
             let Stage::Preparing(p) = std::mem::take(&mut self.changes.stage) else { return };
@@ -108,22 +123,41 @@ impl Controller {
         }
     }
 
+    /// Nodes without the change could form a quorum with the witness, so it has to know. Returns `None` while it may
+    /// still confirm, and then whether the change can be acknowledged.
+    fn record_change(&mut self, cx: &mut Context) -> Option<bool> {
+        let Stage::Preparing(p) = &mut self.changes.stage else { return None };
+        let cannot_record = cx.witness().grant().is_some_and(|grant| grant.views.is_none());
+        if cannot_record || cx.witness().has_recorded(p.stamp.revision()) {
+            return Some(true);
+        }
+        if p.recording_until.is_none() {
+            cover!(ChangeAwaitsWitness);
+            cx.emit(Effect::RecordAtWitness(p.stamp.revision()));
+        }
+        (cx.now.mono_ms >= *p.recording_until.get_or_insert(cx.now.mono_ms + SLOW_MS)).then_some(false)
+    }
+
     /// Continues with a change that an earlier view prepared, if the new view has adopted it.
     pub(super) fn resume_change(&mut self, cx: &mut Context, installed: &ViewInstalled) {
         let held = cx.replica.committed().stamp.clone();
         let now = cx.now.mono_ms;
         let (view, quorate) = (cx.view_id().unwrap_or_default(), cx.quorate());
+        // Between two votes, a quorate view may have existed that no member knows.
+        let votes_from = cx.witness().grant().and_then(|grant| grant.views).map_or(0, |(first, _)| first);
+        let needs_vote = cx.view().is_some_and(|view| view.needs_vote());
         if let Stage::Preparing(mut p) = std::mem::take(&mut self.changes.stage) {
+            let is_same_vote = !needs_vote || p.view.counter >= votes_from;
             // In a quorate view between the two another change may have been prepared, and would win.
             let is_next = installed.follows <= std::mem::replace(&mut p.view, view);
-            if p.stamp == held && is_next && (quorate || p.force) {
+            if p.stamp == held && is_next && is_same_vote && (quorate || p.force) {
                 p.committed = true;
                 p.stored.clone_from(&installed.stored);
                 if planted!(cx.config, ForgetsStoredCopies) {
                     p.stored.clear();
                 }
                 p.refused.clear();
-                p.since = now;
+                (p.since, p.recording_until) = (now, None);
                 self.changes.stage = Stage::Preparing(p);
                 self.decide_change(cx);
             } else if let Some(origin) = p.origin {

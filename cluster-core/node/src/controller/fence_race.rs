@@ -8,7 +8,7 @@ impl Reads<'_> {
     /// Why `next` must be refused because the race is still undecided. Changes to fencing are accepted, since they may
     /// be needed to decide it.
     pub(super) fn fence_race_refusal(&self, next: &Cib) -> Option<String> {
-        let text = self.open_race().or_else(|| self.unseen_peer())?;
+        let text = self.open_race().filter(|_| !self.witness_decides()).or_else(|| self.unseen_peer())?;
         (fencing_of(next) == fencing_of(self.cib())).then_some(text)
     }
 

@@ -153,6 +153,7 @@ pub(crate) enum Effect {
     /// This configuration is about to be sequenced.
     Prepared(Box<Configuration>, Option<Origin>),
     RolledBack(Stamp),
+    RecordAtWitness(rhapsody_witness::Revision),
     /// A change is decided. Its entries must be applied before the next one is built.
     ChangeDecided,
     TransitionStarted,
@@ -264,7 +265,7 @@ impl Controller {
     }
 
     pub fn deadline(&self, cx: &Reads) -> Option<u64> {
-        if !cx.is_dc() {
+        if !cx.is_dc() || cx.awaits_vote() {
             return None;
         }
         let in_flight = self.term.in_flight.values().map(|f| f.deadline).min();

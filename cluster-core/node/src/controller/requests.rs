@@ -96,8 +96,14 @@ impl Controller {
 impl Context<'_> {
     fn stop_waiting(&mut self, origin: Origin) {
         let waiting = self.view().is_some_and(|view| view.quorum.waiting);
-        if waiting {
-            self.event(EventKind::Quorum, "an administrator cancelled wait_for_all", json!({"forced": true}));
+        let is_stale = !self.quorate() && self.witness().answer() == rhapsody_witness::client::Answer::Stale;
+        if waiting || is_stale {
+            let what = if is_stale {
+                "gave up the changes that absent nodes have"
+            } else {
+                "cancelled wait_for_all"
+            };
+            self.event(EventKind::Quorum, format!("an administrator {what}"), json!({"forced": true}));
             let missing =
                 self.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| !self.is_member(*id));
             for id in missing.collect::<Vec<_>>() {

@@ -100,9 +100,9 @@ impl<'a> Cluster<'a> {
         self.quorate() || self.ignores_quorum()
     }
 
-    /// Whether this node is the DC and has not lost quorum since the view began.
+    /// Whether this node is the DC, has not lost quorum since the view began, and does not wait for the witness.
     pub fn may_act(&self) -> bool {
-        self.is_dc() && !self.quorum_lost()
+        self.is_dc() && !self.quorum_lost() && !self.awaits_vote()
     }
 
     /// It is a member again, in this incarnation or a later one.
@@ -143,7 +143,7 @@ impl<'a> Cluster<'a> {
     /// Until when no change is acknowledged, because it would be lost if this node loses the fence race; 0 if there is
     /// none.
     pub fn fence_race_until(&self) -> u64 {
-        let can_fence = |_: &NodeId| !self.own_devices().is_empty();
+        let can_fence = |_: &NodeId| !self.witness_decides() && !self.own_devices().is_empty();
         let until = |peer| self.installed_at().max(self.awaited_until(peer)) + RACE_MS;
         self.lost_peer().filter(can_fence).map_or(0, until)
     }

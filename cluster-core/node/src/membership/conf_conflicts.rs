@@ -79,7 +79,7 @@ impl Membership {
         let Some(view) = view.filter(|_| !self.tenure.quorum_lost) else { return false };
         let mut members = view.ids();
         members.retain(|id| !self.shows_unagreed_conf(cx, *id));
-        quorum::judge(&cx.config, &self.quorum, &members).quorate
+        self.have_quorum(cx, &members)
     }
 
     /// The mark of the winning file of this version, and whether a quorum has used it. A quorate cluster's file wins,

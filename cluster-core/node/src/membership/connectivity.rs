@@ -78,6 +78,7 @@ impl Membership {
         cx.event(EventKind::Left, format!("{} leaves", cx.name(from)), json!({"node": cx.name(from)}));
         self.peers.excluded.insert(from, (cx.now.mono_ms + 2 * cx.token_ms(), incarnation));
         self.peers.unresponsive.remove(&from);
+        self.witness.seen_down.insert(from);
         if let Some(row) = self.net.rows.get_mut(&cx.config.id) {
             std::sync::Arc::make_mut(row).hears.remove(&from);
         }

@@ -82,6 +82,7 @@ impl Membership {
             }
         }
         cx.emit(Effect::CorosyncConfAdopted(Box::new(corosync.clone())));
+        self.witness.configure(&cx.config, corosync);
         self.conf.mark = corosync.advertised_mark();
         // Manually set expected votes applied to the old file.
         self.quorum.ordered = 0;

@@ -20,7 +20,7 @@ impl Membership {
         let is_open = self.cluster(cx).awaits_disks() || self.quorum.tie_unnoted;
         let Some(view) = self.view().filter(|view| is_open && view.quorum.quorate) else { return };
         let owing = self.cluster(cx).members_not_durable(view);
-        if cx.is_quorum_without(view, &owing) {
+        if cx.is_quorum_without(view, &owing, self.cluster(cx).device_votes()) {
             self.mark_view_durable(cx);
         }
         if owing.is_empty() && std::mem::take(&mut self.quorum.tie_unnoted) {
@@ -50,15 +50,18 @@ impl Cluster<'_> {
 }
 
 impl Reads<'_> {
-    /// Whether too few disks have a new view's number. Two-node clusters do not merge by view numbers.
+    /// Whether too few disks have a new view's number. Two nodes without a witness do not merge by view numbers.
     pub(super) fn starts_without_disks(&self, view: &View, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
         let owing = flushes.iter().filter(|(_, state)| state.owes_note).map(|(id, _)| *id).collect();
-        view.quorum.quorate && self.two_node_peer().is_none() && !self.is_quorum_without(view, &owing)
+        let device = if view.needs_vote() { view.quorum.device } else { 0 };
+        let merges_by_number = self.two_node_peer().is_none() || view.witness.is_some();
+        view.quorum.quorate && merges_by_number && !self.is_quorum_without(view, &owing, device)
     }
 
-    fn is_quorum_without(&self, view: &View, these: &BTreeSet<NodeId>) -> bool {
+    /// The witness has stored the number before it gave its `device` votes.
+    fn is_quorum_without(&self, view: &View, these: &BTreeSet<NodeId>, device: u32) -> bool {
         let votes = quorum::votes(&self.config);
         let others = view.members.keys().filter(|id| !these.contains(id));
-        others.filter_map(|id| votes.get(id)).sum::<u32>() >= view.quorum.quorum
+        others.filter_map(|id| votes.get(id)).sum::<u32>() + device >= view.quorum.quorum
     }
 }

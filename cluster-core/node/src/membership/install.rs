@@ -1,7 +1,7 @@
 //! What a member flushes into a view change, and how the proposer builds the view from it.
 
 use super::view::{View, ViewId};
-use super::{Context, Effect, Members, Membership, Phase, Reads};
+use super::{Context, Effect, Members, Membership, Phase, Reads, witness};
 use crate::coverage::cover;
 use crate::journal::EventKind;
 use crate::replica::config::{Configuration, Stamp};
@@ -36,6 +36,7 @@ impl Membership {
         let (state, others) = cx.shown(into);
         // Sharing the facts with the status saves comparing them again.
         cx.emit(Effect::Flushed(state.facts.clone()));
+        let ballot = self.ballot(cx);
         let newest = self.offered_configuration(cx);
         let view = self.view.as_ref();
         // The others may have continued while this node was stalled.
@@ -47,7 +48,8 @@ impl Membership {
             cx.replica.rolled_back().is_some() && view.is_some_and(|v| v.dc != cx.me())
         );
         let at_rest = state.pending().next().is_none();
-        let acts = was_quorate || (awake && view.is_some() && cx.ignores_quorum());
+        let acts = was_quorate
+            || (awake && view.is_some() && (self.witness.bridges_quorum() || cx.ignores_quorum()));
         FlushState {
             last_view: view.map(|v| v.id).unwrap_or_default(),
             was_quorate,
@@ -63,6 +65,7 @@ impl Membership {
             at_rest,
             withdrawn: cx.replica.rolled_back().cloned(),
             owes_note: cx.replica.lacks_view(into),
+            ballot,
             state,
             others,
             shutting_down: cx.own_state.attributes.contains_key("shutdown"),
@@ -135,10 +138,17 @@ impl Membership {
             memory.last_quorate.clear();
         }
         let doubtful = merge::doubtful(flushes);
-        let verdict = cx.judge_members(&memory, &ids, &doubtful);
+        // Manually set votes leave out the quorum device, which is needed again when all nodes are back.
+        if cx.config.corosync.quorum.device.is_some() && ids.len() == cx.config.corosync.nodes.len() {
+            memory.ordered = 0;
+        }
+        let (verdict, witness) =
+            witness::arbitrate(view, flushes, |vote| cx.judge_members(&memory, &ids, &doubtful, vote));
         let mut status = merge::status(view, flushes);
         status.nodes.retain(|id, _| cx.is_known(*id));
-        cx.drop_unconfirmed_down(&mut status, flushes);
+        let by_vote =
+            verdict.quorate && witness.is_some_and(|it| it.need == rhapsody_witness::Need::Decisive);
+        cx.drop_unconfirmed_down(&mut status, flushes, by_vote);
         let cannot_persist: BTreeSet<NodeId> =
             flushes.iter().filter(|(_, s)| s.cannot_persist).map(|(id, _)| *id).collect();
         Install {
@@ -150,6 +160,7 @@ impl Membership {
                 corosync: cx.config.corosync.version,
                 version: self.version_of(cx, members),
                 cannot_persist,
+                witness,
             },
             stamp: Stamp::default(),
             lineage: Default::default(),
@@ -199,6 +210,10 @@ fn choose_dc(flushes: &BTreeMap<NodeId, FlushState>) -> NodeId {
 
 impl Reads<'_> {
     fn merge_rule(&self, flushes: &BTreeMap<NodeId, FlushState>) -> merge::Rule {
+        if witness::is_unordered(flushes) {
+            cover!(UnorderedViewsMerged, flushes.len() > 1);
+            return merge::Rule::LastActive;
+        }
         if self.two_node_peer().is_none() {
             return merge::Rule::LatestQuorum;
         }
@@ -221,11 +236,12 @@ impl Reads<'_> {
         memory: &quorum::Memory,
         ids: &BTreeSet<NodeId>,
         doubtful: &BTreeSet<NodeId>,
+        vote: quorum::DeviceVote,
     ) -> quorum::Verdict {
-        let mut verdict = quorum::judge(&self.config, memory, ids);
+        let mut verdict = quorum::judge_with(&self.config, memory, ids, vote);
         let sure: BTreeSet<NodeId> = ids.difference(doubtful).copied().collect();
         let all = self.config.corosync.nodes.iter().all(|peer| ids.contains(&peer.id));
-        if verdict.quorate && !all && !quorum::judge(&self.config, memory, &sure).quorate {
+        if verdict.quorate && !all && !quorum::judge_with(&self.config, memory, &sure, vote).quorate {
             cover!(DataLossWithholdsVote);
             verdict.wait();
         }
@@ -233,10 +249,19 @@ impl Reads<'_> {
     }
 
     /// Drops the state of nodes that may have rejoined elsewhere, so that they are fenced like unseen ones.
-    fn drop_unconfirmed_down(&self, status: &mut Status, flushes: &BTreeMap<NodeId, FlushState>) {
+    fn drop_unconfirmed_down(
+        &self,
+        status: &mut Status,
+        flushes: &BTreeMap<NodeId, FlushState>,
+        by_vote: bool,
+    ) {
         cover!(UnwitnessedDownDistrusted, !unconfirmed::unwitnessed(flushes).is_empty());
         cover!(OutdatedDownDistrusted, !unconfirmed::outdated(flushes).is_empty());
-        let unsure = &unconfirmed::unwitnessed(flushes) | &unconfirmed::outdated(flushes);
+        let mut unsure = &unconfirmed::unwitnessed(flushes) | &unconfirmed::outdated(flushes);
+        if by_vote {
+            cover!(PossibleHoldersDistrusted, !self.possible_holders(flushes).is_empty());
+            unsure.extend(self.possible_holders(flushes));
+        }
         // A state with active resources is kept.
         let is_idle = |state: &NodeState| {
             !state.expected && !state.detached && !state.resources.values().any(|h| h.shows_active())

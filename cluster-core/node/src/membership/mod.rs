@@ -20,6 +20,7 @@ mod versions;
 pub mod view;
 mod view_change;
 mod votes;
+mod witness;
 
 pub(crate) use cluster::Cluster;
 pub(crate) use view_change::ViewInstalled;
@@ -64,6 +65,7 @@ pub(crate) struct Membership {
     target: Target,
     demand: Demand,
     conf: ConfState,
+    witness: witness::Witness,
     /// When this process started.
     begun_at: u64,
     /// When quorum was last gained; 0 if never.
@@ -195,7 +197,9 @@ pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
 
 impl Membership {
     pub fn new(config: &Config) -> Membership {
-        Membership { conf: ConfState::of(config), ..Membership::default() }
+        let mut membership = Membership { conf: ConfState::of(config), ..Membership::default() };
+        membership.witness.configure(config, &config.corosync);
+        membership
     }
 
     /// Gives all nodes one `token` to appear before the first view.
@@ -327,7 +331,10 @@ impl Membership {
     pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
         let Some(view) = &mut self.view else { return };
         match entry {
-            Entry::Fenced { .. } => self.invalidate_target(),
+            Entry::Fenced { node, .. } => {
+                self.witness.seen_down.insert(*node);
+                self.invalidate_target();
+            }
             Entry::Prepare { .. } => self.mark_view_durable(cx),
             Entry::CorosyncConf(corosync) => self.apply_corosync_conf(cx, corosync),
             Entry::Standing { nodes } => self.apply_standing(cx, nodes),
@@ -337,6 +344,7 @@ impl Membership {
             }
             Entry::StopWaiting => {
                 quorum::stop_waiting(&cx.config, &mut self.quorum, &view.ids());
+                self.witness.force();
                 self.break_view();
             }
             Entry::Persisting { node, ok: true } => _ = view.cannot_persist.remove(node),

@@ -2,6 +2,7 @@
 
 use crate::quorum::Verdict;
 use crate::{Incarnation, NodeId};
+use rhapsody_witness::{Need, Ring};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,6 +12,12 @@ use std::fmt;
 pub struct ViewId {
     pub counter: u64,
     pub proposer: NodeId,
+}
+
+impl From<ViewId> for Ring {
+    fn from(view: ViewId) -> Ring {
+        (view.counter, view.proposer)
+    }
 }
 
 impl fmt::Display for ViewId {
@@ -32,9 +39,29 @@ pub struct View {
     pub version: u16,
     /// Their disks do not take configuration changes.
     pub cannot_persist: BTreeSet<NodeId>,
+    /// `None` unless all members count a quorum device.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub witness: Option<Arbitration>,
+}
+
+/// How a view depends on the witness.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Arbitration {
+    /// The view under whose number these members are reported to the witness.
+    pub ring: ViewId,
+    pub need: Need,
+    /// How long the members hold their resources while they wait for the vote.
+    pub hold_ms: u64,
+    /// See [`PersistentState::unordered`](crate::replica::config::PersistentState::unordered).
+    pub unordered: bool,
 }
 
 impl View {
+    /// Its members are a quorum only together with the witness.
+    pub fn needs_vote(&self) -> bool {
+        self.witness.is_some_and(|arbitration| arbitration.need == Need::Decisive)
+    }
+
     pub fn ids(&self) -> BTreeSet<NodeId> {
         self.members.keys().copied().collect()
     }

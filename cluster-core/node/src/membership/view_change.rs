@@ -47,10 +47,13 @@ impl Membership {
         if view.quorum.quorate {
             self.quorum.tie_unnoted = quorum::leaves_holder_out(corosync, &install.quorum, &members);
             cover!(TieBreakerAwaitsDisks, self.quorum.tie_unnoted);
-            if previous.as_ref().is_none_or(|previous| !previous.quorum.quorate) {
+            if previous.as_ref().is_none_or(|previous| !previous.quorum.quorate)
+                && !self.witness.bridges_quorum()
+            {
                 self.quorate_since = now;
             }
         }
+        self.enter_witnessed_view(cx, install);
         let known = &cx.status().nodes;
         let is_news = |(id, state): (&NodeId, &NodeState)| {
             !state.member && known.get(id).is_some_and(|known| known.incarnation < state.incarnation)
@@ -73,13 +76,14 @@ impl Membership {
     /// What is written with the configuration of this view.
     pub fn persistent_state_for(&mut self, cx: &mut Context, install: &Install) -> PersistentState {
         let (view, before) = (&install.view, &install.quorum);
-        let corosync = crate::config::CorosyncConf { text: String::new(), ..cx.config.corosync.clone() };
+        let corosync = cx.config.corosync.as_counted_in(view);
         let change = standing::change(&cx.config, before, &view.quorum, &view.ids());
         let was = self.view.as_ref().filter(|was| was.quorum.quorate);
         let has_come = |(id, incarnation)| was.is_none_or(|was| was.members.get(id) != Some(incarnation));
         let mut persistent = cx.replica.persistent().clone();
         persistent.lost |= install.doubtful.contains(&cx.me());
         persistent.since = if view.quorum.quorate && !install.awaits_disks { view.id } else { install.since };
+        persistent.unordered = view.witness.is_some_and(|arbitration| arbitration.unordered);
         if view.quorum.quorate {
             persistent.added = false;
             if view.members.iter().any(has_come) {
@@ -119,7 +123,9 @@ impl Membership {
             "version": view.version,
         });
         cx.event(EventKind::ViewInstalled, text, fields);
-        if was.is_none_or(|w| w.quorum.quorate != view.quorum.quorate) {
+        let was_held = was.and_then(|was| was.witness).is_some_and(|arbitration| arbitration.hold_ms > 0);
+        let has_changed = was_held || was.is_none_or(|w| w.quorum.quorate != view.quorum.quorate);
+        if has_changed && !self.cluster(cx).awaits_vote() {
             let text = if view.quorum.quorate { "quorum" } else { "no quorum" };
             let q = &view.quorum;
             cx.event(

@@ -82,8 +82,11 @@ impl Membership {
             false => heard,
         };
         here.insert(cx.me());
-        if !quorum::judge(&cx.config, &self.quorum, &here).quorate {
+        if !self.have_quorum(cx, &here) {
             self.tenure.quorum_lost = true;
+            if self.await_vote(cx, &here) {
+                return;
+            }
             cx.event(EventKind::Quorum, "quorum lost", json!({"quorate": false}));
             cx.emit(Effect::QuorumLost);
         }

@@ -125,6 +125,7 @@ impl Node {
                 self.replica.stage(*next);
             }
             Effect::RolledBack(stamp) => self.replica.note_rollback(stamp),
+            Effect::RecordAtWitness(revision) => self.membership(|m, cx| m.record_at_witness(cx, revision)),
             Effect::ChangeDecided => {
                 self.apply_log();
                 self.controller(Controller::next_change);

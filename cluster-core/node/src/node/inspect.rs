@@ -48,6 +48,16 @@ impl Node {
         self.membership.quorate()
     }
 
+    /// It has no quorum, but holds its resources because the witness may yet give it.
+    pub fn awaits_vote(&self) -> bool {
+        self.cluster().awaits_vote()
+    }
+
+    /// `None` without a quorum device.
+    pub fn witness_status(&self) -> Option<rhapsody_witness::client::Status> {
+        self.cluster().witness().status()
+    }
+
     /// The whole CIB as tools see it.
     pub fn cib(&self) -> crate::Cib {
         self.picture().write()
@@ -136,6 +146,10 @@ impl Node {
             fencings: self.fencer.begun(),
             ..self.counters
         };
-        json!({"node": counters, "channels": self.transport.counters(&self.env.config)})
+        let mut values = json!({"node": counters, "channels": self.transport.counters(&self.env.config)});
+        if let Some(status) = self.witness_status() {
+            values["witness"] = json!(status);
+        }
+        values
     }
 }

@@ -127,10 +127,13 @@ impl Node {
         }
         (self.env.now, self.messages_sent) = (now, 0);
         self.controller.iter_mut().for_each(Controller::begin_step);
+        // The lease of a vote may be over, which must be known before anything is started.
+        self.membership(Membership::tick_witness);
         match input {
             Input::Start(start) => self.start(&start),
             Input::Timer => {}
             Input::Connectivity(net) => self.membership(|m, cx| m.handle_connectivity(cx, net)),
+            Input::Witness(input) => self.membership(|m, cx| m.handle_witness(cx, input)),
             Input::Load(load) => {
                 self.set_capacity(self.env.me(), Capacity::new(&self.env.config, load));
                 self.report_capacity();
@@ -177,6 +180,7 @@ impl Node {
             self.replica.deadline(),
             self.membership.deadline(&self.membership_reads()),
             self.membership.conf_deadline(&self.membership_reads()),
+            self.membership.witness_deadline(),
             self.local.deadline(&self.local_reads()),
             self.fencer.deadline(&self.fencer_reads()),
             self.controller.as_ref().and_then(|c| c.deadline(&self.controller_reads())),
@@ -214,6 +218,7 @@ impl Node {
             self.membership(Membership::tick_corosync_confs);
             self.clients(Clients::tick_reloads);
             self.membership(Membership::tick_peers);
+            self.membership(Membership::tick_witness);
             self.membership(Membership::tick);
             self.local(LocalOperations::tick);
             self.replica(Replica::tick);
@@ -245,7 +250,7 @@ impl Node {
 
     /// Each call sees the effects of those before it.
     fn tick_controller(&mut self) {
-        if !self.cluster().is_dc() {
+        if !self.cluster().is_dc() || self.cluster().awaits_vote() {
             return;
         }
         self.controller(Controller::tick_changes);
@@ -329,6 +334,7 @@ impl Node {
         self.clients(Clients::on_view);
         self.fencer(Fencer::on_view);
         self.clients(Clients::retry_reloads);
+        self.membership(Membership::tick_witness);
     }
 
     fn route_datagram(&mut self, from: NodeId, bytes: &[u8]) {

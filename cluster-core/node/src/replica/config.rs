@@ -4,6 +4,7 @@ use crate::config::CorosyncConf;
 use crate::kept;
 use crate::membership::view::ViewId;
 use crate::{Cib, NodeId};
+use rhapsody_witness::Revision;
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,10 @@ pub struct Stamp {
 impl Stamp {
     pub fn version(&self) -> (u64, u64) {
         (self.admin_epoch, self.epoch)
+    }
+
+    pub fn revision(&self) -> Revision {
+        Ancestor::of(self).revision()
     }
 
     /// Greater wins: the version, then the view, then the smallest digest.
@@ -50,6 +55,10 @@ const LINEAGE_MAX: usize = 100;
 impl Ancestor {
     fn of(stamp: &Stamp) -> Ancestor {
         Ancestor { made_in: stamp.made_in, version: stamp.version(), digest: short(&stamp.digest) }
+    }
+
+    fn revision(&self) -> Revision {
+        Revision { made_in: self.made_in.into(), version: self.version, digest: self.digest }
     }
 
     /// Configurations made outside of any view are unrelated.
@@ -83,6 +92,11 @@ impl Lineage {
         self.0.iter().rev().find(|one| one.made_in <= view).map(|one| one.version)
     }
 
+    /// The same for the witness.
+    pub fn revision_in(&self, view: ViewId) -> Revision {
+        self.0.iter().rev().find(|one| one.made_in <= view).map(Ancestor::revision).unwrap_or_default()
+    }
+
     /// Whether this was the last version of its view. An earlier one may have been rolled back.
     pub fn has_gone_on_from(&self, stamp: &Stamp) -> bool {
         self.0.contains(&Ancestor::of(stamp))
@@ -108,6 +122,9 @@ pub struct PersistentState {
     /// The latest quorate view in which it was in force here: of two copies the later one has
     /// everything that was acknowledged.
     pub since: ViewId,
+    /// That view had its quorum from a witness that remembers nothing, so a later one may have a lower number.
+    #[serde(skip_serializing_if = "crate::format::is_default")]
+    pub unordered: bool,
     /// This disk has lost a newer configuration. The node must not vote until it has recovered it from a peer.
     pub lost: bool,
     /// This node was added to the cluster and has been in no quorate view yet: such nodes alone know nothing.

@@ -56,9 +56,9 @@ pub struct Checks {
     waits: bool,
     two_node: bool,
     ignore: bool,
-    /// last_man_standing, auto_tie_breaker: less than a majority may be quorate.
+    /// last_man_standing, auto_tie_breaker, a witness: less than a majority may be quorate.
     shrinks: bool,
-    /// Quorum was given to a part that may know less than the rest, by order of an operator.
+    /// Quorum was given to a part that may know less than the rest, by an operator or by a witness that forgets.
     by_order: bool,
     reconfigured_at: u64,
     /// Without quorum nothing is started (freeze goes on with what its partition had).
@@ -108,8 +108,10 @@ impl Checks {
             waits: plan.quorum.waits_for_all(),
             two_node: plan.quorum.two_node,
             ignore: plan.policy == "ignore",
-            shrinks: plan.quorum.last_man_standing || plan.quorum.auto_tie_breaker,
-            by_order: false,
+            shrinks: plan.quorum.last_man_standing
+                || plan.quorum.auto_tie_breaker
+                || plan.quorum.device.is_some(),
+            by_order: plan.witness_forgets,
             reconfigured_at: 0,
             no_starts: !matches!(plan.policy, "ignore" | "freeze"),
             calm_since: None,

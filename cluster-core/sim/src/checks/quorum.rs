@@ -110,7 +110,8 @@ impl Checks {
         let peers = &process.node.corosync().nodes;
         let of = |peer: &&rhapsody_node::Peer| machines.contains(&(peer.id as usize - 1));
         let votes: u32 = peers.iter().filter(of).map(|peer| peer.votes).sum();
-        votes > peers.iter().map(|peer| peer.votes).sum::<u32>() / 2
+        let device = process.node.corosync().quorum.device.as_ref().map_or(0, |device| device.votes);
+        votes > (peers.iter().map(|peer| peer.votes).sum::<u32>() + device) / 2
     }
 
     /// Two parts without a common member do not both believe in their quorum, whatever

@@ -26,6 +26,7 @@ mod slow_devices;
 mod ties;
 mod upgrades;
 mod votes;
+mod witness;
 
 pub use operators::set as attribute;
 
@@ -67,6 +68,7 @@ const ALL: &[(&str, Topic)] = &[
     ("ties", ties::TOPIC),
     ("impatience", votes::IMPATIENCE),
     ("slow devices", slow_devices::TOPIC),
+    ("witness", witness::TOPIC),
 ];
 
 /// The first so many.

@@ -8,6 +8,7 @@ mod power;
 mod process;
 mod queue;
 mod rack;
+pub mod witness;
 
 use crate::checks::Checks;
 use crate::fingerprint::Fingerprint;
@@ -44,6 +45,11 @@ pub enum Event {
         m: usize,
         from: usize,
         packet: Packet,
+    },
+    FromWitness {
+        m: usize,
+        life: u64,
+        input: rhapsody_witness::client::Input,
     },
     OpEnd {
         m: usize,
@@ -105,6 +111,7 @@ impl Event {
         match self {
             Event::Wake { m, .. }
             | Event::Packet { m, .. }
+            | Event::FromWitness { m, .. }
             | Event::Result { m, .. }
             | Event::FenceEnd { m, .. }
             | Event::Stored { m, .. }
@@ -122,6 +129,7 @@ pub struct World {
     pub plan: Plan,
     pub machines: Vec<Machine>,
     pub network: Network,
+    pub witness: witness::Witness,
     pub tally: Tally,
     pub log: Log,
     pub checks: Checks,
@@ -163,6 +171,7 @@ impl World {
             rng: Rng::new(seed ^ 0xABCD),
             machines,
             network: Network::default(),
+            witness: witness::Witness::default(),
             tally: Tally::default(),
             log: Log { keep: keep_log, ..Log::default() },
             checks,
@@ -222,6 +231,7 @@ impl World {
         match event {
             Event::Wake { m, life } => self.wake(m, life),
             Event::Packet { m, from, packet } => self.packet(m, from, packet),
+            Event::FromWitness { m, life, input } => self.witness_input(m, life, input),
             Event::OpEnd { m, boot, id } => self.operation_ends(m, boot, id),
             Event::Result { m, boot, id } => self.report(m, boot, id),
             Event::FenceEnd { m, life, id, result } => self.fence_ends(m, life, id, result),

@@ -97,6 +97,7 @@ impl World {
     }
 
     pub fn kill_process(&mut self, m: usize, executor_too: bool) {
+        self.close_witness_connection(m);
         let machine = &mut self.machines[m];
         let Some(process) = machine.process.take() else { return };
         machine.tended.push(process.node.tended());

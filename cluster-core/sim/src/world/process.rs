@@ -190,6 +190,7 @@ impl World {
                 }
                 self.after(delay, Event::Planned { m, life, request, transition });
             }
+            Output::Witness(output) => self.witness_output(m, output),
             Output::Spent(runner) => self.aside(move || drop(runner)),
             Output::Persist { seq, document } => {
                 let boot = self.machines[m].boot;
@@ -241,6 +242,7 @@ impl World {
             }
             Output::Exit(Exit::Left) => {
                 self.say(m, || "left in order".to_owned());
+                self.close_witness_connection(m);
                 let machine = &mut self.machines[m];
                 machine.process = None;
                 machine.life += 1;

@@ -33,6 +33,7 @@ fn flush(held: &Configuration, was_quorate: bool) -> FlushState {
         at_rest: false,
         withdrawn: None,
         owes_note: false,
+        ballot: None,
     }
 }
 

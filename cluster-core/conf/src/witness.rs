@@ -1,0 +1,242 @@
+//! The section `quorum.device`: the witness that the nodes ask for a vote, and the times that follow from it.
+
+use crate::settings::yes;
+use crate::{Conf, Problem, Section, Severity, TieBreaker};
+use std::ops::RangeInclusive;
+
+/// The heartbeats that corosync-qnetd accepts. The shortest is our default.
+const HEARTBEAT_MS: RangeInclusive<u64> = 1000..=120_000;
+const TIME_MS: RangeInclusive<u64> = 1..=u32::MAX as u64;
+/// For the witness's decision, and the view that follows it.
+const DECISION_MS: u64 = 500;
+const COMMANDS_MAX: usize = 32;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Algorithm {
+    FiftyFiftySplit,
+    LastManStanding,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tls {
+    Off,
+    /// Unless the witness does not offer it.
+    On,
+    Required,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Witness {
+    pub host: String,
+    pub port: u16,
+    /// 4 or 6; `None` for either.
+    pub ip_version: Option<u8>,
+    pub tls: Tls,
+    /// Fewer than those of the nodes, so that a whole cluster never needs them.
+    pub votes: u32,
+    pub algorithm: Algorithm,
+    /// A list has exactly one node.
+    pub tie_breaker: TieBreaker,
+    pub keep_active: bool,
+    /// The witness drops a node that is silent for 1.5 times this.
+    pub heartbeat_ms: u64,
+    pub connect_timeout_ms: u64,
+    /// `None` if they are off or have no command.
+    pub heuristics: Option<Heuristics>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Heuristics {
+    pub commands: Vec<String>,
+    /// For the run after a change of members.
+    pub sync_timeout_ms: u64,
+    /// For regular runs.
+    pub timeout_ms: u64,
+    /// `None`: there are no regular runs.
+    pub interval_ms: Option<u64>,
+}
+
+impl Witness {
+    /// The longest that a node counts a vote after it is cut off from the witness.
+    pub fn lease_ms(&self) -> u64 {
+        self.heartbeat_ms + self.heartbeat_ms / 4
+    }
+
+    /// The longest that a node keeps its resources while it waits for the vote, from when it notices that it needs one.
+    /// The other side may notice a `token` later; a restarted witness gets one lease to return and one to be trusted.
+    pub fn vote_wait_ms(&self, token_ms: u64) -> u64 {
+        let heuristics = self.heuristics.as_ref().map_or(0, |heuristics| heuristics.sync_timeout_ms);
+        token_ms.max(2 * self.lease_ms()).saturating_add(DECISION_MS + heuristics)
+    }
+}
+
+impl Conf {
+    /// `None` without a quorum device, or with one that has a [problem](Conf::witness_problem).
+    pub fn witness(&self) -> Option<Witness> {
+        read(self, self.device()?).ok()
+    }
+
+    /// Why the embedded engine cannot use the quorum device.
+    pub fn witness_problem(&self) -> Option<Problem> {
+        let device = self.device()?;
+        let message = format!("the quorum device cannot be used: {}", read(self, device).err()?);
+        Some(Problem {
+            severity: Severity::Error,
+            line: Some(device.line()).filter(|line| *line > 0),
+            message,
+        })
+    }
+
+    fn device(&self) -> Option<&Section> {
+        self.root().sections("quorum").flat_map(|quorum| quorum.sections("device")).last()
+    }
+}
+
+/// The options of all sections of one name.
+struct Options<'a>(std::collections::BTreeMap<&'a str, &'a str>);
+
+impl<'a> Options<'a> {
+    fn of(sections: impl IntoIterator<Item = &'a Section>) -> Self {
+        Options(
+            sections.into_iter().flat_map(Section::pairs).filter(|(_, value)| !value.is_empty()).collect(),
+        )
+    }
+
+    fn get<T>(
+        &self,
+        key: &str,
+        wanted: &str,
+        parse: impl Fn(&str) -> Option<T>,
+    ) -> Result<Option<T>, String> {
+        let wrong = |value: &str| format!("`{key}` must be {wanted}, it is `{}`", value.escape_debug());
+        self.0.get(key).map(|value| parse(value).ok_or_else(|| wrong(value))).transpose()
+    }
+
+    fn number(&self, key: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, String> {
+        let wanted = format!("a number from {} to {}", range.start(), range.end());
+        self.get(key, &wanted, |value| value.parse().ok().filter(|number| range.contains(number)))
+    }
+}
+
+fn read(conf: &Conf, section: &Section) -> Result<Witness, String> {
+    let settings = conf.settings();
+    let (device, net) = (Options::of([section]), Options::of(section.sections("net")));
+    device.get("model", "`net`", |model| (model == "net").then_some(()))?.ok_or("`model` is missing")?;
+    let host = net.0.get("host").ok_or("`host` is missing in its section `net`")?;
+    let quorum = &settings.quorum;
+    for (is_wrong, text) in [
+        (settings.cluster_name.is_none(), "it needs `cluster_name`"),
+        (settings.nodes.is_empty(), "it needs a nodelist"),
+        (quorum.provider.is_none(), "it needs `provider: corosync_votequorum`"),
+        (quorum.two_node, "it conflicts with `two_node`; remove one of the two"),
+        (quorum.last_man_standing, "it conflicts with `last_man_standing`; remove one of the two"),
+        (quorum.auto_tie_breaker.is_some(), "it conflicts with `auto_tie_breaker`; remove one of the two"),
+    ] {
+        if is_wrong {
+            return Err(text.to_owned());
+        }
+    }
+    let algorithm = net.get("algorithm", "`ffsplit` or `lms`", |name| match name {
+        "ffsplit" => Some(Algorithm::FiftyFiftySplit),
+        "lms" => Some(Algorithm::LastManStanding),
+        _ => None,
+    })?;
+    let algorithm = algorithm.unwrap_or(Algorithm::FiftyFiftySplit);
+    let tls = net.get("tls", "`on`, `off` or `required`", |value| match value {
+        "required" => Some(Tls::Required),
+        _ => yes(value).map(|on| if on { Tls::On } else { Tls::Off }),
+    })?;
+    let tie_breaker = net.get("tie_breaker", "`lowest`, `highest` or a node ID", |value| match value {
+        "lowest" => Some(TieBreaker::Lowest),
+        "highest" => Some(TieBreaker::Highest),
+        id => id.parse().ok().filter(|id| *id > 0).map(|id| TieBreaker::Nodes(vec![id])),
+    })?;
+    let ip_version = net
+        .get("force_ip_version", "0, 4 or 6", |value| value.parse().ok().filter(|v| [0, 4, 6].contains(v)))?;
+    let most = settings.nodes.iter().fold(0u32, |sum, node| sum.saturating_add(node.votes)).saturating_sub(1);
+    let usual = if algorithm == Algorithm::FiftyFiftySplit { 1 } else { most };
+    let timeout = device.number("timeout", TIME_MS)?;
+    let sync_timeout = device.number("sync_timeout", TIME_MS)?.unwrap_or(30_000);
+    let heartbeat = |timeout: u64| (timeout * 4 / 5).clamp(*HEARTBEAT_MS.start(), *HEARTBEAT_MS.end());
+    Ok(Witness {
+        host: (*host).to_owned(),
+        port: net.number("port", 1..=65_535)?.map_or(5403, |port| port as u16),
+        ip_version: ip_version.filter(|version| *version != 0),
+        tls: tls.unwrap_or(Tls::On),
+        votes: device.number("votes", 0..=65_535)?.map_or(usual, |votes| votes as u32).min(most),
+        algorithm,
+        tie_breaker: tie_breaker.unwrap_or_default(),
+        keep_active: net.get("keep_active_partition_tie_breaker", "`on` or `off`", yes)?.unwrap_or(true),
+        heartbeat_ms: heartbeat(timeout.unwrap_or(0)),
+        connect_timeout_ms: net.number("connect_timeout", HEARTBEAT_MS)?.unwrap_or(8000),
+        heuristics: heuristics(section, timeout.unwrap_or(10_000), sync_timeout)?,
+    })
+}
+
+fn heuristics(device: &Section, timeout: u64, sync_timeout: u64) -> Result<Option<Heuristics>, String> {
+    let options = Options::of(device.sections("heuristics"));
+    let mode = |mode: &str| if mode == "sync" { Some((true, false)) } else { yes(mode).map(|on| (on, on)) };
+    let (is_on, is_regular) = options.get("mode", "`on`, `sync` or `off`", mode)?.unwrap_or_default();
+    let commands = options.0.iter().filter(|(key, _)| key.starts_with("exec_"));
+    let heuristics = Heuristics {
+        commands: commands.map(|(_, command)| (*command).to_owned()).collect(),
+        sync_timeout_ms: options.number("sync_timeout", TIME_MS)?.unwrap_or(sync_timeout / 2),
+        timeout_ms: options.number("timeout", TIME_MS)?.unwrap_or(timeout / 2),
+        interval_ms: is_regular
+            .then_some(options.number("interval", TIME_MS)?.unwrap_or(3 * timeout).max(1000)),
+    };
+    if heuristics.commands.len() > COMMANDS_MAX {
+        return Err(format!("it has more than {COMMANDS_MAX} heuristics"));
+    }
+    Ok(Some(heuristics).filter(|heuristics| is_on && !heuristics.commands.is_empty()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn conf(nodes: u32, [quorum, device, net]: [&str; 3]) -> Conf {
+        let node = |id| format!("node {{\nnodeid: {id}\nring0_addr: n{id}\n}}\n");
+        let nodes: Vec<String> = (1..=nodes).map(node).collect();
+        let text = format!(
+            "totem {{\ncluster_name: c\n}}\nnodelist {{\n{}}}\nquorum {{\nprovider: corosync_votequorum\n{quorum}\n\
+             device {{\nmodel: net\n{device}\nnet {{\nhost: q\n{net}\n}}\n}}\n}}\n",
+            nodes.concat()
+        );
+        Conf::parse(&text).unwrap()
+    }
+
+    #[test]
+    fn times_follow_from_the_timeout_and_the_heuristics() {
+        let times = |device| {
+            let witness = conf(2, ["", device, ""]).witness().unwrap();
+            (witness.heartbeat_ms, witness.lease_ms(), witness.vote_wait_ms(1000))
+        };
+        assert_eq!(times(""), (1000, 1250, 3000));
+        assert_eq!(times("timeout: 2000"), (1600, 2000, 4500));
+        assert_eq!(times("heuristics {\nmode: sync\nexec_a: /bin/true\n}").2, 18_000);
+        assert_eq!(times("heuristics {\nmode: off\nexec_a: /bin/true\n}").2, 3000);
+    }
+
+    #[test]
+    fn the_device_has_fewer_votes_than_the_nodes() {
+        let votes = |nodes, device, net| conf(nodes, ["", device, net]).witness().unwrap().votes;
+        assert_eq!([votes(4, "", ""), votes(4, "", "algorithm: lms")], [1, 3]);
+        assert_eq!([votes(2, "votes: 9", ""), votes(1, "votes: 1", "")], [1, 0]);
+    }
+
+    #[test]
+    fn an_unusable_device_is_refused_with_the_cause() {
+        for (options, cause) in [
+            (["two_node: 1", "", ""], "`two_node`"),
+            (["", "model: disk", ""], "`disk`"),
+            (["", "timeout: soon", ""], "`soon`"),
+            (["", "", "port: 70000"], "`port`"),
+            (["", "", "algorithm: test"], "`algorithm`"),
+        ] {
+            let conf = conf(2, options);
+            assert!(conf.unsafe_since(&Conf::new()).unwrap().message.contains(cause), "{cause}");
+            assert_eq!((conf.witness(), conf.unsafe_since(&conf)), (None, None));
+        }
+    }
+}

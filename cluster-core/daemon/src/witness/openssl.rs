@@ -1,0 +1,205 @@
+//! TLS for corosync-qdevice, with the system's OpenSSL 3.
+//!
+//! That client asks for the server name `Qnetd Server`. It is no valid host name, so rustls aborts the handshake, and
+//! has no setting to allow it. The library is loaded only when the first such client connects.
+
+#![allow(unsafe_code)]
+
+use super::tls::Session;
+use anyhow::{Context, Result, anyhow, ensure};
+use libloading::Library;
+use std::ffi::{CStr, CString, c_char, c_int, c_long, c_ulong, c_void};
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+use std::ptr::null_mut;
+use std::rc::Rc;
+
+type Object = *mut c_void;
+
+const SSL_FILETYPE_PEM: c_int = 1;
+const SSL_VERIFY_PEER: c_int = 1;
+const SSL_VERIFY_FAIL_IF_NO_PEER_CERT: c_int = 2;
+const SSL_ERROR_WANT_READ: c_int = 2;
+const SSL_OP_NO_TICKET: u64 = 1 << 14;
+const SSL_OP_NO_RENEGOTIATION: u64 = 1 << 30;
+/// `SSL_CTX_ctrl`: release idle buffers, cache no sessions, and accept nothing below TLS 1.2.
+const CONTROLS: [(c_int, c_long); 3] = [(33, 0x10), (44, 0), (123, 0x0303)];
+
+macro_rules! functions {
+    ($($name:ident($($argument:ty),*) $(-> $result:ty)?;)*) => {
+        #[allow(non_snake_case)]
+        struct Functions {
+            $($name: unsafe extern "C" fn($($argument),*) $(-> $result)?,)*
+        }
+
+        fn load() -> Result<Functions> {
+            // SAFETY: the signatures are those of OpenSSL 3's manual, and the library is never unloaded.
+            unsafe {
+                let library = std::mem::ManuallyDrop::new(Library::new("libssl.so.3")?);
+                Ok(Functions { $($name: *library.get(stringify!($name).as_bytes())?,)* })
+            }
+        }
+    };
+}
+
+functions! {
+    TLS_server_method() -> Object;
+    SSL_CTX_new(Object) -> Object;
+    SSL_CTX_free(Object);
+    SSL_CTX_ctrl(Object, c_int, c_long, Object) -> c_long;
+    SSL_CTX_set_options(Object, u64) -> u64;
+    SSL_CTX_set_num_tickets(Object, usize) -> c_int;
+    SSL_CTX_set_verify(Object, c_int, Object);
+    SSL_CTX_load_verify_file(Object, *const c_char) -> c_int;
+    SSL_CTX_use_certificate_file(Object, *const c_char, c_int) -> c_int;
+    SSL_CTX_use_PrivateKey_file(Object, *const c_char, c_int) -> c_int;
+    SSL_new(Object) -> Object;
+    SSL_free(Object);
+    SSL_set_bio(Object, Object, Object);
+    SSL_set_accept_state(Object);
+    SSL_read(Object, *mut u8, c_int) -> c_int;
+    SSL_write(Object, *const u8, c_int) -> c_int;
+    SSL_get_error(Object, c_int) -> c_int;
+    SSL_get0_peer_certificate(Object) -> Object;
+    BIO_s_mem() -> Object;
+    BIO_new(Object) -> Object;
+    BIO_read(Object, *mut u8, c_int) -> c_int;
+    BIO_write(Object, *const u8, c_int) -> c_int;
+    i2d_X509(Object, *mut *mut u8) -> c_int;
+    ERR_get_error() -> c_ulong;
+    ERR_clear_error();
+    ERR_reason_error_string(c_ulong) -> *const c_char;
+}
+
+impl Functions {
+    fn error(&self) -> anyhow::Error {
+        // SAFETY: the reason is null or a static string.
+        unsafe {
+            let reason = (self.ERR_reason_error_string)((self.ERR_get_error)());
+            let reason = if reason.is_null() { c"the connection was closed" } else { CStr::from_ptr(reason) };
+            anyhow!("TLS: {}", reason.to_string_lossy())
+        }
+    }
+}
+
+pub struct Acceptor {
+    call: Rc<Functions>,
+    context: Object,
+}
+
+impl Acceptor {
+    pub fn new(ca: &Path, identity: &Path) -> Result<Acceptor> {
+        let call =
+            Rc::new(load().context("corosync-qdevice can be served only where libssl.so.3 is installed")?);
+        let (ca, identity) =
+            (CString::new(ca.as_os_str().as_bytes())?, CString::new(identity.as_os_str().as_bytes())?);
+        // SAFETY: the context is checked before its use, and the strings outlive the calls.
+        unsafe {
+            let context = (call.SSL_CTX_new)((call.TLS_server_method)());
+            ensure!(!context.is_null(), call.error());
+            let acceptor = Acceptor { call: call.clone(), context };
+            for (control, value) in CONTROLS {
+                (call.SSL_CTX_ctrl)(context, control, value, null_mut());
+            }
+            (call.SSL_CTX_set_options)(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
+            (call.SSL_CTX_set_verify)(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, null_mut());
+            let is_ready = (call.SSL_CTX_set_num_tickets)(context, 0) == 1
+                && (call.SSL_CTX_load_verify_file)(context, ca.as_ptr()) == 1
+                && (call.SSL_CTX_use_certificate_file)(context, identity.as_ptr(), SSL_FILETYPE_PEM) == 1
+                && (call.SSL_CTX_use_PrivateKey_file)(context, identity.as_ptr(), SSL_FILETYPE_PEM) == 1;
+            ensure!(is_ready, call.error());
+            Ok(acceptor)
+        }
+    }
+
+    pub fn accept(&self) -> Result<Box<dyn Session>> {
+        let call = &self.call;
+        // SAFETY: `ssl` holds its own reference to the context. It owns both buffers, and accepts null for them.
+        unsafe {
+            let ssl = (call.SSL_new)(self.context);
+            ensure!(!ssl.is_null(), call.error());
+            let [input, output] = [(); 2].map(|()| (call.BIO_new)((call.BIO_s_mem)()));
+            (call.SSL_set_bio)(ssl, input, output);
+            (call.SSL_set_accept_state)(ssl);
+            let connection = Connection { call: call.clone(), ssl, input, output };
+            ensure!(!input.is_null() && !output.is_null(), call.error());
+            Ok(Box::new(connection))
+        }
+    }
+}
+
+impl Drop for Acceptor {
+    fn drop(&mut self) {
+        // SAFETY: this releases the one reference that `new` took.
+        unsafe { (self.call.SSL_CTX_free)(self.context) }
+    }
+}
+
+/// The pointers are valid until it is dropped.
+struct Connection {
+    call: Rc<Functions>,
+    ssl: Object,
+    input: Object,
+    output: Object,
+}
+
+/// Appends what `read` gives until it returns no positive count, and returns that result.
+fn drain(out: &mut Vec<u8>, read: impl Fn(*mut u8, c_int) -> c_int) -> c_int {
+    let mut buffer = [0; 1024];
+    loop {
+        match read(buffer.as_mut_ptr(), buffer.len() as c_int) {
+            count @ 1.. => out.extend(&buffer[..count as usize]),
+            result => return result,
+        }
+    }
+}
+
+impl Session for Connection {
+    fn decrypt(&mut self, bytes: &[u8]) -> Result<Vec<u8>> {
+        let (call, mut data, length) = (&self.call, Vec::new(), c_int::try_from(bytes.len())?);
+        // SAFETY: each buffer is passed with its length.
+        unsafe {
+            (call.ERR_clear_error)();
+            ensure!(
+                length == 0 || (call.BIO_write)(self.input, bytes.as_ptr(), length) == length,
+                call.error()
+            );
+            let result = drain(&mut data, |buffer, length| (call.SSL_read)(self.ssl, buffer, length));
+            ensure!((call.SSL_get_error)(self.ssl, result) == SSL_ERROR_WANT_READ, call.error());
+        }
+        Ok(data)
+    }
+
+    fn encrypt(&mut self, data: &[u8]) -> Result<()> {
+        let length = c_int::try_from(data.len())?;
+        // SAFETY: the buffer is passed with its length.
+        let written = unsafe { (self.call.SSL_write)(self.ssl, data.as_ptr(), length) };
+        ensure!(written == length, self.call.error());
+        Ok(())
+    }
+
+    fn take_output(&mut self, out: &mut Vec<u8>) {
+        // SAFETY: the buffer is passed with its length.
+        drain(out, |buffer, length| unsafe { (self.call.BIO_read)(self.output, buffer, length) });
+    }
+
+    fn peer_certificate(&self) -> Option<Vec<u8>> {
+        // SAFETY: `ssl` keeps the certificate alive, and the first call gives the length that the second one writes.
+        unsafe {
+            let certificate =
+                Some((self.call.SSL_get0_peer_certificate)(self.ssl)).filter(|it| !it.is_null())?;
+            let length =
+                usize::try_from((self.call.i2d_X509)(certificate, null_mut())).ok().filter(|n| *n > 0)?;
+            let mut der = vec![0; length];
+            (self.call.i2d_X509)(certificate, &mut der.as_mut_ptr());
+            Some(der)
+        }
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        // SAFETY: nothing else owns it; the buffers are freed with it.
+        unsafe { (self.call.SSL_free)(self.ssl) }
+    }
+}

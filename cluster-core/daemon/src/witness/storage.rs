@@ -1,0 +1,104 @@
+//! What the witness remembers, in one file for each cluster. A thread writes them, so a slow disk delays no echo.
+
+use crate::log;
+use anyhow::{Context, Result};
+use rhapsody_host::files;
+use rhapsody_witness::server::{ClusterId, Memory};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::Thread;
+use std::time::Duration;
+
+const RETRY: Duration = Duration::from_secs(1);
+
+#[derive(Serialize, Deserialize)]
+struct File {
+    cluster: ClusterId,
+    memory: Memory,
+}
+
+/// A damaged file is an error: without it, an outdated partition could get the vote.
+pub fn load(directory: &Path) -> Result<Vec<(ClusterId, Memory)>> {
+    let listed = files::private_folder(directory).and_then(|()| directory.read_dir()?.collect());
+    let entries: Vec<std::fs::DirEntry> =
+        listed.with_context(|| format!("cannot open {}", directory.display()))?;
+    let read = |path: PathBuf| {
+        let parse = || anyhow::Ok(serde_json::from_slice::<File>(&std::fs::read(&path)?)?);
+        let failed = || {
+            format!(
+                "cannot read {} (it can be deleted while all nodes of its cluster are up)",
+                path.display()
+            )
+        };
+        parse().map(|file| (file.cluster, file.memory)).with_context(failed)
+    };
+    entries
+        .iter()
+        .map(|entry| entry.path())
+        .filter(|path| path.extension() == Some("json".as_ref()))
+        .map(read)
+        .collect()
+}
+
+fn write(directory: &Path, cluster: &ClusterId, memory: &Memory) -> Result<()> {
+    // Clients choose the name, so only its harmless characters and its hash are used.
+    let readable: String = cluster.name.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
+    let hash = rhapsody_tls::fingerprint(cluster.name.as_bytes());
+    let kind = if cluster.authenticated { "tls" } else { "plain" };
+    let path = directory.join(format!("{kind}-{readable}-{}.json", &hash[..32]));
+    let bytes = serde_json::to_vec(&File { cluster: cluster.clone(), memory: memory.clone() })?;
+    files::write_whole(&path, &bytes, 0o600).with_context(|| format!("cannot write {}", path.display()))
+}
+
+type Queue = BTreeMap<ClusterId, (u64, Memory)>;
+
+pub struct Writer {
+    queue: Arc<Mutex<Queue>>,
+    thread: Thread,
+}
+
+impl Writer {
+    pub fn start(directory: PathBuf, done: impl Fn(&ClusterId, u64) + Send + 'static) -> Result<Writer> {
+        let queue = Arc::<Mutex<Queue>>::default();
+        let (shared, mut pending) = (queue.clone(), Queue::new());
+        let thread = super::thread("disk").spawn(move || {
+            loop {
+                if pending.is_empty() {
+                    std::thread::park()
+                } else {
+                    std::thread::sleep(RETRY)
+                }
+                pending.append(&mut shared.lock().unwrap_or_else(PoisonError::into_inner));
+                pending.retain(|cluster, (number, memory)| {
+                    let written = write(&directory, cluster, memory).map(|()| done(cluster, *number));
+                    written.inspect_err(|error| log::error(format!("{error:#}"))).is_err()
+                });
+            }
+        })?;
+        Ok(Writer { queue, thread: thread.thread().clone() })
+    }
+
+    pub fn store(&self, cluster: ClusterId, number: u64, memory: Memory) {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner).insert(cluster, (number, memory));
+        self.thread.unpark();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_name_is_stored_in_the_directory_and_damage_is_reported() {
+        let directory = std::env::temp_dir().join(format!("rhapsody-witness-storage-{}", std::process::id()));
+        let cluster = ClusterId { name: "../a b".to_owned(), authenticated: true };
+        let memory = Memory { views: 9, holders: [2].into(), ..Memory::default() };
+        write(&directory, &cluster, &memory).unwrap();
+        assert_eq!(load(&directory).unwrap(), [(cluster, memory)]);
+        std::fs::write(directory.join("torn.json"), "{").unwrap();
+        assert!(load(&directory).unwrap_err().to_string().contains("torn.json"));
+        std::fs::remove_dir_all(directory).unwrap();
+    }
+}

@@ -1,0 +1,173 @@
+//! A non-blocking TCP connection that can switch to TLS.
+
+use super::tls::{self, Session};
+use anyhow::{Result, bail, ensure};
+use rustix::event::{PollFd, PollFlags};
+use std::io::ErrorKind::{Interrupted, WouldBlock};
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+/// Beyond the socket's own buffer.
+const UNSENT_BYTES_MAX: usize = 8 << 10;
+
+pub struct Stream {
+    socket: TcpStream,
+    session: Option<Box<dyn Session>>,
+    /// The name that the peer's certificate must have, until that is checked.
+    peer_name: Option<String>,
+    unsent: Vec<u8>,
+}
+
+impl Stream {
+    pub fn new(socket: TcpStream) -> Result<Stream> {
+        socket.set_nonblocking(true)?;
+        socket.set_nodelay(true)?;
+        Ok(Stream { socket, session: None, peer_name: None, unsent: Vec::new() })
+    }
+
+    pub fn poll_fd(&self) -> PollFd<'_> {
+        PollFd::new(
+            &self.socket,
+            if self.unsent.is_empty() { PollFlags::IN } else { PollFlags::IN | PollFlags::OUT },
+        )
+    }
+
+    /// `received` was read as plain data, but belongs to the handshake.
+    pub fn start_tls(
+        &mut self,
+        mut session: Box<dyn Session>,
+        peer_name: String,
+        received: &[u8],
+    ) -> Result<()> {
+        session.decrypt(received)?;
+        (self.session, self.peer_name) = (Some(session), Some(peer_name));
+        self.flush()
+    }
+
+    pub fn send(&mut self, bytes: &[u8]) -> Result<()> {
+        match &mut self.session {
+            Some(session) => session.encrypt(bytes)?,
+            None => self.unsent.extend(bytes),
+        }
+        self.flush()
+    }
+
+    /// Reads and writes once, and returns the data that has arrived, if any.
+    pub fn exchange(&mut self) -> Result<Vec<u8>> {
+        let mut buffer = [0; 4096];
+        let bytes = match self.socket.read(&mut buffer) {
+            Ok(0) => bail!("the connection was closed"),
+            Ok(count) => &buffer[..count],
+            Err(error) if matches!(error.kind(), WouldBlock | Interrupted) => &[],
+            Err(error) => return Err(error.into()),
+        };
+        let data = self.decrypt(bytes);
+        // Also after an error, so that the peer gets the alert with the reason.
+        let flushed = self.flush();
+        data.and_then(|data| flushed.map(|()| data))
+    }
+
+    fn decrypt(&mut self, bytes: &[u8]) -> Result<Vec<u8>> {
+        let Some(session) = &mut self.session else { return Ok(bytes.to_vec()) };
+        let data = session.decrypt(bytes)?;
+        if let Some(wanted) = self.peer_name.take_if(|_| !data.is_empty()) {
+            let name = session.peer_certificate().and_then(|certificate| tls::common_name(&certificate));
+            ensure!(name.as_deref() == Some(wanted.as_bytes()), "its certificate is not for {wanted:?}");
+        }
+        Ok(data)
+    }
+
+    fn flush(&mut self) -> Result<()> {
+        if let Some(session) = &mut self.session {
+            session.take_output(&mut self.unsent);
+        }
+        if !self.unsent.is_empty() {
+            match self.socket.write(&self.unsent) {
+                Ok(count) => self.unsent = self.unsent.split_off(count),
+                Err(error) if matches!(error.kind(), WouldBlock | Interrupted) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        ensure!(self.unsent.len() <= UNSENT_BYTES_MAX, "it does not read what it is sent");
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::openssl;
+    use super::*;
+    use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+    use std::net::TcpListener;
+    use std::path::Path;
+
+    /// Writes the authority to `NAME`, and an identity for each subject to `NAME-SUBJECT`.
+    fn authority(directory: &Path, name: &str) {
+        let named = |name: &str| {
+            let mut params = CertificateParams::default();
+            params.distinguished_name.push(DnType::CommonName, name);
+            (params, KeyPair::generate().unwrap())
+        };
+        let (mut params, key) = named("QNet CA");
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        std::fs::write(directory.join(name), params.self_signed(&key).unwrap().pem()).unwrap();
+        let issuer = Issuer::new(params, key);
+        for subject in ["server", "site", "other"] {
+            let (params, key) = named(if subject == "server" { tls::SERVER_NAME } else { subject });
+            let identity = params.signed_by(&key, &issuer).unwrap().pem() + &key.serialize_pem();
+            std::fs::write(directory.join(format!("{name}-{subject}")), identity).unwrap();
+        }
+    }
+
+    fn echo(client: Box<dyn Session>, server: Box<dyn Session>) -> Result<Vec<u8>> {
+        let listener = TcpListener::bind("127.0.0.1:0")?;
+        let mut near = Stream::new(TcpStream::connect(listener.local_addr()?)?)?;
+        let mut far = Stream::new(listener.accept()?.0)?;
+        far.start_tls(server, "site".to_owned(), &[])?;
+        near.start_tls(client, tls::SERVER_NAME.to_owned(), &[])?;
+        near.send(b"ping")?;
+        for _ in 0..5000 {
+            let asked = far.exchange()?;
+            if !asked.is_empty() {
+                far.send(&asked)?;
+            }
+            let answer = near.exchange()?;
+            if !answer.is_empty() {
+                return Ok(answer);
+            }
+            std::thread::sleep(std::time::Duration::from_millis(1));
+        }
+        panic!("neither an answer nor an error");
+    }
+
+    #[test]
+    fn both_ends_need_the_right_name_from_the_right_authority() {
+        let directory = std::env::temp_dir().join(format!("rhapsody-witness-tls-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
+        authority(&directory, "ours");
+        authority(&directory, "foreign");
+        let ca = directory.join("ours");
+        for (client, server, works) in [
+            ("ours-site", "ours-server", true),
+            ("ours-other", "ours-server", false),
+            ("foreign-site", "ours-server", false),
+            ("ours-site", "ours-other", false),
+            ("ours-site", "foreign-server", false),
+        ] {
+            let identity = directory.join(server);
+            let sessions = [
+                tls::Acceptor::new(&ca, &identity).unwrap().accept(),
+                openssl::Acceptor::new(&ca, &identity).unwrap().accept(),
+            ];
+            for session in sessions {
+                let answer = echo(tls::connect(&ca, &directory.join(client)).unwrap(), session.unwrap());
+                assert_eq!(
+                    answer.as_ref().is_ok_and(|data| data == b"ping"),
+                    works,
+                    "{client} {server}: {answer:?}"
+                );
+            }
+        }
+        std::fs::remove_dir_all(directory).unwrap();
+    }
+}
