@@ -89,6 +89,14 @@ impl Paths {
     pub fn sbd(&self) -> [PathBuf; 2] {
         ["/etc/sysconfig/sbd", "/etc/default/sbd"].map(|path| self.at(path))
     }
+    /// Present: the core arms the watchdog that sbd's configuration names.
+    pub fn watchdog_enabled(&self) -> PathBuf {
+        self.at("/etc/rhapsody/watchdog-enabled")
+    }
+    /// What the node process and the feeder share: `lease`, `state`, and the feeder's `pid`.
+    pub fn watchdog(&self, name: &str) -> PathBuf {
+        self.at("/run/rhapsody/watchdog").join(name)
+    }
     /// Variables for agents: Red Hat's file, and Debian's.
     pub fn agent_environment(&self) -> [PathBuf; 2] {
         ["/etc/sysconfig/pacemaker", "/etc/default/pacemaker"].map(|path| self.at(path))

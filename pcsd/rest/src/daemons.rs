@@ -155,14 +155,11 @@ pub struct SbdConfig {
 
 /// The variables of sbd's configuration file; the last assignment counts.
 pub fn sbd_settings(text: &str) -> BTreeMap<String, String> {
-    let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
-    let pairs = lines.filter_map(|line| line.split_once('='));
-    let unquoted = |value: &str| value.trim().trim_matches(['"', '\'']).to_owned();
-    pairs.map(|(name, value)| (name.trim().to_owned(), unquoted(value))).collect()
+    rhapsody_watchdog::sysconfig::variables(text)
 }
 
 /// The disks among those variables.
 pub fn sbd_devices(settings: &BTreeMap<String, String>) -> Vec<String> {
     let text = settings.get("SBD_DEVICE").map(String::as_str).unwrap_or_default();
-    text.split(';').map(str::trim).filter(|device| !device.is_empty()).map(str::to_owned).collect()
+    rhapsody_watchdog::sysconfig::disks(text)
 }

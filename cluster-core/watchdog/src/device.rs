@@ -1,0 +1,81 @@
+//! Linux's watchdog device. Opening it arms and feeds it. Dropping it feeds it once more and leaves it armed.
+
+#![allow(unsafe_code)]
+
+use rustix::ioctl::{Opcode, Updater, ioctl, opcode};
+use std::fs::{File, OpenOptions};
+use std::io::{Error, Result, Write};
+use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt};
+use std::path::Path;
+
+/// `struct watchdog_info`: options, firmware version and 32 bytes of identity.
+type Info = [u32; 10];
+const GET_SUPPORT: Opcode = opcode::read::<Info>(b'W', 0);
+const SET_TIMEOUT: Opcode = opcode::read_write::<i32>(b'W', 6);
+const GET_TIMEOUT: Opcode = opcode::read::<i32>(b'W', 7);
+const MAGIC_CLOSE: u32 = 0x0100;
+
+pub struct Device(File);
+
+impl Device {
+    /// Writes nothing to a file that is not a watchdog.
+    pub fn open(path: &Path) -> Result<Device> {
+        let file =
+            OpenOptions::new().write(true).custom_flags(libc::O_NONBLOCK | libc::O_NOCTTY).open(path)?;
+        let mut info = Info::default();
+        // SAFETY: the request fills a `watchdog_info`, which has the size and alignment of `Info`.
+        unsafe { ioctl(&file, Updater::<GET_SUPPORT, Info>::new(&mut info)) }
+            .map_err(|_| Error::other("it is not a watchdog"))?;
+        if info[0] & MAGIC_CLOSE == 0 {
+            return Err(Error::other("its driver has no magic close, so a crash would disarm it"));
+        }
+        Ok(Device(file))
+    }
+
+    /// Returns the timeout that is in force, because a driver may round it or have a fixed one.
+    pub fn set_timeout(&self, seconds: u32) -> Result<u32> {
+        let mut value = i32::try_from(seconds).unwrap_or(i32::MAX);
+        // SAFETY: both requests take a pointer to an int.
+        unsafe {
+            let _ = ioctl(&self.0, Updater::<SET_TIMEOUT, i32>::new(&mut value));
+            ioctl(&self.0, Updater::<GET_TIMEOUT, i32>::new(&mut value))?;
+        }
+        u32::try_from(value)
+            .ok()
+            .filter(|seconds| *seconds > 0)
+            .ok_or_else(|| Error::other("it reports no timeout"))
+    }
+
+    pub fn feed(&self) -> Result<()> {
+        (&self.0).write_all(b".")
+    }
+
+    pub fn disarm(mut self) -> Result<()> {
+        self.0.write_all(b"V")
+    }
+
+    /// False for an emulated device, such as the lab's, whose machine is not this kernel.
+    pub fn is_of_the_kernel(&self) -> bool {
+        self.0.metadata().is_ok_and(|file| file.file_type().is_char_device())
+    }
+
+    /// False if the driver was loaded with `nowayout`.
+    pub fn can_be_disarmed(&self) -> bool {
+        let number = self.0.metadata().map_or(0, |file| file.rdev());
+        let directory = match (rustix::fs::major(number), rustix::fs::minor(number)) {
+            // /dev/watchdog is another name of the first one.
+            (10, 130) => "/sys/class/watchdog/watchdog0".to_owned(),
+            (major, minor) => format!("/sys/dev/char/{major}:{minor}"),
+        };
+        !std::fs::read(directory + "/nowayout").is_ok_and(|flag| flag.starts_with(b"1"))
+    }
+}
+
+#[test]
+fn another_file_is_refused_unchanged() {
+    let path = std::env::temp_dir().join(format!("rhapsody-no-watchdog-{}", std::process::id()));
+    std::fs::write(&path, "data").unwrap();
+    assert_eq!(Device::open(&path).err().unwrap().to_string(), "it is not a watchdog");
+    assert_eq!(std::fs::read(&path).unwrap(), b"data");
+    std::fs::remove_file(path).unwrap();
+}

@@ -1,0 +1,153 @@
+//! The sectors of an sbd disk. Sector 0 is the header; each slot has a sector with its owner and one with a message.
+
+const MAGIC: &[u8] = b"SBD_SBD_";
+const VERSION: u8 = 2;
+const NUMBERS_AT: usize = 12;
+const MINOR_VERSION_AT: usize = 32;
+const HEADER_BYTES: usize = 49;
+/// Without the final zero.
+pub const NAME_BYTES_MAX: usize = 63;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Timeouts {
+    pub watchdog_s: u32,
+    pub allocate_s: u32,
+    pub loop_s: u32,
+    pub msgwait_s: u32,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Header {
+    pub slots: u8,
+    pub sector_bytes: u32,
+    pub timeouts: Timeouts,
+    pub uuid: [u8; 16],
+}
+
+impl Header {
+    pub fn parse(sector: &[u8]) -> Result<Header, String> {
+        if sector.len() < HEADER_BYTES || !sector.starts_with(MAGIC) {
+            return Err("it is not an sbd disk; see 'rhapsody stonith sbd device setup'".to_owned());
+        }
+        if sector[8] != VERSION {
+            return Err(format!("version {} of sbd's format is not supported", sector[8]));
+        }
+        let [sector_bytes, watchdog_s, allocate_s, loop_s, msgwait_s] = std::array::from_fn(|field| {
+            u32::from_be_bytes(std::array::from_fn(|byte| sector[NUMBERS_AT + 4 * field + byte]))
+        });
+        Ok(Header {
+            slots: sector[9],
+            sector_bytes,
+            timeouts: Timeouts { watchdog_s, allocate_s, loop_s, msgwait_s },
+            uuid: std::array::from_fn(|byte| sector[MINOR_VERSION_AT + 1 + byte]),
+        })
+    }
+
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let Timeouts { watchdog_s, allocate_s, loop_s, msgwait_s } = self.timeouts;
+        let numbers = [self.sector_bytes, watchdog_s, allocate_s, loop_s, msgwait_s].map(u32::to_be_bytes);
+        [MAGIC, &[VERSION, self.slots, 0, 0], numbers.as_flattened(), &[1], &self.uuid].concat()
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Command {
+    Clear,
+    Test,
+    Reset,
+    Off,
+    Exit,
+    Crashdump,
+}
+
+impl Command {
+    /// By code.
+    const ALL: [Command; 6] =
+        [Command::Clear, Command::Test, Command::Reset, Command::Off, Command::Exit, Command::Crashdump];
+
+    pub fn name(self) -> &'static str {
+        ["clear", "test", "reset", "off", "exit", "crashdump"][self as usize]
+    }
+
+    pub fn named(name: &str) -> Option<Command> {
+        Command::ALL.into_iter().find(|command| command.name() == name)
+    }
+
+    /// Whether it ends the receiver.
+    pub fn is_pill(self) -> bool {
+        matches!(self, Command::Reset | Command::Off | Command::Crashdump)
+    }
+}
+
+/// A slot that is in use.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Slot {
+    pub index: u8,
+    pub owner: String,
+    /// `None` for an unknown code.
+    pub command: Option<Command>,
+    pub sender: String,
+}
+
+impl Slot {
+    /// From its two sectors; `None` if it is free.
+    pub fn parse(index: u8, sectors: &[u8]) -> Option<Slot> {
+        let (owner, message) = sectors.split_at(sectors.len() / 2);
+        let ((in_use, owner), (code, sender)) = (parse_record(owner)?, parse_record(message)?);
+        (in_use != 0).then(|| Slot {
+            index,
+            owner,
+            command: Command::ALL.get(usize::from(code)).copied(),
+            sender,
+        })
+    }
+
+    pub fn belongs_to(&self, node: &str) -> bool {
+        self.owner.eq_ignore_ascii_case(node)
+    }
+}
+
+/// The sector with the owner of a slot. Its message follows.
+pub fn owner_sector(slot: u8) -> usize {
+    1 + 2 * usize::from(slot)
+}
+
+/// Both sectors of a slot are a byte and a name.
+pub fn record(byte: u8, name: &str) -> Vec<u8> {
+    std::iter::once(byte).chain(name.bytes().take(NAME_BYTES_MAX)).collect()
+}
+
+fn parse_record(sector: &[u8]) -> Option<(u8, String)> {
+    let (byte, rest) = sector.split_first()?;
+    let length = rest.iter().take(NAME_BYTES_MAX).take_while(|byte| **byte != 0).count();
+    Some((*byte, String::from_utf8_lossy(&rest[..length]).into_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_header_has_sbds_layout() {
+        let timeouts = Timeouts { watchdog_s: 5, allocate_s: 2, loop_s: 1, msgwait_s: 10 };
+        let header = Header { slots: 255, sector_bytes: 512, timeouts, uuid: [b'u'; 16] };
+        let bytes =
+            b"SBD_SBD_\x02\xff\0\0\0\0\x02\0\0\0\0\x05\0\0\0\x02\0\0\0\x01\0\0\0\x0a\x01uuuuuuuuuuuuuuuu";
+        assert_eq!(header.to_bytes(), bytes);
+        assert_eq!(Header::parse(bytes), Ok(header));
+    }
+
+    #[test]
+    fn any_bytes_are_read_or_refused() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..2000 {
+            let mut bytes = b"SBD_SBD_\x02"[..rng.usize(7..=9)].to_vec();
+            bytes.extend((0..rng.usize(..200)).map(|_| rng.u8(..)));
+            if let Ok(header) = Header::parse(&bytes) {
+                assert_eq!(Header::parse(&header.to_bytes()), Ok(header));
+            }
+            let slot = Slot::parse(0, &bytes[7..]);
+            assert!(slot.is_none_or(|slot| slot.owner.chars().count() <= NAME_BYTES_MAX));
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! Fencing without a power switch: a watchdog resets its own machine, and shared disks carry poison pills.
+//!
+//! [`feeder`], [`timing`] and [`format`] do no I/O, and the simulation runs the first two. [`device`], [`disk`] and
+//! [`sysconfig`] access the machine. Nothing here knows views or the CIB; see `docs/protocol.md` for those.
+
+pub mod device;
+pub mod disk;
+pub mod feeder;
+pub mod format;
+pub mod sysconfig;
+pub mod timing;
+
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// The node attribute with the node's [`Announcement`].
+pub const ATTRIBUTE: &str = "#watchdog";
+/// The node attribute with the disks that the node cannot read, separated by `;`.
+pub const LOST_DISKS_ATTRIBUTE: &str = "#sbd-lost-disks";
+
+/// What a node with an armed watchdog tells the others.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Announcement {
+    /// As read back from the device.
+    pub timeout_s: u32,
+    /// How many shared disks it reads. With none, it resets itself when it loses quorum.
+    pub disks: usize,
+    /// The name of its slot on them.
+    pub slot: String,
+}
+
+impl Announcement {
+    pub fn parse(text: &str) -> Option<Announcement> {
+        let (fields, slot) = text.split_once(" slot=")?;
+        let field = |name: &str| fields.split(' ').find_map(|field| field.strip_prefix(name));
+        Some(Announcement {
+            timeout_s: field("timeout=")?.parse().ok()?,
+            disks: field("disks=")?.parse().ok()?,
+            slot: slot.to_owned(),
+        })
+    }
+
+    pub fn is_diskless(&self) -> bool {
+        self.disks == 0
+    }
+
+    /// Whether the node finds every pill that is on a majority of `written` disks, of which it reads `shared`.
+    pub fn receives(&self, written: usize, shared: usize) -> bool {
+        let surely_written = (shared + majority(written)).saturating_sub(written);
+        !self.is_diskless() && surely_written + majority(self.disks) > self.disks
+    }
+}
+
+impl fmt::Display for Announcement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "timeout={} disks={} slot={}", self.timeout_s, self.disks, self.slot)
+    }
+}
+
+pub fn majority(disks: usize) -> usize {
+    disks / 2 + 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_announcement_is_read_back() {
+        let armed = Announcement { timeout_s: 5, disks: 3, slot: "a slot=b".to_owned() };
+        assert_eq!(Announcement::parse(&armed.to_string()), Some(armed));
+        assert_eq!(Announcement::parse("timeout=x disks=0 slot=a"), None);
+    }
+
+    #[test]
+    fn the_written_and_the_read_majority_must_share_a_disk() {
+        for (disks, written, shared, receives) in [
+            (1, 1, 1, true),
+            (1, 1, 0, false),
+            (1, 3, 1, false),
+            (2, 1, 1, true),
+            (3, 1, 1, false),
+            (3, 2, 2, true),
+            (3, 3, 2, false),
+            (3, 3, 3, true),
+            (0, 1, 0, false),
+        ] {
+            let armed = Announcement { timeout_s: 5, disks, slot: String::new() };
+            assert_eq!(armed.receives(written, shared), receives, "{disks} {written} {shared}");
+        }
+    }
+}

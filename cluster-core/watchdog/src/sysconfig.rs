@@ -1,0 +1,171 @@
+//! sbd's configuration file, `/etc/sysconfig/sbd` or `/etc/default/sbd`.
+
+use crate::timing::TIMEOUT_DEFAULT_S;
+use rhapsody_host::Paths;
+use rhapsody_text::input::{self, Kind};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+pub const DISKS_MAX: usize = 3;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Settings {
+    pub watchdog: String,
+    /// With disks, their header has the timeout instead.
+    pub timeout_s: u32,
+    pub disks: Vec<String>,
+    /// `-n` in `SBD_OPTS`; `None` for the node's name.
+    pub slot: Option<String>,
+    /// `SBD_PACEMAKER`: a quorate node survives the loss of its disks.
+    pub trusts_quorum: bool,
+    /// `SBD_STARTMODE=clean`: the node does not start while its slot has a pill.
+    pub needs_clear_slot: bool,
+}
+
+/// The file that exists, or else the one that the distribution's unit reads.
+pub fn path(paths: &Paths) -> PathBuf {
+    let [sysconfig, default] = paths.sbd();
+    let is_debian = default.exists() || paths.at("/etc/debian_version").exists();
+    if !sysconfig.exists() && is_debian { default } else { sysconfig }
+}
+
+impl Settings {
+    pub fn read(paths: &Paths) -> Result<Settings, String> {
+        let path = path(paths);
+        let text = input::file(&path, Kind::Settings).map_err(|error| error.to_string());
+        text.and_then(|text| Settings::parse(&text)).map_err(|error| format!("{}: {error}", path.display()))
+    }
+
+    pub fn parse(text: &str) -> Result<Settings, String> {
+        let variables = variables(text);
+        let get =
+            |name: &str| variables.get(name).map(|value| value.trim()).filter(|value| !value.is_empty());
+        let invalid = |name: &str, expected: &str| {
+            format!("{name} must be {expected}, not '{}'", get(name).unwrap_or_default().escape_debug())
+        };
+        let choice = |name: &str, default: bool, yes: &[&str], no: &[&str]| match get(name)
+            .map(str::to_ascii_lowercase)
+            .as_deref()
+        {
+            None => Ok(default),
+            Some(value) if yes.contains(&value) || no.contains(&value) => Ok(yes.contains(&value)),
+            Some(_) => Err(invalid(name, &format!("{} or {}", yes[0], no[0]))),
+        };
+        let disks = disks(get("SBD_DEVICE").unwrap_or_default());
+        let is_valid = |(i, disk): (usize, &String)| disk.starts_with('/') && !disks[..i].contains(disk);
+        if disks.len() > DISKS_MAX || !disks.iter().enumerate().all(is_valid) {
+            return Err(invalid("SBD_DEVICE", "up to three different absolute paths, separated by ';'"));
+        }
+        let watchdog = get("SBD_WATCHDOG_DEV").unwrap_or("/dev/watchdog");
+        if !watchdog.starts_with('/') || watchdog == "/dev/null" {
+            return Err(invalid("SBD_WATCHDOG_DEV", "the absolute path of a watchdog"));
+        }
+        let seconds =
+            |text: &str| text.strip_suffix('s').unwrap_or(text).parse().ok().filter(|seconds| *seconds > 0);
+        let timeout_s = get("SBD_WATCHDOG_TIMEOUT").map_or(Some(TIMEOUT_DEFAULT_S), seconds);
+        Ok(Settings {
+            watchdog: watchdog.to_owned(),
+            timeout_s: timeout_s
+                .ok_or_else(|| invalid("SBD_WATCHDOG_TIMEOUT", "a positive number of seconds"))?,
+            disks,
+            slot: get("SBD_OPTS").and_then(slot_name).map(str::to_owned),
+            trusts_quorum: choice(
+                "SBD_PACEMAKER",
+                true,
+                &["yes", "true", "on", "y", "1"],
+                &["no", "false", "off", "n", "0"],
+            )?,
+            needs_clear_slot: choice("SBD_STARTMODE", false, &["clean"], &["always"])?,
+        })
+    }
+}
+
+fn slot_name(options: &str) -> Option<&str> {
+    let mut words = options.split_whitespace();
+    let attached = words.find_map(|word| word.strip_prefix("-n"))?;
+    if attached.is_empty() { words.next() } else { Some(attached) }
+}
+
+/// The assignments of the file; the last one of a name counts.
+pub fn variables(text: &str) -> BTreeMap<String, String> {
+    let lines = text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';']));
+    let joined = lines.collect::<Vec<_>>().join("\n").replace("\\\n", "");
+    let pairs =
+        joined.lines().filter_map(|line| line.strip_prefix("export ").unwrap_or(line).split_once('='));
+    pairs.map(|(name, value)| (name.trim().to_owned(), unquote(value).to_owned())).collect()
+}
+
+/// Also drops a comment after the value.
+fn unquote(value: &str) -> &str {
+    let quoted =
+        ['"', '\''].into_iter().find_map(|quote| value.trim().strip_prefix(quote)?.split(quote).next());
+    let comment = [" #", "\t#"].into_iter().filter_map(|start| value.find(start)).min();
+    quoted.unwrap_or_else(|| value[..comment.unwrap_or(value.len())].trim())
+}
+
+/// The paths in `SBD_DEVICE`.
+pub fn disks(value: &str) -> Vec<String> {
+    value.split(';').map(str::trim).filter(|disk| !disk.is_empty()).map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_spellings_of_shells_and_systemd_are_read() {
+        for text in [
+            "SBD_DEVICE=/a;/b\nSBD_OPTS=-nn1",
+            "#SBD_DEVICE=/c\r\nexport SBD_DEVICE=\"/a; /b;\" # two\r\nSBD_OPTS='-v -n n1'\r\n",
+            "SBD_DEVICE=/c\n SBD_DEVICE = \"/a;\\\n/b\"\nSBD_OPTS=-n n1\nSBD_WATCHDOG_TIMEOUT=5s # default",
+        ] {
+            let settings = Settings::parse(text).unwrap();
+            assert_eq!(settings.disks, ["/a", "/b"], "{text}");
+            assert_eq!((settings.slot.as_deref(), settings.timeout_s), (Some("n1"), 5), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_bad_value_is_named() {
+        for (name, value) in [
+            ("SBD_DEVICE", "/a;/a"),
+            ("SBD_DEVICE", "/a;/b;/c;/d"),
+            ("SBD_DEVICE", "$DISK"),
+            ("SBD_WATCHDOG_DEV", "/dev/null"),
+            ("SBD_WATCHDOG_TIMEOUT", "0"),
+            ("SBD_STARTMODE", "never"),
+        ] {
+            let error = Settings::parse(&format!("{name}={value}")).unwrap_err();
+            assert!(error.contains(name) && error.contains(value), "{error}");
+        }
+    }
+
+    #[test]
+    fn any_text_gives_usable_settings_or_an_error() {
+        let parts = [
+            "\nSBD_DEVICE=",
+            "\nSBD_WATCHDOG_TIMEOUT=",
+            "\nSBD_OPTS=-n",
+            "/é",
+            ";",
+            "\"",
+            "'",
+            " #",
+            "\\",
+            "0",
+            "7",
+        ];
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..5000 {
+            let text: String = (0..rng.usize(..12)).map(|_| parts[rng.usize(..parts.len())]).collect();
+            if let Ok(settings) = Settings::parse(&text) {
+                assert!(
+                    settings.timeout_s > 0 && settings.disks.iter().all(|disk| disk.starts_with('/')),
+                    "{text}"
+                );
+            }
+        }
+    }
+}

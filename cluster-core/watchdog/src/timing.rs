@@ -1,0 +1,99 @@
+//! The timeouts that follow from a watchdog's, and whether configured ones fit. An error names values that would.
+
+pub const TIMEOUT_DEFAULT_S: u32 = 5;
+/// The time between two decisions of the feeder.
+pub const TICK_MS: u64 = 100;
+/// The time between two renewals of the lease.
+pub const RENEWAL_MS: u64 = 250;
+
+fn ms(seconds: u32) -> u64 {
+    u64::from(seconds) * 1000
+}
+
+/// How long the watchdog is fed after quorum was last confirmed.
+pub fn lease_ms(timeout_s: u32) -> u64 {
+    (ms(timeout_s) / 5).max(1000)
+}
+
+/// How long it is fed after the start of a read that found no pill.
+pub fn disk_lease_ms(timeout_s: u32) -> u64 {
+    ms(timeout_s) / 2
+}
+
+pub fn disk_interval_ms(timeout_s: u32) -> u64 {
+    (ms(timeout_s) / 5).min(1000)
+}
+
+/// How long a node must have been outside of a quorate view to be down. The margin is for an inexact timer.
+pub fn wait_ms(timeout_s: u32) -> u64 {
+    lease_ms(timeout_s) + ms(timeout_s) + (ms(timeout_s) / 10).max(1000)
+}
+
+/// How long a pill must have been on the disks.
+pub fn msgwait_ms(timeout_s: u32) -> u64 {
+    2 * ms(timeout_s)
+}
+
+/// The shortest timeout in which a survivor regains quorum. `vote_ms` is the longest wait for a witness.
+pub fn timeout_min_s(token_ms: u64, vote_ms: u64) -> u32 {
+    u32::try_from(token_ms.saturating_add(vote_ms) / 1000 + 1).unwrap_or(u32::MAX)
+}
+
+pub fn check_recovery(timeout_s: u32, token_ms: u64, vote_ms: u64) -> Result<(), String> {
+    let needed_s = timeout_min_s(token_ms, vote_ms);
+    if timeout_s >= needed_s {
+        return Ok(());
+    }
+    let vote =
+        if vote_ms > 0 { format!(" and {vote_ms} ms for the quorum device's vote") } else { String::new() };
+    Err(format!(
+        "a watchdog timeout of {timeout_s}s can reset a surviving node, which needs {token_ms} ms for the token{vote}; \
+         use SBD_WATCHDOG_TIMEOUT={needed_s} or more"
+    ))
+}
+
+/// For a positive `stonith-watchdog-timeout`.
+pub fn check_wait(configured_ms: u64, timeout_s: u32) -> Result<(), String> {
+    if configured_ms > ms(timeout_s) {
+        return Ok(());
+    }
+    let needed_s = wait_ms(timeout_s).div_ceil(1000);
+    Err(format!(
+        "the wait must be longer than the watchdog's timeout of {timeout_s}s; use {needed_s}s, or -1 to have it computed"
+    ))
+}
+
+pub fn check_msgwait(msgwait_s: u32, timeout_s: u32) -> Result<(), String> {
+    if ms(msgwait_s) >= msgwait_ms(timeout_s) {
+        return Ok(());
+    }
+    let needed_s = msgwait_ms(timeout_s) / 1000;
+    Err(format!(
+        "a msgwait of {msgwait_s}s is less than twice the watchdog's timeout of {timeout_s}s; set the disk up with \
+         msgwait-timeout={needed_s} or more"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_wait_outlasts_the_reset() {
+        for timeout_s in (1..600).chain([u32::MAX]) {
+            assert!(wait_ms(timeout_s) > lease_ms(timeout_s) + ms(timeout_s));
+            assert!(msgwait_ms(timeout_s) > disk_lease_ms(timeout_s) + ms(timeout_s));
+            assert!(disk_interval_ms(timeout_s) < disk_lease_ms(timeout_s));
+        }
+    }
+
+    #[test]
+    fn a_refusal_names_a_value_that_is_accepted() {
+        assert!(check_wait(5000, 5).unwrap_err().contains("use 7s"));
+        assert_eq!(check_wait(7000, 5), Ok(()));
+        assert!(check_msgwait(9, 5).unwrap_err().contains("msgwait-timeout=10"));
+        assert_eq!(check_msgwait(10, 5), Ok(()));
+        assert!(check_recovery(15, 3000, 12_000).unwrap_err().contains("SBD_WATCHDOG_TIMEOUT=16"));
+        assert_eq!(check_recovery(16, 3000, 12_000), Ok(()));
+    }
+}
