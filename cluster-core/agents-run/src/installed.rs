@@ -33,9 +33,9 @@ const UNIT_PATH: [&str; 13] = [
 ];
 /// OCF types of ours that stand in for missing ones of provider heartbeat.
 const STAND_INS: &[&str] = &["IPaddr2", "Dummy"];
-const OWN_FENCE_AGENTS: &[&str] = &["fence_rhapsody_lab"];
+const OWN_FENCE_AGENTS: &[&str] = &["fence_rhapsody_lab", "fence_sbd", "fence_watchdog"];
 /// By the names that cluster-glue had for them: they work, and nobody is offered them.
-const OLD_FENCE_AGENTS: &[&str] = &["external/ipmi", "external/stonith-helper", "meatware"];
+const OLD_FENCE_AGENTS: &[&str] = &["external/ipmi", "external/sbd", "external/stonith-helper", "meatware"];
 /// Of a fence device's list: more than a hundred thousand machines.
 pub const LIST_BYTES_MAX: usize = 8 << 20;
 const METADATA_TIMEOUT_MS: u64 = 20_000;
@@ -394,7 +394,10 @@ pub fn is_fence_agent(path: &Path) -> bool {
         let owner = found.uid();
         (owner == 0 || owner == rustix::process::geteuid().as_raw()) && found.mode() & 0o022 == 0
     };
-    named && is_program(path) && std::fs::metadata(path).is_ok_and(ours)
+    // The distributions ship these without the program that they need; ours stand in then.
+    let needs_sbd = path.ends_with("fence_sbd") || path.ends_with("fence_watchdog");
+    let is_usable = !needs_sbd || is_program(&path.with_file_name("sbd"));
+    named && is_usable && is_program(path) && std::fs::metadata(path).is_ok_and(ours)
 }
 
 /// `rhapsody-agent` beside ourselves, else where it is installed.
@@ -433,9 +436,13 @@ mod tests {
             std::fs::write(&path, "#!/bin/sh\necho '<resource-agent name=\"x\"/>'\n").unwrap();
             std::fs::set_permissions(&path, PermissionsExt::from_mode(mode)).unwrap();
         };
-        for (name, mode) in
-            [("fence_good", 0o755), ("bash", 0o755), ("fence_text", 0o644), ("fence_open", 0o777)]
-        {
+        for (name, mode) in [
+            ("fence_good", 0o755),
+            ("fence_sbd", 0o755),
+            ("bash", 0o755),
+            ("fence_text", 0o644),
+            ("fence_open", 0o777),
+        ] {
             put(name, mode);
         }
         let agents = Installed {

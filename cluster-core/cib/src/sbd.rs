@@ -1,16 +1,22 @@
-//! Fence devices that write a message to sbd's shared disk.
+//! Fence devices that write a message to sbd's shared disk, and the wait for a watchdog.
 //!
-//! Their agents report success after a fixed time, whether or not the target has read the message. Each node
+//! Such agents report success after a fixed time, whether or not the target has read the message. Each node
 //! therefore publishes which disks its sbd daemon reads, and a device only counts against a node that reads one.
 
-use crate::{Cib, nvpair};
+use crate::{Cib, ClusterOptions, duration, nvpair};
 use rhapsody_xml::Element;
 
 /// Node attribute with every path of the disks that sbd reads on that node, separated by `;`.
 pub const DISKS_ATTRIBUTE: &str = "#sbd-disks";
 /// What to do about a node where sbd reads no disk.
-pub const ADVICE: &str = "Set SBD_DEVICE in /etc/default/sbd or /etc/sysconfig/sbd, run 'systemctl enable sbd' and \
-                          restart the cluster there";
+pub const ADVICE: &str = "Run 'rhapsody stonith sbd enable' with the same disks, and restart the cluster";
+/// Node attribute that says why the node's watchdog does not fit the cluster's settings.
+pub const MISFIT_ATTRIBUTE: &str = "#watchdog-misfit";
+/// The agent of the device that stands for the wait. It is never asked to fence.
+pub const WATCHDOG_AGENT: &str = "fence_watchdog";
+/// The id of that device, if none is configured.
+pub const WATCHDOG_DEVICE: &str = "watchdog";
+const WAIT_PROPERTIES: [&str; 2] = ["fencing-watchdog-timeout", "stonith-watchdog-timeout"];
 /// The parameters that name the disks: of `fence_sbd` and of `external/sbd`.
 const DISK_PARAMETERS: [&str; 3] = ["devices", "device", "sbd_device"];
 
@@ -41,7 +47,29 @@ impl Device {
     }
 }
 
-fn is_sbd(agent: &str) -> bool {
+/// The least wait for a lost node's watchdog: 0 if it is only computed, and `None` if waiting does not fence.
+pub fn watchdog_wait_ms(cib: &Cib, now: i64) -> Option<u64> {
+    parse_wait_ms(ClusterOptions::at(cib, now).configured(WAIT_PROPERTIES[0])?)
+}
+
+/// Every such wait that rules can put in force, with its `name=value`.
+pub fn watchdog_waits(cib: &Cib) -> Vec<(String, u64)> {
+    let of = |name: &'static str| {
+        let values = ClusterOptions::possible_values(cib, name).into_iter();
+        values.filter_map(move |value| {
+            Some((format!("{name}={}", value.escape_debug()), parse_wait_ms(value)?))
+        })
+    };
+    WAIT_PROPERTIES.into_iter().flat_map(of).collect()
+}
+
+fn parse_wait_ms(value: &str) -> Option<u64> {
+    let negative = value.trim().strip_prefix('-');
+    let ms = duration::parse_ms(negative.unwrap_or(value)).filter(|ms| *ms > 0)?;
+    Some(if negative.is_some() { 0 } else { ms })
+}
+
+pub fn is_sbd(agent: &str) -> bool {
     matches!(agent, "fence_sbd" | "external/sbd")
 }
 
@@ -73,6 +101,12 @@ pub(crate) fn agent_of(cib: &Cib, e: Element) -> Element {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_negative_wait_is_computed_and_zero_is_none() {
+        let waits = ["10", "PT10S", "-1", "-5s", "0s", "-0", "soon"].map(parse_wait_ms);
+        assert_eq!(waits, [Some(10_000), Some(10_000), Some(0), Some(0), None, None, None]);
+    }
 
     #[test]
     fn a_device_is_read_where_sbd_watches_one_of_its_disks() {

@@ -135,21 +135,6 @@ mod tests {
     }
 
     #[test]
-    fn watchdog_settings_are_refused_in_every_spelling() {
-        for (name, value, is_refused) in [
-            ("stonith-watchdog-timeout", "10s", true),
-            ("stonith-watchdog-timeout", "-1", true),
-            ("fencing-watchdog-timeout", "PT10S", true),
-            ("stonith-watchdog-timeout", "0s", false),
-            ("have-watchdog", "Yes", true),
-            ("have-watchdog", "off", false),
-        ] {
-            let found = unsafe_since(&with_property(name, value), &Cib::empty());
-            assert_eq!(found.is_some(), is_refused, "{name}={value}");
-        }
-    }
-
-    #[test]
     fn unknown_fencing_parameters_are_reported() {
         for setting in rhapsody_options::FENCING {
             assert_ne!(setting.support, Support::Unsafe, "unsafe_since only looks at properties");

@@ -1,10 +1,11 @@
 //! `rhapsody-core`: the cluster on one node. One program, two processes: see [`executor`] and
-//! [`node_process`].
+//! [`node_process`]. With a watchdog there is a third, the [`feeder`].
 
 mod agent;
 mod alerts;
 mod clock;
 mod executor;
+mod feeder;
 mod links;
 mod log;
 mod node_process;
@@ -66,6 +67,11 @@ fn main() -> ExitCode {
     }
     let code = match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
         [word, rest @ ..] if word == "witness" => witness::server::main(Paths::from_env(), rest).map(|()| 0),
+        [word, node, id] if word == "watchdog" => id
+            .parse()
+            .map_err(anyhow::Error::new)
+            .and_then(|id| feeder::run(&Paths::from_env(), node, id))
+            .map(|()| 0),
         arguments => parse(arguments.iter().cloned()).map_err(anyhow::Error::msg).and_then(run),
     };
     match code {

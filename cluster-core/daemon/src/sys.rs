@@ -137,6 +137,15 @@ fn times_are_written_as_asked() {
     assert_eq!((at("%Y").as_str(), at("%").len(), at("")), ("2023", 1, String::new()));
 }
 
+/// Keeps every page in memory once it is used, so that timers do not wait for a disk. Only where memory may be locked
+/// without limit: with one, later allocations would fail instead.
+pub fn lock_memory() -> bool {
+    use rustix::mm::{MlockAllFlags, mlockall};
+    use rustix::process::{Resource, Rlimit, setrlimit};
+    setrlimit(Resource::Memlock, Rlimit { current: None, maximum: None }).is_ok()
+        && mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT).is_ok()
+}
+
 /// Few malloc arenas: many small threads, little memory.
 pub fn lean_malloc() {
     #[cfg(target_env = "gnu")]

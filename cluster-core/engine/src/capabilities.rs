@@ -50,7 +50,7 @@ pub struct Capabilities {
 
 const EMBEDDED: Capabilities = Capabilities {
     engine: EngineKind::Embedded,
-    features: &[Feature::QuorumDevice, Feature::NodeDiscovery],
+    features: &[Feature::QuorumDevice, Feature::WatchdogFencing, Feature::NodeDiscovery],
     external_daemons: false,
     all_settings: false,
     token_ring: false,

@@ -27,15 +27,19 @@ pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
     for (is_used, subject, feature) in [
         (settings.quorum.device.is_some(), "corosync.conf", Feature::QuorumDevice),
         (!conf.searches().is_empty(), "corosync.conf", Feature::NodeDiscovery),
-        (
-            cib.property("have-watchdog").is_some_and(rhapsody_cib::boolean::is_true),
-            "have-watchdog",
-            Feature::WatchdogFencing,
-        ),
     ] {
         needs.extend(is_used.then(|| (subject.to_owned(), feature)));
     }
     let mut found = Findings::default();
+    if cib.property("have-watchdog").is_some_and(rhapsody_cib::boolean::is_true)
+        || !rhapsody_cib::sbd::watchdog_waits(cib).is_empty()
+    {
+        found.obstacles.push(
+            "have-watchdog: an armed watchdog cannot be handed over; run 'rhapsody stonith sbd disable', restart the \
+             cluster, and enable sbd again after the switch"
+                .to_owned(),
+        );
+    }
     for (subject, feature) in needs.into_iter().filter(|(_, feature)| !target.has(*feature)) {
         found.obstacles.push(format!(
             "{subject}: the {} engine does not support {}",
@@ -276,6 +280,17 @@ mod tests {
                 |engine| check(Capabilities::of(engine), &cib(resource, ""), &Conf::new()).obstacles;
             assert!(obstacles(EngineKind::Embedded)[0].starts_with("resource 'x'"), "{resource}");
             assert!(obstacles(EngineKind::Pacemaker).is_empty(), "{resource}");
+        }
+    }
+
+    #[test]
+    fn an_armed_watchdog_is_an_obstacle_both_ways() {
+        let mut cib = Cib::empty();
+        let section = cib.crm_config_mut();
+        let set = cib.append(section, "cluster_property_set");
+        nvpair::set(&mut cib, set, "have-watchdog", "true");
+        for engine in [EngineKind::Embedded, EngineKind::Pacemaker] {
+            assert!(check(Capabilities::of(engine), &cib, &Conf::new()).obstacles[0].contains("sbd disable"));
         }
     }
 

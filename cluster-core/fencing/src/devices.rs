@@ -3,7 +3,7 @@
 use super::FenceAction;
 use super::agents::Agent;
 use super::bans;
-use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair};
+use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair, sbd};
 use std::collections::BTreeMap;
 
 /// Tries of one action, where `pcmk_ACTION_retries` does not say otherwise.
@@ -36,12 +36,14 @@ pub fn devices(cib: &Cib, node: &str, now: i64) -> Vec<Device> {
     let enabled = elements(cib).filter(|e| !disabled(cib, *e, &RuleContext::at(now)));
     let attributes = bans::attributes(cib, node, now);
     let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
-    enabled.map(|e| read(cib, e, &context)).collect()
+    enabled.map(|e| read(cib, e, &context)).chain(implicit_watchdog(cib, now)).collect()
 }
 
 /// One of them.
 pub fn device(cib: &Cib, id: &str, node: &str, now: i64) -> Option<Device> {
-    let e = elements(cib).find(|e| cib.attr(*e, "id") == Some(id))?;
+    let Some(e) = elements(cib).find(|e| cib.attr(*e, "id") == Some(id)) else {
+        return implicit_watchdog(cib, now).filter(|device| device.id == id);
+    };
     let attributes = bans::attributes(cib, node, now);
     let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
     (!disabled(cib, e, &RuleContext::at(now))).then(|| read(cib, e, &context))
@@ -59,6 +61,20 @@ pub fn kind(cib: &Cib, e: Element) -> Element {
     let template =
         |id| cib.children_named(cib.resources()?, "template").find(|t| cib.attr(*t, "id") == Some(id));
     cib.attr(e, "template").and_then(template).unwrap_or(e)
+}
+
+/// The device that stands for `stonith-watchdog-timeout`, unless one is configured for it.
+fn implicit_watchdog(cib: &Cib, now: i64) -> Option<Device> {
+    sbd::watchdog_wait_ms(cib, now)?;
+    let (id, agent) = (sbd::WATCHDOG_DEVICE, sbd::WATCHDOG_AGENT);
+    let is_configured =
+        elements(cib).any(|e| cib.attr(e, "id") == Some(id) || cib.attr(kind(cib, e), "type") == Some(agent));
+    (!is_configured).then(|| Device {
+        id: id.to_owned(),
+        agent: agent.to_owned(),
+        params: BTreeMap::new(),
+        unfences: false,
+    })
 }
 
 /// Its own, then those of its template.

@@ -6,6 +6,8 @@ pub enum Bug {
     AcknowledgesBeforeSync,
     /// A fence action counts as done when it was started.
     StartsBeforeFenced,
+    /// The watchdog is fed whether or not quorum is confirmed.
+    FeedsWithoutQuorum,
     /// A view older than the present one is installed.
     AcceptsOldView,
     /// A resource is stopped with its current parameters instead of its start parameters.

@@ -16,7 +16,7 @@ pub struct Config {
     pub corosync: CorosyncConf,
     /// The program's version, for `dc-version`.
     pub version: String,
-    /// A watchdog device is in use (`have-watchdog`).
+    /// Sets `have-watchdog` even if no member has announced one.
     pub have_watchdog: bool,
     /// What it understands of other nodes: [`SPEAKS`](crate::format::SPEAKS), except where the simulation
     /// has nodes of other versions.

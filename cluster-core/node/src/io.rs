@@ -76,6 +76,8 @@ pub struct Start {
     pub added: bool,
     /// corosync.conf is not what a command has written last: the other nodes may know nothing of what it says.
     pub edited: bool,
+    /// The watchdog that is armed on this machine. It needs [`Output::Watchdog`] from now on.
+    pub watchdog: Option<rhapsody_watchdog::Announcement>,
     /// Everything remembered by the executor in this boot ([`Output::Remember`]). Empty after a boot.
     pub remembered: BTreeMap<String, Vec<u8>>,
     /// Operations that the executor still runs, or has ended but not reported yet (each of these
@@ -125,6 +127,8 @@ pub enum Output {
     Cancel(OperationId),
     /// The cluster no longer manages this resource, which may keep running.
     LeftAlone(Box<ActionResource>),
+    /// Give this to the watchdog's feeder, before any later output is carried out.
+    Watchdog(rhapsody_watchdog::feeder::Lease),
     /// Run a fence agent.
     Fence(Box<FenceRequest>),
     /// To be kept by the executor process until the machine or the executor ends; `None` forgets. What

@@ -37,6 +37,12 @@ pub enum Message {
     Have { view: ViewId, number: u64 },
     /// The receipt.
     Has { view: ViewId, number: u64 },
+    /// Asks whether the receiver is still in this view. `sent` is on the sender's clock.
+    Confirm { view: ViewId, sent: u64 },
+    /// It is. Also whether its disk has that the asker detaches, and what it knows of absent nodes' watchdogs.
+    Confirmed { view: ViewId, sent: u64, stored_detach: bool, absent: crate::replica::watchdogs::Records },
+    /// The receiver is being fenced, and must have its watchdog reset it.
+    Reset { view: ViewId },
     /// The sender shuts down or detaches.
     Leave,
     /// This incarnation of the receiver is declared fenced.

@@ -130,7 +130,7 @@ fn warn_no_fencing_left(work: &mut Work<'_>, all: &[Element], force: bool) {
     let left = tree::primitives(doc)
         .into_iter()
         .any(|primitive| tree::is_stonith(doc, primitive) && !all.contains(&primitive));
-    if !removed || left || fencing_off(doc) {
+    if !removed || left || fencing_off(doc) || !rhapsody_cib::sbd::watchdog_waits(doc).is_empty() {
         return;
     }
     work.forceable(force, messages::no_stonith_means_would_be_left());

@@ -171,7 +171,7 @@ pub const COROSYNC: &[Setting] = &[
     option("qb.ipc_type", "native", "Former name of `system.qb_ipc_type`").harmless(NO_IPC),
     option("uidgid.*", "", "Users and groups that may use Corosync's IPC").harmless(NO_IPC),
     option("resources.watchdog_device", "off", "Watchdog that resets the machine when Corosync hangs")
-        .unsupported(&["off", ""], "No watchdog is opened; a node that hangs is fenced by the others."),
+        .unsupported(&["off", ""], "Use 'stonith sbd enable' to arm a watchdog."),
     option("resources.*", "", "Corosync's own monitoring of load and memory")
         .unsupported(&[], "Nothing is monitored by this section; use node health agents."),
     option("nozzle.*", "", "A virtual Ethernet device over the cluster's links")

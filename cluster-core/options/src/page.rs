@@ -24,20 +24,6 @@ A node that is upgraded while it runs also keeps running with its corosync.conf.
 `--corosync_conf`) accept all of these settings, because the file may be meant for Pacemaker.
 ";
 
-const SBD: &str = "
-## Fencing by sbd
-
-`fence_sbd` and `external/sbd` write a message to a shared disk and report success after a fixed time. That is only
-true if the `sbd` daemon on the target reads the disk.
-
-- `rhapsody-core.service` requires `sbd.service` where that is enabled and `SBD_DEVICE` is set in `/etc/default/sbd`
-  or `/etc/sysconfig/sbd`. Run `systemctl daemon-reload` after editing the file. sbd keeps running when the cluster stops.
-- Adding such a device is refused unless sbd reads one of its disks on every online node.
-- Fencing by such a device fails if the target was last seen without sbd on one of its disks. For a node that has
-  not been seen, sbd must read one of them on the node that fences.
-- sbd without a disk is not supported.
-";
-
 fn page() -> String {
     let mut page = INTRODUCTION.to_owned();
     for (title, introduction, rows) in [
@@ -54,7 +40,7 @@ fn page() -> String {
         page += "| Name | Default | Meaning | State | Note |\n|---|---|---|---|---|\n";
         page.extend(rows.iter().map(line));
     }
-    page + SBD
+    page
 }
 
 fn line(row: &Setting) -> String {

@@ -36,6 +36,7 @@ pub struct Machine {
     /// The operator wants the cluster to run here.
     pub enabled: bool,
     pub disk: Disk,
+    pub watchdog: crate::world::Watchdog,
     /// The versions that its program understands of the others.
     pub speaks: Versions,
     /// Its corosync.conf.
@@ -164,6 +165,7 @@ impl Machine {
             incarnation: 0,
             enabled: true,
             disk: Disk { stored: Some(document), ..Disk::default() },
+            watchdog: Default::default(),
             speaks: SPEAKS,
             corosync,
             remembered: BTreeMap::new(),

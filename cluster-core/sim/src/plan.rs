@@ -2,7 +2,7 @@
 
 use crate::rng::Rng;
 use crate::tally::Fault;
-use crate::world::{Rack, World};
+use crate::world::{Rack, Watchdogs, World};
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::{Bug, Peer, QuorumConfig};
 use std::fmt;
@@ -29,6 +29,7 @@ pub struct Plan {
     pub acts: Vec<Act>,
     /// What there is to fence with.
     pub rack: Rack,
+    pub watchdogs: Option<Watchdogs>,
     /// More properties of the cluster.
     pub properties: Vec<(&'static str, String)>,
     /// More in `<resources>` and in `<constraints>`, as XML.
@@ -207,6 +208,7 @@ impl Plan {
             bug: None,
             acts: Vec::new(),
             rack: Rack::default(),
+            watchdogs: None,
             properties: Vec::new(),
             more_resources: String::new(),
             constraints: String::new(),

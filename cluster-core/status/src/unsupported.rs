@@ -68,17 +68,18 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
             );
         }
     }
+    warnings.extend(crate::watchdog::warnings(cib));
     warnings
 }
 
 /// Names and `node_state` elements.
-fn online_nodes(cib: &Cib) -> Vec<(&str, Element)> {
+pub(crate) fn online_nodes(cib: &Cib) -> Vec<(&str, Element)> {
     let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
     let online = states.filter(|state| cib.attr(*state, "crmd") == Some("online"));
     online.filter_map(|state| Some((cib.attr(state, "uname")?, state))).collect()
 }
 
-fn attribute<'a>(cib: &'a Cib, state: Element, name: &str) -> Option<&'a str> {
+pub(crate) fn attribute<'a>(cib: &'a Cib, state: Element, name: &str) -> Option<&'a str> {
     nvpair::value(cib, cib.child(state, "transient_attributes")?, "instance_attributes", name)
 }
 
@@ -104,16 +105,26 @@ mod tests {
 
     #[test]
     fn ignored_settings_are_named_with_their_nodes() {
-        let watchdog = "<crm_config><cluster_property_set id='o'>\
-            <nvpair id='w' name='stonith-watchdog-timeout' value='10s'/></cluster_property_set></crm_config>";
-        let found = texts(watchdog, &[(IGNORED_OPTIONS_ATTRIBUTE, "nozzle.* totem.tocken")]);
+        let property = "<crm_config><cluster_property_set id='o'>\
+            <nvpair id='w' name='shutdown-escalation' value='10s'/></cluster_property_set></crm_config>";
+        let found = texts(property, &[(IGNORED_OPTIONS_ATTRIBUTE, "nozzle.* totem.tocken")]);
         assert!(
-            found[0].starts_with("The cluster property stonith-watchdog-timeout=10s is not supported."),
+            found[0].starts_with("The cluster property shutdown-escalation=10s is not supported."),
             "{found:?}"
         );
         assert_eq!(found[1], "nozzle in corosync.conf is ignored on n1. The network device is not created");
         assert!(found[2].starts_with("totem.tocken in corosync.conf is ignored on n1. No option"));
         assert!(texts("", &[(AUTHKEY_ATTRIBUTE, "true")])[0].contains("authkey in use on n1"));
+    }
+
+    #[test]
+    fn a_wait_and_an_armed_watchdog_need_each_other() {
+        let wait = "<crm_config><cluster_property_set id='o'>\
+            <nvpair id='w' name='stonith-watchdog-timeout' value='-1'/></cluster_property_set></crm_config>";
+        let armed = [("#program", "1"), (rhapsody_watchdog::ATTRIBUTE, "timeout=5 disks=0 slot=n1")];
+        assert!(texts(wait, &armed[..1])[0].starts_with("stonith-watchdog-timeout cannot fence n1"));
+        assert!(texts("", &armed)[0].contains("stonith-watchdog-timeout=-1"));
+        assert_eq!(texts(wait, &armed), [""; 0]);
     }
 
     #[test]

@@ -39,7 +39,11 @@ fn unsafe_settings_are_refused_and_others_are_reported() {
         "rhapsody cluster cib /run/cib.xml && rhapsody -f /run/cib.xml property set stonith-watchdog-timeout=10s \
          && rhapsody cluster cib-push /run/cib.xml --config",
     ] {
-        c.refused("n2", command, &["stonith-watchdog-timeout=10s is not supported"]);
+        c.refused(
+            "n2",
+            command,
+            &["stonith-watchdog-timeout=10s cannot fence n1: its watchdog is not armed"],
+        );
     }
     let pill = r#"cibadmin -C -o resources -X '<primitive id="pill" class="stonith" type="fence_sbd"/>'"#;
     c.refused("n1", pill, &["sbd does not read its disk on n1, n2"]);

@@ -130,6 +130,11 @@ pub fn sbd_requires_tie_breaker(two_node: bool) -> Message {
     Message::new("SBD_REQUIRES_TIE_BREAKER", text)
 }
 
+pub fn sbd_settings_unsafe(reason: &str) -> Message {
+    Message::new("SBD_SETTINGS_UNSAFE", format!("The watchdog cannot be used: {reason}"))
+        .with("reason", reason)
+}
+
 pub fn stonith_watchdog_timeout_cannot_be_set(property: &str) -> Message {
     let text =
         format!("{property} needs a running sbd; run 'rhapsody stonith sbd enable' and restart the cluster");

@@ -9,6 +9,7 @@ mod authkey;
 mod changes;
 mod corosync_conf;
 mod executor_link;
+mod feeder_link;
 mod found;
 mod last_alerts;
 mod link_watch;
@@ -146,6 +147,7 @@ struct Shell {
     /// For nodes, where corosync.conf does not list them.
     searching: Option<Searching>,
     executor: ExecutorLink,
+    feeder: Option<feeder_link::FeederLink>,
     agents: Agents,
     service_events: ServiceEvents,
     alerts: Alerts,

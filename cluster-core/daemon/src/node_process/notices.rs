@@ -1,7 +1,7 @@
 //! Facts about this node's settings that every member needs, published as node attributes.
 
 use super::Shell;
-use rhapsody_cib::sbd::DISKS_ATTRIBUTE;
+use rhapsody_cib::sbd::{DISKS_ATTRIBUTE, MISFIT_ATTRIBUTE};
 use rhapsody_options::{AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE};
 
 /// Peers take a new key within a fraction of this time if they have it.
@@ -56,6 +56,11 @@ impl Shell {
         for (name, value) in [
             (WITNESS_ATTRIBUTE, self.witness_problem()),
             (IGNORED_OPTIONS_ATTRIBUTE, Some(self.setup.ignored.join(" ")).filter(|paths| !paths.is_empty())),
+            (
+                rhapsody_watchdog::LOST_DISKS_ATTRIBUTE,
+                self.feeder.as_mut().and_then(|feeder| feeder.lost_disks()),
+            ),
+            (MISFIT_ATTRIBUTE, self.machine.watchdog_misfit()),
             (AUTHKEY_ATTRIBUTE, key_differs.then(|| "true".to_owned())),
             (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),
         ] {

@@ -55,13 +55,16 @@ impl Shell {
                     crate::systemd::unit::leave_alone(&resource.agent);
                 }
             }
-            Output::Fence(request) => match self.machine.sbd_refusal(&request) {
-                Some(reason) => {
-                    let result = FenceResult::NotRun { reason };
-                    self.at_once.push_back(Input::Fenced { id: request.id, result });
+            Output::Fence(request) => {
+                match self.machine.sbd_refusal(&request).or_else(|| self.feeder.as_ref()?.fencing_refusal()) {
+                    Some(reason) => {
+                        let result = FenceResult::NotRun { reason };
+                        self.at_once.push_back(Input::Fenced { id: request.id, result });
+                    }
+                    None => self.begin_run(|agents| agents.fence(&request)),
                 }
-                None => self.begin_run(|agents| agents.fence(&request)),
-            },
+            }
+            Output::Watchdog(lease) => self.feeder.iter_mut().for_each(|feeder| feeder.grant(lease)),
             Output::Remember { key, value } => {
                 self.executor.remember(key, value.map(|bytes| BASE64_STANDARD.encode(bytes)));
             }

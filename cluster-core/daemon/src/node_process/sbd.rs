@@ -48,6 +48,10 @@ pub fn watch(to_loop: SyncSender<Happened>) -> std::io::Result<Option<String>> {
     Ok(first)
 }
 
+pub fn is_running() -> bool {
+    Watch::default().poll().is_some()
+}
+
 impl Watch {
     fn poll(&mut self) -> Option<String> {
         let pid = fs::read_to_string(PID_FILE).ok().and_then(|text| text.trim().parse().ok());
@@ -82,7 +86,7 @@ fn disk_in(title: &str) -> Option<&str> {
 }
 
 /// A fence device may name the disk by another link than sbd's configuration does.
-fn aliases(disk: &str) -> Vec<String> {
+pub fn aliases(disk: &str) -> Vec<String> {
     let target = fs::canonicalize(disk).ok();
     let directories =
         ["/dev", "/dev/mapper"].map(PathBuf::from).into_iter().chain(entries(Path::new("/dev/disk")));

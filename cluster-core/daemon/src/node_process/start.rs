@@ -3,6 +3,7 @@
 use super::agents::{Agents, Descriptions};
 use super::authkey::KeyReader;
 use super::executor_link::{ExecutorLink, Greeting};
+use super::feeder_link::FeederLink;
 use super::link_watch::LinkWatch;
 use super::names::{self, Names};
 use super::notices::Notices;
@@ -41,6 +42,8 @@ impl Shell {
         let mut setup = Setup::read_at_start(paths, options.node_name.as_deref())?;
         // Before the executor takes us for somebody who works and only needs another try.
         links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
+        let feeder =
+            FeederLink::attach(paths, &setup.name, setup.id).context("cannot arm the watchdog (sbd)")?;
         let pid_file = paths.run().join("node.pid");
         let pid = format!("{}\n", Process::current());
         // A full /run has room where the last one stood; to give up would get the node fenced.
@@ -107,10 +110,13 @@ impl Shell {
         }
         setup.note_in_force(paths);
         let key_reader = KeyReader::start(paths.clone(), to_loop.clone())?;
-        let notices = Notices::new(sbd::watch(to_loop.clone())?);
+        let notices = Notices::new(match &feeder {
+            Some(feeder) => feeder.disks(),
+            None => sbd::watch(to_loop.clone())?,
+        });
         let names = Names::new(to_loop);
         names.watch(&setup, &addresses);
-        lock_memory();
+        sys::lock_memory();
         let mut shell = Shell {
             paths: options.paths,
             addresses,
@@ -123,6 +129,7 @@ impl Shell {
             key_reader,
             notices,
             executor,
+            feeder,
             agents,
             service_events,
             alerts,
@@ -150,6 +157,7 @@ impl Shell {
             lost: found.lost,
             added,
             edited,
+            watchdog: shell.feeder.as_ref().and_then(FeederLink::announcement),
             next_operation,
             fence_history,
             ..Start::default()
@@ -232,15 +240,4 @@ fn watch_signals(signals: std::os::fd::OwnedFd, to_loop: SyncSender<Happened>) -
     };
     std::thread::Builder::new().name("signals".to_owned()).stack_size(128 << 10).spawn(work)?;
     Ok(())
-}
-
-/// The heartbeat must not wait for the disk because a page was put there. Only where memory may be
-/// locked without limit: with one, later allocations would fail instead.
-fn lock_memory() {
-    use rustix::mm::{MlockAllFlags, mlockall};
-    use rustix::process::{Resource, Rlimit, setrlimit};
-    let unlimited = Rlimit { current: None, maximum: None };
-    if setrlimit(Resource::Memlock, unlimited).is_ok() {
-        let _ = mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT);
-    }
 }

@@ -8,7 +8,7 @@ use crate::journal::EventKind;
 use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
-use crate::{Exit, NodeId, Output};
+use crate::{Exit, NodeId, Output, watchdog};
 use rhapsody_protocol::{CoreError, Response};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -44,7 +44,7 @@ impl Clients {
             None if is_needed => Some(
                 "without this node the others have no quorum and would stop what they run; bring more nodes up first".to_owned(),
             ),
-            None => None,
+            None => cx.watchdog.detach_refusal(&cx.watchdog_reads()),
         };
         if let Some(text) = refusal {
             cx.output(Output::Reply { id: request, response: Response::Error(CoreError::Refused { text }) });
@@ -62,8 +62,10 @@ impl Clients {
         let (node, incarnation) = (cx.me(), cx.config.incarnation);
         let Some((view, members)) = cx.view().map(|view| (view.id, view.ids())) else {
             // Without a view, no member relies on this node and none can be asked.
-            if over {
-                self.finish_detaching(cx);
+            match cx.watchdog.detach_refusal(&cx.watchdog_reads()) {
+                _ if !over => {}
+                Some(text) => self.answer_detaching(cx, &Response::Error(CoreError::Refused { text })),
+                None => self.finish_detaching(cx),
             }
             return;
         };
@@ -81,7 +83,10 @@ impl Clients {
             }
             cx.submit(Entry::Away { node, incarnation, detached: true });
             cx.emit(Effect::DetachRequested);
-        } else if members.iter().all(|id| *id == node || agreed.contains(id)) && !cx.local.is_busy() {
+        } else if members.iter().all(|id| *id == node || agreed.contains(id))
+            && !cx.local.is_busy()
+            && cx.watchdog.allows_detach(&cx.watchdog_reads())
+        {
             self.finish_detaching(cx);
         }
     }
@@ -118,5 +123,11 @@ impl Clients {
         {
             detaching.agreed.insert(from);
         }
+    }
+}
+
+impl Reads<'_> {
+    fn watchdog_reads(&self) -> watchdog::Reads<'_> {
+        watchdog::Reads { cluster: self.cluster, local: self.local }
     }
 }

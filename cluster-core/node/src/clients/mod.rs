@@ -15,6 +15,7 @@ use crate::local::LocalOperations;
 use crate::membership::Cluster;
 use crate::replica::config::Stamp;
 use crate::replica::entry::{Entry, Origin};
+use crate::watchdog::Watchdog;
 use crate::wire::Message;
 use crate::{Exit, NodeId, Output};
 use detach::Detaching;
@@ -33,6 +34,7 @@ pub(crate) struct Clients {
 pub(crate) struct Reads<'a> {
     pub cluster: Cluster<'a>,
     pub local: &'a LocalOperations,
+    pub watchdog: &'a Watchdog,
     pub fencer: &'a Fencer,
 }
 extends!(Reads, cluster: Cluster<'a>);

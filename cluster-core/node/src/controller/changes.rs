@@ -159,6 +159,7 @@ impl Controller {
             patch::apply(&mut cib, &wanted.patch).map_err(|e| CoreError::Invalid { text: e.to_string() })?;
         }
         cx.keep_members(&mut cib);
+        cx.keep_have_watchdog(&mut cib);
         if let Some(error) = cib.errors_since(&held.cib).first() {
             return Err(CoreError::Invalid { text: error.to_string() });
         }
@@ -166,6 +167,7 @@ impl Controller {
             .fence_race_refusal(&cib)
             .or_else(|| cx.node_removal_refusal(&cib))
             .or_else(|| unsupported::unsafe_since(&cib, &held.cib).map(|setting| setting.to_string()))
+            .or_else(|| cx.watchdog_refusal(&cib))
             .or_else(|| cx.adds_unread_sbd_device(&cib));
         if let Some(text) = refusal.filter(|_| wanted.origin.is_some()) {
             return Err(CoreError::Refused { text });

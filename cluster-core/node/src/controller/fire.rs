@@ -176,6 +176,9 @@ impl Controller {
     fn others_are_busy(&mut self, cx: &Reads) -> bool {
         let now = cx.now.mono_ms;
         let busy = self.phase.runner().is_some_and(|runner| runner.in_flight() > 0);
+        if (busy || !self.term.in_flight.is_empty()) && cx.shutdown_starves_watchdogs() {
+            return true;
+        }
         let until = *self.term.leave_at.get_or_insert(now + LEAVE_MS);
         if busy && now < until {
             cover!(ShutdownAwaitsOthers);

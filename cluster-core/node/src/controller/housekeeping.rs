@@ -75,7 +75,7 @@ impl Reads<'_> {
         });
         let here = self.view().map_or(0, |view| view.members.len());
         let all = here == self.config.corosync.nodes.len();
-        let watchdog = if self.config.have_watchdog { "true" } else { "false" };
+        let watchdog = if self.has_watchdog() { "true" } else { "false" };
         let name = self.config.cluster_name.as_str();
         for (key, value) in [
             ("have-watchdog", watchdog),
@@ -91,6 +91,7 @@ impl Reads<'_> {
                 nvpair::set(cib, set, key, value);
             }
         }
+        self.keep_have_watchdog(cib);
     }
 }
 

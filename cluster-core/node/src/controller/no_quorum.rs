@@ -17,8 +17,7 @@ impl Reads<'_> {
     /// Shows members that never had quorum in this incarnation as in standby. The other partition considers them down,
     /// and would take over without fencing them.
     pub(super) fn standby_newcomers(&self, status: &mut Status) {
-        let works =
-            |state: &NodeState| state.resources.values().any(|h| h.class != "stonith" && h.shows_active());
+        let works = NodeState::has_active_service;
         if !self.is_frozen() || !status.nodes.values().any(|state| state.member && works(state)) {
             return;
         }

@@ -208,6 +208,7 @@ impl Reads<'_> {
         }
         self.allow_panic(&mut picture.configuration);
         self.standby_newcomers(&mut picture.status);
+        self.standby_for_watchdogs(&mut picture.status);
         self.standby_if_unfencing_failed(&mut picture.status);
         picture
     }

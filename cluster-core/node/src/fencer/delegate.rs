@@ -1,6 +1,7 @@
 //! The delegate: runs a fence device for the owner of an operation. It checks that the device covers the target,
 //! observes `pcmk_action_limit`, and retries.
 
+use super::reset::ResetWait;
 use super::{Context, Effect, Fencer, Reads};
 use crate::coverage::cover;
 use crate::fencing::agents::{Agent, parse_list};
@@ -9,6 +10,7 @@ use crate::fencing::wire::{Call, End, FenceAction};
 use crate::fencing::{UNFENCED, devices};
 use crate::wire::Message;
 use crate::{FenceRequest, FenceResult, NodeId, Output};
+use rhapsody_cib::sbd::WATCHDOG_AGENT;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// How long the result of `list` is cached.
@@ -44,6 +46,8 @@ struct DeviceCall {
     /// The owners that have made this call, with their ids for it.
     askers: Vec<(NodeId, u64)>,
     running: Option<Run>,
+    /// No agent is left to run, and the target has yet to reset itself.
+    reset: Option<ResetWait>,
     /// `status` has shown that the device knows the target.
     status: bool,
     /// The device was asked whether this node is fabric-fenced.
@@ -61,6 +65,8 @@ struct DeviceCall {
 struct Run {
     id: u64,
     query: Query,
+    agent: String,
+    since: u64,
     deadline: u64,
 }
 
@@ -79,6 +85,7 @@ enum Next {
     Wait,
     /// A monitor uses the device.
     Monitored,
+    AwaitReset(ResetWait),
     End(End),
 }
 
@@ -114,6 +121,7 @@ impl Fencer {
                     call,
                     askers,
                     running,
+                    reset: None,
                     status,
                     own_status,
                     query_tries: 0,
@@ -131,13 +139,22 @@ impl Fencer {
     pub(super) fn advance_calls(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let mut i = 0;
-        while let Some(one) = self.calls.uses.get(i) {
+        while let Some(one) = self.calls.uses.get_mut(i) {
+            if let Some(reset) = &mut one.reset {
+                match reset.advance(cx, &one.call) {
+                    Some(end) => self.end_call(cx, i, end),
+                    None => i += 1,
+                }
+                continue;
+            }
+            let one = &self.calls.uses[i];
             if one.running.is_some() || now < one.not_before {
                 i += 1;
                 continue;
             }
             match self.next_of_call(cx, one) {
                 Next::Wait => i += 1,
+                Next::AwaitReset(reset) => self.calls.uses[i].reset = Some(reset),
                 Next::Monitored => {
                     self.calls.uses[i].delayed = true;
                     i += 1;
@@ -162,6 +179,9 @@ impl Fencer {
         let Some(device) = cx.own_device(&call.device) else {
             return cannot(format!("{} is disabled or does not exist", call.device));
         };
+        if device.agent == WATCHDOG_AGENT {
+            return ResetWait::for_watchdog(cx, call, &device).map_or_else(Next::End, Next::AwaitReset);
+        }
         let calls = &self.calls;
         let agent = match calls.agents.get(&device.agent) {
             Some(Some(agent)) => agent.clone(),
@@ -253,7 +273,13 @@ impl Fencer {
             }
             timeout_ms = timeout_ms.saturating_sub(now - one.query_began).max(1);
         }
-        one.running = Some(Run { id, query, deadline: now + timeout_ms + GRACE_MS });
+        one.running = Some(Run {
+            id,
+            query,
+            agent: device.agent.clone(),
+            since: now,
+            deadline: now + timeout_ms + GRACE_MS,
+        });
         let request = FenceRequest {
             id,
             device: device.id.clone(),
@@ -332,7 +358,13 @@ impl Fencer {
                 return;
             }
             (Query::Status, _) => End::Cannot(format!("{device} cannot report the status")),
-            (Query::Action, FenceResult::Ok { .. }) => End::Done,
+            (Query::Action, FenceResult::Ok { .. }) => {
+                one.reset = ResetWait::after_agent(cx, &one.call, &run.agent, now - run.since);
+                if one.reset.is_some() {
+                    return;
+                }
+                End::Done
+            }
             (Query::Action, FenceResult::Timeout) => End::Failed(format!("{device} did not end in time")),
             (Query::Action, FenceResult::NotRun { reason }) => End::Cannot(reason),
             (Query::Action, FenceResult::Failed { rc, reason }) => {
@@ -388,7 +420,7 @@ impl Fencer {
     pub(super) fn request_metadata(&mut self, cx: &mut Context) {
         let devices = cx.own_devices();
         for device in devices {
-            if self.calls.agents.contains_key(&device.agent) {
+            if device.agent == WATCHDOG_AGENT || self.calls.agents.contains_key(&device.agent) {
                 continue;
             }
             let id = self.number(cx.config.incarnation);
@@ -443,7 +475,7 @@ impl Fencer {
 
     /// The device of each call that runs or waits here.
     pub fn devices_in_use(&self) -> Vec<&str> {
-        self.calls.uses.iter().map(|u| u.call.device.as_str()).collect()
+        self.calls.uses.iter().filter(|u| u.reset.is_none()).map(|u| u.call.device.as_str()).collect()
     }
 }
 

@@ -14,6 +14,7 @@ mod escalation;
 mod history;
 mod operation;
 mod partial_level;
+mod reset;
 mod sbd;
 mod two_node;
 mod unfencing;
@@ -26,6 +27,7 @@ use crate::local::LocalOperations;
 use crate::membership::Cluster;
 use crate::replica::entry::{Entry, Origin};
 use crate::replica::log::Log;
+use crate::watchdog::Watchdog;
 use crate::{Incarnation, NodeId};
 use delegate::Calls;
 use operation::{FenceOperation, Order};
@@ -62,6 +64,7 @@ pub(crate) struct Fencer {
 pub(crate) struct Reads<'a> {
     pub cluster: Cluster<'a>,
     pub local: &'a LocalOperations,
+    pub watchdog: &'a Watchdog,
     pub log: &'a Log,
 }
 extends!(Reads, cluster: Cluster<'a>);
@@ -80,6 +83,8 @@ pub(crate) enum Effect {
     AbortTransition(String),
     /// A call of this device has ended.
     DeviceFree(String),
+    /// This node is the target of a call that waits for a reset.
+    ResetThisNode,
     /// This device reports that the peer has fabric-fenced this node.
     FabricFenced(String),
 }

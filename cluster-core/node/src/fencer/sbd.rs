@@ -3,6 +3,7 @@
 use crate::membership::Cluster;
 use crate::{Cib, FenceRequest, NodeId, Start};
 use rhapsody_cib::sbd::{self, ADVICE, DISKS_ATTRIBUTE};
+use std::collections::BTreeSet;
 
 impl Start {
     /// The disks that sbd reads here. They are part of the node's state from its first view on.
@@ -25,7 +26,7 @@ impl Cluster<'_> {
         }
         let members = self.view()?.ids();
         devices.iter().find_map(|device| {
-            let unread = members.iter().filter(|id| !device.is_read_by(self.sbd_disks(**id)));
+            let unread = members.iter().filter(|id| !self.receives_pills(device, **id, **id));
             let names: Vec<String> = unread.map(|id| self.name(*id)).collect();
             (!names.is_empty()).then(|| {
                 let (id, names) = (&device.id, names.join(", "));
@@ -43,8 +44,39 @@ impl Cluster<'_> {
         // A node that has left or was never seen has no attributes; it is taken to be set up as this one is.
         let is_known = |id: &NodeId| self.state_of(*id).is_some_and(|state| !state.attributes.is_empty());
         let reader = self.id_of(target).filter(is_known).unwrap_or(self.me());
-        (!device.is_read_by(self.sbd_disks(reader)))
-            .then(|| format!("sbd does not read the disk of '{}' on {}", device.id, self.name(reader)))
+        let id = self.id_of(target).unwrap_or(reader);
+        let slot =
+            ["plug", "port"].iter().find_map(|name| request.params.get(*name)).map_or(target, String::as_str);
+        match self.watchdog_of(id) {
+            None if self.watchdog_of(reader).is_some() => {
+                Some(format!("{target} has announced no armed watchdog"))
+            }
+            Some(_) if self.has_shut_down(id) => {
+                Some(format!("{target} has shut down, and reads no sbd disk"))
+            }
+            Some(armed) if !armed.slot.eq_ignore_ascii_case(slot) => {
+                Some(format!("{target} reads the sbd slot '{}', not '{slot}'; set pcmk_host_map", armed.slot))
+            }
+            _ => (!self.receives_pills(&device, id, reader))
+                .then(|| format!("sbd does not read the disk of '{}' on {}", device.id, self.name(reader))),
+        }
+    }
+
+    /// `reader` is the node whose paths of the disks count.
+    fn receives_pills(&self, device: &sbd::Device, target: NodeId, reader: NodeId) -> bool {
+        let paths = self.sbd_disks(reader);
+        let Some(armed) = self.watchdog_of(target) else { return device.is_read_by(paths) };
+        if device.disks.is_empty() {
+            return !armed.is_diskless();
+        }
+        let written: BTreeSet<&str> = device.disks.iter().map(String::as_str).collect();
+        let shared = paths.unwrap_or_default().split(';').filter(|path| written.contains(path)).count();
+        armed.receives(written.len(), shared)
+    }
+
+    pub(super) fn has_shut_down(&self, id: NodeId) -> bool {
+        self.state_of(id)
+            .is_some_and(|state| state.born > 0 && !state.member && !state.expected && !state.detached)
     }
 
     fn sbd_disks(&self, id: NodeId) -> Option<&str> {

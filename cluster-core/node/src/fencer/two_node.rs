@@ -24,6 +24,8 @@ use crate::ocf::{OcfCode, Task};
 
 /// For starting the agent and cutting the power, in addition to the device's latency.
 const POWER_OFF_MS: u64 = 1_000;
+/// For the target to read a poison pill.
+const PILL_MS: u64 = 1_500;
 /// How late in its slot fencing may start, plus one heartbeat. A view change and the scheduler come first.
 const LATE_MS: u64 = 200;
 
@@ -103,7 +105,9 @@ impl Fencer {
         let starts = devices
             .filter_map(|h| h.ops.get("last_0"))
             .filter(|op| op.task == Task::Start && op.rc == OcfCode::Success);
-        cx.race_late_ms() + POWER_OFF_MS + 2 * starts.map(|op| op.exec_ms).max().unwrap_or(0)
+        let reads_disks = |id: &NodeId| cx.watchdog_of(*id).is_some_and(|armed| !armed.is_diskless());
+        let pill_ms = if cx.replica.watchdogs().keys().any(reads_disks) { PILL_MS } else { 0 };
+        cx.race_late_ms() + POWER_OFF_MS + pill_ms + 2 * starts.map(|op| op.exec_ms).max().unwrap_or(0)
     }
 
     /// The earliest fencing by a node that is shutting down. If both are, they wait equally and keep their order.

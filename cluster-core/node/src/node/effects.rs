@@ -11,7 +11,7 @@ use crate::replica::disk::DISK_FAILING;
 use crate::replica::entry::Entry;
 use crate::replica::log::Log;
 use crate::wire::{Message, Submission};
-use crate::{NodeId, Output, clients, controller, fencer, format, local, membership, replica};
+use crate::{NodeId, Output, clients, controller, fencer, format, local, membership, replica, watchdog};
 
 impl Node {
     /// Most calls are timers with nothing due, so that case is inlined.
@@ -91,6 +91,12 @@ impl Node {
         }
     }
 
+    pub(super) fn watchdog_effect(&mut self, effect: watchdog::Effect) {
+        match effect {
+            watchdog::Effect::Learned(records) => self.replica(|r, cx| r.merge_watchdogs(cx, records)),
+        }
+    }
+
     pub(super) fn fencer_effect(&mut self, effect: fencer::Effect) {
         use fencer::Effect;
         match effect {
@@ -102,6 +108,7 @@ impl Node {
             }
             Effect::AbortTransition(why) => self.controller(|c, cx| c.abort_transition(cx, &why)),
             Effect::DeviceFree(device) => self.local(|l, cx| l.on_device_free(cx, &device)),
+            Effect::ResetThisNode => self.watchdog(|w, cx| w.handle_reset(cx, cx.me())),
             Effect::FabricFenced(device) => {
                 // Otherwise the next incarnation would continue alone, and fence the winner.
                 self.membership(Membership::wait_for_all_again);
@@ -173,7 +180,9 @@ impl Node {
                 self.env.next_schedule += 1;
                 self.counters.schedules += u64::from(self.cluster().may_act());
             }
-            Output::Exit(_) => {
+            Output::Exit(ref exit) => {
+                let lease = self.watchdog.last_lease(&self.watchdog_reads(), exit);
+                self.outputs.extend(lease.map(Output::Watchdog));
                 self.transport.poll(self.env.now.mono_ms, &mut self.outputs);
                 self.lifecycle = Lifecycle::Exited;
             }

@@ -118,6 +118,11 @@ impl Node {
         self.local.untold(&self.local_reads())
     }
 
+    /// Why this node's watchdog does not fit the settings in force.
+    pub fn watchdog_misfit(&self) -> Option<String> {
+        self.cluster().watchdog_misfit(self.env.me(), self.configuration())
+    }
+
     /// Why this call of an sbd fence agent must fail without being run.
     pub fn sbd_refusal(&self, request: &FenceRequest) -> Option<String> {
         self.cluster().sbd_refusal(request)

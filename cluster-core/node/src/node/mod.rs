@@ -3,6 +3,7 @@
 //! ```text
 //! Controller, Clients    each part reads only those below it, and changes only itself
 //! Fencer
+//! Watchdog
 //! LocalOperations
 //! Membership
 //! Replica
@@ -36,6 +37,7 @@ use crate::replica::facts::Mark;
 use crate::replica::log::Log;
 use crate::transition::runner::Runner;
 use crate::transport::Transport;
+use crate::watchdog::Watchdog;
 use crate::wire::{Install, Message, Submission};
 use crate::{Config, Input, NodeId, Now, Output, Start};
 use rhapsody_protocol::{CoreError, Request, Response};
@@ -55,6 +57,7 @@ pub struct Node {
     replica: Replica,
     membership: Membership,
     local: LocalOperations,
+    watchdog: Watchdog,
     fencer: Fencer,
     controller: Option<Controller>,
     clients: Clients,
@@ -102,6 +105,7 @@ impl Node {
             replica: Replica::empty(),
             membership: Membership::new(&config),
             local: LocalOperations::new(&config),
+            watchdog: Watchdog::default(),
             fencer: Fencer::default(),
             controller: None,
             clients: Clients::default(),
@@ -182,6 +186,7 @@ impl Node {
             self.membership.conf_deadline(&self.membership_reads()),
             self.membership.witness_deadline(),
             self.local.deadline(&self.local_reads()),
+            self.watchdog.deadline(&self.watchdog_reads()),
             self.fencer.deadline(&self.fencer_reads()),
             self.controller.as_ref().and_then(|c| c.deadline(&self.controller_reads())),
             self.clients.deadline(),
@@ -204,6 +209,11 @@ impl Node {
         self.membership(|m, cx| m.restore(cx, start, promised));
         self.local(|l, cx| l.restore_self_fence(cx, &start.remembered));
         self.local(|l, cx| l.restore(cx, start));
+        self.watchdog(|w, cx| w.restore(cx, start));
+        let armed = start.watchdog.as_ref().map(ToString::to_string);
+        if self.own_attribute(rhapsody_watchdog::ATTRIBUTE) != armed.as_deref() {
+            self.local(|l, cx| l.set_attribute(cx, rhapsody_watchdog::ATTRIBUTE, armed.as_deref()));
+        }
         self.membership(|m, cx| m.compare_corosync_confs(cx, start.edited));
         self.publish_disk_health();
         self.local(|l, cx| l.set_attribute(cx, PROGRAM, Some(&cx.env.config.version)));
@@ -222,6 +232,7 @@ impl Node {
             self.membership(Membership::tick);
             self.local(LocalOperations::tick);
             self.replica(Replica::tick);
+            self.watchdog(Watchdog::tick);
             self.tick_fencer();
             self.tick_controller();
             self.clients(Clients::tick_detaching);
@@ -306,6 +317,7 @@ impl Node {
     }
 
     fn on_view(&mut self, view: ViewId, installed: &ViewInstalled, early: Early) {
+        self.watchdog(Watchdog::on_view);
         for (from, number, entry) in early.entries {
             self.route_entry(from, (view, number), entry);
         }
@@ -378,6 +390,17 @@ impl Node {
             Message::Has { view, number } => {
                 self.controller(|c, cx| c.handle_receipt(cx, from, view, number))
             }
+            Message::Confirm { view, .. } | Message::Confirmed { view, .. }
+                if self.view_id() != Some(view) => {}
+            Message::Confirm { view, sent } => self.watchdog(|w, cx| w.handle_confirm(cx, from, view, sent)),
+            Message::Confirmed { sent, stored_detach, absent, .. } => {
+                self.watchdog(|w, cx| w.handle_confirmed(cx, from, sent, stored_detach, absent))
+            }
+            // It may overtake the installation of its view.
+            Message::Reset { view } if self.view_id() == Some(view) || self.membership.promised() == view => {
+                self.watchdog(|w, cx| w.handle_reset(cx, from))
+            }
+            Message::Reset { .. } => {}
             Message::Capacity(capacity) => self.set_capacity(from, capacity),
             Message::Transition { number, actions, ended } => {
                 self.output(self.env.transition_event(from, number, actions, ended))

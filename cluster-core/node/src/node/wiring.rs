@@ -8,7 +8,8 @@ use crate::fencer::Fencer;
 use crate::local::LocalOperations;
 use crate::membership::{Cluster, Membership};
 use crate::replica::{Replica, Replicated};
-use crate::{clients, controller, fencer, local, membership, replica};
+use crate::watchdog::Watchdog;
+use crate::{clients, controller, fencer, local, membership, replica, watchdog};
 
 /// Builds a part's read-only context. As a macro it borrows single fields, so the part itself stays mutable.
 macro_rules! reads {
@@ -34,8 +35,16 @@ macro_rules! reads {
             start_failure_is_fatal: $node.controller.as_ref().and_then(Controller::start_failure_is_fatal),
         }
     };
+    ($node:ident, watchdog) => {
+        watchdog::Reads { cluster: reads!($node, cluster), local: &$node.local }
+    };
     ($node:ident, fencer) => {
-        fencer::Reads { cluster: reads!($node, cluster), local: &$node.local, log: &$node.log }
+        fencer::Reads {
+            cluster: reads!($node, cluster),
+            local: &$node.local,
+            watchdog: &$node.watchdog,
+            log: &$node.log,
+        }
     };
     ($node:ident, controller) => {
         controller::Reads {
@@ -46,7 +55,12 @@ macro_rules! reads {
         }
     };
     ($node:ident, clients) => {
-        clients::Reads { cluster: reads!($node, cluster), local: &$node.local, fencer: &$node.fencer }
+        clients::Reads {
+            cluster: reads!($node, cluster),
+            local: &$node.local,
+            watchdog: &$node.watchdog,
+            fencer: &$node.fencer,
+        }
     };
 }
 
@@ -61,6 +75,10 @@ impl Node {
 
     pub(super) fn local_reads(&self) -> local::Reads<'_> {
         reads!(self, local)
+    }
+
+    pub(super) fn watchdog_reads(&self) -> watchdog::Reads<'_> {
+        reads!(self, watchdog)
     }
 
     pub(super) fn fencer_reads(&self) -> fencer::Reads<'_> {
@@ -112,6 +130,12 @@ impl Node {
         result
     }
 
+    pub(super) fn watchdog(&mut self, call: impl FnOnce(&mut Watchdog, &mut watchdog::Context)) {
+        let mut cx = PartContext::new(self.env.now, reads!(self, watchdog));
+        call(&mut self.watchdog, &mut cx);
+        self.carry_out(cx.into_emitted(), Node::watchdog_effect);
+    }
+
     pub(super) fn fencer<T>(&mut self, call: impl FnOnce(&mut Fencer, &mut fencer::Context) -> T) -> T {
         let mut cx = PartContext::new(self.env.now, reads!(self, fencer));
         let result = call(&mut self.fencer, &mut cx);
@@ -141,7 +165,8 @@ mod tests {
 
     #[test]
     fn no_part_refers_to_a_higher_one() {
-        let layers = ["replica", "membership", "local", "fencer", "controller", "clients", "node"];
+        let layers =
+            ["replica", "membership", "local", "watchdog", "fencer", "controller", "clients", "node"];
         for (i, part) in layers[..layers.len() - 1].iter().enumerate() {
             let higher =
                 regex::Regex::new(&format!(r"\bNode\b|\b({})::", layers[i + 1..].join("|"))).unwrap();

@@ -85,6 +85,7 @@ impl Replica {
         }
         state.detached = detached;
         state.touched = touched;
+        self.record_watchdogs(cx);
         if detached && node != cx.me() {
             cx.send(node, Message::WillWait { view: touched.0, incarnation });
         }

@@ -144,6 +144,8 @@ pub struct PersistentState {
     /// auto_tie_breaker: the latest view in which the tie went to another node. To which is known in memory only.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub tie_moved_in: ViewId,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub watchdogs: super::watchdogs::Records,
     /// The latest quorate view that a node joined.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub came_in: ViewId,

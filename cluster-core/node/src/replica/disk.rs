@@ -30,7 +30,7 @@ pub(crate) struct Disk {
     /// What is known to be on disk.
     stored: Option<Stamp>,
     /// The persistent state as it is on disk.
-    persisted: PersistentState,
+    pub(super) persisted: PersistentState,
     pub(super) persistent: PersistentState,
     writing: Option<Writing>,
     next_seq: u64,
@@ -59,6 +59,7 @@ impl PersistentState {
         self.lost != stored.lost
             || self.added != stored.added
             || self.holders != stored.holders
+            || self.watchdogs != stored.watchdogs
             || version(self) != version(stored)
             || self.views > stored.views
             || self.fabric_fenced != stored.fabric_fenced

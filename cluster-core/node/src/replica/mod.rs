@@ -23,6 +23,7 @@ mod stop_timeouts;
 pub mod tickets;
 pub mod unconfirmed;
 mod view_change;
+pub mod watchdogs;
 
 pub use {snapshot as picture, unconfirmed as witnesses};
 

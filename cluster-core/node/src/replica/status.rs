@@ -290,6 +290,11 @@ impl NodeState {
             .flat_map(|(id, h)| h.ops.values().filter(|op| op.is_pending()).map(move |op| (id, op)))
     }
 
+    /// Whether a resource other than a fence device is active.
+    pub fn has_active_service(&self) -> bool {
+        self.resources.values().any(|history| history.class != "stonith" && history.shows_active())
+    }
+
     pub fn freshness(&self) -> Freshness {
         (self.incarnation, self.fenced, self.touched)
     }

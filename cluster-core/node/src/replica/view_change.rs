@@ -80,6 +80,7 @@ impl Replica {
         self.spent.take(before, &self.status);
         self.updates = updates;
         self.save_detached(cx);
+        self.record_watchdogs(cx);
         self.save_peer_down(cx);
         self.save_unstored(cx);
         self.save_tickets(cx);

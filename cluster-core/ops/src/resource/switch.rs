@@ -139,7 +139,7 @@ fn warn_fencing(work: &mut Work<'_>, resources: &[Element], force: bool) {
             .into_iter()
             .all(|inner| !tree::is_stonith(doc, inner) || stopped(inner))
     };
-    if left || resources.iter().all(off) {
+    if left || resources.iter().all(off) || !rhapsody_cib::sbd::watchdog_waits(doc).is_empty() {
         return;
     }
     work.forceable(force, messages::no_stonith_means_would_be_left());

@@ -26,6 +26,7 @@ mod slow_devices;
 mod ties;
 mod upgrades;
 mod votes;
+pub mod watchdogs;
 mod witness;
 
 pub use operators::set as attribute;
@@ -69,6 +70,7 @@ const ALL: &[(&str, Topic)] = &[
     ("impatience", votes::IMPATIENCE),
     ("slow devices", slow_devices::TOPIC),
     ("witness", witness::TOPIC),
+    ("watchdogs", watchdogs::TOPIC),
 ];
 
 /// The first so many.

@@ -33,6 +33,10 @@ impl World {
             let result = if is_off { FenceResult::Failed { rc: 2, reason: String::new() } } else { ok("") };
             return self.after(5, Event::FenceEnd { m, life, id, result });
         }
+        if let Some(victim) = victim.filter(|_| request.agent == "fence_sbd") {
+            let (delay, result) = self.write_pill(m, victim, &request);
+            return self.after(delay, Event::FenceEnd { m, life, id, result });
+        }
         let device = self.plan.rack.device(&request.device).cloned().unwrap_or_default();
         let (delay, result, works) = match self.fence_mode {
             _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed("no route"), false),

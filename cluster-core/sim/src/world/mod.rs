@@ -8,6 +8,7 @@ mod power;
 mod process;
 mod queue;
 mod rack;
+mod watchdog;
 pub mod witness;
 
 use crate::checks::Checks;
@@ -27,6 +28,7 @@ use rhapsody_node::{Document, FenceResult, Input, OperationId, Runner};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
+pub use watchdog::{Watchdog, Watchdogs};
 
 /// What travels between machines.
 #[derive(Clone)]

@@ -36,6 +36,7 @@ impl World {
         machine.life += 1;
         machine.boot += 1;
         machine.remembered.clear();
+        (machine.watchdog.armed, machine.watchdog.hung_until) = (None, 0);
         machine.tended.clear();
         machine.running.clear();
         machine.unreported.clear();
@@ -114,10 +115,11 @@ impl World {
     }
 
     pub(super) fn start_process(&mut self, m: usize) {
-        let machine = &mut self.machines[m];
-        if machine.process.is_some() || !machine.powered || !machine.enabled {
+        let machine = &self.machines[m];
+        if machine.process.is_some() || !machine.powered || !machine.enabled || !self.arm_watchdog(m) {
             return;
         }
+        let machine = &mut self.machines[m];
         machine.life += 1;
         machine.incarnation = machine.incarnation.max(self.now) + 1;
         self.checks.spared.remove(&m);
@@ -152,7 +154,7 @@ impl World {
         let boot = machine.boot;
         let waiting: Vec<OperationId> = machine.unreported.iter().map(|e| e.id).collect();
         self.say(m, || format!("node process starts, incarnation {}", config.incarnation));
-        self.drive(m, Input::Start(Box::new(start)));
+        self.drive(m, Input::Start(Box::new(self.with_watchdog(m, start))));
         Checks::goes_on(self, m);
         if self.plan.reloads {
             let fixed = Some(vec!["state".to_owned(), "value".to_owned()]);

@@ -227,6 +227,7 @@ impl World {
             Output::Execute(operation) => self.execute(m, *operation),
             Output::Cancel(id) => self.cancel(m, id),
             Output::Fence(request) => self.fence(m, *request),
+            Output::Watchdog(lease) => self.grant_lease(m, lease),
             Output::Remember { key, value } => {
                 let remembered = &mut self.machines[m].remembered;
                 match value {

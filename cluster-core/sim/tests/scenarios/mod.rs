@@ -10,6 +10,7 @@ mod restarts;
 mod two_node;
 mod unconfirmed;
 mod unfencing;
+mod watchdogs;
 
 use rhapsody_node::Cover;
 use rhapsody_node::QuorumConfig;

@@ -32,8 +32,8 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
         warn("NO_STONITH", "No stonith devices and stonith-enabled is not false".to_owned());
         warn(
             "NOTHING_STARTS",
-            "No resource starts until a lost node can be fenced: add a fence device (stonith create), or give \
-             that safety up (property set stonith-enabled=false)"
+            "No resource starts until a lost node can be fenced: add a fence device (stonith create), use \
+             watchdogs (stonith sbd enable; for two nodes also quorum device add), or give that safety up (property set stonith-enabled=false)"
                 .to_owned(),
         );
     }

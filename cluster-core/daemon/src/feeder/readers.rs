@@ -1,0 +1,111 @@
+//! Reads this node's slot, on one thread for each disk, so that a hung disk holds up nothing else.
+
+use super::{Log, spawn};
+use crate::clock;
+use rhapsody_watchdog::disk::Disk;
+use rhapsody_watchdog::format::{Command, Timeouts};
+use rhapsody_watchdog::sysconfig::Settings;
+use rhapsody_watchdog::timing;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::Duration;
+
+const RETRY_MS: u64 = 500;
+
+pub struct Reading {
+    pub disk: usize,
+    pub started: u64,
+    pub result: Result<(Timeouts, Command), String>,
+}
+
+pub struct Readers {
+    pub readings: Receiver<Reading>,
+    /// Set until the watchdog is armed: a pill that is found then was meant for an earlier boot.
+    pub clear_pills: Arc<AtomicBool>,
+}
+
+struct Reader {
+    path: String,
+    name: String,
+    preferred_slot: u8,
+    open: Option<(Disk, u8)>,
+    clear_pills: Arc<AtomicBool>,
+    log: Log,
+}
+
+pub fn start(
+    settings: &Settings,
+    name: &str,
+    node_id: u32,
+    clear_pills: bool,
+    log: &Log,
+) -> io::Result<Readers> {
+    let (to_feeder, readings) = sync_channel(16);
+    let clear_pills = Arc::new(AtomicBool::new(clear_pills));
+    for (disk, path) in settings.disks.iter().enumerate() {
+        let reader = Reader {
+            path: path.clone(),
+            name: name.to_owned(),
+            // Nodes that start together should not compete for one slot.
+            preferred_slot: (node_id.wrapping_sub(1) % 255) as u8,
+            open: None,
+            clear_pills: clear_pills.clone(),
+            log: log.clone(),
+        };
+        let to_feeder = to_feeder.clone();
+        spawn("disk", move || reader.run(disk, &to_feeder))?;
+    }
+    Ok(Readers { readings, clear_pills })
+}
+
+impl Reader {
+    fn run(mut self, disk: usize, to_feeder: &SyncSender<Reading>) {
+        let _ = crate::sys::real_time(super::PRIORITY);
+        let mut last_error = None;
+        loop {
+            let started = clock::mono_ms();
+            let result = self.read().map_err(|error| format!("{}: {error}", self.path));
+            let error = result.clone().err();
+            if error != last_error {
+                self.log.warn(error.clone().unwrap_or_else(|| format!("{} can be read again", self.path)));
+                last_error = error;
+            }
+            let pause_ms = result
+                .as_ref()
+                .map_or(RETRY_MS, |(timeouts, _)| timing::disk_interval_ms(timeouts.watchdog_s.max(1)));
+            if to_feeder.send(Reading { disk, started, result }).is_err() {
+                return;
+            }
+            std::thread::sleep(Duration::from_millis(pause_ms));
+        }
+    }
+
+    /// After an error the disk is opened again, because its path may lead to a new device.
+    fn read(&mut self) -> io::Result<(Timeouts, Command)> {
+        let (disk, index) = match self.open.take() {
+            Some(open) => open,
+            None => {
+                let disk = Disk::open(&self.path)?;
+                let index = disk.allocate(&self.name, self.preferred_slot)?;
+                (disk, index)
+            }
+        };
+        let timeouts = disk.header()?.timeouts;
+        let slot = disk.slot(index)?.filter(|slot| slot.belongs_to(&self.name));
+        let slot = slot.ok_or_else(|| io::Error::other("this node's slot was overwritten"))?;
+        let mut command =
+            slot.command.ok_or_else(|| io::Error::other("this node's slot has an unknown message"))?;
+        if command != Command::Clear {
+            self.log.warn(format!("{} has the message '{}' from {}", self.path, command.name(), slot.sender));
+            // `exit` is not obeyed: the other nodes would still rely on this watchdog.
+            if !command.is_pill() || self.clear_pills.load(Ordering::SeqCst) {
+                disk.clear(index)?;
+                command = Command::Clear;
+            }
+        }
+        self.open = Some((disk, index));
+        Ok((timeouts, command))
+    }
+}

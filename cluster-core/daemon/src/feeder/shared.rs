@@ -1,0 +1,90 @@
+//! What the node process and the feeder share: two small files in /run, each with one writer.
+//!
+//! Unlike a socket, a file holds the latest value for a reader that was stalled or restarted. It is overwritten in place,
+//! so that a full /run cannot stop it. A feeder outlives upgrades, so the fields change only as messages do.
+
+use rhapsody_cib::digest::md5_hex;
+use rhapsody_host::{Paths, Process, files};
+use rhapsody_watchdog::Announcement;
+use rhapsody_watchdog::feeder::Lease;
+use rhapsody_watchdog::sysconfig::Settings;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::fs::{File, OpenOptions};
+use std::io;
+use std::marker::PhantomData;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+
+const RECORD_BYTES: usize = 4096;
+
+/// Written by the node process.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Grant {
+    pub by: Process,
+    pub lease: Lease,
+}
+
+/// Written by the feeder.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct State {
+    /// Stays set if the feeder crashes, so that its successor continues with what was announced.
+    pub armed: Option<(Settings, Announcement)>,
+    /// The node process whose grant it has read.
+    pub serves: Option<Process>,
+    /// Why it could not arm the watchdog.
+    pub error: Option<String>,
+    pub lost_disks: Vec<String>,
+    pub fenced: bool,
+}
+
+pub struct Record<T>(File, PhantomData<T>);
+
+pub fn open(paths: &Paths) -> io::Result<(Record<Grant>, Record<State>)> {
+    files::private_folder(&paths.watchdog(""))?;
+    let open = |name| {
+        OpenOptions::new()
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .mode(0o600)
+            .open(paths.watchdog(name))
+    };
+    Ok((Record(open("lease")?, PhantomData), Record(open("state")?, PhantomData)))
+}
+
+impl<T: Serialize + DeserializeOwned> Record<T> {
+    pub fn write(&self, value: &T) -> io::Result<()> {
+        let json = serde_json::to_string(value)?;
+        let mut bytes = format!("{} {json}\n", md5_hex(json.as_bytes())).into_bytes();
+        if bytes.len() > RECORD_BYTES {
+            return Err(io::Error::other("the paths of the watchdog and its disks are too long"));
+        }
+        bytes.resize(RECORD_BYTES, b' ');
+        self.0.write_all_at(&bytes, 0)
+    }
+
+    /// `None` if it was never written, or is being written.
+    pub fn read(&self) -> Option<T> {
+        let mut bytes = [0; RECORD_BYTES];
+        self.0.read_exact_at(&mut bytes, 0).ok()?;
+        let (digest, json) = str::from_utf8(&bytes).ok()?.lines().next()?.split_once(' ')?;
+        serde_json::from_str(json).ok().filter(|_| md5_hex(json.as_bytes()) == digest)
+    }
+}
+
+#[test]
+fn a_partly_written_record_is_not_read() {
+    let root = std::env::temp_dir().join(format!("rhapsody-feeder-{}", std::process::id()));
+    let paths = Paths::below(&root);
+    let (record, _) = open(&paths).unwrap();
+    assert_eq!(record.read(), None);
+    let grant = Grant { by: Process::current(), lease: Lease { quorate_until: 1999, ..Lease::default() } };
+    record.write(&grant).unwrap();
+    assert_eq!(record.read(), Some(grant));
+    let torn = std::fs::read_to_string(paths.watchdog("lease")).unwrap().replace(":1999", ":2999");
+    std::fs::write(paths.watchdog("lease"), torn).unwrap();
+    assert_eq!(record.read(), None);
+    std::fs::remove_dir_all(root).unwrap();
+}

@@ -1,0 +1,130 @@
+//! The delegate's wait for a target that resets itself.
+//!
+//! It is the whole call of the watchdog device. It also follows a poison pill, because a target that has lost its disks
+//! lives on for as long as it has quorum.
+
+use super::{Context, Effect, Reads};
+use crate::NodeId;
+use crate::coverage::cover;
+use crate::fencing::devices::Device;
+use crate::fencing::wire::{Call, End};
+use crate::membership::view::ViewId;
+use crate::replica::absent::ABSENCE_MS;
+use crate::wire::Message;
+use rhapsody_cib::sbd;
+use rhapsody_watchdog::timing;
+
+/// After this many waits, a call fails whose target is still a member or whose delegate has no quorum.
+const WAITS_MAX: u64 = 3;
+
+pub(super) struct ResetWait {
+    target: NodeId,
+    since: u64,
+    /// From when a pill is certain to have been read; `None` if there is none.
+    pill_read_at: Option<u64>,
+    /// The view in which the target was last told to reset itself.
+    ordered_in: Option<ViewId>,
+}
+
+impl ResetWait {
+    pub fn for_watchdog(cx: &Reads, call: &Call, device: &Device) -> Result<ResetWait, End> {
+        let is_covered = call.action.is_off_or_reboot() && !device.excludes(&call.target);
+        let target = cx.id_of(&call.target).filter(|_| is_covered).ok_or(End::Foreign)?;
+        if !call.unless_back && cx.has_shut_down(target) {
+            return Err(End::Cannot(format!("{} has shut down, and disarmed its watchdog", call.target)));
+        }
+        Ok(ResetWait { target, since: cx.now.mono_ms, pill_read_at: None, ordered_in: None })
+    }
+
+    /// For an agent that has reported success after `took_ms`. `None` if that is enough.
+    pub fn after_agent(cx: &Reads, call: &Call, agent: &str, took_ms: u64) -> Option<ResetWait> {
+        let target =
+            cx.id_of(&call.target).filter(|_| sbd::is_sbd(agent) && call.action.is_off_or_reboot())?;
+        let (now, msgwait_ms) = (cx.now.mono_ms, timing::msgwait_ms(cx.watchdog_of(target)?.timeout_s));
+        // An agent may return at once when it finds an earlier pill.
+        let pill_read_at = Some(if took_ms < msgwait_ms { now + msgwait_ms } else { now });
+        Some(ResetWait { target, since: now, pill_read_at, ordered_in: None })
+    }
+
+    /// `None` while the wait goes on. The renewals of the lease are its timer.
+    pub fn advance(&mut self, cx: &mut Context, call: &Call) -> Option<End> {
+        let (now, name) = (cx.now.mono_ms, &call.target);
+        if self.pill_read_at.is_none() && call.unless_back && cx.has_rejoined(name, call.incarnation) {
+            cover!(RejoinEndsWatchdogWait);
+            return Some(End::NotNow);
+        }
+        let state = cx.state_of(self.target);
+        if state.is_some_and(|s| s.born > call.incarnation || (s.fenced && s.incarnation >= call.incarnation))
+        {
+            return Some(End::Done);
+        }
+        match self.pill_read_at {
+            Some(at) if now < at => return None,
+            Some(_) if cx.shared_quorum(cx.cib()).is_some() => return Some(End::Done),
+            _ => {}
+        }
+        let wait_ms = match self.wait_ms(cx, call) {
+            Ok(wait_ms) => wait_ms,
+            Err(why) => return Some(End::Cannot(why)),
+        };
+        let is_overdue = now >= self.since.saturating_add(wait_ms.saturating_mul(WAITS_MAX));
+        if cx.is_member(self.target) {
+            cover!(UnreadPillDoesNotCount, self.pill_read_at.is_some());
+            self.order_reset(cx);
+            is_overdue.then(|| End::Failed(format!("{name} has not reset itself")))
+        } else if cx.watchdog.quorate_for_ms(cx) >= wait_ms {
+            cover!(WatchdogWaitFences);
+            cover!(StoredAnnouncementCounts, state.is_none());
+            Some(End::Done)
+        } else {
+            (is_overdue && !cx.quorate())
+                .then(|| End::Failed(format!("{name} may have quorum, and this node has none")))
+        }
+    }
+
+    /// Computed at each step, because other members may bring a newer record of the target.
+    fn wait_ms(&self, cx: &Reads, call: &Call) -> Result<u64, String> {
+        let name = &call.target;
+        let armed =
+            cx.watchdog_of(self.target).ok_or_else(|| format!("{name} has announced no armed watchdog"))?;
+        // The timeout may have been raised on all nodes since an unseen target announced its own.
+        let own = cx.watchdog_of(cx.me()).filter(|_| cx.state_of(self.target).is_none());
+        let computed_ms = timing::wait_ms(armed.timeout_s.max(own.map_or(0, |own| own.timeout_s)))
+            + cx.config
+                .corosync
+                .quorum
+                .device
+                .as_ref()
+                .map_or(0, |device| device.lease_ms.max(cx.token_ms()));
+        if self.pill_read_at.is_some() {
+            return Ok(computed_ms);
+        }
+        let least_ms =
+            sbd::watchdog_wait_ms(cx.cib(), cx.wall_s()).ok_or("stonith-watchdog-timeout is not set")?;
+        if !armed.is_diskless() {
+            return Err(format!("{name} keeps running while it can read its sbd disks"));
+        }
+        if let Some(why) = cx.shared_quorum(cx.cib()) {
+            return Err(why.to_owned());
+        }
+        let is_detached = cx.replica.watchdogs().get(&self.target).is_some_and(|record| record.detached);
+        cover!(DetachedWatchdogAwaited, is_detached);
+        if is_detached && !call.unless_back && !cx.is_member(self.target) {
+            return Err(format!(
+                "{name} is detached, and its watchdog is fed for up to {} s",
+                ABSENCE_MS / 1000
+            ));
+        }
+        Ok(least_ms.max(computed_ms + if is_detached { ABSENCE_MS } else { 0 }))
+    }
+
+    fn order_reset(&mut self, cx: &mut Context) {
+        let Some(view) = cx.view_id().filter(|view| self.ordered_in != Some(*view)) else { return };
+        self.ordered_in = Some(view);
+        if self.target == cx.me() {
+            cx.emit(Effect::ResetThisNode);
+        } else {
+            cx.send(self.target, Message::Reset { view });
+        }
+    }
+}

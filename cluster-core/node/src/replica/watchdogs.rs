@@ -1,0 +1,66 @@
+//! What each node has announced about its watchdog. It is persisted, because a node may have to be fenced by members
+//! that have not seen it since they booted.
+
+use super::facts::Mark;
+use super::status::NodeState;
+use super::{Context, Replica};
+use crate::{Incarnation, NodeId};
+use rhapsody_watchdog::{ATTRIBUTE, Announcement};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// A node that never had a watchdog has none.
+pub type Records = BTreeMap<NodeId, Record>;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Record {
+    /// When this became true; of two records the later one counts.
+    pub seen: (Incarnation, Mark),
+    pub armed: Option<Announcement>,
+    /// Its watchdog may be fed for as long as a detached node is awaited.
+    pub detached: bool,
+}
+
+impl Replica {
+    pub fn watchdogs(&self) -> &Records {
+        &self.disk.persistent.watchdogs
+    }
+
+    pub(super) fn record_watchdogs(&mut self, cx: &mut Context) {
+        let changed = |(id, state): (&NodeId, &NodeState)| {
+            let armed = state.attributes.get(ATTRIBUTE).and_then(|text| Announcement::parse(text));
+            let is_news = self.watchdogs().get(id).map_or(armed.is_some(), |known| {
+                (known.seen.0, &known.armed, known.detached) != (state.incarnation, &armed, state.detached)
+            });
+            is_news.then_some((
+                *id,
+                Record { seen: (state.incarnation, state.touched), armed, detached: state.detached },
+            ))
+        };
+        let members = self.status.nodes.iter().filter(|(_, state)| state.member && state.expected);
+        let records = members.filter_map(changed).collect();
+        self.store_watchdogs(cx, records);
+    }
+
+    pub fn merge_watchdogs(&mut self, cx: &mut Context, mut records: Records) {
+        records.retain(|id, record| {
+            cx.names.contains_key(id) && self.watchdogs().get(id).is_none_or(|known| known.seen < record.seen)
+        });
+        self.store_watchdogs(cx, records);
+    }
+
+    fn store_watchdogs(&mut self, cx: &mut Context, records: Records) {
+        // The id of a removed node may be given to another machine.
+        self.disk.persistent.watchdogs.retain(|id, _| cx.names.contains_key(id));
+        if !records.is_empty() {
+            self.disk.persistent.watchdogs.extend(records);
+            self.persist_newest(cx);
+        }
+    }
+
+    pub fn has_stored_detach(&self, node: NodeId) -> bool {
+        let stored = self.disk.persisted.watchdogs.get(&node);
+        stored.is_some_and(|record| record.detached) && stored == self.watchdogs().get(&node)
+    }
+}

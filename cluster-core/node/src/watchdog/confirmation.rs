@@ -1,0 +1,92 @@
+//! Confirms quorum by round trips within the installed view.
+//!
+//! An answer counts from the sending of the question, so neither a delayed packet nor a stall can make it look newer.
+
+use super::{Context, Effect, Reads, Watchdog};
+use crate::NodeId;
+use crate::bugs::planted;
+use crate::membership::Cluster;
+use crate::membership::view::ViewId;
+use crate::replica::watchdogs::Records;
+use crate::wire::Message;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Default)]
+pub(super) struct Confirmation {
+    /// The latest time at which a quorum was in this node's view.
+    at: Option<u64>,
+    /// By member: when the last question that it has answered in this view was sent.
+    answered: BTreeMap<NodeId, u64>,
+    /// Members whose disks record that this node detaches.
+    stored_detach: BTreeSet<NodeId>,
+}
+
+impl Confirmation {
+    pub fn last(&self) -> Option<u64> {
+        self.at
+    }
+
+    pub fn on_view(&mut self) {
+        *self = Confirmation { at: self.at, ..Confirmation::default() };
+    }
+
+    pub fn ask(&mut self, cx: &mut Context) {
+        let sent = cx.now.mono_ms;
+        if planted!(cx.config, FeedsWithoutQuorum) {
+            self.at = Some(sent);
+        }
+        let Some(view) = cx.view_id().filter(|_| cx.quorate()) else { return };
+        for member in cx.other_members() {
+            cx.send(member, Message::Confirm { view, sent });
+        }
+        self.count(cx, cx.me(), sent);
+    }
+
+    /// Returns true if quorum is confirmed for a later time than before.
+    fn count(&mut self, cx: &Reads, member: NodeId, sent: u64) -> bool {
+        self.answered.insert(member, sent);
+        let since = || self.answered.iter().filter(|(_, at)| **at >= sent).map(|(id, _)| *id).collect();
+        let is_later = self.at < Some(sent) && cx.is_quorum(&since());
+        if is_later {
+            self.at = Some(sent);
+        }
+        is_later
+    }
+
+    pub fn all_stored_detach(&self, cx: &Reads) -> bool {
+        self.at >= Some(cx.installed_at()) && cx.other_members().all(|id| self.stored_detach.contains(&id))
+    }
+}
+
+impl Watchdog {
+    pub fn handle_confirm(&mut self, cx: &mut Context, from: NodeId, view: ViewId, sent: u64) {
+        let absent = cx.replica.watchdogs().iter().filter(|(id, _)| !cx.is_member(**id));
+        let absent = absent.map(|(id, record)| (*id, record.clone())).collect();
+        let stored_detach = cx.replica.has_stored_detach(from);
+        cx.send(from, Message::Confirmed { view, sent, stored_detach, absent });
+    }
+
+    pub fn handle_confirmed(
+        &mut self,
+        cx: &mut Context,
+        from: NodeId,
+        sent: u64,
+        stored_detach: bool,
+        absent: Records,
+    ) {
+        cx.emit(Effect::Learned(absent));
+        if stored_detach {
+            self.confirmation.stored_detach.insert(from);
+        } else {
+            self.confirmation.stored_detach.remove(&from);
+        }
+        if self.confirmation.count(cx, from, sent) {
+            self.grant(cx);
+        }
+    }
+
+    /// For how long the installed view is known to have had quorum. No node outside of it has renewed its lease since.
+    pub fn quorate_for_ms(&self, cx: &Cluster) -> u64 {
+        self.confirmation.at.filter(|_| cx.quorate()).map_or(0, |at| at.saturating_sub(cx.installed_at()))
+    }
+}

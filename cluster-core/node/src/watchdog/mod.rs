@@ -1,0 +1,173 @@
+//! Grants the lease on which this node's watchdog is fed, and knows when a lost node's has fired.
+//!
+//! Both rest on [`confirmation`]: a node renews its lease only from a time at which a quorum was still in its view. Any
+//! quorate view without that node is installed later, so its members can count the wait from there.
+
+mod confirmation;
+mod rules;
+
+use crate::context::{PartContext, extends};
+use crate::coverage::cover;
+use crate::journal::EventKind;
+use crate::local::LocalOperations;
+use crate::membership::Cluster;
+use crate::replica::absent::ABSENCE_MS;
+use crate::replica::watchdogs::Records;
+use crate::{Exit, NodeId, Output, Start};
+use confirmation::Confirmation;
+use rhapsody_watchdog::feeder::Lease;
+use rhapsody_watchdog::{Announcement, LOST_DISKS_ATTRIBUTE, timing};
+use serde_json::json;
+
+/// Keys of what the next node process must know.
+const ENGAGED: &str = "watchdog-engaged";
+const RESET: &str = "watchdog-reset";
+
+#[derive(Default)]
+pub(crate) struct Watchdog {
+    armed: Option<Announcement>,
+    /// The node may run resources, so the others rely on its reset.
+    engaged: bool,
+    reset: bool,
+    /// The view has no quorum only because nodes have shut down, and no resource was active when it began.
+    is_wound_down: bool,
+    confirmation: Confirmation,
+    renew_at: u64,
+}
+
+pub(crate) struct Reads<'a> {
+    pub cluster: Cluster<'a>,
+    pub local: &'a LocalOperations,
+}
+extends!(Reads, cluster: Cluster<'a>);
+
+#[derive(Debug)]
+pub(crate) enum Effect {
+    /// What another member knows of absent nodes.
+    Learned(Records),
+}
+
+pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+
+impl Watchdog {
+    pub fn restore(&mut self, cx: &Reads, start: &Start) {
+        let has = |key: &str| start.remembered.contains_key(key);
+        self.armed.clone_from(&start.watchdog);
+        // The second case is a watchdog that was enabled while the core was running.
+        self.engaged = has(ENGAGED) || cx.local.own_state().has_active_service();
+        self.reset = has(RESET);
+    }
+
+    /// Must come before the view's first operation, so that the feeder no longer takes the node for idle.
+    pub fn on_view(&mut self, cx: &mut Context) {
+        self.confirmation.on_view();
+        self.renew_at = 0;
+        let is_at_rest = |id| {
+            cx.state_of(id)
+                .is_some_and(|state| !state.has_active_service() && (state.member || !state.expected))
+        };
+        self.is_wound_down = self.is_diskless()
+            && !cx.quorate()
+            && cx.config.corosync.nodes.iter().all(|peer| is_at_rest(peer.id));
+        self.tick(cx);
+    }
+
+    pub fn tick(&mut self, cx: &mut Context) {
+        if self.deadline(cx).is_none_or(|at| cx.now.mono_ms < at) {
+            return;
+        }
+        self.renew_at = cx.now.mono_ms + timing::RENEWAL_MS;
+        self.confirmation.ask(cx);
+        if self.armed.is_none() {
+            return;
+        }
+        let may_start = cx.quorate() || (!self.is_diskless() && cx.ignores_quorum());
+        let is_done = self.is_wound_down && cx.local.runs_nothing();
+        let engaged = may_start || (self.engaged && !is_done);
+        if engaged != self.engaged {
+            cover!(LastNodeIsNotReset, !engaged);
+            self.engaged = engaged;
+            cx.remember(ENGAGED, engaged.then(|| b"1".to_vec()));
+        }
+        self.grant(cx);
+    }
+
+    /// A node without a watchdog confirms its quorum too, because it may have to wait for another's.
+    pub fn deadline(&self, cx: &Reads) -> Option<u64> {
+        let is_in_use =
+            self.armed.is_some() || cx.replica.watchdogs().values().any(|record| record.armed.is_some());
+        is_in_use.then_some(self.renew_at)
+    }
+
+    fn is_diskless(&self) -> bool {
+        self.armed.as_ref().is_some_and(Announcement::is_diskless)
+    }
+
+    fn grant(&self, cx: &mut Context) {
+        if let Some(lease) = self.lease(cx) {
+            cx.output(Output::Watchdog(lease));
+        }
+    }
+
+    fn lease(&self, cx: &Reads) -> Option<Lease> {
+        let lease_ms = timing::lease_ms(self.armed.as_ref()?.timeout_s);
+        // Where both sides of a split may act, only the disks show that this node is not being fenced.
+        let confirmed =
+            self.confirmation.last().filter(|_| self.is_diskless() || cx.shared_quorum(cx.cib()).is_none());
+        Some(Lease {
+            alive_until: cx.now.mono_ms + lease_ms,
+            quorate_until: confirmed.map_or(0, |at| at + lease_ms),
+            idle: !self.engaged,
+            reset: self.reset,
+        })
+    }
+
+    /// The lease that outlasts this process.
+    pub fn last_lease(&self, cx: &Reads, exit: &Exit) -> Option<Lease> {
+        let lease = Lease { alive_until: cx.now.mono_ms + ABSENCE_MS, ..self.lease(cx)? };
+        match exit {
+            Exit::Left => Some(Lease { idle: true, ..lease }),
+            Exit::Detached if self.is_diskless() => {
+                Some(Lease { quorate_until: lease.quorate_until + ABSENCE_MS, ..lease })
+            }
+            Exit::Detached => Some(lease),
+            Exit::Restart { .. } | Exit::Outlive(_) => None,
+        }
+    }
+
+    /// A member that is to be fenced has quorum, so it has to be told.
+    pub fn handle_reset(&mut self, cx: &mut Context, from: NodeId) {
+        if self.armed.is_none() || std::mem::replace(&mut self.reset, true) {
+            return;
+        }
+        cover!(MemberResetsItself);
+        let text = format!("{} has ordered this node to reset itself", cx.name(from));
+        cx.event(EventKind::Fence, text, json!({"node": cx.name(cx.me())}));
+        cx.remember(RESET, Some(b"1".to_vec()));
+        self.grant(cx);
+    }
+
+    pub fn detach_refusal(&self, cx: &Reads) -> Option<String> {
+        let has_lost_disks = cx.local.own_state().attributes.contains_key(LOST_DISKS_ATTRIBUTE);
+        let why = if self.needs_long_lease() && !cx.quorate() {
+            "it has no quorum"
+        } else if self.needs_long_lease() && !cx.meets_every_quorum() {
+            "an absent node could get the quorum device's vote, and would not wait for it"
+        } else if has_lost_disks {
+            "it cannot read all of its sbd disks"
+        } else {
+            return None;
+        };
+        Some(format!("the watchdog could reset this node while the core is away, because {why}"))
+    }
+
+    /// The long lease of a detached node is safe once every later quorum will know of it, even after power cuts.
+    pub fn allows_detach(&self, cx: &Reads) -> bool {
+        !self.needs_long_lease()
+            || (self.detach_refusal(cx).is_none() && self.confirmation.all_stored_detach(cx))
+    }
+
+    fn needs_long_lease(&self) -> bool {
+        self.engaged && self.is_diskless()
+    }
+}

@@ -1,0 +1,95 @@
+//! Watchdogs, with or without shared disks, replace the power switches amid all other faults.
+
+use super::Topic;
+use crate::plan::{FIRST_MS, LAST_MS, Plan};
+use crate::rng::Rng;
+use crate::world::{Rack, Watchdogs, World};
+use rhapsody_protocol::{FenceAction, Request};
+use rhapsody_watchdog::timing;
+
+type Fault = fn(&mut World, usize, u64);
+
+const FAULTS: [(&str, Fault); 8] = [
+    ("a long isolation", isolate),
+    ("the core hangs", |world, m, ms| world.pause(m, ms, true)),
+    ("the feeder crashes", |world, m, _| world.kill_feeder(m)),
+    ("the feeder hangs", |world, m, ms| world.machines[m].watchdog.hung_until = world.now + ms),
+    ("a reset is requested", |world, m, ms| {
+        let request = Request::Fence { node: format!("n{}", m + 1), action: FenceAction::Reboot };
+        world.request(ms as usize % world.plan.nodes, request);
+    }),
+    ("an sbd disk is lost", |world, m, ms| {
+        world.machines[m].watchdog.lost_until[ms as usize % 2] = world.now + ms
+    }),
+    ("all sbd disks are lost", |world, m, ms| world.machines[m].watchdog.lost_until = [world.now + ms; 3]),
+    ("the sbd disks are slow", |world, m, ms| world.machines[m].watchdog.read_ms = ms / 4),
+];
+/// The first so many need no disk.
+const DISKLESS_FAULTS: usize = 5;
+
+pub const TOPIC: Topic = Topic {
+    acts: &[
+        FAULTS[0].0,
+        FAULTS[1].0,
+        FAULTS[2].0,
+        FAULTS[3].0,
+        FAULTS[4].0,
+        FAULTS[5].0,
+        FAULTS[6].0,
+        FAULTS[7].0,
+    ],
+    draw,
+    repair,
+};
+
+/// Makes watchdogs the only means of fencing.
+pub fn arm(plan: &mut Plan, timeout_s: u32, disks: usize) -> &mut Watchdogs {
+    (plan.fencing, plan.rack) = (true, Rack { devices: Vec::new(), levels: &[] });
+    plan.properties.push(("have-watchdog", "true".to_owned()));
+    if disks == 0 {
+        plan.properties.push(("stonith-watchdog-timeout", "-1".to_owned()));
+    } else {
+        plan.more_resources += "<primitive id='pill' class='stonith' type='fence_sbd'><instance_attributes id='pill-i'>\
+            <nvpair id='pill-c' name='pcmk_host_check' value='none'/>\
+            <nvpair id='pill-t' name='pcmk_reboot_timeout' value='60s'/></instance_attributes></primitive>";
+    }
+    plan.watchdogs.insert(Watchdogs { timeouts_s: vec![Some(timeout_s); plan.nodes], disks, boot_ms: 3000 })
+}
+
+fn draw(plan: &mut Plan, rng: &mut Rng) {
+    if !plan.fencing || plan.faults.is_empty() || plan.policy == "ignore" || !rng.percent(30) {
+        return;
+    }
+    // A watchdog needs a running clock, and switches nothing on.
+    plan.acts.retain(|act| !matches!(act.name, "clocks stand still" | "switch on by hand"));
+    let disks = *rng.pick(if plan.quorum.is_two_node() { &[1, 1, 2, 3, 3] } else { &[0, 0, 0, 1, 3] });
+    let vote_ms = plan.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms);
+    let (nodes, timeout_s) = (plan.nodes as u64, timing::timeout_min_s(1000, vote_ms));
+    let watchdogs = arm(plan, timeout_s, disks);
+    watchdogs.boot_ms = *rng.pick(&[200, 3000, 6000]);
+    let (mut m, mut at) = (rng.below(nodes) as usize, rng.between(FIRST_MS, LAST_MS - 14_000));
+    // One device rounds its timeout up, or is missing.
+    let is_missing = nodes > 2 && rng.percent(10);
+    watchdogs.timeouts_s[m] = (!is_missing).then_some(timeout_s + rng.below(3) as u32);
+    for _ in 0..rng.between(1, 4) {
+        let (name, fault) = *rng.pick(if disks == 0 { &FAULTS[..DISKLESS_FAULTS] } else { &FAULTS });
+        let ms = rng.between(1000, LAST_MS - at);
+        plan.act(at, name, move |world| {
+            world.checks.hurt(Some(m), world.now + ms);
+            world.checks.fault_at(world.now, ms + 10_000);
+            fault(world, m, ms);
+        });
+        // Mostly the next fault strikes the same machine, while this one lasts.
+        at += rng.below(3000);
+        m = if rng.percent(60) { m } else { rng.below(nodes) as usize };
+    }
+}
+
+fn isolate(world: &mut World, m: usize, ms: u64) {
+    world.isolate(m);
+    world.later(ms, |world| world.network.heal());
+}
+
+fn repair(world: &mut World) {
+    world.machines.iter_mut().for_each(|machine| machine.watchdog.read_ms = 0);
+}

@@ -1,0 +1,184 @@
+//! Fencing by watchdogs and shared disks. The resource `far` runs on the last node.
+
+use super::*;
+use rhapsody_sim::topics::watchdogs::arm;
+
+fn armed(seed: u64, nodes: usize, disks: usize) -> Plan {
+    let mut plan = quiet(seed, nodes, Rack::default());
+    arm(&mut plan, 3, disks);
+    plan.add_resource("far", ("priority", "0"), &format!("n{nodes}"));
+    plan
+}
+
+fn reset(report: &Report) -> Vec<&str> {
+    seen(report, "POWER OFF (watchdog)").into_iter().map(|(_, node)| node).collect()
+}
+
+/// Whether `far` is started again between the eighth second and this one.
+fn moves_by(report: &Report, second: f64) -> bool {
+    after(report, 8.0, "EXEC start far").first().is_some_and(|at| *at < second)
+}
+
+/// n3 is cut off, and the others lose what they knew of it.
+fn others_boot(world: &mut World) {
+    world.isolate(2);
+    for m in 0..2 {
+        world.power_off(m, "crash");
+        world.after(300, Event::Boot { m });
+    }
+}
+
+#[test]
+fn a_lost_node_is_down_before_its_resources_move() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = armed(seed, 3, seed as usize % 2 * 3);
+        plan.act(8000, "n3 is lost", move |world| match seed / 2 % 4 {
+            0 => world.isolate(2),
+            1 => world.pause(2, 15_000, true),
+            2 => world.kill_process(2, true),
+            _ => {
+                world.isolate(2);
+                world.later(3500, |world| world.kill_feeder(2));
+            }
+        });
+        let report = run(seed, plan, true);
+        must(&report, reset(&report) == ["n3"] && moves_by(&report, 19.0), "only n3 is reset, and far moves")
+    }
+    check(scenario, Cover::WatchdogWaitFences);
+}
+
+#[test]
+#[cfg(debug_assertions)]
+fn feeding_without_quorum_is_noticed() {
+    let mut plan = Plan { bug: Some(rhapsody_node::Bug::FeedsWithoutQuorum), ..armed(1, 3, 0) };
+    cut_off(&mut plan, 8000, 15_000);
+    assert!(no_violation(&run(1, plan, false)).unwrap_err().contains("S1"));
+}
+
+#[test]
+fn a_short_cut_a_crash_or_an_upgrade_resets_nothing() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = armed(seed, 3, 0);
+        cut_off(&mut plan, 8000, 1500 + 20 * seed);
+        plan.act(13_000, "crashes", |world| {
+            restart(world, 2);
+            world.kill_feeder(2);
+        });
+        plan.act(16_000, "detach", |world| _ = world.request(2, Request::Detach));
+        let report = run(seed, plan, true);
+        let has_detached = !seen(&report, "leaves its resources running").is_empty();
+        must(&report, has_detached && reset(&report).is_empty() && !moves_by(&report, 30.0), "far stays")
+    }
+    check(scenario, Cover::RejoinEndsWatchdogWait);
+}
+
+#[test]
+fn a_stalled_dc_does_not_fence_a_node_that_has_regained_quorum() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = armed(seed, 3, 0);
+        plan.watchdogs.as_mut().unwrap().timeouts_s[0] = Some(20);
+        cut_off(&mut plan, 8000, 1500);
+        plan.act(9400, "the DC stalls", move |world| world.pause(0, 4000 + 100 * seed, false));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "n3 is fenced").is_empty(), "n3 is not fenced")
+    }
+    check(scenario, Cover::RejoinEndsWatchdogWait);
+}
+
+#[test]
+fn an_unseen_node_is_fenced_only_if_it_has_ever_announced_a_watchdog() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let (mut plan, has_announced) = (armed(seed, 3, seed as usize / 2 % 2), seed.is_multiple_of(2));
+        plan.properties.push(("dc-deadtime", "2s".to_owned()));
+        plan.power_on[2] = if has_announced { 0 } else { 29_900 };
+        plan.act(8000, "the others boot", others_boot);
+        let report = run(seed, plan, true);
+        must(&report, moves_by(&report, 29.0) == has_announced, "the announcement decides")
+    }
+    check(scenario, Cover::StoredAnnouncementCounts);
+}
+
+#[test]
+fn a_detached_node_is_awaited_after_power_cuts() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = armed(seed, 3, 0);
+        plan.properties.push(("dc-deadtime", "2s".to_owned()));
+        plan.act(8000, "a long upgrade", |world| {
+            world.request(2, Request::Detach);
+            world.machines[2].enabled = false;
+        });
+        plan.act(8000 + 15 * seed, "the others boot", others_boot);
+        no_violation(&run(seed, plan, true))
+    }
+    check(scenario, Cover::DetachedWatchdogAwaited);
+}
+
+/// Any node, the DC too, is fenced on request while it has lost its disks.
+fn fence_a_member(seed: u64, disks: usize) -> Result<(), String> {
+    let (mut plan, target) = (armed(seed, 3, disks), seed as usize % 3);
+    let name = ["n1", "n2", "n3"][target];
+    plan.act(4000, "it loses its disks", move |world| {
+        world.machines[target].watchdog.lost_until = [25_000; 3]
+    });
+    plan.act(11_000, "stonith fence", move |world| {
+        world
+            .request((target + 1) % 3, Request::Fence { node: name.to_owned(), action: FenceAction::Reboot });
+    });
+    let report = run(seed, plan, true);
+    let (down, answered) = (after(&report, 11.0, "POWER OFF"), after(&report, 11.0, "is answered: Done"));
+    let is_true = down.first().zip(answered.first()).is_some_and(|(down, answered)| down < answered);
+    must(&report, reset(&report) == [name] && is_true, "it is reset once, before the answer")
+}
+
+#[test]
+fn a_member_is_told_to_reset_itself() {
+    check(|seed| fence_a_member(seed, 0), Cover::MemberResetsItself);
+}
+
+#[test]
+fn a_pill_does_not_count_against_a_quorate_member_without_disks() {
+    check(|seed| fence_a_member(seed, 1), Cover::UnreadPillDoesNotCount);
+}
+
+#[test]
+fn the_disk_decides_between_two_nodes() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = armed(seed, 2, 1);
+        plan.watchdogs.as_mut().unwrap().timeouts_s.fill(Some(5));
+        cut_off(&mut plan, 8000 + 25 * seed, 20_000);
+        let report = run(seed, plan, true);
+        must(&report, reset(&report).len() == 1, "one node survives")
+    }
+    check(scenario, Cover::RaceDelaysFencing);
+}
+
+#[test]
+fn an_unarmed_node_runs_nothing_and_is_not_fenced_by_waiting() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = armed(seed, 3, 0);
+        plan.watchdogs.as_mut().unwrap().timeouts_s[2] = None;
+        cut_off(&mut plan, 8000, 15_000);
+        let report = run(seed, plan, true);
+        let runs_nothing = seen(&report, "EXEC start").iter().all(|(_, node)| *node != "n3");
+        must(&report, runs_nothing && seen(&report, "n3 is fenced").is_empty(), "nothing relies on n3")
+    }
+    check(scenario, Cover::UnarmedNodeGetsNothing);
+}
+
+#[test]
+fn shutdowns_that_end_the_quorum_wait_for_a_slow_stop() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = Plan { policy: ["stop", "freeze"][seed as usize % 2], ..armed(seed, 3, 0) };
+        plan.add_resource("slow", ("priority", "0"), "n3");
+        for m in 0..2 + seed / 2 % 2 {
+            plan.act(8000 + 10 * seed * m, "stop", move |world| _ = world.request(m as usize, Request::Stop));
+        }
+        let report = run(seed, plan, true);
+        must(
+            &report,
+            reset(&report).is_empty() && after(&report, 8.0, "left in order").len() >= 2,
+            "no reset",
+        )
+    }
+    check(scenario, Cover::LastNodeIsNotReset);
+}

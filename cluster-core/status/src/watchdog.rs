@@ -1,0 +1,51 @@
+//! Warnings about watchdogs and sbd disks, from what the nodes announce.
+
+use crate::types::Warning;
+use crate::unsupported::{attribute, online_nodes};
+use rhapsody_cib::{Cib, sbd};
+use rhapsody_watchdog::{ATTRIBUTE, Announcement, LOST_DISKS_ATTRIBUTE};
+
+pub fn warnings(cib: &Cib) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    let mut warn = |code, text: String| warnings.push(Warning { code, text });
+    let waits = !sbd::watchdog_waits(cib).is_empty();
+    let (mut armed, mut not_covered) = (false, Vec::new());
+    for (name, state) in online_nodes(cib) {
+        let announced = attribute(cib, state, ATTRIBUTE).and_then(Announcement::parse);
+        armed |= announced.is_some();
+        // Only our own nodes announce; the CIB may be Pacemaker's.
+        if attribute(cib, state, "#program").is_some() && !announced.is_some_and(|armed| armed.is_diskless())
+        {
+            not_covered.push(name);
+        }
+        if let Some(disks) = attribute(cib, state, LOST_DISKS_ATTRIBUTE) {
+            warn("FENCE_DISK_LOST", format!("{name} cannot read these sbd disks: {}", disks.escape_debug()));
+        }
+        if let Some(misfit) = attribute(cib, state, sbd::MISFIT_ATTRIBUTE) {
+            warn("SBD_SETTINGS_UNSAFE", format!("On {name}, {}", misfit.replace(char::is_control, " ")));
+        }
+    }
+    let has = |name, value| {
+        let mut all = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
+        all.any(|e| cib.attr(e, name) == Some(value))
+    };
+    // A fence_watchdog device may leave nodes out on purpose.
+    if waits && !not_covered.is_empty() && !has("type", sbd::WATCHDOG_AGENT) {
+        let names = not_covered.join(", ");
+        warn(
+            "WATCHDOG_DOES_NOT_FENCE",
+            format!(
+                "stonith-watchdog-timeout cannot fence {names}: that needs an armed watchdog and no sbd disk"
+            ),
+        );
+    }
+    if armed && !waits && !has("class", "stonith") {
+        warn(
+            "WATCHDOG_DOES_NOT_FENCE",
+            "Watchdogs are armed, but a lost node is not fenced: run 'rhapsody property set \
+             stonith-watchdog-timeout=-1', or with a shared disk create a fence_sbd device"
+                .to_owned(),
+        );
+    }
+    warnings
+}
