@@ -99,6 +99,10 @@ openapi: ## regenerates docs/openapi.json from the routes and types
 daemons: programs ## Debian's qdevice, qnetd, pacemaker-remote and sbd under our commands (root; ONLY='qdevice remote sbd')
 	@tests/daemons $(BIN) $(ONLY)
 
+.PHONY: watchdog
+watchdog: programs ## fencing by watchdogs and shared disks, in labs (root)
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live watchdog:: -- --ignored
+
 soak: ## many simulated worlds (SEEDS=50000)
 	RHAPSODY_SEEDS=$(SEEDS) $(CARGO) test --release -p rhapsody-sim -- --nocapture
 

@@ -2,7 +2,7 @@
 //!
 //! The first word that names an agent decides: the program's own name (a link called `IPaddr2`
 //! in a provider's folder) or the first argument (`rhapsody-agent ocf:rhapsody:IPaddr2 start`).
-//! Agents are called by exec only, by our executor or by a real Pacemaker; nothing of the cluster
+//! Agents are called by exec only, by our executor or by a real Pacemaker; little of the cluster
 //! is linked in here, so that an agent starts in a fraction of a millisecond.
 
 mod dummy;
@@ -22,6 +22,9 @@ const AGENTS: &[(&str, Agent)] = &[
     ("ocf:rhapsody:IPaddr2", Agent::Ocf(ip::run)),
     ("ocf:rhapsody:Dummy", Agent::Ocf(dummy::run)),
     ("stonith:fence_rhapsody_lab", Agent::Fence(fence::main)),
+    ("stonith:fence_sbd", Agent::Fence(glue::fence_sbd)),
+    ("stonith:fence_watchdog", Agent::Fence(glue::fence_watchdog)),
+    ("stonith:external/sbd", Agent::Fence(glue::external_sbd)),
     ("stonith:external/ipmi", Agent::Fence(glue::ipmi)),
     ("stonith:external/stonith-helper", Agent::Fence(glue::helper)),
     ("stonith:meatware", Agent::Fence(glue::meatware)),

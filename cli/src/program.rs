@@ -1,4 +1,4 @@
-//! Programs of others on this host: booth, sbd, systemctl.
+//! Programs of others on this host: booth, systemctl.
 
 use std::io::ErrorKind;
 use std::process::Command;

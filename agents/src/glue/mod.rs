@@ -1,11 +1,12 @@
 //! Fence devices by the names that cluster-glue had for them (`stonith:external/ipmi`, ...), so that a
 //! configuration of that time works. What its plugins did is done by the fence agent of today where there
-//! is one.
+//! is one. `fence_sbd` and `fence_watchdog` are built on the same frame.
 
 mod helper;
 mod ipmi;
 mod meatware;
 mod metadata;
+mod sbd;
 
 use crate::fence::options::Options;
 use metadata::Parameter;
@@ -18,7 +19,7 @@ struct Plugin {
     name: &'static str,
     about: &'static str,
     parameters: &'static [Parameter],
-    /// Which parameter names the machines that it fences.
+    /// Which parameter names the machines that it fences; empty if `act` lists them.
     hosts: &'static str,
     /// Does an action to a machine, or says why not.
     act: fn(&str, &Options) -> Result<u8, String>,
@@ -36,6 +37,18 @@ pub fn meatware(args: Vec<String>) -> u8 {
     main(&meatware::PLUGIN, &args)
 }
 
+pub fn fence_sbd(args: Vec<String>) -> u8 {
+    main(&sbd::FENCE_SBD, &args)
+}
+
+pub fn external_sbd(args: Vec<String>) -> u8 {
+    main(&sbd::EXTERNAL_SBD, &args)
+}
+
+pub fn fence_watchdog(args: Vec<String>) -> u8 {
+    main(&sbd::FENCE_WATCHDOG, &args)
+}
+
 fn main(plugin: &Plugin, args: &[String]) -> u8 {
     let done = Options::read(args, std::io::stdin().lock()).and_then(|options| run(plugin, &options));
     done.unwrap_or_else(|text| {
@@ -50,7 +63,7 @@ fn run(plugin: &Plugin, options: &Options) -> Result<u8, String> {
             print!("{}", metadata::text(plugin));
             Ok(OK)
         }
-        "list" => {
+        "list" if !plugin.hosts.is_empty() => {
             hosts(plugin, options)?.for_each(|host| println!("{host},"));
             Ok(OK)
         }

@@ -53,6 +53,15 @@ impl Daemon {
     }
 
     pub async fn state(self, app: &App) -> ServiceState {
+        let unit = self.unit_state(app).await;
+        if self == Daemon::Sbd && sbd::is_built_in(app) {
+            sbd::built_in_state(&app.paths, unit)
+        } else {
+            unit
+        }
+    }
+
+    async fn unit_state(self, app: &App) -> ServiceState {
         if !self.is_installed(app) {
             return ServiceState::default();
         }
@@ -67,7 +76,12 @@ impl Daemon {
     }
 
     /// Stopping or disabling a daemon that is not installed succeeds.
-    pub async fn control(self, app: &App, action: ServiceAction) -> Result<()> {
+    pub async fn control(self, app: &App, mut action: ServiceAction) -> Result<()> {
+        if self == Daemon::Sbd && sbd::is_built_in(app) {
+            sbd::enable_built_in(&app.paths, action == ServiceAction::Enable)?;
+            // The daemon would compete for the watchdog.
+            action = ServiceAction::Disable;
+        }
         let turns_on = matches!(action, ServiceAction::Start | ServiceAction::Enable);
         // A host has no engine until it is a node, and the other two daemons run outside of the cluster.
         let beside_engine =
@@ -110,8 +124,9 @@ pub async fn leave_cluster(app: &App) -> Result<()> {
     if Daemon::Qdevice.supported(app).is_ok() {
         Daemon::Qdevice.control(app, ServiceAction::Stop).await?;
     }
+    sbd::enable_built_in(&app.paths, false)?;
     for daemon in [Daemon::Qdevice, Daemon::Sbd] {
-        if daemon.supported(app).is_ok() && daemon.state(app).await.enabled {
+        if app.engine().capabilities().external_daemons && daemon.state(app).await.enabled {
             daemon.control(app, ServiceAction::Disable).await?;
         }
     }

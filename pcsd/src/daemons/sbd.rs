@@ -1,22 +1,43 @@
 //! sbd on this host: its configuration file, watchdogs and disks.
 
-use rhapsody_host::{Paths, files};
-use rhapsody_rest::daemons::{DiskCheck, WatchdogCheck, sbd_settings};
+use crate::app::App;
+use rhapsody_host::{Paths, Process, files};
+use rhapsody_rest::daemons::{DiskCheck, ServiceState, WatchdogCheck, sbd_settings};
 use rhapsody_text::input::{self, Kind};
+use rhapsody_watchdog::sysconfig::{self, Settings};
 use std::collections::BTreeMap;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
-use std::path::PathBuf;
 
-/// The file that exists, or else the one that the distribution's unit reads.
-fn config_path(paths: &Paths) -> PathBuf {
-    let [sysconfig, default] = paths.sbd();
-    let is_debian = default.exists() || paths.at("/etc/debian_version").exists();
-    if !sysconfig.exists() && is_debian { default } else { sysconfig }
+/// Whether the core holds the watchdog itself, in place of the sbd daemon.
+pub fn is_built_in(app: &App) -> bool {
+    !app.engine().capabilities().external_daemons
+}
+
+/// `unit` is the state of the sbd daemon, which runs beside the core only if it has a disk.
+pub fn built_in_state(paths: &Paths, unit: ServiceState) -> ServiceState {
+    let has_disks = Settings::read(paths).is_ok_and(|settings| !settings.disks.is_empty());
+    let feeder = std::fs::read_to_string(paths.watchdog("pid")).ok().and_then(|text| text.parse().ok());
+    ServiceState {
+        installed: true,
+        enabled: paths.watchdog_enabled().exists() || (unit.enabled && has_disks),
+        running: feeder.is_some_and(Process::is_alive) || unit.running,
+    }
+}
+
+/// Takes effect at the next start of the core.
+pub fn enable_built_in(paths: &Paths, enabled: bool) -> anyhow::Result<()> {
+    if enabled {
+        Settings::read(paths).map_err(anyhow::Error::msg)?;
+        files::write_whole(&paths.watchdog_enabled(), b"", 0o644)?;
+    } else {
+        files::remove(&paths.watchdog_enabled())?;
+    }
+    Ok(())
 }
 
 /// The text of the configuration; `None` where there is none.
 pub fn config(paths: &Paths) -> std::io::Result<Option<String>> {
-    input::optional_file(config_path(paths), Kind::Settings)
+    input::optional_file(sysconfig::path(paths), Kind::Settings)
 }
 
 pub fn settings(paths: &Paths) -> std::io::Result<BTreeMap<String, String>> {
@@ -26,7 +47,7 @@ pub fn settings(paths: &Paths) -> std::io::Result<BTreeMap<String, String>> {
 pub fn write_config(paths: &Paths, text: &str) -> std::io::Result<()> {
     // What could not be read back is not written.
     let text = input::stream(text.as_bytes(), Kind::Settings)?;
-    files::write_whole(&config_path(paths), text.as_bytes(), 0o644)
+    files::write_whole(&sysconfig::path(paths), text.as_bytes(), 0o644)
 }
 
 pub fn check_disk(path: String) -> DiskCheck {

@@ -24,4 +24,5 @@ mod simulate_live;
 mod systemd;
 mod three_nodes;
 mod two_clusters;
+mod watchdog;
 mod yesterdays_files;

@@ -5,9 +5,8 @@ use rhapsody_api::messages;
 use rhapsody_ops::options::{Check, Kind, Options, Table};
 use rhapsody_ops::reports::Reports;
 use rhapsody_rest::daemons::EnableSbd;
+use rhapsody_watchdog::sysconfig::DISKS_MAX;
 
-pub const WATCHDOG_TIMEOUT_DEFAULT_S: u64 = 5;
-const DEVICES_MAX: usize = 3;
 const OPTIONS: &Table = &[
     ("SBD_DELAY_START", Kind::Fits(is_delay, "'yes', 'no' or a number of seconds")),
     ("SBD_STARTMODE", Kind::OneOf(&["always", "clean"])),
@@ -25,6 +24,8 @@ pub type Plan = IndexMap<String, NodeSetup>;
 pub struct NodeSetup {
     pub watchdog: String,
     pub devices: Vec<String>,
+    /// The node's own file, if that is kept.
+    pub existing: Option<String>,
 }
 
 fn is_delay(value: &str) -> bool {
@@ -80,6 +81,7 @@ impl NodeSetup {
         NodeSetup {
             watchdog: watchdog.map_or("/dev/watchdog", String::as_str).to_owned(),
             devices: devices.cloned().unwrap_or_default(),
+            existing: None,
         }
     }
 
@@ -92,37 +94,48 @@ impl NodeSetup {
             Kind::Fits(|path| path.starts_with('/'), "an absolute path").check("device", device, reports);
         }
         match (cluster_has_disks, self.devices.len()) {
-            (true, 1..=DEVICES_MAX) | (false, 0) => {}
+            (true, 1..=DISKS_MAX) | (false, 0) => {}
             (true, 0) => reports.error(messages::sbd_no_device_for_node(node)),
-            (true, _) => reports.error(messages::sbd_too_many_devices_for_node(node, DEVICES_MAX)),
+            (true, _) => reports.error(messages::sbd_too_many_devices_for_node(node, DISKS_MAX)),
             (false, _) => reports.error(messages::sbd_not_used_cannot_set_sbd_options(node, "device")),
         }
     }
 
     /// The node's file: `template` with its comments and other variables, and these set.
     pub fn config(&self, node: &str, options: &Options, template: &str) -> String {
+        if let Some(existing) = &self.existing {
+            return with_variables(existing, options);
+        }
         let derived = [self.devices.join(";"), format!("-n {node}"), "yes".to_owned(), self.watchdog.clone()];
         let mut wanted = options.clone();
         wanted.extend(DERIVED.map(str::to_owned).into_iter().zip(derived));
-        let assignment = |name: &str, value: &str| match value {
-            "" => String::new(),
-            _ if value.chars().all(|c| c.is_ascii_alphanumeric() || "/,._-".contains(c)) => {
-                format!("{name}={value}\n")
-            }
-            _ => format!("{name}=\"{value}\"\n"),
-        };
-        let mut missing = wanted.clone();
-        let mut text = String::new();
-        for line in template.lines() {
-            match line.split_once('=').map(|(name, _)| name.trim()).filter(|name| wanted.contains_key(*name))
-            {
-                Some(name) => text.extend(missing.shift_remove(name).map(|value| assignment(name, &value))),
-                None => text.extend([line, "\n"]),
-            }
-        }
-        text.extend(missing.iter().map(|(name, value)| assignment(name, value)));
-        text
+        with_variables(template, &wanted)
     }
+}
+
+/// An empty value removes the variable.
+fn with_variables(template: &str, wanted: &Options) -> String {
+    let assignment = |name: &str, value: &str| match value {
+        "" => String::new(),
+        _ if value.chars().all(|c| c.is_ascii_alphanumeric() || "/,._-".contains(c)) => {
+            format!("{name}={value}\n")
+        }
+        _ => format!("{name}=\"{value}\"\n"),
+    };
+    let mut missing = wanted.clone();
+    let mut text = String::new();
+    for line in template.lines() {
+        match line
+            .split_once('=')
+            .map(|(name, _)| name.trim().trim_start_matches("export "))
+            .filter(|name| wanted.contains_key(*name))
+        {
+            Some(name) => text.extend(missing.shift_remove(name).map(|value| assignment(name, &value))),
+            None => text.extend([line, "\n"]),
+        }
+    }
+    text.extend(missing.iter().map(|(name, value)| assignment(name, value)));
+    text
 }
 
 #[cfg(test)]

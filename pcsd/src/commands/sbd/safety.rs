@@ -1,6 +1,5 @@
 //! The settings in corosync.conf and the CIB that watchdog fencing depends on.
 
-use super::plan::WATCHDOG_TIMEOUT_DEFAULT_S;
 use crate::commands::{Ctx, Done, cib, conf, live, stored_cib};
 use crate::daemons::{Daemon, sbd};
 use rhapsody_api::messages;
@@ -11,6 +10,8 @@ use rhapsody_ops::options::Options;
 use rhapsody_ops::table::CLUSTER_PROPERTY_SET_PROPERTIES as SET_PROPERTIES;
 use rhapsody_ops::{property, quorum};
 use rhapsody_rest::daemons::sbd_devices;
+use rhapsody_watchdog::sysconfig::Settings;
+use rhapsody_watchdog::timing;
 use std::collections::BTreeMap;
 
 /// The cluster property that turns watchdog fencing on, and its name since Pacemaker 3.0.
@@ -22,8 +23,33 @@ fn settings(ctx: &Ctx) -> Done<BTreeMap<String, String>> {
 
 /// This node's variables, if sbd is enabled.
 pub async fn settings_in_use(ctx: &Ctx) -> Done<Option<BTreeMap<String, String>>> {
-    let in_use = Daemon::Sbd.supported(&ctx.app).is_ok() && Daemon::Sbd.state(&ctx.app).await.enabled;
+    let in_use = match sbd::is_built_in(&ctx.app) {
+        true => ctx.app.paths.watchdog_enabled().exists(),
+        false => Daemon::Sbd.state(&ctx.app).await.enabled,
+    };
     in_use.then(|| settings(ctx)).transpose()
+}
+
+/// The token, and the longest wait for the quorum device's vote.
+fn recovery_ms(conf: &Conf) -> (u64, u64) {
+    let token_ms = conf.settings().token_ms;
+    (token_ms, conf.witness().map_or(0, |witness| witness.vote_wait_ms(token_ms)))
+}
+
+/// The shortest timeout of a diskless watchdog that does not reset the survivors of a fault.
+pub fn timeout_min_s(conf: &Conf) -> u32 {
+    let (token_ms, vote_ms) = recovery_ms(conf);
+    timing::timeout_min_s(token_ms, vote_ms)
+}
+
+/// Refuses settings that the core would not accept, or whose timeout is too short for this corosync.conf.
+pub fn check_settings(ctx: &Ctx, settings: Result<Settings, String>, conf: &Conf) -> Done {
+    let (token_ms, vote_ms) = recovery_ms(conf);
+    let checked = settings.and_then(|settings| match settings.disks.is_empty() {
+        true => timing::check_recovery(settings.timeout_s, token_ms, vote_ms),
+        false => Ok(()),
+    });
+    checked.map_err(|reason| ctx.stop(messages::sbd_settings_unsafe(&reason)))
 }
 
 /// Whether the votes can split evenly, with nothing to decide between the halves.
@@ -50,8 +76,16 @@ pub async fn with_tie_breaker(ctx: &Ctx, conf: Conf, may_change: bool) -> Done<C
     Ok(conf)
 }
 
-/// The same for any change of corosync.conf that makes a tie possible, or makes it worse.
+/// The same for any change of corosync.conf that makes a tie possible, or makes it worse. It also refuses one that
+/// makes a recovery outlast the watchdog.
 pub async fn keep_tie_breaker(ctx: &Ctx, before: &Conf, after: Conf, running: &[String]) -> Done<Conf> {
+    let paths = &ctx.app.paths;
+    if sbd::is_built_in(&ctx.app)
+        && paths.watchdog_enabled().exists()
+        && timeout_min_s(&after) > timeout_min_s(before)
+    {
+        check_settings(ctx, Settings::read(paths), &after)?;
+    }
     let (old, new) = (before.settings().quorum, after.settings().quorum);
     let is_worse = can_tie(&after) && (!can_tie(before) || (new.two_node && !old.two_node));
     if !is_worse || !settings_in_use(ctx).await?.is_some_and(|settings| sbd_devices(&settings).is_empty()) {
@@ -69,8 +103,8 @@ pub async fn check_timeout(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
         };
         // A negative value asks for twice the watchdog's timeout.
         let wait_ms = if value.starts_with('-') { u64::MAX } else { duration::parse_ms(value).unwrap_or(0) };
-        // An engine without watchdog fencing refuses the property itself.
-        if wait_ms == 0 || Daemon::Sbd.supported(&ctx.app).is_err() {
+        // The core checks the property itself, against what each node has announced.
+        if wait_ms == 0 || sbd::is_built_in(&ctx.app) {
             continue;
         }
         if !Daemon::Sbd.state(&ctx.app).await.running {
@@ -78,7 +112,7 @@ pub async fn check_timeout(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
         }
         let watchdog_s =
             settings(ctx)?.get("SBD_WATCHDOG_TIMEOUT").and_then(|text| duration::parse_seconds(text));
-        let watchdog_s = watchdog_s.unwrap_or(WATCHDOG_TIMEOUT_DEFAULT_S);
+        let watchdog_s = watchdog_s.unwrap_or(timing::TIMEOUT_DEFAULT_S.into());
         if wait_ms <= watchdog_s.saturating_mul(1000) {
             return Err(ctx.stop(messages::stonith_watchdog_timeout_too_small(name, value, watchdog_s)));
         }

@@ -5,18 +5,20 @@ use super::{local_config, safety};
 use crate::commands::conf::{self, push};
 use crate::commands::services::{self, all_succeeded};
 use crate::commands::{Ctx, Done, Stop};
-use crate::daemons::Daemon;
+use crate::daemons::{Daemon, sbd};
 use crate::peers::{self, Ask};
 use rhapsody_api::{Message, Report, messages};
+use rhapsody_conf::Conf;
 use rhapsody_ops::options::Options;
 use rhapsody_ops::reports::Reports;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::cluster::NewNode;
 use rhapsody_rest::daemons::{EnableSbd, SbdCheck, ServiceAction, sbd_devices};
 use rhapsody_rest::fencing::DisableSbd;
+use rhapsody_watchdog::sysconfig::Settings;
 use serde_json::json;
 
-pub async fn enable(ctx: &Ctx, request: EnableSbd) -> Done {
+pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
     let skip_offline = request.ignore_offline_nodes || request.force_flags.skip_offline();
     let before = conf::read(ctx)?;
     let names = push::names(&before);
@@ -26,6 +28,10 @@ pub async fn enable(ctx: &Ctx, request: EnableSbd) -> Done {
     services::require(ctx, Daemon::Sbd)?;
     let nodes = push::ask_nodes(ctx, &names, skip_offline).await?;
     plan.retain(|node, _| nodes.reached.contains(node));
+    if sbd::is_built_in(&ctx.app) {
+        keep_existing_files(ctx, &request, &mut plan).await?;
+        fit_timeout(ctx, &plan, &before, &mut request.sbd_options).await?;
+    }
     check_nodes(ctx, &plan, !request.no_watchdog_validation).await?;
     if !plan::has_disks(&plan) {
         let after = safety::with_tie_breaker(ctx, before.clone(), nodes.running.is_empty()).await?;
@@ -42,12 +48,45 @@ pub async fn enable(ctx: &Ctx, request: EnableSbd) -> Done {
     Ok(())
 }
 
+/// A request without paths takes a site's files as they are.
+async fn keep_existing_files(ctx: &Ctx, request: &EnableSbd, plan: &mut Plan) -> Done {
+    if request.default_watchdog.is_some() || !request.watchdog_dict.is_empty() || plan::has_disks(plan) {
+        return Ok(());
+    }
+    let nodes: Vec<String> = plan.keys().cloned().collect();
+    for (node, answer) in
+        peers::ask_all(&ctx.app, &nodes, &Ask::get("remote/get_sbd_config", &ctx.user)).await
+    {
+        let Ok(text) = answer else { continue };
+        let refuse =
+            |reason: String| ctx.fail(Report::error(messages::sbd_settings_unsafe(&reason)).on_node(&node));
+        let Settings { watchdog, disks, .. } = Settings::parse(&text).map_err(refuse)?;
+        plan.insert(node, NodeSetup { watchdog, devices: disks, existing: Some(text) });
+    }
+    let mut reports = Reports::default();
+    plan.iter().for_each(|(node, setup)| setup.check(node, plan::has_disks(plan), &mut reports));
+    pass_on(ctx, reports)
+}
+
+/// Raises a watchdog timeout that is too short, unless the request names it; then it is refused.
+async fn fit_timeout(ctx: &Ctx, plan: &Plan, conf: &Conf, options: &mut Options) -> Done {
+    let template = local_config(ctx, Nothing {}).await?.unwrap_or_default();
+    let needed_s = safety::timeout_min_s(conf);
+    for (node, setup) in plan {
+        let settings = |options: &Options| Settings::parse(&setup.config(node, options, &template));
+        if settings(options).is_ok_and(|settings| settings.disks.is_empty() && settings.timeout_s < needed_s)
+        {
+            options.entry("SBD_WATCHDOG_TIMEOUT".to_owned()).or_insert(needed_s.to_string());
+        }
+        safety::check_settings(ctx, settings(options), conf)?;
+    }
+    Ok(())
+}
+
 pub async fn disable(ctx: &Ctx, request: DisableSbd) -> Done {
     let skip_offline = request.ignore_offline_nodes || request.force_flags.skip_offline();
     let nodes = push::ask_nodes(ctx, &ctx.nodes()?, skip_offline).await?;
-    if Daemon::Sbd.supported(&ctx.app).is_ok() {
-        change_timeout(ctx, &nodes, "remote/set_stonith_watchdog_timeout_to_zero").await?;
-    }
+    change_timeout(ctx, &nodes, "remote/set_stonith_watchdog_timeout_to_zero").await?;
     services::control_on(ctx, &nodes.reached, Daemon::Sbd, ServiceAction::Disable).await?;
     ctx.warning(messages::cluster_restart_required_to_apply_changes());
     Ok(())

@@ -4,19 +4,17 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::program::run;
+use rhapsody_watchdog::disk::{Disk, host_name};
+use rhapsody_watchdog::format::{Command, Header, Slot, Timeouts};
+use rhapsody_watchdog::timing;
+use std::io;
+use std::time::Duration;
 
-/// Timeouts, and the letters by which sbd knows them.
-const TIMEOUTS: &[(&str, &str)] = &[
-    ("allocate-timeout", "-2"),
-    ("loop-timeout", "-3"),
-    ("msgwait-timeout", "-4"),
-    ("watchdog-timeout", "-1"),
-];
+const TIMEOUTS: [&str; 4] = ["allocate-timeout", "loop-timeout", "msgwait-timeout", "watchdog-timeout"];
 const MESSAGES: &[&str] = &["clear", "crashdump", "exit", "off", "reset", "test"];
 
 pub fn setup(context: &mut Context, words: &[String]) -> Done {
-    let (devices, options) = parse(words)?;
+    let (devices, timeouts) = parse(words)?;
     let quoted: Vec<String> = devices.iter().map(|device| format!("'{device}'")).collect();
     let quoted = quoted.join(", ");
     if !context.options.force() {
@@ -25,61 +23,106 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
         )));
     }
     eprintln!("Warning: Everything on {quoted} will be overwritten");
-    let mut line: Vec<&str> = devices.iter().flat_map(|device| ["-d", device]).collect();
-    line.extend(options.iter().flat_map(|(letter, seconds)| [*letter, seconds]));
-    line.push("create");
     eprintln!("Initializing device(s) {}...", devices.join(", "));
-    run("sbd", &line)
-        .map_err(|error| Failure::Message(format!("Initialization of device(s) {quoted} failed: {error}")))?;
+    let failed =
+        |path: &str, error| Failure::Message(format!("Initialization of device(s) '{path}' failed: {error}"));
+    // All are opened before one is overwritten.
+    let disks = devices.iter().map(|path| Disk::open_unused(path).map_err(|error| failed(path, error)));
+    for (disk, path) in disks.collect::<Result<Vec<_>, _>>()?.iter().zip(&devices) {
+        disk.format(timeouts, uuid::Uuid::new_v4().into_bytes()).map_err(|error| failed(path, error))?;
+    }
     eprintln!("Device(s) initialized successfully");
     Ok(())
 }
 
-/// The devices, and what sbd is to be told.
-type Setup<'a> = (Vec<&'a str>, Vec<(&'static str, &'a str)>);
-
-fn parse(words: &[String]) -> Result<Setup<'_>, Failure> {
-    let (mut devices, mut options) = (Vec::new(), Vec::new());
+fn parse(words: &[String]) -> Result<(Vec<&str>, Timeouts), Failure> {
+    let (mut devices, mut given) = (Vec::new(), [None::<u32>; TIMEOUTS.len()]);
     for word in words {
         let (name, value) = word.split_once('=').ok_or_else(usage)?;
         if name == "device" {
             devices.push(value);
             continue;
         }
-        let Some((_, letter)) = TIMEOUTS.iter().find(|(known, _)| *known == name) else {
-            let known: Vec<String> = TIMEOUTS.iter().map(|(name, _)| format!("'{name}'")).collect();
+        let Some(index) = TIMEOUTS.iter().position(|known| *known == name) else {
+            let known: Vec<String> = TIMEOUTS.iter().map(|name| format!("'{name}'")).collect();
             return Err(Failure::Message(format!(
                 "invalid option '{name}', allowed options are: {}",
                 known.join(", ")
             )));
         };
-        if value.is_empty() || !value.bytes().all(|byte| byte.is_ascii_digit()) {
+        given[index] = value.parse().ok();
+        if given[index].is_none() {
             return Err(Failure::Message(format!(
                 "'{value}' is not a valid {name} value, use a non-negative integer"
             )));
         }
-        options.push((*letter, value));
     }
     if devices.is_empty() {
         return Err(Failure::message("No device defined"));
     }
-    Ok((devices, options))
+    let [allocate_s, loop_s, msgwait_s, watchdog_s] = given;
+    let watchdog_s = watchdog_s.unwrap_or(timing::TIMEOUT_DEFAULT_S);
+    let msgwait_s = msgwait_s.unwrap_or(watchdog_s.saturating_mul(2));
+    if watchdog_s == 0 {
+        return Err(Failure::message(
+            "A poison pill is only safe with a watchdog; use watchdog-timeout=1 or more",
+        ));
+    }
+    timing::check_msgwait(msgwait_s, watchdog_s).map_err(Failure::Message)?;
+    Ok((
+        devices,
+        Timeouts { watchdog_s, allocate_s: allocate_s.unwrap_or(2), loop_s: loop_s.unwrap_or(1), msgwait_s },
+    ))
 }
 
 pub fn message(_: &mut Context, words: &[String]) -> Done {
     let [device, node, message] = words else { return Err(usage()) };
-    if !MESSAGES.contains(&message.as_str()) {
+    let Some(command) = Command::named(message) else {
         let known: Vec<String> = MESSAGES.iter().map(|known| format!("'{known}'")).collect();
         return Err(Failure::Message(format!(
             "'{message}' is not a valid message value, use {}",
             known.join(", ")
         )));
-    }
-    run("sbd", &["-d", device, "message", node, message]).map(|_| ()).map_err(|error| {
+    };
+    send(device, node, command).map_err(|error| {
         Failure::Message(format!(
             "Unable to set message '{message}' for node '{node}' on device '{device}': {error}"
         ))
     })
+}
+
+/// Returns when a pill has had the time to take effect.
+fn send(device: &str, node: &str, command: Command) -> io::Result<()> {
+    let (disk, host) = (Disk::open(device)?, host_name());
+    disk.send(if node == "LOCAL" { &host } else { node }, command, &host)?;
+    if command.is_pill() {
+        std::thread::sleep(Duration::from_secs(disk.header()?.timeouts.msgwait_s.into()));
+    }
+    Ok(())
+}
+
+/// The slots, in the columns of `sbd list`.
+pub fn list(device: &str) -> io::Result<String> {
+    let line = |Slot { index, owner, command, sender }| {
+        let command = command.map_or("unknown", Command::name);
+        format!("{index}\t{}\t{command}\t{}\n", owner.escape_debug(), sender.escape_debug())
+    };
+    Ok(Disk::open(device)?.slots()?.into_iter().map(line).collect())
+}
+
+/// The header, with the labels that scripts look for in `sbd dump`.
+pub fn dump(device: &str) -> io::Result<String> {
+    let Header { slots, sector_bytes, timeouts, uuid } = Disk::open(device)?.header()?;
+    let fields = [
+        ("UUID", uuid::Uuid::from_bytes(uuid).to_string()),
+        ("Number of slots", slots.to_string()),
+        ("Sector size", sector_bytes.to_string()),
+        ("Timeout (watchdog)", timeouts.watchdog_s.to_string()),
+        ("Timeout (allocate)", timeouts.allocate_s.to_string()),
+        ("Timeout (loop)", timeouts.loop_s.to_string()),
+        ("Timeout (msgwait)", timeouts.msgwait_s.to_string()),
+    ];
+    Ok(fields.map(|(label, value)| format!("{label:<18} : {value}\n")).concat())
 }
 
 #[cfg(test)]
@@ -87,12 +130,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn timeouts_get_sbds_letters() {
-        let words = ["device=/dev/a", "watchdog-timeout=5", "device=/dev/b", "msgwait-timeout=10"];
-        let words = words.map(str::to_owned);
-        let (devices, options) = parse(&words).unwrap();
-        assert_eq!(devices, ["/dev/a", "/dev/b"]);
-        assert_eq!(options, [("-1", "5"), ("-4", "10")]);
-        assert!(parse(&["watchdog-timeout=5".to_owned()]).is_err());
+    fn msgwait_follows_the_watchdog_and_may_not_be_shorter() {
+        let words = ["device=/dev/a", "watchdog-timeout=15", "device=/dev/b", "msgwait-timeout=20"]
+            .map(str::to_owned);
+        let (devices, timeouts) = parse(&words[..3]).unwrap();
+        assert_eq!((devices, timeouts.msgwait_s), (vec!["/dev/a", "/dev/b"], 30));
+        assert!(parse(&words).is_err() && parse(&words[1..2]).is_err());
     }
 }

@@ -1,10 +1,10 @@
 //! `stonith sbd config`, `status`, `disable`: sbd on all nodes of the cluster.
 
+use super::device::{dump, list};
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::program::run;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::daemons::{sbd_devices as devices, sbd_settings as settings};
@@ -73,9 +73,9 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
     let local = context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})?;
     let Some(text) = local else { return Ok(()) };
     for device in devices(&settings(&text)) {
-        let full = context.options.has("--full").then_some(("SBD header", "dump"));
-        for (title, action) in std::iter::once(("Messages list", "list")).chain(full) {
-            match run("sbd", &["-d", &device, action]) {
+        let full = context.options.has("--full").then(|| ("SBD header", dump(&device)));
+        for (title, read) in std::iter::once(("Messages list", list(&device))).chain(full) {
+            match read {
                 Ok(told) => context.line(format!("\n{title} on device '{device}':\n{}", told.trim_end())),
                 Err(error) => eprintln!("Warning: Unable to read device '{device}': {error}"),
             }

@@ -5,9 +5,11 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::program::run;
+use rhapsody_watchdog::device::Device;
+use rhapsody_watchdog::timing;
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 /// What the kernel tells about each.
 const KERNEL: &str = "/sys/class/watchdog";
@@ -29,11 +31,19 @@ fn watchdogs(folder: &Path) -> Vec<Watchdog> {
         .collect()
 }
 
+/// Old drivers and the lab have only /dev/watchdog.
+fn available() -> Vec<Watchdog> {
+    let mut found = watchdogs(Path::new(KERNEL));
+    found.retain(|watchdog| Path::new(&watchdog.path).exists());
+    let only = Watchdog { path: "/dev/watchdog".to_owned(), identity: String::new() };
+    if found.is_empty() && Path::new(&only.path).exists() { vec![only] } else { found }
+}
+
 pub fn list(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let found = watchdogs(Path::new(KERNEL));
+    let found = available();
     if found.is_empty() {
         context.line("No available watchdog");
         return Ok(());
@@ -50,7 +60,7 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
 
 pub fn test(context: &mut Context, words: &[String]) -> Done {
     let path = match words {
-        [] => match watchdogs(Path::new(KERNEL)).as_slice() {
+        [] => match available().as_slice() {
             [] => return Err(Failure::message("No watchdog available")),
             [one] => one.path.clone(),
             _ => {
@@ -67,9 +77,15 @@ pub fn test(context: &mut Context, words: &[String]) -> Done {
             "The test resets this machine at once, without a shutdown; add --yes to run it",
         ));
     }
-    run("sbd", &["-w", &path, "test-watchdog"])
-        .map(|_| ())
-        .map_err(|error| Failure::Message(format!("Unable to initialize test of the watchdog: {error}")))
+    let failed =
+        |error| Failure::Message(format!("Unable to initialize test of the watchdog: {path}: {error}"));
+    let device = Device::open(Path::new(&path)).map_err(failed)?;
+    let timeout_s = device.set_timeout(timing::TIMEOUT_DEFAULT_S).inspect(|timeout_s| {
+        eprintln!("The watchdog is armed, and should reset this machine in {timeout_s} s");
+        std::thread::sleep(Duration::from_millis(timing::wait_ms(*timeout_s)));
+    });
+    device.disarm().and(timeout_s).map_err(failed)?;
+    Err(Failure::Message(format!("{path} has not reset this machine; do not use it for fencing")))
 }
 
 #[cfg(test)]
