@@ -189,6 +189,10 @@ impl World {
         let Some(server) = &mut self.witness.server else { return };
         call(server, self.now);
         let (outputs, deadline) = (server.take_outputs(), server.deadline());
+        self.carry_out_for_witness(outputs, deadline);
+    }
+
+    fn carry_out_for_witness(&mut self, outputs: Vec<server::Output>, deadline: Option<u64>) {
         for output in outputs {
             match output {
                 server::Output::Send(id, bytes) => {

@@ -3,10 +3,13 @@
 use super::*;
 use rhapsody_node::{Bug, Cover};
 
+/// How many topics there were when the seeds in this file were found.
+const TOPICS: usize = 22;
+
 /// A seed that notices a bug: `known`, or else the first one.
 fn noticed(bug: Bug, what: &str, known: u64) -> Option<(u64, String)> {
     let found = Mutex::new(None::<(u64, String)>);
-    let plan = |seed| Plan { bug: Some(bug), ..Plan::new(seed) };
+    let plan = |seed| Plan { bug: Some(bug), ..Plan::with_topics(seed, TOPICS) };
     let violation = |report: rhapsody_sim::Report| {
         report.failure.and_then(|failure| failure.violations.into_iter().find(|v| v.contains(what)))
     };
@@ -119,7 +122,7 @@ fn random_runs_reach_rare_rules() {
         (Cover::StartParametersRestored, 1),
         (Cover::MigrationEndsRendered, 74),
     ] {
-        let hits = |seed| mark.is_hit_by(|| drop(run(seed, Plan::new(seed), false)));
+        let hits = |seed| mark.is_hit_by(|| drop(run(seed, Plan::with_topics(seed, TOPICS), false)));
         assert!([known].into_iter().chain(1..=1000).any(hits), "no run hits {mark:?}");
     }
 }
