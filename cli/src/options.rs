@@ -73,6 +73,7 @@ pub const OPTIONS: &[(&str, Option<char>, Takes)] = &[
     ("--pacemaker", None, Nothing),
     ("--promoted", None, Nothing),
     ("--quiet", None, Nothing),
+    ("--really", None, Nothing),
     ("--resource", None, Value),
     ("--safe", None, Nothing),
     ("--show-secrets", None, Nothing),

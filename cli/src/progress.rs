@@ -28,6 +28,7 @@ pub enum Awaited {
     /// The named nodes, or all if none is named.
     Start(Vec<String>),
     Stop,
+    FencingTest,
     Idle,
 }
 
@@ -45,6 +46,8 @@ impl Awaited {
         let waits = Wait::parse(&params["wait"]).is_some_and(|wait| wait != Wait::No);
         if name == rest::CLUSTER_START.name || (waits && name == rest::CLUSTER_SETUP.name) {
             Some(Awaited::Start(serde_json::from_value(params["nodes"].clone()).unwrap_or_default()))
+        } else if name == rest::STONITH_TEST.name {
+            Some(Awaited::FencingTest)
         } else if name == rest::CLUSTER_STOP.name {
             Some(Awaited::Stop)
         } else {
@@ -56,6 +59,7 @@ impl Awaited {
         let usual = match self {
             Awaited::Start(_) => "Waiting for the cluster to start",
             Awaited::Stop => "Waiting for the cluster to stop",
+            Awaited::FencingTest => "Waiting for the fencing test",
             Awaited::Idle => "Waiting for the cluster to settle",
         };
         let Some(status) = status else { return usual.to_owned() };
@@ -81,7 +85,7 @@ pub fn during<T>(awaited: Option<Awaited>, host: Option<&str>, request: impl FnO
     let Some(awaited) = awaited else { return request() };
     let terminal =
         std::io::stderr().is_terminal() && std::env::var_os("TERM").is_some_and(|term| term != "dumb");
-    if !terminal && matches!(awaited, Awaited::Idle) {
+    if !terminal && matches!(awaited, Awaited::Idle | Awaited::FencingTest) {
         return request();
     }
     let (running, ended) = channel();

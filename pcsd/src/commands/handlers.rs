@@ -3,8 +3,8 @@
 
 use super::{
     Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, engine,
-    history, hosts, lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd, scsi,
-    services, setup, stored_cib, sync_options, tickets, tokens, transitions, wait,
+    fence_test, history, hosts, lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd,
+    scsi, services, setup, stored_cib, sync_options, tickets, tokens, transitions, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -168,6 +168,8 @@ handlers! {
     STONITH_HISTORY_CLEANUP => history::cleanup;
     STONITH_FENCE => cluster::fence;
     STONITH_CONFIRM => cluster::confirm;
+    STONITH_TEST => fence_test::run;
+    STONITH_TEST_PART => fence_test::probe::part;
     STATUS => cluster::status;
     STATUS_XML => cluster::status_xml;
     STATUS_FULL_CLUSTER_STATUS_PLAINTEXT => cluster::status_text;

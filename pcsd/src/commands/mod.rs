@@ -13,6 +13,7 @@ mod config;
 mod core;
 mod dr;
 pub mod engine;
+mod fence_test;
 mod handlers;
 mod history;
 pub mod hosts;

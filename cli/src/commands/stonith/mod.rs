@@ -8,6 +8,7 @@ pub mod level;
 mod level_edit;
 mod sbd;
 mod scsi;
+mod test;
 mod update;
 
 pub use level::print_after as print_levels_after;
@@ -59,6 +60,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "op add", options: &["-f", "--dry-run", "--force"], run: update::op_add },
         Verb { words: "op delete|remove", options: &["-f", "--dry-run", "--force"], run: update::op_remove },
         Verb { words: "fence", options: &["--off"], run: fence::fence },
+        Verb { words: "test", options: &["--output-format", "--really", "--wait"], run: test::run },
         Verb { words: "confirm", options: &["--force", "--yes"], run: fence::confirm },
         Verb { words: "history", options: &[], run: history::show },
         Verb { words: "history show", options: &[], run: history::show },

@@ -1,0 +1,47 @@
+//! `stonith test`: what would fence each node.
+
+use crate::Done;
+use crate::commands::usage;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::json;
+use rhapsody_rest::STONITH_TEST;
+use rhapsody_rest::fencing::{Test, TestedNode};
+
+pub fn run(context: &mut Context, words: &[String]) -> Done {
+    if words.len() > 1 {
+        return Err(usage());
+    }
+    let format = context.format(&["json", "text"])?;
+    let (really, wait) = (context.options.has("--really"), context.wait_seconds()?);
+    if wait.is_some() && !really {
+        return Err(Failure::message("--wait can only be used with --really"));
+    }
+    let request = Test { node: words.first().cloned(), really, wait_seconds: wait.filter(|s| *s > 0) };
+    let answer = context.ask(STONITH_TEST, &request)?;
+    // A failed test has a result too.
+    if !answer.result.is_null() {
+        let nodes = STONITH_TEST.answer(answer.result.clone()).map_err(Failure::Message)?;
+        match format {
+            "json" => context.line(json::line(&nodes)),
+            _ => context.for_display(nodes).iter().for_each(|node| print(context, node)),
+        }
+        context.flush()?;
+    }
+    context.told(answer).map(drop)
+}
+
+fn print(context: &mut Context, node: &TestedNode) {
+    context.line(format!("{}: {}", node.node, if node.can_be_fenced { "can be fenced" } else { "FAILED" }));
+    for (number, level) in (1..).zip(&node.levels) {
+        for device in &level.devices {
+            let result = if device.works { "ok" } else { "failed" };
+            context.line(format!("  {number}. {}: {result}: {}", device.device, device.detail));
+        }
+    }
+    for (what, ms) in [("fenced", node.fenced_after_ms), ("rejoined", node.rejoined_after_ms)] {
+        if let Some(ms) = ms {
+            context.line(format!("  {what} after {:.1} s", ms as f64 / 1000.0));
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! `stonith test`: checks that each node can be fenced, and by what.
+//!
+//! The members query the devices (`probe`). `verdict` and `risks` evaluate the answers without I/O.
+
+pub mod probe;
+mod reboot;
+mod risks;
+mod sbd;
+#[cfg(test)]
+mod tests;
+mod verdict;
+
+use super::{Ctx, Done, cib, cluster};
+use rhapsody_api::{Report, messages};
+use rhapsody_cib::{Cib, ClusterOptions};
+use rhapsody_conf::Conf;
+use rhapsody_engine::node_state;
+use rhapsody_fencing::FenceAction;
+use rhapsody_fencing::devices::{self, Device};
+use rhapsody_fencing::topology::{self, Level};
+use rhapsody_rest::fencing::{DeviceProbe, Test, TestedNode};
+use std::collections::BTreeMap;
+
+struct Facts {
+    cib: Cib,
+    conf: Conf,
+    now: i64,
+    nodes: Vec<String>,
+    /// The online cluster nodes, this one first.
+    members: Vec<String>,
+    /// Members that could not be asked to query devices.
+    unreachable: Vec<String>,
+    /// With the parameters that they have on this node.
+    devices: Vec<Device>,
+    probes: Vec<DeviceProbe>,
+    /// Of the nodes that have one armed.
+    watchdogs: BTreeMap<String, sbd::Watchdog>,
+    /// The engine is Corosync and Pacemaker with the sbd daemon.
+    external_daemons: bool,
+}
+
+impl Facts {
+    fn new(cib: Cib, conf: Conf, nodes: Vec<String>, members: Vec<String>) -> Facts {
+        let now = jiff::Timestamp::now().as_second();
+        let devices = devices::devices(&cib, members.first().map_or("", String::as_str), now);
+        let (unreachable, probes, watchdogs) = Default::default();
+        Facts {
+            cib,
+            conf,
+            now,
+            nodes,
+            members,
+            unreachable,
+            devices,
+            probes,
+            watchdogs,
+            external_daemons: false,
+        }
+    }
+
+    fn options(&self) -> ClusterOptions<'_> {
+        ClusterOptions::at(&self.cib, self.now)
+    }
+
+    fn device(&self, id: &str) -> Option<&Device> {
+        self.devices.iter().find(|device| device.id == id)
+    }
+
+    fn levels(&self, node: &str) -> Vec<Level> {
+        topology::levels(&self.cib, &self.devices, node, FenceAction::Reboot)
+    }
+
+    fn probes_of(&self, device: &str, node: &str) -> impl Iterator<Item = &DeviceProbe> {
+        self.probes.iter().filter(move |probe| probe.device == device && probe.target == node)
+    }
+
+    /// The time that the cluster gives the device to fence.
+    fn timeout_ms(&self, device: &Device) -> u64 {
+        device.timeout_ms(self.action(), self.options().duration_ms("fencing-timeout"))
+    }
+
+    fn action(&self) -> &'static str {
+        FenceAction::read(self.options().choice("fencing-action")).as_str()
+    }
+}
+
+pub async fn run(ctx: &Ctx, request: Test) -> Done<Vec<TestedNode>> {
+    cluster::check_acls(ctx).await?;
+    let mut facts = read_cluster(ctx).await?;
+    let targets = match &request.node {
+        Some(node) if facts.nodes.contains(node) => vec![node.clone()],
+        Some(node) => return Err(ctx.stop(messages::node_not_found_in_cluster(&[node], &facts.nodes))),
+        None => facts.nodes.clone(),
+    };
+    let quorum = ctx.app.engine().quorum().await.map_err(|error| cluster::refused(ctx, &error))?;
+    if let Some(reason) =
+        reboot::refusal(&facts.conf, &quorum, request.node.as_deref()).filter(|_| request.really)
+    {
+        return Err(ctx.stop(messages::fencing_test_refused(&reason)));
+    }
+    facts.watchdogs = sbd::watchdogs(ctx, &facts).await?;
+    probe::from_members(ctx, &mut facts, &targets).await;
+    let mut tested: Vec<_> = targets.iter().map(|node| verdict::of_node(&facts, node)).collect();
+    risks::all(&facts, &quorum, &tested).into_iter().for_each(|risk| ctx.warning(risk));
+    for node in &mut tested {
+        let result = match verdict::obstacle(&facts, &node.levels) {
+            Some(obstacle) => Err(obstacle.to_owned()),
+            None if request.really => reboot::run(ctx, &facts, node, request.wait_seconds).await,
+            None => Ok(()),
+        };
+        if let Err(reason) = result {
+            ctx.report(Report::error(messages::fencing_test_failed(&node.node, &reason)));
+        }
+    }
+    Ok(tested)
+}
+
+async fn read_cluster(ctx: &Ctx) -> Done<Facts> {
+    let cib = cib::current(ctx).await?;
+    let conf = crate::corosync::text(&ctx.app.paths).ok().flatten().and_then(|text| Conf::parse(&text).ok());
+    let conf = conf.ok_or_else(|| ctx.stop(messages::unable_to_read_corosync_config_no_cluster()))?;
+    let view = ctx.app.engine().members().await.map_err(|error| cluster::refused(ctx, &error))?;
+    let mut members: Vec<_> = view.members.iter().filter(|m| m.online).map(|m| m.name.clone()).collect();
+    members.sort_by_key(|name| *name != view.local);
+    // A guest node has no such resource. It is fenced by stopping its machine.
+    let is_remote = |name: &&str| {
+        cib.resources().is_some_and(|all| {
+            cib.descendants(all)
+                .any(|e| cib.attr(e, "id") == Some(name) && cib.attr(e, "type") == Some("remote"))
+        })
+    };
+    let remote = node_state::all(&cib).map(|(name, _)| name).filter(is_remote).map(str::to_owned);
+    let nodes = view.members.into_iter().map(|member| member.name).chain(remote).collect();
+    let external_daemons = ctx.app.engine().capabilities().external_daemons;
+    Ok(Facts { external_daemons, ..Facts::new(cib, conf, nodes, members) })
+}

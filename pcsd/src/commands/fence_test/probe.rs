@@ -1,0 +1,173 @@
+//! Asks the fence devices about their targets, from the members that would fence them.
+
+use super::{Facts, sbd};
+use crate::app::App;
+use crate::commands::hosts::warn_unreachable;
+use crate::commands::{Ctx, Done, cib, cluster};
+use crate::{cluster_files, peers};
+use futures_util::{StreamExt, stream};
+use rhapsody_agents_catalog::AgentName;
+use rhapsody_agents_run::fence_query::{Query, Reply};
+use rhapsody_agents_run::local_secrets;
+use rhapsody_cib::{ClusterOptions, secrets};
+use rhapsody_fencing::agents::{Agent, parse_list};
+use rhapsody_fencing::bans::is_banned;
+use rhapsody_fencing::devices::{self, Check, Device};
+use rhapsody_host::Process;
+use rhapsody_rest::STONITH_TEST_PART;
+use rhapsody_rest::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
+use std::time::{Duration, Instant};
+
+/// No more members are asked about a target once this many have got an answer.
+const ANSWERS_WANTED: usize = 2;
+const CONCURRENT_DEVICES: usize = 8;
+/// For all queries of one member.
+const MEMBER_TIMEOUT: Duration = Duration::from_secs(300);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+const REASON_CHARS_MAX: usize = 300;
+
+/// One member after the other, because many devices take one connection at a time.
+pub(super) async fn from_members(ctx: &Ctx, facts: &mut Facts, targets: &[String]) {
+    for member in facts.members.clone() {
+        let request = request_for(facts, &member, targets);
+        if request.targets.is_empty() || ctx.reports.is_abandoned() {
+            continue;
+        }
+        match ask(ctx, &member, request).await {
+            Some(answer) => facts.probes.extend(answer.probes),
+            None => facts.unreachable.push(member),
+        }
+    }
+}
+
+pub(super) fn request_for(facts: &Facts, member: &str, targets: &[String]) -> ProbeDevices {
+    let mut request = ProbeDevices::default();
+    for target in targets.iter().filter(|target| *target != member) {
+        let levels = facts.levels(target);
+        for device in facts.devices.iter().filter(|device| !sbd::is_watchdog(device)) {
+            let answers =
+                facts.probes_of(&device.id, target).filter(|p| !matches!(p.result, ProbeResult::Failed(_)));
+            if levels.iter().flatten().any(|used| used.device == device.id)
+                && answers.count() < ANSWERS_WANTED
+                && !is_banned(&facts.cib, &device.id, member, facts.now)
+            {
+                request.targets.entry(device.id.clone()).or_default().push(target.clone());
+            }
+        }
+    }
+    request
+}
+
+pub(super) async fn ask(ctx: &Ctx, member: &str, request: ProbeDevices) -> Option<Probed> {
+    if member == cluster_files::own_name(&ctx.app) {
+        return part(ctx, request).await.ok();
+    }
+    let (names, time) = ([member.to_owned()], ctx.request_time(MEMBER_TIMEOUT));
+    let answers = peers::call_all(&ctx.app, &names, STONITH_TEST_PART, &request, &ctx.user, time).await;
+    let (_, answer) = answers.into_iter().next()?;
+    answer.inspect_err(|error| warn_unreachable(ctx, member, STONITH_TEST_PART.name, error)).ok()
+}
+
+/// This node's queries. Agents and parameters come from the CIB, never from the request.
+pub async fn part(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
+    cluster::check_acls(ctx).await?;
+    let cib = cib::whole(ctx).await?;
+    let (here, now) = (cluster_files::own_name(&ctx.app), jiff::Timestamp::now().as_second());
+    let timeout_ms = ClusterOptions::at(&cib, now).duration_ms("fencing-timeout");
+    let mut jobs = Vec::new();
+    for (id, targets) in request.targets {
+        let Some(device) = devices::device(&cib, &id, &here, now) else { continue };
+        let (app, here) = (ctx.app.clone(), here.clone());
+        let job = move || Prober::new(&app, device, timeout_ms).probe_all(&here, targets);
+        jobs.push(async move { tokio::task::spawn_blocking(job).await.unwrap_or_default() });
+    }
+    Ok(Probed { probes: stream::iter(jobs).buffered(CONCURRENT_DEVICES).concat().await, boot: boot() })
+}
+
+/// A container has its host's boot id, so the start time of init is added.
+fn boot() -> Option<String> {
+    let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    Some(format!("{} {}", id.trim(), Process::of(1)?.started))
+}
+
+struct Prober<'a> {
+    app: &'a App,
+    device: Device,
+    name: AgentName,
+    /// Also an error after a timeout, so that a dead device is waited for only once.
+    agent: Result<Agent, String>,
+    default_timeout_ms: u64,
+    last_query_ms: u64,
+}
+
+impl Prober<'_> {
+    fn new(app: &App, device: Device, default_timeout_ms: u64) -> Prober<'_> {
+        let name = AgentName::stonith(&device.agent);
+        let agent = match app.agents.metadata_text(&name) {
+            Ok(text) if text.contains("<resource-agent") => Ok(Agent::read(&text)),
+            Ok(_) => Err(format!("{} is not a fence agent", device.agent)),
+            Err(reason) => Err(format!("{}: {reason}", device.agent)),
+        };
+        Prober { app, device, name, agent, default_timeout_ms, last_query_ms: 0 }
+    }
+
+    fn probe_all(mut self, here: &str, targets: Vec<String>) -> Vec<DeviceProbe> {
+        let msgwait_s = sbd::msgwait_s(&self.app.paths, &self.device);
+        let probe = |target: String| DeviceProbe {
+            result: self.probe(&target).unwrap_or_else(|reason| ProbeResult::Failed(self.scrub(reason))),
+            elapsed_ms: self.last_query_ms,
+            device: self.device.id.clone(),
+            from: here.to_owned(),
+            target,
+            msgwait_s,
+        };
+        targets.into_iter().map(probe).collect()
+    }
+
+    fn probe(&mut self, target: &str) -> Result<ProbeResult, String> {
+        let agent = self.agent.clone()?;
+        let is_listed = match self.device.check(target, &agent) {
+            Check::List => match self.query("list", None) {
+                Ok(list) => parse_list(&list.stdout).contains(&self.device.port(target).to_ascii_lowercase()),
+                Err(reason) if self.device.must_list() || !agent.has_status => return Err(reason),
+                Err(_) => true,
+            },
+            check => check != Check::No,
+        };
+        if !is_listed {
+            return Ok(ProbeResult::NotListed);
+        }
+        if !agent.has_status {
+            return self.query("monitor", None).map(|_| ProbeResult::Reachable);
+        }
+        Ok(if self.query("status", Some(target))?.is_off { ProbeResult::Off } else { ProbeResult::On })
+    }
+
+    /// Tries twice, because the cluster's monitor may be using the device.
+    fn query(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
+        self.query_once(action, target).or_else(|_| {
+            std::thread::sleep(RETRY_PAUSE);
+            self.query_once(action, target)
+        })
+    }
+
+    fn query_once(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
+        let params = self.device.call(action, target, &self.agent.clone()?);
+        let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms);
+        let query = Query { device: &self.device.id, agent: &self.name, action, params, timeout_ms };
+        let began = Instant::now();
+        let reply = self.app.agents.query_fence_device(&self.app.paths, query);
+        self.last_query_ms = began.elapsed().as_millis() as u64;
+        if let Some(reason) = reply.as_ref().err().filter(|_| self.last_query_ms >= timeout_ms) {
+            self.agent = Err(reason.clone());
+        }
+        reply
+    }
+
+    /// One short line without secrets.
+    fn scrub(&self, reason: String) -> String {
+        let local = local_secrets::values(&self.app.paths.local_secrets(), &self.device.id).collect();
+        let reason = secrets::scrub(secrets::scrub_given(reason, &self.device.params), &local);
+        reason.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(REASON_CHARS_MAX).collect()
+    }
+}

@@ -1,0 +1,142 @@
+//! Fencing by a watchdog or a shared disk. Its agents always report success, so the target is what must be checked.
+
+use super::{Facts, risks};
+use crate::commands::{self, Ctx, Done};
+use rhapsody_cib::sbd::{self, DISKS_ATTRIBUTE, MISFIT_ATTRIBUTE};
+use rhapsody_engine::node_state;
+use rhapsody_fencing::devices::Device;
+use rhapsody_host::Paths;
+use rhapsody_rest::Nothing;
+use rhapsody_watchdog::disk::Disk;
+use rhapsody_watchdog::sysconfig::{self, Settings};
+use rhapsody_watchdog::{ATTRIBUTE, Announcement, LOST_DISKS_ATTRIBUTE, timing};
+use std::collections::BTreeMap;
+
+/// corosync-qdevice's default `timeout`, of which qnetd waits 1.2 times before it drops a silent node.
+const QDEVICE_TIMEOUT_MS: u64 = 10_000;
+
+pub struct Watchdog {
+    pub armed: Announcement,
+    /// The paths of the disks that the node can read.
+    pub disks: Vec<String>,
+}
+
+pub fn is_watchdog(device: &Device) -> bool {
+    device.agent == sbd::WATCHDOG_AGENT
+}
+
+/// `None` for another kind of device. Empty if the agent takes them from sbd's configuration.
+fn disks_of(device: &Device) -> Option<Vec<String>> {
+    let params = device.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    Some(sbd::Device::new(&device.id, &device.agent, params)?.disks)
+}
+
+fn attribute<'a>(facts: &'a Facts, node: &str, name: &str) -> Option<&'a str> {
+    let (_, state) = node_state::all(&facts.cib).find(|(uname, _)| *uname == node)?;
+    node_state::attributes(&facts.cib, state).find(|(key, _)| *key == name).map(|(_, value)| value)
+}
+
+/// What the nodes have announced, or else the configuration of their running sbd daemons.
+pub async fn watchdogs(ctx: &Ctx, facts: &Facts) -> Done<BTreeMap<String, Watchdog>> {
+    let announced = |node: &String| {
+        let paths = |name| sysconfig::disks(attribute(facts, node, name).unwrap_or_default());
+        let (mut disks, lost) = (paths(DISKS_ATTRIBUTE), paths(LOST_DISKS_ATTRIBUTE));
+        disks.retain(|disk| !lost.contains(disk));
+        Some((
+            node.clone(),
+            Watchdog { armed: Announcement::parse(attribute(facts, node, ATTRIBUTE)?)?, disks },
+        ))
+    };
+    let mut found: BTreeMap<_, _> = facts.nodes.iter().filter_map(announced).collect();
+    let is_used = facts.devices.iter().any(|device| is_watchdog(device) || sbd::is_sbd(&device.agent));
+    let may_run_daemon =
+        |node: &str| facts.external_daemons || attribute(facts, node, DISKS_ATTRIBUTE).is_some();
+    if !is_used || !facts.members.iter().any(|node| may_run_daemon(node) && !found.contains_key(node)) {
+        return Ok(found);
+    }
+    let states = commands::sbd::status(ctx, Nothing {}).await?;
+    for (node, text) in commands::sbd::config(ctx, Nothing {}).await? {
+        let is_running =
+            may_run_daemon(&node) && states.get(&node).is_some_and(|state| state.running == Some(true));
+        if let Some(Ok(Settings { timeout_s, disks, slot, .. })) =
+            text.filter(|_| is_running).map(|text| Settings::parse(&text))
+        {
+            let armed =
+                Announcement { timeout_s, disks: disks.len(), slot: slot.unwrap_or_else(|| node.clone()) };
+            found.entry(node).or_insert(Watchdog { armed, disks });
+        }
+    }
+    Ok(found)
+}
+
+pub fn msgwait_s(paths: &Paths, device: &Device) -> Option<u32> {
+    let mut disks = disks_of(device)?;
+    if disks.is_empty() {
+        disks = Settings::read(paths).ok()?.disks;
+    }
+    disks.iter().filter_map(|path| Some(Disk::open(path).ok()?.header().ok()?.timeouts.msgwait_s)).max()
+}
+
+fn watchdog_of<'a>(facts: &'a Facts, node: &str) -> Result<&'a Watchdog, String> {
+    facts
+        .watchdogs
+        .get(node)
+        .ok_or_else(|| format!("{node} reports no armed watchdog; see 'stonith sbd status'"))
+}
+
+pub fn check_wait(facts: &Facts, node: &str) -> Result<String, String> {
+    let configured_ms =
+        sbd::watchdog_wait_ms(&facts.cib, facts.now).ok_or("stonith-watchdog-timeout is not set")?;
+    let armed = &watchdog_of(facts, node)?.armed;
+    if !armed.is_diskless() {
+        return Err(format!("{node} keeps running while it can read its sbd disks"));
+    }
+    if facts.conf.settings().quorum.two_node || risks::ignores_quorum(facts) {
+        return Err("with two_node or no-quorum-policy=ignore, both sides of a split keep running".to_owned());
+    }
+    let wait_ms = match (facts.external_daemons, configured_ms) {
+        (false, _) => {
+            let lease_ms = facts.conf.witness().map_or(0, |witness| witness.lease_ms());
+            configured_ms.max(timing::wait_ms(armed.timeout_s) + lease_ms)
+        }
+        (true, 0) => 2000 * u64::from(armed.timeout_s),
+        (true, _) => timing::check_wait(configured_ms, armed.timeout_s).map(|()| configured_ms)?,
+    };
+    Ok(format!(
+        "armed with a timeout of {} s; the others wait {:.1} s",
+        armed.timeout_s,
+        wait_ms as f64 / 1000.0
+    ))
+}
+
+/// Passes for a device that is not sbd's.
+pub fn check_disk(facts: &Facts, device: &Device, node: &str) -> Result<(), String> {
+    let Some(written) = disks_of(device) else { return Ok(()) };
+    let Watchdog { armed, disks } = watchdog_of(facts, node)?;
+    let shared = written.iter().filter(|disk| disks.contains(disk)).count();
+    if disks.is_empty() || !(written.is_empty() || armed.receives(written.len(), shared)) {
+        return Err(format!("{node} does not read enough of its disks"));
+    }
+    let slot = super::verdict::port(device, node);
+    if !armed.slot.eq_ignore_ascii_case(&slot) {
+        return Err(format!("{node} reads the slot '{}', not '{slot}'; set pcmk_host_map", armed.slot));
+    }
+    Ok(())
+}
+
+pub fn timeout_risk(facts: &Facts, device: &Device, node: &str) -> Option<String> {
+    let timeout_s = facts.watchdogs.get(node)?.armed.timeout_s;
+    let problem = if let Some(misfit) = attribute(facts, node, MISFIT_ATTRIBUTE) {
+        misfit.to_owned()
+    } else if is_watchdog(device) && facts.external_daemons {
+        let qdevice =
+            facts.conf.root().sections("quorum").flat_map(|quorum| quorum.sections("device")).last();
+        let timeout_ms = qdevice.map(|section| section.get("timeout").and_then(|ms| ms.parse().ok()));
+        let vote_ms = timeout_ms.map_or(0, |ms| ms.unwrap_or(QDEVICE_TIMEOUT_MS).saturating_mul(6) / 5);
+        timing::check_recovery(timeout_s, facts.conf.settings().token_ms, vote_ms).err()?
+    } else {
+        timing::check_msgwait(facts.probes_of(&device.id, node).find_map(|probe| probe.msgwait_s)?, timeout_s)
+            .err()?
+    };
+    Some(format!("On {node}, {problem}"))
+}

@@ -1,0 +1,110 @@
+//! Decides from the configuration and the devices' answers whether a node can be fenced.
+
+use super::{Facts, sbd};
+use rhapsody_fencing::agents::Agent;
+use rhapsody_fencing::devices::{Check, Device};
+use rhapsody_rest::fencing::{DeviceProbe, ProbeResult, TestedDevice, TestedLevel, TestedNode};
+
+pub fn of_node(facts: &Facts, node: &str) -> TestedNode {
+    let level = |ids: Vec<String>| {
+        let devices = ids.into_iter().map(|device| {
+            let found = of_device(facts, &device, node);
+            TestedDevice { device, works: found.is_ok(), detail: found.unwrap_or_else(|reason| reason) }
+        });
+        let devices: Vec<_> = devices.collect();
+        TestedLevel { works: !devices.is_empty() && devices.iter().all(|device| device.works), devices }
+    };
+    let levels =
+        facts.levels(node).into_iter().map(|level| level.into_iter().map(|used| used.device).collect());
+    let levels: Vec<_> = levels.map(level).collect();
+    let can_be_fenced = obstacle(facts, &levels).is_none();
+    TestedNode { node: node.to_owned(), can_be_fenced, levels, ..TestedNode::default() }
+}
+
+pub fn obstacle(facts: &Facts, levels: &[TestedLevel]) -> Option<&'static str> {
+    if !facts.options().fencing_enabled() {
+        Some("fencing is turned off (stonith-enabled=false)")
+    } else if levels.is_empty() {
+        Some("no enabled fence device or watchdog covers it")
+    } else {
+        (!levels.iter().any(|level| level.works)).then_some("none of its fencing levels passed")
+    }
+}
+
+fn of_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
+    let device = facts.device(id).ok_or("it is disabled or does not exist")?;
+    if device.excludes(node) {
+        return Err(format!("{node} is not in its pcmk_host_list or pcmk_host_map"));
+    }
+    if sbd::is_watchdog(device) {
+        return sbd::check_wait(facts, node);
+    }
+    sbd::check_disk(facts, device, node)?;
+    if let Some(other) = same_machine(facts, device, node) {
+        return Err(format!(
+            "the same parameters are used for {other}, so one of the two is the wrong machine"
+        ));
+    }
+    let (good, bad): (Vec<_>, Vec<_>) =
+        facts.probes_of(id, node).partition(|probe| problem(facts, probe).is_none());
+    let Some(slowest) = good.iter().max_by_key(|probe| probe.elapsed_ms) else {
+        return Err(bad
+            .iter()
+            .find_map(|probe| problem(facts, probe))
+            .unwrap_or_else(|| not_asked(facts, node)));
+    };
+    let state = match slowest.result {
+        ProbeResult::On => "is on",
+        ProbeResult::Off => "is off",
+        _ => "has no status",
+    };
+    let port = port(device, node);
+    let from = good.iter().map(|probe| probe.from.as_str()).collect::<Vec<_>>().join(", ");
+    Ok(format!("'{port}' {state}, asked from {from} ({}, {} ms)", device.agent, slowest.elapsed_ms))
+}
+
+/// The name under which the agent is given the node.
+pub fn port(device: &Device, node: &str) -> String {
+    let params = device.call("status", Some(node), &Agent::default());
+    params.get("plug").or(params.get("port")).cloned().unwrap_or_else(|| device.port(node))
+}
+
+pub fn problem(facts: &Facts, probe: &DeviceProbe) -> Option<String> {
+    let DeviceProbe { target, from, .. } = probe;
+    match &probe.result {
+        ProbeResult::Failed(reason) => Some(format!("from {from}: {reason}")),
+        ProbeResult::NotListed => Some(format!("the device does not list {target}; see pcmk_host_map")),
+        // An agent that finds the machine off reports success without doing anything.
+        ProbeResult::Off if facts.members.contains(target) => {
+            Some(format!("the device reports 'off' although {target} is running; check its port"))
+        }
+        _ => None,
+    }
+}
+
+fn not_asked(facts: &Facts, node: &str) -> String {
+    match facts.unreachable.iter().find(|member| *member != node) {
+        Some(member) => {
+            format!("not checked, because rhapsody-pcsd on {member} did not answer; run the test there")
+        }
+        None => "no other online node may use it".to_owned(),
+    }
+}
+
+/// Another node for which an agent would get the same address and port.
+fn same_machine<'a>(facts: &'a Facts, device: &Device, node: &str) -> Option<&'a String> {
+    let input = |device: &Device, node: &str| {
+        let mut params = device.call("status", Some(node), &Agent::default());
+        params.remove("nodename");
+        // Without a port, the agent goes by `nodename`.
+        let has_port = !matches!(device.param("pcmk_host_argument"), Some("none" | "nodename"));
+        (has_port && device.check(node, &Agent::default()) == Check::Yes)
+            .then(|| (device.agent.clone(), params))
+    };
+    let own = input(device, node)?;
+    facts.nodes.iter().filter(|other| *other != node).find(|other| {
+        let mut devices =
+            facts.levels(other).into_iter().flatten().filter_map(|used| facts.device(&used.device));
+        devices.any(|device| input(device, other).as_ref() == Some(&own))
+    })
+}
