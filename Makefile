@@ -68,7 +68,7 @@ test-console: programs ## the web console in Chromium, with axe-core (root; ENGI
 screenshots: programs ## the web console in light, dark and narrow, to target/screenshots (root)
 	@tests/console/run screenshots $(BIN) target/screenshots
 
-bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|api|console|machines|reboots|engines; OLDER=PROGRAM)
+bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery; OLDER=PROGRAM)
 	@tests/bench $(RELEASE) $(SHARED)
 
 conformance: programs ## scores by every yardstick that is beside this tree (ONLY='scheduler pcs tools crm live promises')
@@ -102,6 +102,10 @@ daemons: programs ## Debian's qdevice, qnetd, pacemaker-remote and sbd under our
 .PHONY: watchdog
 watchdog: programs ## fencing by watchdogs and shared disks, in labs (root)
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live watchdog:: -- --ignored
+
+.PHONY: recovery
+recovery: setup programs ## the longer live tests of failure detection and `stonith test` (root)
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test::
 
 soak: ## many simulated worlds (SEEDS=50000)
 	RHAPSODY_SEEDS=$(SEEDS) $(CARGO) test --release -p rhapsody-sim -- --nocapture

@@ -1,7 +1,7 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|api|console|machines|reboots|engines] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
 //! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`.
 
@@ -25,10 +25,14 @@ mod live;
 mod machines;
 #[path = "bench/peer.rs"]
 mod peer;
+#[path = "bench/recovery.rs"]
+mod recovery;
 #[path = "bench/scheduler.rs"]
 mod scheduler;
 #[path = "bench/table.rs"]
 mod table;
+#[path = "bench/witness.rs"]
+mod witness;
 #[path = "bench/words.rs"]
 mod words;
 
@@ -63,6 +67,15 @@ fn main() {
     live::measure(&mut table, runs, wanted("ours"), wanted("peer"));
     if wanted("engines") {
         engines::measure(&mut table, runs);
+    }
+    if wanted("split") {
+        witness::measure_split(&mut table, runs);
+    }
+    if wanted("watchdog") {
+        witness::measure_watchdog(&mut table, runs);
+    }
+    if wanted("recovery") {
+        recovery::measure(&mut table, runs);
     }
     if wanted("api") {
         api::measure(&mut table, runs);

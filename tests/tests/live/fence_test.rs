@@ -1,0 +1,59 @@
+//! `stonith test` against the lab's power switch.
+
+use rhapsody_tests::{Cluster, can_run_live, has};
+
+fn check(c: &Cluster, engine: &str) {
+    c.authenticate();
+    c.set_up("site", &["--engine", engine, "--start --enable --wait=180"]);
+    c.refused("n1", "rhapsody stonith test", &["'n1'", "'n2'", "no enabled fence device"]);
+    c.refused("n1", "rhapsody stonith test n9", &["n9"]);
+
+    c.ok("n1", "rhapsody stonith create switch fence_rhapsody_lab pcmk_host_map='n1:n1;n2:typo' --wait=120");
+    let out = c.refused("n1", "rhapsody stonith test", &["'n2'"]).stdout;
+    assert!(out.contains("'n1' is on, asked from n2") && out.contains("no node typo"), "{out}");
+
+    c.ok("n1", "rhapsody stonith update switch pcmk_host_map='n1:n1;n2:n2' --wait=120");
+    c.ok("n2", "touch /run/same-boot");
+    let out = c.on("n1", "rhapsody stonith test");
+    assert_eq!(out.code, 0, "{}", out.all());
+    assert!(engine == "embedded" || out.stderr.contains("Fence race"), "{}", out.all());
+    c.refused("n1", "rhapsody stonith test --really", &["name of the node"]);
+    c.refused("n1", "rhapsody stonith test n1 --really", &["this node"]);
+    c.ok("n2", "test -e /run/same-boot");
+
+    let out = c.ok("n1", "rhapsody stonith test n2 --really --wait=120 --output-format=json");
+    let node = &serde_json::from_str::<serde_json::Value>(&out).unwrap()[0];
+    assert!(node["fenced_after_ms"].as_u64().unwrap() <= node["rejoined_after_ms"].as_u64().unwrap());
+    c.ok("n2", "test ! -e /run/same-boot && rhapsody status");
+}
+
+#[test]
+fn a_wrong_port_is_found_and_only_really_fences() {
+    if can_run_live() {
+        check(&Cluster::boot("fence-test", 2), "embedded");
+    }
+}
+
+#[test]
+#[ignore = "make recovery"]
+fn the_same_on_pacemaker() {
+    if can_run_live() && has("pacemakerd") {
+        let c = Cluster::boot_with("fence-test-pacemaker", 2, &["--systemd"]);
+        c.on_each(|node| drop(c.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
+        check(&c, "pacemaker");
+    }
+}
+
+#[test]
+#[ignore = "make recovery"]
+fn really_fails_unless_the_node_reboots_and_returns() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::boot_with("fence-test-really", 3, &["--cluster"]);
+    c.ok("n1", "rhapsody stonith create switch fence_rhapsody_lab pcmk_reboot_action=status --wait");
+    c.refused("n1", "rhapsody stonith test n3 --really --wait=60", &["did not reboot"]);
+    c.ok("n1", "rhapsody stonith update switch pcmk_reboot_action=off --wait");
+    c.refused("n1", "rhapsody stonith test n3 --really --wait=2", &["not rejoined within 2 s"]);
+    c.refused("n1", "rhapsody stonith test n2 --really", &["no quorum without n2"]);
+}

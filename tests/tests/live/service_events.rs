@@ -1,0 +1,76 @@
+//! Failures are found by their events. The monitors' interval is longer than any test.
+
+use rhapsody_tests::{Cluster, can_run_live, has};
+
+fn node_with(name: &str, resources: &[&str]) -> Cluster {
+    let c = Cluster::boot_with(name, 1, &["--systemd", "--cluster"]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    resources.iter().for_each(|resource| create(&c, resource));
+    c
+}
+
+fn create(c: &Cluster, resource: &str) {
+    c.ok("n1", &format!("rhapsody resource create {resource} op monitor interval=1h --wait=60"));
+}
+
+/// Causes a fault, and waits for the log of the event and of the restart.
+fn recovers(c: &Cluster, resource: &str, fault: &str, event: &str) {
+    c.ok("n1", fault);
+    let lines =
+        [&*format!("monitor of {resource} ran early: {event}"), &format!("Resource {resource} started")];
+    c.shows("n1", "rhapsody log", &lines);
+    c.ok("n1", "rhapsody status wait 60");
+}
+
+fn recovers_from_a_kill(c: &Cluster, resource: &str, program: &str) {
+    // Longer than the pause between two searches for processes.
+    let pid = c.ok("n1", &format!("sleep 0.3; pgrep -ox {program}"));
+    let pid = pid.trim();
+    recovers(c, resource, &format!("kill -KILL {pid} $(pgrep -P {pid})"), &format!("process {pid} "));
+}
+
+#[test]
+fn a_process_an_address_and_a_unit_are_watched() {
+    if !(can_run_live() && has("redis-server") && has("nginx")) {
+        return;
+    }
+    let c = node_with(
+        "events",
+        &["web systemd:nginx", "vip ocf:rhapsody:IPaddr2 ip=10.77.0.100", "db ocf:heartbeat:redis"],
+    );
+    recovers_from_a_kill(&c, "db", "redis-server");
+    recovers(&c, "vip", "ip address del 10.77.0.100/24 dev eth0", "address 10.77.0.100 was removed");
+    recovers(&c, "web", "systemctl kill -s KILL nginx", "nginx.service changed");
+}
+
+#[test]
+#[ignore = "make recovery"]
+fn watches_follow_probes_restarts_and_maintenance() {
+    if !(can_run_live() && has("redis-server") && has("nginx")) {
+        return;
+    }
+    let c = node_with("events-long", &[]);
+    c.ok("n1", "ln -sf /lib/systemd/system/redis-server.service /etc/systemd/system/redis.service");
+    c.ok("n1", "systemctl daemon-reload && nginx");
+    create(&c, "db systemd:redis");
+    create(&c, "web ocf:heartbeat:nginx");
+    recovers_from_a_kill(&c, "web", "nginx");
+
+    c.ok("n1", "kill -KILL $(pgrep -f 'rhapsody-core [n]ode')");
+    c.shows("n1", "rhapsody log", &["ran early", "The cluster starts on this node", "is the DC"]);
+    c.ok("n1", "rhapsody status wait 60");
+    recovers_from_a_kill(&c, "web", "nginx");
+    // The unit's name is an alias.
+    recovers(&c, "db", "systemctl daemon-reexec && systemctl kill -s KILL redis", "redis.service changed");
+
+    c.ok("n1", "ip link add a type veth peer name b && ip link set a up && ip link set b up");
+    create(&c, "link ocf:heartbeat:ethmonitor interface=a link_status_only=true repeat_count=1");
+    for (state, value) in [("down", "value=\"0\""), ("up", "value=\"1\"")] {
+        c.ok("n1", &format!("ip link set b {state}"));
+        c.shows("n1", "attrd_updater -Q -n ethmonitor-a", &[value]);
+    }
+
+    c.ok("n1", "rhapsody resource restart web && rhapsody property set maintenance-mode=true");
+    c.ok("n1", "rhapsody status wait 60 && nginx -s stop && systemctl stop redis && sleep 1");
+    assert_eq!(c.ok("n1", "rhapsody log").matches("ran early").count(), 3);
+}
