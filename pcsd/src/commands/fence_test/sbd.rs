@@ -96,7 +96,10 @@ pub fn check_wait(facts: &Facts, node: &str) -> Result<String, String> {
     }
     let wait_ms = match (facts.external_daemons, configured_ms) {
         (false, _) => {
-            let lease_ms = facts.conf.witness().map_or(0, |witness| witness.lease_ms());
+            let lease_ms = facts
+                .conf
+                .witness()
+                .map_or(0, |witness| witness.lease_ms().max(facts.conf.settings().token_ms));
             configured_ms.max(timing::wait_ms(armed.timeout_s) + lease_ms)
         }
         (true, 0) => 2000 * u64::from(armed.timeout_s),
