@@ -12,7 +12,7 @@ RELEASE := target/release
 SHARED  := ../shared
 
 .DEFAULT_GOAL := help
-.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes daemons clients engines soak fuzz completions rest reference man docs install install-files deb clean
+.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes daemons witness clients engines soak fuzz completions rest reference man docs install install-files deb clean
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -107,11 +107,14 @@ watchdog: programs ## fencing by watchdogs and shared disks, in labs (root)
 recovery: setup programs ## the longer live tests of failure detection and `stonith test` (root)
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test::
 
+witness: programs ## the witness in a lab: changes of the device, stale nodes, Debian's server and client (root; ONLY=own)
+	@tests/witness $(BIN) $(ONLY)
+
 soak: ## many simulated worlds (SEEDS=50000)
 	RHAPSODY_SEEDS=$(SEEDS) $(CARGO) test --release -p rhapsody-sim -- --nocapture
 
 fuzz: ## parsers and the scheduler under random input for a while (SECONDS_EACH=60)
-	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-xml -p rhapsody-cib -p rhapsody-conf --test main -- --nocapture fuzz::
+	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-xml -p rhapsody-cib -p rhapsody-conf -p rhapsody-witness --test main -- --nocapture fuzz::
 	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-scheduler --test main -- --nocapture fuzz:: generated::
 
 completions: ## writes completions/ anew from the commands

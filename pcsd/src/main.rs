@@ -147,6 +147,7 @@ fn serve() -> anyhow::Result<()> {
             tracing::info!("listening on {address}");
         }
         tokio::spawn(app.engines.supervise());
+        tokio::spawn(daemons::witness::supervise(app.paths.clone()));
         tokio::spawn(renewal::run(app.clone()));
         tokio::spawn(commands::api_tokens::keep_synchronized(app.clone()));
         commands::resource::undo_log::recover(&app);

@@ -123,7 +123,6 @@ async fn missing_daemons_can_be_turned_off_but_not_on() {
     for (command, params, expected) in [
         ("rhapsody.qdevice.destroy", json!({}), &[][..]),
         ("qdevice.client_net_destroy", json!({}), &[]),
-        ("rhapsody.qdevice.setup", json!({}), &["QDEVICE_CERTIFICATE_ERROR"]),
         ("rhapsody.qdevice.control", json!({"action": "start"}), &["QDEVICE_NOT_INITIALIZED"]),
         ("rhapsody.cluster.node_add_remote", json!({"node_name": "far"}), &["CLUSTER_REQUEST_FAILED"]),
         (

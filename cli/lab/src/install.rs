@@ -19,7 +19,7 @@ use crate::state::State;
 /// around a container lends it; a systemd leaves that alone to the end.
 pub const PROGRAMS: &str = "/run/host/rhapsody";
 
-const FILES: [(&str, &str); 4] = [
+const FILES: [(&str, &str); 5] = [
     (
         "usr/lib/systemd/system/rhapsody-core.service",
         include_str!("../../../packaging/systemd/rhapsody-core.service"),
@@ -31,6 +31,10 @@ const FILES: [(&str, &str); 4] = [
     (
         "usr/lib/systemd/system/rhapsody-pcsd.service",
         include_str!("../../../packaging/systemd/rhapsody-pcsd.service"),
+    ),
+    (
+        "usr/lib/systemd/system/rhapsody-witness.service",
+        include_str!("../../../packaging/systemd/rhapsody-witness.service"),
     ),
     ("etc/pam.d/rhapsody", include_str!("../../../packaging/pam.d/rhapsody")),
 ];

@@ -24,6 +24,7 @@ pub mod permissions;
 pub mod preview;
 pub mod qdevice;
 mod quorum_device;
+mod quorum_device_status;
 mod quorum_view;
 mod remote_node;
 mod report;

@@ -1,7 +1,7 @@
 //! `qdevice`: the server of a quorum device, and the client's certificates, on this host.
 
 use super::{Ctx, Done, Stop, services};
-use crate::daemons::{Daemon, qdevice, qnetd};
+use crate::daemons::{qdevice, qnetd};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_rest::Nothing;
@@ -18,7 +18,7 @@ pub async fn setup(ctx: &Ctx, request: SetupServer) -> Done {
     ctx.info(messages::qdevice_initialization_success());
     for (wanted, action) in [(request.enable, ServiceAction::Enable), (request.start, ServiceAction::Start)] {
         if wanted {
-            services::control(ctx, Daemon::Qnetd, action).await?;
+            services::control(ctx, qnetd::daemon(&ctx.app.paths), action).await?;
         }
     }
     Ok(())
@@ -26,11 +26,11 @@ pub async fn setup(ctx: &Ctx, request: SetupServer) -> Done {
 
 pub async fn destroy(ctx: &Ctx, request: DestroyServer) -> Done {
     refuse_if_used(ctx, request.force_flags.force()).await?;
-    if Daemon::Qnetd.is_installed(&ctx.app) {
-        services::control(ctx, Daemon::Qnetd, ServiceAction::Stop).await?;
-        services::control(ctx, Daemon::Qnetd, ServiceAction::Disable).await?;
+    let (daemon, existed) = (qnetd::daemon(&ctx.app.paths), qnetd::is_initialized(&ctx.app.paths));
+    if existed {
+        services::control(ctx, daemon, ServiceAction::Stop).await?;
+        services::control(ctx, daemon, ServiceAction::Disable).await?;
     }
-    let existed = qnetd::is_initialized(&ctx.app.paths);
     step(ctx, "remove the certificates", qnetd::destroy(&ctx.app.paths).await)?;
     if existed {
         ctx.info(messages::qdevice_destroy_success());
@@ -44,7 +44,7 @@ pub async fn control(ctx: &Ctx, request: ControlServer) -> Done {
         ServiceAction::Stop => refuse_if_used(ctx, request.force_flags.force()).await?,
         _ => {}
     }
-    services::control(ctx, Daemon::Qnetd, request.action).await
+    services::control(ctx, qnetd::daemon(&ctx.app.paths), request.action).await
 }
 
 pub async fn status(ctx: &Ctx, request: ServerStatus) -> Done<String> {
@@ -66,7 +66,7 @@ pub async fn sign(ctx: &Ctx, request: SignRequest) -> Done<String> {
 
 pub async fn client_setup(ctx: &Ctx, request: SetupClient) -> Done {
     let ca = decode(ctx, &request.ca_certificate)?;
-    step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app.paths, &ca).await)
+    step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)
 }
 
 pub async fn client_import(ctx: &Ctx, request: ImportCertificate) -> Done {
@@ -74,7 +74,7 @@ pub async fn client_import(ctx: &Ctx, request: ImportCertificate) -> Done {
         return Err(ctx.stop(messages::qdevice_not_initialized("qdevice net-client setup")));
     }
     let pkcs12 = decode(ctx, &request.certificate)?;
-    step(ctx, "import the certificate", qdevice::import(&ctx.app.paths, &pkcs12).await)
+    step(ctx, "import the certificate", qdevice::import(&ctx.app, &pkcs12).await)
 }
 
 pub async fn client_destroy(ctx: &Ctx, _: Nothing) -> Done {

@@ -4,12 +4,14 @@
 use super::conf::push::Nodes;
 use super::qdevice::{decode, step};
 use super::services::{self, ask_all, control_on};
-use super::{Ctx, Done, Stop, conf};
-use crate::daemons::{Daemon, qdevice};
+use super::{Ctx, Done, Stop, conf, quorum_device_status};
+use crate::app::App;
+use crate::daemons::{Daemon, node_certificates, qdevice, tool};
 use crate::peers::Ask;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
+use rhapsody_engine::Capabilities;
 use rhapsody_ops::quorum::config::device;
 use rhapsody_rest::daemons::{ClientCertificate, ClientStatus, ServiceAction};
 
@@ -26,17 +28,55 @@ pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> D
     }
     services::require(ctx, Daemon::Qdevice)?;
     check_installed(ctx, after, &nodes.reached).await?;
-    if certificate_authority(after) != certificate_authority(before) {
-        distribute_certificate(ctx, after, &nodes.reached).await?;
+    let old = certificate_authority(before);
+    let Some(server) = certificate_authority(after).filter(|new| old.as_ref() != Some(new)) else {
+        return Ok(());
+    };
+    // The core would refuse the file, but by then the certificates of the old device would be gone.
+    if old.is_some() && qdevice::is_built_in(&ctx.app) && needs_vote(ctx).await {
+        let reason = "these nodes need the vote of the quorum device; start the others before it is replaced";
+        return Err(ctx.stop(messages::corosync_config_reload_error(reason)));
     }
-    Ok(())
+    install(
+        ctx,
+        &nodes.reached,
+        enroll(ctx, &server, &after.settings().cluster_name.unwrap_or_default()).await?,
+    )
+    .await
+}
+
+async fn needs_vote(ctx: &Ctx) -> bool {
+    let quorum = ctx.app.engine().quorum().await;
+    quorum.is_ok_and(|quorum| quorum.members.iter().map(|member| member.votes).sum::<u32>() < quorum.quorum)
+}
+
+/// Why this node could not use the quorum device after a switch to the `target` engine.
+pub fn switch_obstacle(app: &App, target: &Capabilities) -> Option<String> {
+    let conf = Conf::parse(&crate::corosync::text(&app.paths).ok()??).ok()?;
+    device(&conf)?;
+    let needs_certificate = certificate_authority(&conf).is_some();
+    let programs: &[&str] = match (target.external_daemons, needs_certificate) {
+        (true, true) if !qdevice::has_database(&app.paths) => {
+            let text = "corosync-qdevice cannot read the certificate of the quorum device; run 'rhapsody quorum device \
+                        remove', and add the device again after the switch";
+            return Some(text.to_owned());
+        }
+        (true, _) => &["corosync-qdevice"],
+        (false, true) => &["certutil", "pk12util", "openssl"],
+        (false, false) => &[],
+    };
+    let missing = programs.iter().find(|program| tool::find(&app.paths, program).is_err())?;
+    Some(format!("the quorum device needs {missing}, which is not installed"))
 }
 
 /// Once `after` is in force.
 pub async fn activate(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> Done {
     let (old, new) = (device(before), device(after));
-    if old == new || Daemon::Qdevice.supported(&ctx.app).is_err() {
+    if old == new {
         return Ok(());
+    }
+    if qdevice::is_built_in(&ctx.app) {
+        return if new.is_none() { remove_certificates(ctx, nodes).await } else { Ok(()) };
     }
     // The client reads its options only at its start, and the server rejects clients that disagree.
     if old.is_some() {
@@ -47,12 +87,16 @@ pub async fn activate(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> 
         return started.and(control_on(ctx, &nodes.reached, Daemon::Qdevice, ServiceAction::Enable).await);
     }
     control_on(ctx, &nodes.reached, Daemon::Qdevice, ServiceAction::Disable).await?;
+    remove_certificates(ctx, nodes).await
+}
+
+async fn remove_certificates(ctx: &Ctx, nodes: &Nodes) -> Done {
     ask_all(ctx, &nodes.reached, &Ask::get("remote/qdevice_net_client_destroy", &ctx.user)).await.map(drop)
 }
 
 /// Refuses nodes without the client, if the cluster has a quorum device.
 pub async fn check_installed(ctx: &Ctx, conf: &Conf, nodes: &[String]) -> Done {
-    if device(conf).is_none() {
+    if device(conf).is_none() || qdevice::is_built_in(&ctx.app) {
         return Ok(());
     }
     let mut done = Ok(());
@@ -65,13 +109,22 @@ pub async fn check_installed(ctx: &Ctx, conf: &Conf, nodes: &[String]) -> Done {
     done
 }
 
-/// Gives the nodes a certificate of the cluster's quorum device, if that needs one.
+/// Gives new nodes a certificate of the cluster's quorum device, if that needs one.
 pub async fn distribute_certificate(ctx: &Ctx, conf: &Conf, nodes: &[String]) -> Done {
     let Some(server) = certificate_authority(conf) else { return Ok(()) };
-    let (ca, pkcs12) = enroll(ctx, &server, &conf.settings().cluster_name.unwrap_or_default()).await?;
+    let cluster = conf.settings().cluster_name.unwrap_or_default();
+    // All nodes share one key, so the server need not be reachable.
+    let certificates = match node_certificates::read(&ctx.app.paths, &cluster) {
+        Some(own) if qdevice::is_built_in(&ctx.app) => own,
+        _ => enroll(ctx, &server, &cluster).await?,
+    };
+    install(ctx, nodes, certificates).await
+}
+
+async fn install(ctx: &Ctx, nodes: &[String], (ca, identity): (Vec<u8>, Vec<u8>)) -> Done {
     for (path, field, bytes) in [
         ("remote/qdevice_net_client_init_certificate_storage", "ca_certificate", ca),
-        ("remote/qdevice_net_client_import_certificate", "certificate", pkcs12),
+        ("remote/qdevice_net_client_import_certificate", "certificate", identity),
     ] {
         ask_all(ctx, nodes, &Ask::post(path, &ctx.user, &[(field, &BASE64_STANDARD.encode(bytes))])).await?;
     }
@@ -85,16 +138,27 @@ pub async fn distribute_certificate(ctx: &Ctx, conf: &Conf, nodes: &[String]) ->
 async fn enroll(ctx: &Ctx, server: &str, cluster: &str) -> Done<(Vec<u8>, Vec<u8>)> {
     let paths = &ctx.app.paths;
     let ca = ca_certificate(ctx, server).await?;
+    if qdevice::is_built_in(&ctx.app) {
+        let (key, request) = step(ctx, "generate a key", node_certificates::request(cluster))?;
+        let identity = node_certificates::identity(&signed(ctx, server, cluster, &request).await?, &key);
+        let identity = step(ctx, "import the certificate", identity)?;
+        step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)?;
+        step(ctx, "import the certificate", qdevice::import(&ctx.app, &identity).await)?;
+        return Ok((ca, identity));
+    }
     // A working client keeps its certificate, also if a later step fails.
     if !(qdevice::trusts(paths, &ca).await && qdevice::has_certificate(paths, cluster).await) {
-        step(ctx, "store the CA certificate", qdevice::initialize(paths, &ca).await)?;
+        step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)?;
     }
     let request = step(ctx, "generate a key", qdevice::certificate_request(paths, cluster).await)?;
+    let signed = signed(ctx, server, cluster, &request).await?;
+    Ok((ca, step(ctx, "import the certificate", qdevice::accept_signed(paths, &signed).await)?))
+}
+
+async fn signed(ctx: &Ctx, server: &str, cluster: &str, request: &[u8]) -> Done<Vec<u8>> {
     let request = BASE64_STANDARD.encode(request);
     let form = [("certificate_request", request.as_str()), ("cluster_name", cluster)];
-    let signed =
-        fetch(ctx, server, Ask::post("remote/qdevice_net_sign_node_certificate", &ctx.user, &form)).await?;
-    Ok((ca, step(ctx, "import the certificate", qdevice::accept_signed(paths, &signed).await)?))
+    fetch(ctx, server, Ask::post("remote/qdevice_net_sign_node_certificate", &ctx.user, &form)).await
 }
 
 async fn ca_certificate(ctx: &Ctx, server: &str) -> Done<Vec<u8>> {
@@ -115,6 +179,14 @@ async fn fetch(ctx: &Ctx, server: &str, ask: Ask) -> Done<Vec<u8>> {
 }
 
 pub async fn check_local(ctx: &Ctx, request: ClientCertificate) -> Done<bool> {
+    if qdevice::is_built_in(&ctx.app)
+        && node_certificates::read(&ctx.app.paths, &request.cluster_name).is_some()
+    {
+        return Ok(node_certificates::trusts(
+            &ctx.app.paths,
+            &ca_certificate(ctx, &request.qnetd_host).await?,
+        ));
+    }
     Ok(qdevice::has_certificate(&ctx.app.paths, &request.cluster_name).await
         && qdevice::trusts(&ctx.app.paths, &ca_certificate(ctx, &request.qnetd_host).await?).await)
 }
@@ -124,12 +196,23 @@ pub async fn setup_local(ctx: &Ctx, request: ClientCertificate) -> Done {
 }
 
 pub async fn status(ctx: &Ctx, request: ClientStatus) -> Done<String> {
-    if device(&conf::read(ctx)?).is_none() {
+    let conf = conf::read(ctx)?;
+    if device(&conf).is_none() {
         return Err(ctx.stop(messages::qdevice_not_defined()));
     }
-    services::require(ctx, Daemon::Qdevice)?;
-    let status = qdevice::status(&ctx.app.paths, request.verbose).await;
+    let status = match qdevice::is_built_in(&ctx.app) {
+        true => built_in_status(&ctx.app, &conf, request.verbose).await,
+        false => qdevice::status(&ctx.app.paths, request.verbose).await,
+    };
     status.map_err(|error| ctx.stop(messages::qdevice_get_status_error(error)))
+}
+
+async fn built_in_status(app: &App, conf: &Conf, verbose: bool) -> anyhow::Result<String> {
+    let Some(witness) = conf.witness() else {
+        anyhow::bail!(conf.witness_problem().map(|problem| problem.to_string()).unwrap_or_default())
+    };
+    let (quorum, statistics) = (app.engine().quorum().await?, app.engine().statistics().await?);
+    Ok(quorum_device_status::text(&conf.settings(), &witness, &quorum, &statistics["witness"], verbose))
 }
 
 #[cfg(test)]

@@ -3,11 +3,14 @@
 //! Only this module knows which programs provide a quorum device, a watchdog or a remote node. It never
 //! talks to another host: validation and distribution are in `commands`.
 
+mod authority;
+pub mod node_certificates;
 mod nss;
 pub mod qdevice;
 pub mod qnetd;
 pub mod sbd;
 pub mod tool;
+pub mod witness;
 
 use crate::app::App;
 use anyhow::{Result, bail};
@@ -21,6 +24,8 @@ pub enum Daemon {
     Qdevice,
     /// Its server, on a host outside of the cluster.
     Qnetd,
+    /// Our own server.
+    Witness,
     Sbd,
     PacemakerRemote,
 }
@@ -31,6 +36,7 @@ impl Daemon {
         match self {
             Daemon::Qdevice => "corosync-qdevice",
             Daemon::Qnetd => "corosync-qnetd",
+            Daemon::Witness => "rhapsody-witness",
             Daemon::Sbd => "sbd",
             Daemon::PacemakerRemote => "pacemaker_remote",
         }
@@ -38,13 +44,13 @@ impl Daemon {
 
     pub fn is_installed(self, app: &App) -> bool {
         let program = if self == Daemon::PacemakerRemote { "pacemaker-remoted" } else { self.name() };
-        tool::find(&app.paths, program).is_ok()
+        self == Daemon::Witness || tool::find(&app.paths, program).is_ok()
     }
 
     /// Whether the engine of this node can use it, or why not.
     pub fn supported(self, app: &App) -> Result<(), Message> {
         let feature = match self {
-            Daemon::Qnetd => return Ok(()),
+            Daemon::Qnetd | Daemon::Witness => return Ok(()),
             Daemon::Qdevice => Feature::QuorumDevice,
             Daemon::Sbd => Feature::WatchdogFencing,
             Daemon::PacemakerRemote => Feature::RemoteNodes,
@@ -83,11 +89,19 @@ impl Daemon {
             action = ServiceAction::Disable;
         }
         let turns_on = matches!(action, ServiceAction::Start | ServiceAction::Enable);
-        // A host has no engine until it is a node, and the other two daemons run outside of the cluster.
+        // A host has no engine until it is a node, and the other daemons run outside of the cluster.
         let beside_engine =
             matches!(self, Daemon::Qdevice | Daemon::Sbd) && app.paths.corosync_conf().exists();
         if let (true, Err(refusal)) = (turns_on && beside_engine, self.supported(app)) {
             bail!(refusal.message);
+        }
+        match self {
+            Daemon::Witness if !witness::has_unit(&app.paths) => {
+                return witness::control(&app.paths, action).await;
+            }
+            // It runs whenever the core does.
+            Daemon::Qdevice if turns_on && qdevice::is_built_in(app) => return Ok(()),
+            _ => {}
         }
         let has_systemd = app.paths.at(rhapsody_host::system::RUNTIME_UNITS).is_dir();
         match (self.is_installed(app), has_systemd) {

@@ -79,7 +79,7 @@ impl Session<'_> {
     }
 }
 
-fn remove_folder(folder: &Path) -> Result<()> {
+pub fn remove_folder(folder: &Path) -> Result<()> {
     match std::fs::remove_dir_all(folder) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
         done => done.with_context(|| format!("cannot remove {}", folder.display())),

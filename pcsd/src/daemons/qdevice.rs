@@ -1,7 +1,11 @@
 //! The client of the quorum device on this node: its certificates and its status.
+//!
+//! corosync-qdevice keeps them in an NSS database. The embedded core reads [PEM files](node_certificates), and exports
+//! those from the database where there is one.
 
 use super::nss::{self, Database};
-use super::tool;
+use super::{node_certificates, tool};
+use crate::app::App;
 use anyhow::Result;
 use rhapsody_host::Paths;
 use rustls::pki_types::CertificateDer;
@@ -10,17 +14,35 @@ use rustls::pki_types::pem::PemObject;
 const DATABASE: Database =
     Database { folder: "/etc/corosync/qdevice/net/nssdb", script: "corosync-qdevice-net-certutil" };
 
-pub fn is_initialized(paths: &Paths) -> bool {
+/// The core is the client. A host that is in no cluster yet may get either engine, and both can use a database.
+pub fn is_built_in(app: &App) -> bool {
+    let is_open = !app.paths.corosync_conf().exists() && tool::find(&app.paths, DATABASE.script).is_ok();
+    !app.engine().capabilities().external_daemons && !is_open
+}
+
+pub fn has_database(paths: &Paths) -> bool {
     DATABASE.exists(paths)
 }
 
+pub fn is_initialized(paths: &Paths) -> bool {
+    has_database(paths) || paths.qdevice_ca().exists()
+}
+
 /// Starts afresh, trusting this certificate authority.
-pub async fn initialize(paths: &Paths, ca_certificate: &[u8]) -> Result<()> {
-    DATABASE.lock(paths).await.create(&["-i"], Some(ca_certificate)).await
+pub async fn initialize(app: &App, ca_certificate: &[u8]) -> Result<()> {
+    let (paths, database) = (&app.paths, DATABASE.lock(&app.paths).await);
+    if !is_built_in(app) {
+        database.create(&["-i"], Some(ca_certificate)).await?;
+        node_certificates::remove(paths)?;
+    } else if !node_certificates::trusts(paths, ca_certificate) {
+        node_certificates::trust(paths, ca_certificate)?;
+        database.remove()?;
+    }
+    Ok(())
 }
 
 pub async fn destroy(paths: &Paths) -> Result<()> {
-    DATABASE.lock(paths).await.remove()
+    DATABASE.lock(paths).await.remove().and_then(|()| node_certificates::remove(paths))
 }
 
 /// Generates a key; the PKCS#10 request for it.
@@ -34,8 +56,11 @@ pub async fn accept_signed(paths: &Paths, certificate: &[u8]) -> Result<Vec<u8>>
     DATABASE.lock(paths).await.produce(&["-M"], Some(certificate), "qdevice-net-node.p12").await
 }
 
-pub async fn import(paths: &Paths, pkcs12: &[u8]) -> Result<()> {
-    DATABASE.lock(paths).await.run(&["-m"], Some(pkcs12)).await.map(drop)
+pub async fn import(app: &App, bundle: &[u8]) -> Result<()> {
+    if is_built_in(app) && app.paths.qdevice_ca().exists() {
+        return node_certificates::import(&app.paths, bundle).await;
+    }
+    DATABASE.lock(&app.paths).await.run(&["-m"], Some(bundle)).await.map(drop)
 }
 
 async fn certutil(paths: &Paths, words: &[&str]) -> Result<String> {

@@ -109,7 +109,7 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
     c.refused(
         "n1",
         "rhapsody quorum device add model net host=10.77.0.1 algorithm=lms",
-        &["does not support quorum devices"],
+        &["host auth 10.77.0.1"],
     );
     // The only way to a node leads nowhere: it would be lost, and fenced.
     c.refused("n1", "rhapsody cluster link update 0 n3=192.168.8.3", &["n3", "does not have the address"]);

@@ -14,7 +14,7 @@ fn unsafe_settings_are_refused_and_others_are_reported() {
     c.authenticate();
     c.set_up("settings", &[]);
     for node in ["n1", "n2"] {
-        let device = r"s/two_node: 1/device {\n model: net\n net {\n host: 127.0.0.1\n }\n }/";
+        let device = r"s/two_node: 1/device {\n model: disk\n net {\n host: 127.0.0.1\n }\n }/";
         let options = r"s,^totem {,&\n ip_dscp: 46\n keyfile: /etc/corosync/other.key,";
         c.ok(
             node,
@@ -23,7 +23,7 @@ fn unsafe_settings_are_refused_and_others_are_reported() {
             ),
         );
     }
-    c.refused("n1", "rhapsody cluster start", &["`quorum.device` is not supported", "quorum device remove"]);
+    c.refused("n1", "rhapsody cluster start", &["quorum device cannot be used", "`disk`"]);
     c.ok("n1", "rhapsody quorum device remove");
     c.ok("n1", "rhapsody cluster start --all --wait=60");
     c.shows("n1", "rhapsody status", &["totem.ip_dscp in corosync.conf is ignored on n1, n2"]);

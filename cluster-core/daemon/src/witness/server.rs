@@ -67,6 +67,7 @@ impl Shared {
 /// Listens on the first of the `addresses` that works.
 fn serve(paths: Paths, addresses: &[SocketAddr]) -> Result<()> {
     sys::lean_malloc();
+    log::open(&paths.log(), "witness");
     ensure!(paths.witness_ca().exists(), "the witness is not set up; run 'rhapsody qdevice setup model net'");
     let lock = std::fs::File::open(paths.witness())?;
     let is_alone = rustix::fs::flock(&lock, rustix::fs::FlockOperation::NonBlockingLockExclusive).is_ok();

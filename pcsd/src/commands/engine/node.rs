@@ -101,7 +101,9 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
             if let Err(error) = target.check_installed() {
                 return Ok(json!([error.to_string()]));
             }
-            return Ok(json!(target.obstacles(Cib::parse(&cib)?, cluster_files::own_name(app)).await?));
+            let mut obstacles = target.obstacles(Cib::parse(&cib)?, cluster_files::own_name(app)).await?;
+            obstacles.extend(crate::commands::quorum_device::switch_obstacle(app, target.capabilities()));
+            return Ok(json!(obstacles));
         }
         Task::Record(state) => {
             // Once the engine is stopped, it could no longer be detected.
