@@ -11,6 +11,7 @@ mod two_node;
 mod unconfirmed;
 mod unfencing;
 mod watchdogs;
+mod witness;
 
 use rhapsody_node::Cover;
 use rhapsody_node::QuorumConfig;

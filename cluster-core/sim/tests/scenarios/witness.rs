@@ -1,0 +1,224 @@
+//! Clusters with a witness.
+
+use super::*;
+use rhapsody_node::Input;
+use rhapsody_node::format::Versions;
+use rhapsody_sim::world::witness::device;
+use rhapsody_witness::{Algorithm, Settings};
+
+/// Like `check`, with fewer seeds: little here depends on chance.
+fn check_briefly(mark: Cover, scenario: impl Fn(u64) -> Result<(), String>) {
+    let is_hit = mark.is_hit_by(|| {
+        (1..=8).for_each(|seed| scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}")))
+    });
+    assert!(is_hit || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
+}
+
+/// The resource `mine` runs on n1. With odd seeds the witness forgets.
+fn witnessed(seed: u64, nodes: usize) -> Plan {
+    let algorithm = if nodes == 3 { Algorithm::LastManStanding } else { Algorithm::FiftyFiftySplit };
+    let quorum = QuorumConfig { device: Some(device(algorithm, nodes)), ..QuorumConfig::default() };
+    let mut plan = Plan {
+        quorum,
+        policy: "stop",
+        witness_forgets: seed % 2 == 1,
+        ..quiet(seed, nodes, Rack::default())
+    };
+    plan.add_resource("mine", ("priority", "0"), "n1");
+    plan
+}
+
+fn expect(plan: &mut Plan, at: u64, what: &'static str, holds: fn(&World) -> bool) {
+    plan.act(at, "check", move |world| {
+        if !holds(world) {
+            world.checks.violations.push(format!("not so at {at}: {what}"));
+        }
+    });
+}
+
+fn is_quorate(world: &World, m: usize) -> bool {
+    world.machines[m].process.as_ref().is_some_and(|process| process.node.is_quorate())
+}
+
+fn keeps_running(plan: &mut Plan) {
+    for at in (7000..29_000).step_by(10) {
+        expect(plan, at, "mine runs on n1", |world| world.machines[0].active.contains("mine"));
+    }
+}
+
+fn set_device(world: &mut World, device: Option<Settings>) {
+    let mut corosync = world.machines[0].corosync.clone();
+    corosync.version += 1;
+    (corosync.quorum.two_node, corosync.quorum.device) = (device.is_none(), device);
+    world.drive(0, Input::Reload { id: 0, corosync: Box::new(corosync) });
+}
+
+#[test]
+fn the_winner_of_a_split_keeps_its_resources_and_fences_at_once() {
+    check_briefly(Cover::ResourcesHeldForVote, |seed| {
+        let mut plan = witnessed(seed, 2);
+        plan.act(8000, "split", move |world| {
+            world.isolate(1);
+            world.witness.cut.extend((seed > 4).then_some(1));
+        });
+        plan.act(16_000, "the core crashes", |world| restart(world, 0));
+        plan.act(22_000, "the witness restarts", |world| {
+            // One that forgets may give the vote to the node that connects first.
+            world.witness.cut.extend(world.plan.witness_forgets.then_some(1));
+            world.stop_witness(true);
+            world.later(300, World::start_witness);
+        });
+        if plan.witness_forgets {
+            plan.act(15_000, "n2 loses the witness", |world| _ = world.witness.cut.insert(1));
+        }
+        keeps_running(&mut plan);
+        let report = run(seed, plan, true);
+        let is_prompt = after(&report, 8.0, "POWER OFF (fenced)").first().is_some_and(|at| *at < 10.0);
+        must(&report, is_prompt && !fenced(&report).contains(&"n1"), "n2 is fenced within two seconds")
+    });
+}
+
+#[test]
+fn a_whole_cluster_does_not_notice_what_the_witness_does() {
+    for seed in 1..=6 {
+        let mut plan = witnessed(seed, 2 + seed as usize % 3);
+        plan.act(8000, "garbage", |world| world.garble_witness(0, b"HTTP/1.1 400"));
+        plan.act(11_000, "slow", |world| (world.witness.delay_ms, world.witness.disk_ms) = (3000, 9000));
+        plan.act(18_000, "down", |world| world.stop_witness(false));
+        plan.clients = vec![8001, 13_000, 22_000];
+        let report = run(seed, plan, true);
+        let is_calm = ["view_installed", "quorum:"].iter().all(|words| after(&report, 7.0, words).is_empty());
+        must(&report, is_calm && report.acknowledged >= 3, "nothing changes").unwrap();
+    }
+}
+
+#[test]
+fn the_wait_for_a_vote_is_bounded() {
+    check_briefly(Cover::WaitForVoteEnds, |seed| {
+        let mut plan = witnessed(2 * seed, 2);
+        plan.act(8000, "split", |world| {
+            world.witness.disk_ms = 10_000;
+            world.isolate(1);
+        });
+        expect(&mut plan, 11_500, "n1 holds", |world| world.machines[0].active.contains("mine"));
+        expect(&mut plan, 13_000, "n1 has stopped", |world| world.machines[0].active.is_empty());
+        let report = run(seed, plan, true);
+        must(
+            &report,
+            after(&report, 8.0, "POWER OFF").iter().all(|at| *at > 18.0),
+            "no fencing without the vote",
+        )
+    });
+}
+
+/// n1 acknowledges a change alone, and dies.
+fn orphaned_change(seed: u64, witness_forgets: bool) -> Plan {
+    let mut plan = Plan { witness_forgets, fencing: false, ..witnessed(seed, 2) };
+    plan.act(8000, "split", |world| world.isolate(1));
+    plan.act(11_000, "change", |world| drop(world.change(0, |_| {})));
+    plan.act(12_000, "crash", |world| {
+        world.power_off(0, "crash");
+        world.stop_witness(false);
+        world.start_witness();
+    });
+    plan
+}
+
+#[test]
+fn a_node_that_missed_a_change_needs_an_administrator() {
+    check_briefly(Cover::StalePartitionRefused, |seed| {
+        let mut plan = orphaned_change(seed, false);
+        plan.act(15_000, "restart", |world| restart(world, 1));
+        expect(&mut plan, 20_000, "n2 has no quorum", |world| !is_quorate(world, 1));
+        plan.act(21_000, "unblock", |world| world.request(1, Request::CancelWaitForAll));
+        expect(&mut plan, 22_000, "n2 has quorum", |world| is_quorate(world, 1));
+        no_violation(&run(seed, plan, true))
+    });
+}
+
+#[test]
+fn with_a_witness_that_forgets_the_active_node_wins_the_merge() {
+    check_briefly(Cover::UnorderedViewsMerged, |seed| {
+        let mut plan = orphaned_change(seed, true);
+        plan.act(20_000, "change", |world| drop(world.change(1, |_| {})));
+        let report = run(seed, plan, true);
+        must(
+            &report,
+            matches!(seen(&report, "keeps a loser")[..], [(_, "n1")]),
+            "the change of n1 is set aside",
+        )
+    });
+}
+
+#[test]
+fn the_witness_stands_in_for_a_failing_disk() {
+    check_briefly(Cover::ChangeAwaitsWitness, |seed| {
+        let mut plan = witnessed(2 * seed, 2);
+        plan.act(8000, "change", |world| {
+            world.machines[1].disk.refuses_until = 30_000;
+            world.change(0, |_| {});
+        });
+        plan.act(12_000, "power cut", |world| {
+            (0..2).for_each(|m| world.power_off(m, "crash"));
+            world.boot(1);
+        });
+        expect(&mut plan, 20_000, "n2 has no quorum", |world| !is_quorate(world, 1));
+        let report = run(seed, plan, true);
+        must(&report, report.acknowledged > 0, "the change is acknowledged")
+    });
+}
+
+#[test]
+fn the_device_changes_without_a_stop_and_stays_while_it_is_needed() {
+    check_briefly(Cover::DeviceChangeRefused, |seed| {
+        let mut plan = witnessed(seed, 2);
+        plan.act(8000, "remove", |world| set_device(world, None));
+        plan.act(10_000, "add", |world| set_device(world, Some(device(Algorithm::FiftyFiftySplit, 2))));
+        plan.act(14_000, "n2 leaves", |world| world.request(1, Request::Stop));
+        plan.act(18_000, "update", |world| set_device(world, Some(device(Algorithm::LastManStanding, 2))));
+        plan.act(24_000, "remove", |world| set_device(world, None));
+        expect(&mut plan, 28_000, "three changes apply", |world| world.machines[0].corosync.version == 4);
+        keeps_running(&mut plan);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).is_empty(), "no node is fenced")
+    });
+}
+
+#[test]
+fn the_device_does_not_count_beside_older_nodes() {
+    check_briefly(Cover::DeviceIgnoredByMember, |seed| {
+        let mut plan = witnessed(seed, 3);
+        plan.act(1, "n2 and n3 are older", |world| {
+            for machine in &mut world.machines[1..] {
+                (machine.speaks, machine.corosync.quorum.device) = (Versions(1, 1), None);
+            }
+        });
+        plan.act(7000, "update", |world| set_device(world, Some(device(Algorithm::FiftyFiftySplit, 3))));
+        plan.act(8000, "split", |world| world.isolate(0));
+        expect(&mut plan, 20_000, "the majority continues", |world| {
+            !is_quorate(world, 0) && is_quorate(world, 1)
+        });
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "upgrade all nodes first").len() == 1, "the update is refused")
+    });
+}
+
+#[test]
+fn only_a_shutdown_that_a_member_saw_spares_a_node_after_a_gap_in_quorum() {
+    check_briefly(Cover::PossibleHoldersDistrusted, |seed| {
+        let (mut plan, is_lost) = (witnessed(seed, 3), seed > 4);
+        plan.act(8000, "n3 leaves", |world| world.request(2, Request::Stop));
+        plan.act(11_000, "the witness fails", |world| world.stop_witness(false));
+        plan.act(14_000, "n2 goes", move |world| match is_lost {
+            true => world.power_off(1, "crash"),
+            false => world.request(1, Request::Stop),
+        });
+        plan.act(17_000, "the witness returns", World::start_witness);
+        let report = run(seed, plan, true);
+        must(
+            &report,
+            fenced(&report).contains(&"n3") == is_lost,
+            "n3 is fenced if it could have had the vote",
+        )
+    });
+}
