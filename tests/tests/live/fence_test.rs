@@ -40,6 +40,13 @@ fn the_same_on_pacemaker() {
     if can_run_live() && has("pacemakerd") {
         let c = Cluster::boot_with("fence-test-pacemaker", 2, &["--systemd"]);
         c.on_each(|node| drop(c.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
+        // Pacemaker exits on a node that is back before its own fencing is confirmed.
+        c.ok("n2", "mkdir -p /etc/systemd/system/corosync.service.d");
+        c.write(
+            "n2",
+            "/etc/systemd/system/corosync.service.d/slow.conf",
+            "[Service]\nExecStartPre=sleep 10\n",
+        );
         check(&c, "pacemaker");
     }
 }

@@ -63,11 +63,11 @@ fn watches_follow_probes_restarts_and_maintenance() {
     // The unit's name is an alias.
     recovers(&c, "db", "systemctl daemon-reexec && systemctl kill -s KILL redis", "redis.service changed");
 
-    c.ok("n1", "ip link add a type veth peer name b && ip link set a up && ip link set b up");
-    create(&c, "link ocf:heartbeat:ethmonitor interface=a link_status_only=true repeat_count=1");
+    c.ok("n1", "ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up");
+    create(&c, "link ocf:heartbeat:ethmonitor interface=v0 link_status_only=true repeat_count=1");
     for (state, value) in [("down", "value=\"0\""), ("up", "value=\"1\"")] {
-        c.ok("n1", &format!("ip link set b {state}"));
-        c.shows("n1", "attrd_updater -Q -n ethmonitor-a", &[value]);
+        c.ok("n1", &format!("ip link set v1 {state}"));
+        c.shows("n1", "attrd_updater -Q -n ethmonitor-v0", &[value]);
     }
 
     c.ok("n1", "rhapsody resource restart web && rhapsody property set maintenance-mode=true");

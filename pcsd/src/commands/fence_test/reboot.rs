@@ -13,6 +13,8 @@ use std::time::{Duration, Instant};
 
 const WAIT_DEFAULT_S: u64 = 600;
 const WAIT_MAX_S: u64 = 86_400;
+/// A node must stay online this long, because the CIB may still show its state from before the fencing.
+const STABLE: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(250);
 
 pub fn keeps_quorum(conf: &Conf, quorum: &Quorum, without: &str) -> bool {
@@ -74,17 +76,13 @@ pub async fn run(
     }
 
     let wait_s = wait_s.unwrap_or(WAIT_DEFAULT_S).min(WAIT_MAX_S);
-    let deadline = Instant::now() + Duration::from_secs(wait_s);
-    while has_rejoined(ctx, node, &before).await != Some(true) {
-        if Instant::now() >= deadline || ctx.reports.is_abandoned() {
-            return Err(format!(
-                "it was fenced, but has not rejoined within {wait_s} s; check that it has power and \
-                 that the cluster starts at boot ('cluster enable')"
-            ));
-        }
-        tokio::time::sleep(POLL).await;
-    }
-    tested.rejoined_after_ms = Some(began.elapsed().as_millis() as u64);
+    let rejoined = await_rejoin(ctx, node, &before, Duration::from_secs(wait_s)).await.ok_or_else(|| {
+        format!(
+            "it was fenced, but has not rejoined within {wait_s} s; check its power and its log, and that \
+             the cluster starts at boot ('cluster enable')"
+        )
+    })?;
+    tested.rejoined_after_ms = Some((rejoined - began).as_millis() as u64);
     // A node that learns that it was declared fenced also leaves and rejoins.
     let cuts_power = devices.iter().any(|device| !device.unfences);
     if cuts_power && boot.is_some() && boot == boot_of(ctx, node).await {
@@ -96,6 +94,19 @@ pub async fn run(
 
 async fn boot_of(ctx: &Ctx, node: &str) -> Option<String> {
     probe::ask(ctx, node, ProbeDevices::default()).await?.boot
+}
+
+async fn await_rejoin(ctx: &Ctx, node: &str, before: &Members, timeout: Duration) -> Option<Instant> {
+    let (deadline, mut since) = (Instant::now() + timeout, None::<Instant>);
+    while (since.is_some() || Instant::now() < deadline) && !ctx.reports.is_abandoned() {
+        let is_back = has_rejoined(ctx, node, before).await == Some(true);
+        since = is_back.then(|| since.unwrap_or_else(Instant::now));
+        if since.is_some_and(|at| at.elapsed() >= STABLE) {
+            return since;
+        }
+        tokio::time::sleep(POLL).await;
+    }
+    None
 }
 
 async fn has_rejoined(ctx: &Ctx, node: &str, before: &Members) -> Option<bool> {
