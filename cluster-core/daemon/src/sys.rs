@@ -146,6 +146,33 @@ pub fn lock_memory() -> bool {
         && mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT).is_ok()
 }
 
+/// Where [`lock_memory`] fails: locks the present mappings as far as the limit allows, data before code. Returns true if
+/// that is all of them.
+pub fn lock_within_limit() -> bool {
+    /// A locked stack can only grow within the limit.
+    const RESERVE_BYTES: u64 = 512 << 10;
+    let limit = rustix::process::getrlimit(rustix::process::Resource::Memlock).current;
+    let mut room = limit.unwrap_or(u64::MAX).saturating_sub(RESERVE_BYTES);
+    let Ok(maps) = std::fs::read_to_string("/proc/self/maps") else { return false };
+    let mapping = |line: &str| {
+        let (range, rights) = line.split_once(' ').filter(|(_, rights)| rights.starts_with('r'))?;
+        let (start, end) = range.split_once('-')?;
+        let (start, end) = (u64::from_str_radix(start, 16).ok()?, u64::from_str_radix(end, 16).ok()?);
+        Some((!rights.starts_with("rw"), start, end - start))
+    };
+    let mut mappings: Vec<_> = maps.lines().filter_map(mapping).collect();
+    mappings.sort_unstable();
+    let mut is_complete = true;
+    for (_, start, bytes) in mappings {
+        // SAFETY: locking neither reads nor changes the memory, and fails for a range that is no longer mapped.
+        let is_locked = bytes <= room
+            && unsafe { libc::mlock2(start as *const _, bytes as usize, libc::MLOCK_ONFAULT) } == 0;
+        room -= if is_locked { bytes } else { 0 };
+        is_complete &= is_locked;
+    }
+    is_complete
+}
+
 /// Few malloc arenas: many small threads, little memory.
 pub fn lean_malloc() {
     #[cfg(target_env = "gnu")]

@@ -13,8 +13,8 @@ use std::time::{Duration, Instant};
 
 /// How long the last disks are awaited once a majority is there.
 const ALL_DISKS_TIME: Duration = Duration::from_millis(1500);
-/// Storage may appear some time after the boot.
-const MAJORITY_TIME: Duration = Duration::from_secs(20);
+/// Storage may appear some time after the boot. `cluster start` must still be waiting, to show the error.
+const MAJORITY_TIME: Duration = Duration::from_secs(8);
 
 /// Returns the device with the timeout that it reports. After an error it is not armed.
 pub fn arm(paths: &Paths, settings: &Settings, readers: &Readers) -> anyhow::Result<(Device, u32)> {

@@ -62,6 +62,12 @@ pub fn run(paths: &Paths, node: &str, node_id: u32) -> anyhow::Result<()> {
     states.write(&before)?;
     match Shell::start(paths, node, node_id, before.armed.clone()) {
         Ok(mut shell) => {
+            if !sys::lock_memory() && !sys::lock_within_limit() {
+                shell.log.warn(
+                    "RLIMIT_MEMLOCK leaves some memory unlocked, so heavy paging can reset this machine"
+                        .to_owned(),
+                );
+            }
             shell.serve(&grants, &states, before.fenced);
             states.write(&State::default())?;
             log::info("the watchdog is disarmed");
@@ -84,9 +90,6 @@ impl Shell {
         inherited: Option<(Settings, Announcement)>,
     ) -> anyhow::Result<Shell> {
         let _ = std::fs::write("/proc/self/oom_score_adj", "-1000");
-        if !sys::lock_memory() {
-            log::warning("memory cannot be locked, so heavy swapping can reset this machine");
-        }
         let _ = sys::real_time(PRIORITY);
         let (to_log, lines) = sync_channel::<String>(32);
         spawn("log", move || lines.into_iter().for_each(log::warning)).context("cannot start a thread")?;
