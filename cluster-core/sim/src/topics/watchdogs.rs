@@ -65,11 +65,13 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     let disks = *rng.pick(if plan.quorum.is_two_node() { &[1, 1, 2, 3, 3] } else { &[0, 0, 0, 1, 3] });
     let vote_ms = plan.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms);
     let (nodes, timeout_s) = (plan.nodes as u64, timing::timeout_min_s(1000, vote_ms));
+    // They are expected on every node, and one without a watchdog gets nothing.
+    let has_clones = plan.more_resources.contains("<clone");
     let watchdogs = arm(plan, timeout_s, disks);
     watchdogs.boot_ms = *rng.pick(&[200, 3000, 6000]);
     let (mut m, mut at) = (rng.below(nodes) as usize, rng.between(FIRST_MS, LAST_MS - 14_000));
     // One device rounds its timeout up, or is missing.
-    let is_missing = nodes > 2 && rng.percent(10);
+    let is_missing = nodes > 2 && rng.percent(10) && !has_clones;
     watchdogs.timeouts_s[m] = (!is_missing).then_some(timeout_s + rng.below(3) as u32);
     for _ in 0..rng.between(1, 4) {
         let (name, fault) = *rng.pick(if disks == 0 { &FAULTS[..DISKLESS_FAULTS] } else { &FAULTS });
