@@ -9,8 +9,8 @@ const RESET_TIME: Duration = Duration::from_secs(8);
 const ENABLE: &str = "rhapsody stonith sbd enable --no-watchdog-validation";
 const START: &str = "rhapsody cluster start --all --wait=60";
 
-fn set_up(name: &str) -> Cluster {
-    let c = Cluster::boot_with(name, 3, &["--watchdog"]);
+fn set_up(name: &str, lab_options: &[&str]) -> Cluster {
+    let c = Cluster::boot_with(name, 3, lab_options);
     c.authenticate();
     c.set_up(name, &[]);
     c
@@ -38,12 +38,14 @@ fn a_hung_core_resets_its_node_but_a_crash_or_an_upgrade_does_not() {
     if !can_run_live() {
         return;
     }
-    let c = set_up("watchdog");
+    // Without systemd, pcsd would restart a detached core at once.
+    let c = set_up("watchdog", &["--watchdog", "--systemd"]);
     c.refused("n1", &format!("{ENABLE} SBD_WATCHDOG_TIMEOUT=1"), &["SBD_WATCHDOG_TIMEOUT=2"]);
     c.ok("n1", &format!("{ENABLE} watchdog=/dev/missing"));
     c.refused("n1", "rhapsody cluster start", &["cannot arm the watchdog", "/dev/missing"]);
     c.ok("n1", &format!("{ENABLE} watchdog=/dev/watchdog && {START}"));
     c.shows("n1", "rhapsody stonith sbd status", &["n3: YES | YES | YES"]);
+    c.ok("n1", "read pid rest < /run/rhapsody/watchdog/pid && grep -E 'VmLck:.*[1-9]' /proc/$pid/status");
     c.refused("n1", "crm_attribute -n stonith-watchdog-timeout -v 4", &["use 7s"]);
     c.ok("n1", "rhapsody property set stonith-watchdog-timeout=-1");
     c.refused("n1", "rhapsody property set no-quorum-policy=ignore", &["both sides"]);
@@ -64,7 +66,7 @@ fn a_hung_core_resets_its_node_but_a_crash_or_an_upgrade_does_not() {
     c.must(&["boot", "n3"]);
     c.ok("n3", "rhapsody cluster start --wait=60");
     c.ok("n1", "rhapsody stonith create watchdog fence_watchdog pcmk_host_list=n1");
-    c.refused("n3", "rhapsody stonith fence n2", &["n2"]);
+    c.refused("n3", "rhapsody stonith fence n2", &["no device can fence it"]);
     c.ok("n3", "rhapsody stonith fence n1");
     c.ok("n2", "rhapsody cluster stop --force");
     std::thread::sleep(RESET_TIME);
@@ -102,7 +104,7 @@ fn two_of_three_disks_fence_without_the_sbd_package() {
     if !can_run_live() || !has("losetup") {
         return;
     }
-    let c = set_up("sbd-disks");
+    let c = set_up("sbd-disks", &["--watchdog"]);
     let _disks = ["a", "b", "c"].map(|name| SharedDisk::new(&c, name));
     for node in c.nodes() {
         c.ok(node, "test ! -e /usr/sbin/sbd || mount --bind /dev/null /usr/sbin/sbd");

@@ -25,6 +25,8 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::Duration;
 
 const PRIORITY: i32 = 50;
+/// A shorter pause in feeding is not logged, because every join has one.
+const QUIET_MS: u64 = 500;
 const STACK_BYTES: usize = 128 << 10;
 
 /// Logs from another thread, because the log's disk may hang.
@@ -119,6 +121,7 @@ impl Shell {
         let mut state =
             State { armed: Some((self.settings.clone(), self.armed.clone())), fenced, ..State::default() };
         let (mut grant, mut written, mut last_problem) = (None, State::default(), None);
+        let mut fed_at = clock::mono_ms();
         let all_read_by = clock::mono_ms() + timing::disk_lease_ms(self.armed.timeout_s);
         loop {
             for reading in self.readers.readings.try_iter() {
@@ -142,7 +145,10 @@ impl Shell {
                 (Action::Starve(cause), _) => Some(cause.to_string()),
                 (_, done) => done.err().map(|error| format!("{}: {error}", self.settings.watchdog)),
             };
-            if problem != last_problem {
+            if problem.is_none() {
+                fed_at = now;
+            }
+            if problem != last_problem && (problem.is_none() || now >= fed_at + QUIET_MS) {
                 let text = problem.as_ref().map_or("fed again".to_owned(), |why| format!("not fed: {why}"));
                 self.log.warn(format!("the watchdog is {text}"));
                 last_problem = problem;
