@@ -73,6 +73,7 @@ pub enum Cover {
     TieBreakerAwaitsDisks,
     ResourcesHeldForVote,
     WaitForVoteEnds,
+    VoteNoLongerNeeded,
     StalePartitionRefused,
     ChangeAwaitsWitness,
     UnorderedViewsMerged,

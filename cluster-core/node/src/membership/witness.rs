@@ -194,6 +194,14 @@ impl Membership {
         }
         self.hold(cx, view.witness.map_or(0, |arbitration| arbitration.hold_ms));
         self.witness.was_quorate |= view.quorum.quorate;
+        // Only the previous corosync.conf needed the vote, and that no longer counts.
+        if view.quorum.quorate
+            && view.needs_vote()
+            && quorum::judge(&cx.config, &self.quorum, &view.ids()).quorate
+        {
+            cover!(VoteNoLongerNeeded);
+            self.break_view();
+        }
         self.report_to_witness(cx);
     }
 }
@@ -316,9 +324,19 @@ impl<'a> Cluster<'a> {
                 "a member runs a version that cannot count a quorum device; upgrade all nodes first",
             );
         }
-        (view.needs_vote() && !held.has_same_witness(&next.quorum)).then_some(
-            "these nodes need the vote of the quorum device, which the absent ones could get instead; start those \
-             before the device is removed or replaced",
+        if held.has_same_witness(&next.quorum) {
+            return None;
+        }
+        if view.needs_vote() {
+            return Some(
+                "these nodes need the vote of the quorum device, which the absent ones could get instead; start those \
+                 before the device is removed or replaced",
+            );
+        }
+        let config = Config { corosync: next.clone(), ..self.config.clone() };
+        let memory = quorum::Memory { waited: true, ..quorum::Memory::default() };
+        (next.quorum.device.is_some() && !quorum::judge(&config, &memory, &view.ids()).quorate).then_some(
+            "these nodes would depend on a quorum device that they have never reached; start the absent ones first",
         )
     }
 }

@@ -35,6 +35,8 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         plan.power_on.push(0);
     }
     let is_lms = plan.nodes % 2 == 1 || rng.percent(25);
+    // A lone node has the only copy of its changes, which no protocol can restore.
+    plan.acts.retain(|act| !(is_lms && act.name == "a crash tears a file"));
     let mut device =
         device(if is_lms { Algorithm::LastManStanding } else { Algorithm::FiftyFiftySplit }, plan.nodes);
     device.tie_breaker = *rng.pick(&[TieBreaker::Lowest, TieBreaker::Highest, TieBreaker::Node(2)]);

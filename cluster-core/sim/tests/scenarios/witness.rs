@@ -41,9 +41,14 @@ fn is_quorate(world: &World, m: usize) -> bool {
 }
 
 fn keeps_running(plan: &mut Plan) {
-    for at in (7000..29_000).step_by(10) {
-        expect(plan, at, "mine runs on n1", |world| world.machines[0].active.contains("mine"));
+    fn watch(world: &mut World) {
+        if !world.machines[0].active.contains("mine") {
+            world.checks.violations.push(format!("mine does not run on n1 at {}", world.now));
+        } else if !world.end_of_faults {
+            world.later(2, watch);
+        }
     }
+    plan.act(7000, "watch", watch);
 }
 
 fn set_device(world: &mut World, device: Option<Settings>) {
@@ -63,12 +68,11 @@ fn the_winner_of_a_split_keeps_its_resources_and_fences_at_once() {
         });
         plan.act(16_000, "the core crashes", |world| restart(world, 0));
         plan.act(22_000, "the witness restarts", |world| {
-            // One that forgets may give the vote to the node that connects first.
-            world.witness.cut.extend(world.plan.witness_forgets.then_some(1));
             world.stop_witness(true);
             world.later(300, World::start_witness);
         });
         if plan.witness_forgets {
+            // It would give the vote to n2 as soon as n1 disconnects.
             plan.act(15_000, "n2 loses the witness", |world| _ = world.witness.cut.insert(1));
         }
         keeps_running(&mut plan);
@@ -130,7 +134,7 @@ fn a_node_that_missed_a_change_needs_an_administrator() {
         let mut plan = orphaned_change(seed, false);
         plan.act(15_000, "restart", |world| restart(world, 1));
         expect(&mut plan, 20_000, "n2 has no quorum", |world| !is_quorate(world, 1));
-        plan.act(21_000, "unblock", |world| world.request(1, Request::CancelWaitForAll));
+        plan.act(21_000, "unblock", |world| _ = world.request(1, Request::CancelWaitForAll));
         expect(&mut plan, 22_000, "n2 has quorum", |world| is_quorate(world, 1));
         no_violation(&run(seed, plan, true))
     });
@@ -174,7 +178,7 @@ fn the_device_changes_without_a_stop_and_stays_while_it_is_needed() {
         let mut plan = witnessed(seed, 2);
         plan.act(8000, "remove", |world| set_device(world, None));
         plan.act(10_000, "add", |world| set_device(world, Some(device(Algorithm::FiftyFiftySplit, 2))));
-        plan.act(14_000, "n2 leaves", |world| world.request(1, Request::Stop));
+        plan.act(14_000, "n2 leaves", |world| _ = world.request(1, Request::Stop));
         plan.act(18_000, "update", |world| set_device(world, Some(device(Algorithm::LastManStanding, 2))));
         plan.act(24_000, "remove", |world| set_device(world, None));
         expect(&mut plan, 28_000, "three changes apply", |world| world.machines[0].corosync.version == 4);
@@ -207,11 +211,11 @@ fn the_device_does_not_count_beside_older_nodes() {
 fn only_a_shutdown_that_a_member_saw_spares_a_node_after_a_gap_in_quorum() {
     check_briefly(Cover::PossibleHoldersDistrusted, |seed| {
         let (mut plan, is_lost) = (witnessed(seed, 3), seed > 4);
-        plan.act(8000, "n3 leaves", |world| world.request(2, Request::Stop));
+        plan.act(8000, "n3 leaves", |world| _ = world.request(2, Request::Stop));
         plan.act(11_000, "the witness fails", |world| world.stop_witness(false));
         plan.act(14_000, "n2 goes", move |world| match is_lost {
             true => world.power_off(1, "crash"),
-            false => world.request(1, Request::Stop),
+            false => _ = world.request(1, Request::Stop),
         });
         plan.act(17_000, "the witness returns", World::start_witness);
         let report = run(seed, plan, true);
@@ -220,5 +224,43 @@ fn only_a_shutdown_that_a_member_saw_spares_a_node_after_a_gap_in_quorum() {
             fenced(&report).contains(&"n3") == is_lost,
             "n3 is fenced if it could have had the vote",
         )
+    });
+}
+
+#[test]
+fn a_cluster_is_whole_again_after_a_node_is_removed() {
+    check_briefly(Cover::VoteNoLongerNeeded, |seed| {
+        let mut plan = witnessed(seed, 3);
+        let original = plan.corosync();
+        plan.act(8000, "n3 leaves", |world| _ = world.request(2, Request::Stop));
+        for (at, version, nodes) in [(12_000, 2, 2), (20_000, 3, 3)] {
+            let mut corosync = original.clone();
+            corosync.nodes.truncate(nodes);
+            (corosync.version, corosync.quorum.device) =
+                (version, Some(device(Algorithm::LastManStanding, nodes)));
+            plan.act(at, "nodelist", move |world| {
+                world.drive(0, Input::Reload { id: 0, corosync: Box::new(corosync.clone()) })
+            });
+        }
+        expect(&mut plan, 15_000, "the vote is not needed", |world| {
+            let view = world.machines[0].process.as_ref().and_then(|process| process.node.belief().view);
+            view.is_some_and(|view| view.quorum.quorate && !view.needs_vote())
+        });
+        keeps_running(&mut plan);
+        no_violation(&run(seed, plan, true))
+    });
+}
+
+#[test]
+fn a_lone_node_does_not_stake_its_quorum_on_a_new_device() {
+    check_briefly(Cover::DeviceChangeRefused, |seed| {
+        let mut plan = quiet(seed, 2, Rack::default());
+        plan.act(8000, "n2 leaves", |world| _ = world.request(1, Request::Stop));
+        plan.act(12_000, "add", |world| {
+            world.stop_witness(false);
+            set_device(world, Some(device(Algorithm::FiftyFiftySplit, 2)));
+        });
+        expect(&mut plan, 20_000, "n1 has quorum", |world| is_quorate(world, 0));
+        no_violation(&run(seed, plan, true))
     });
 }
