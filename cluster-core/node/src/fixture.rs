@@ -9,6 +9,7 @@ use crate::membership::{Cluster, Membership};
 use crate::replica::log::Log;
 use crate::replica::{Replica, Replicated};
 use crate::transport::Transport;
+use crate::watchdog::Watchdog;
 use crate::{Config, NodeId, Peer, controller};
 
 /// Node n1 of a cluster of `nodes`.
@@ -35,6 +36,7 @@ pub struct Fixture {
     pub transport: Transport,
     fencer: Fencer,
     log: Log,
+    watchdog: Watchdog,
     capacities: Capacities,
 }
 
@@ -48,6 +50,7 @@ impl Fixture {
             local: LocalOperations::new(&config),
             transport: Transport::default(),
             fencer: Fencer::default(),
+            watchdog: Watchdog::default(),
             log: Log::default(),
             capacities: Capacities::default(),
             env: Env::new(config),
@@ -62,7 +65,12 @@ impl Fixture {
     }
 
     pub fn fencer_reads(&self) -> fencer::Reads<'_> {
-        fencer::Reads { cluster: self.cluster(), local: &self.local, log: &self.log }
+        fencer::Reads {
+            cluster: self.cluster(),
+            local: &self.local,
+            watchdog: &self.watchdog,
+            log: &self.log,
+        }
     }
 
     pub fn controller_reads(&self) -> controller::Reads<'_> {
