@@ -104,7 +104,7 @@ watchdog: programs ## fencing by watchdogs and shared disks, in labs (root)
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live watchdog:: -- --ignored
 
 .PHONY: recovery
-recovery: setup programs ## the longer live tests of failure detection and `stonith test` (root)
+recovery: setup programs ## the longer live tests of failure detection, `stonith test`, and a witness with watchdogs (root)
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test::
 
 witness: programs ## the witness in a lab: changes of the device, stale nodes, Debian's server and client (root; ONLY=own)

@@ -1,4 +1,4 @@
-//! `stonith test` against the lab's power switch.
+//! `stonith test` against the lab's power switch and watchdogs.
 
 use rhapsody_tests::{Cluster, can_run_live, has};
 
@@ -63,4 +63,33 @@ fn really_fails_unless_the_node_reboots_and_returns() {
     c.ok("n1", "rhapsody stonith update switch pcmk_reboot_action=off --wait");
     c.refused("n1", "rhapsody stonith test n3 --really --wait=2", &["not rejoined within 2 s"]);
     c.refused("n1", "rhapsody stonith test n2 --really", &["no quorum without n2"]);
+}
+
+#[test]
+#[ignore = "make recovery"]
+fn a_witness_and_watchdogs_pass_the_test_and_survive_a_split() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::boot_with("fence-test-watchdog", 3, &["--systemd", "--watchdog"]);
+    c.authenticate();
+    c.ok("n3", "rhapsody qdevice setup model net --start");
+    for command in [
+        "cluster setup site n1 n2",
+        "quorum device add model net host=n3 algorithm=ffsplit",
+        "stonith sbd enable watchdog=/dev/watchdog --no-watchdog-validation",
+        "cluster start --all --wait=120",
+        "property set stonith-watchdog-timeout=-1",
+        "resource create service ocf:rhapsody:Dummy",
+        "constraint location service prefers n1=100",
+    ] {
+        c.ok("n1", &format!("rhapsody {command}"));
+    }
+    c.see("n2", "the service runs on n1", 60, |view| view.running("service") == ["n1"]);
+    c.shows("n2", "rhapsody quorum status", &["Total votes: 3"]);
+    assert_eq!(c.ok("n1", "rhapsody stonith test").matches("watchdog: ok: armed").count(), 2);
+
+    c.must(&["partition", "n1 / n2,n3"]);
+    assert_eq!(c.started_elsewhere("n2", "service", "n1"), "n2");
+    assert_ne!(c.on("n1", "true").code, 0, "n1 still has power");
 }
