@@ -161,7 +161,11 @@ impl Cluster<'_> {
     /// No quorum by the file in force, nor would the new one come into force here.
     pub fn would_stay_without_quorum(&self, corosync: &CorosyncConf) -> bool {
         let Some(view) = self.view() else { return false };
-        if self.quorate() || corosync.counts_as(&self.config.corosync) {
+        // A node that is being removed has only just left, so the others may still wait for the witness.
+        if self.quorate()
+            || self.membership.witness.bridges_quorum()
+            || corosync.counts_as(&self.config.corosync)
+        {
             return false;
         }
         let next = Config { corosync: corosync.clone(), ..self.config.clone() };

@@ -233,7 +233,9 @@ fn a_cluster_is_whole_again_after_a_node_is_removed() {
         let mut plan = witnessed(seed, 3);
         let original = plan.corosync();
         plan.act(8000, "n3 leaves", |world| _ = world.request(2, Request::Stop));
-        for (at, version, nodes) in [(12_000, 2, 2), (20_000, 3, 3)] {
+        // So that the new file arrives during the wait for the vote.
+        plan.act(7900, "slow disk", |world| world.witness.disk_ms = 1200);
+        for (at, version, nodes) in [(9000, 2, 2), (20_000, 3, 3)] {
             let mut corosync = original.clone();
             corosync.nodes.truncate(nodes);
             (corosync.version, corosync.quorum.device) =
