@@ -1,6 +1,6 @@
 //! The parts of a fence agent's metadata that fencing uses.
 
-use rhapsody_agents_catalog::Metadata;
+use rhapsody_agents_metadata::Metadata;
 use std::collections::BTreeSet;
 
 /// The default, for an agent without metadata, assumes that it has all actions.

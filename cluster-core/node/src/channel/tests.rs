@@ -1,14 +1,5 @@
 use super::*;
 
-/// A small generator, so that the tests need no other crate.
-struct Dice(u64);
-impl Dice {
-    fn roll(&mut self, sides: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        (self.0 >> 33) % sides
-    }
-}
-
 fn pair() -> (Channel, Channel) {
     let (mut a, mut b) = (Channel::new(10), Channel::new(20));
     a.set_peer(20);
@@ -18,12 +9,12 @@ fn pair() -> (Channel, Channel) {
 
 /// Carries packets with `loss` percent lost, some doubled, delays up to 30 ms.
 fn carry(a: &mut Channel, b: &mut Channel, loss: u64, seed: u64, until: u64) -> Vec<Vec<u8>> {
-    let mut dice = Dice(seed);
+    let mut rng = fastrand::Rng::with_seed(seed);
     let mut air: Vec<(u64, bool, Vec<u8>)> = Vec::new();
     let mut got = Vec::new();
     for now in 0..until {
         let mut due: Vec<_> = air.extract_if(.., |p| p.0 <= now).collect();
-        if dice.roll(2) == 0 {
+        if rng.u64(..2) == 0 {
             due.reverse();
         }
         for (_, to_b, bytes) in due {
@@ -36,10 +27,10 @@ fn carry(a: &mut Channel, b: &mut Channel, loss: u64, seed: u64, until: u64) -> 
         }
         for (to_b, packets) in [(true, a.poll(now)), (false, b.poll(now))] {
             for bytes in packets {
-                if dice.roll(100) >= loss {
-                    air.push((now + 1 + dice.roll(30), to_b, bytes.clone()));
-                    if dice.roll(10) == 0 {
-                        air.push((now + 1 + dice.roll(60), to_b, bytes));
+                if rng.u64(..100) >= loss {
+                    air.push((now + 1 + rng.u64(..30), to_b, bytes.clone()));
+                    if rng.u64(..10) == 0 {
+                        air.push((now + 1 + rng.u64(..60), to_b, bytes));
                     }
                 }
             }
