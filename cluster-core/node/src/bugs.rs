@@ -1,4 +1,5 @@
-//! Planted bugs. Each proves that one checker of the simulation can fail. Only debug builds contain them.
+//! Planted bugs. They prove that checkers of the simulation can fail, except `UnfencesLazily`, which sets up a scenario.
+//! Only debug builds contain them.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {

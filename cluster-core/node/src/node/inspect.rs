@@ -136,6 +136,7 @@ impl Node {
         self.replica.check_invariants()?;
         self.membership.check_invariants(&self.membership_reads())?;
         self.local.check_invariants(&self.local_reads())?;
+        self.watchdog.check_invariants(&self.cluster())?;
         self.fencer.check_invariants()?;
         self.clients.check_invariants(&self.clients_reads())?;
         match &self.controller {

@@ -5,9 +5,12 @@
 
 mod confirmation;
 mod rules;
+#[cfg(test)]
+mod tests;
 
 use crate::context::{PartContext, extends};
 use crate::coverage::cover;
+use crate::invariant::{Checked, ensure};
 use crate::journal::EventKind;
 use crate::local::LocalOperations;
 use crate::membership::Cluster;
@@ -97,6 +100,12 @@ impl Watchdog {
         let is_in_use =
             self.armed.is_some() || cx.replica.watchdogs().values().any(|record| record.armed.is_some());
         is_in_use.then_some(self.renew_at)
+    }
+
+    pub fn check_invariants(&self, cx: &Cluster) -> Checked {
+        let is_past = self.confirmation.last().is_none_or(|at| at <= cx.now.mono_ms);
+        ensure(is_past, "quorum is confirmed only for the past")?;
+        ensure(self.armed.is_none() || !cx.quorate() || self.engaged, "a quorate node's lease is not idle")
     }
 
     fn is_diskless(&self) -> bool {
