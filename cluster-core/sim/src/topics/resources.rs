@@ -137,9 +137,12 @@ impl Checks {
             .filter(|m| m.powered && m.active.contains(NAME))
             .filter_map(|m| Some((m.name.as_str(), m.values.get(NAME)?)))
             .collect();
+        // Such a node stays in standby, where the scheduler keeps the history of deleted resources.
+        let has_unarmed_node =
+            world.plan.watchdogs.as_ref().is_some_and(|all| all.timeouts_s.contains(&None));
         match (&wanted, &running[..]) {
             (Some(value), [(_, one)]) if *one == value => Ok(()),
-            (None, []) if !process.node.has_history_of(NAME) => Ok(()),
+            (None, []) if has_unarmed_node || !process.node.has_history_of(NAME) => Ok(()),
             _ => Err(format!("{NAME} is to have {wanted:?} and has {running:?}")),
         }
     }
