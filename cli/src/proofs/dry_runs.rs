@@ -126,6 +126,9 @@ const ACTS: &[(&str, &str)] = &[
     ("booth restart", DAEMONS),
     ("booth pull", "the files are those of another host"),
     ("booth sync", SAME),
+    ("booth ticket standby", TICKET_STATE),
+    ("booth ticket unstandby", TICKET_STATE),
+    ("booth ticket cleanup", TICKET_STATE),
     ("booth ticket grant", TICKET),
     ("booth ticket revoke", TICKET),
     ("client local-auth", TOKEN),
@@ -196,10 +199,12 @@ const ACTS: &[(&str, &str)] = &[
     ("stonith cleanup", HISTORY),
     ("stonith refresh", HISTORY),
     ("stonith fence", "a machine is switched off, and no configuration is changed"),
+    ("stonith test", "without --really it changes nothing"),
     ("stonith confirm", "asks before it begins"),
 ];
 
 const TOKEN: &str = "who may speak to whom is no configuration of the cluster";
+const TICKET_STATE: &str = "the state of a ticket is status, not configuration";
 const TICKET: &str = "booth decides";
 const SITES: &str = "two clusters are told of each other, and neither is changed";
 const BESIDE: &str = "only writes a file beside the cluster";
