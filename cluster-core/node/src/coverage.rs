@@ -29,6 +29,7 @@ pub enum Cover {
     MemberResetsItself,
     UnreadPillDoesNotCount,
     UnarmedNodeGetsNothing,
+    UnmanagedResourceKeepsWatchdogArmed,
     LastNodeIsNotReset,
     FabricFencedNodeYieldsRace,
     FailedUnfencingMeansStandby,

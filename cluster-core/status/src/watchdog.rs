@@ -2,6 +2,7 @@
 
 use crate::types::Warning;
 use crate::unsupported::{attribute, online_nodes};
+use crate::{Entry, Status};
 use rhapsody_cib::{Cib, sbd};
 use rhapsody_watchdog::{ATTRIBUTE, Announcement, LOST_DISKS_ATTRIBUTE};
 
@@ -48,4 +49,20 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
         );
     }
     warnings
+}
+
+/// The nodes whose watchdog would fire after a shutdown, each with an unmanaged resource that keeps it armed.
+pub fn reset_by_shutdown(cib: &Cib, now: i64) -> Vec<(String, String)> {
+    let status = std::cell::LazyCell::new(|| Status::new(cib, now));
+    let mut found = Vec::new();
+    for (name, state) in online_nodes(cib) {
+        if attribute(cib, state, ATTRIBUTE).and_then(Announcement::parse).is_some_and(|it| it.is_diskless()) {
+            let staying = status.resources.iter().flat_map(Entry::primitives).find(|resource| {
+                let is_here = resource.nodes.iter().any(|node| node.name == name);
+                is_here && !resource.managed && !resource.agent.starts_with("stonith:")
+            });
+            found.extend(staying.map(|resource| (name.to_owned(), resource.id.clone())));
+        }
+    }
+    found
 }

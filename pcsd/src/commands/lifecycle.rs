@@ -115,6 +115,9 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
     if !stops_all && !params.force_flags.force() {
         quorum_check(ctx, &nodes).await?;
     }
+    if !params.force_flags.force() {
+        super::sbd::safety::check_stop(ctx, &nodes).await?;
+    }
     if nodes.is_empty() {
         ctx.info(messages::cluster_stop_started("pacemaker"));
         let failed = |error| ctx.stop(messages::cluster_stop_failed(error));

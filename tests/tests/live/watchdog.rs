@@ -52,6 +52,10 @@ fn a_hung_core_resets_its_node_but_a_crash_or_an_upgrade_does_not() {
     c.refused("n1", "rhapsody cluster config update totem token=9000", &["SBD_WATCHDOG_TIMEOUT=10"]);
     run_service_on_n3(&c);
 
+    c.ok("n1", "rhapsody resource unmanage app");
+    c.refused("n1", "rhapsody cluster stop n3", &["would reset 'n3'", "'app'"]);
+    c.ok("n1", "rhapsody resource manage app");
+
     c.ok("n3", "rhapsody-core detach");
     signal(&c, "n1", "KILL", "watchdog/pid");
     signal(&c, "n2", "KILL", "node.pid");

@@ -130,6 +130,13 @@ pub fn sbd_requires_tie_breaker(two_node: bool) -> Message {
     Message::new("SBD_REQUIRES_TIE_BREAKER", text)
 }
 
+pub fn sbd_would_reset_node(node: &str, resource: &str) -> Message {
+    let text = format!(
+        "The watchdog would reset '{node}', because the unmanaged resource '{resource}' would keep running there"
+    );
+    Message::new("SBD_WOULD_RESET_NODE", text).with("node", node).with("resource_id", resource)
+}
+
 pub fn sbd_settings_unsafe(reason: &str) -> Message {
     Message::new("SBD_SETTINGS_UNSAFE", format!("The watchdog cannot be used: {reason}"))
         .with("reason", reason)

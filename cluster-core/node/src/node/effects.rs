@@ -181,8 +181,8 @@ impl Node {
                 self.counters.schedules += u64::from(self.cluster().may_act());
             }
             Output::Exit(ref exit) => {
-                let lease = self.watchdog.last_lease(&self.watchdog_reads(), exit);
-                self.outputs.extend(lease.map(Output::Watchdog));
+                let last = self.watchdog.last_outputs(&self.watchdog_reads(), exit);
+                self.outputs.extend(last);
                 self.transport.poll(self.env.now.mono_ms, &mut self.outputs);
                 self.lifecycle = Lifecycle::Exited;
             }

@@ -25,6 +25,8 @@ use serde_json::json;
 /// Keys of what the next node process must know.
 const ENGAGED: &str = "watchdog-engaged";
 const RESET: &str = "watchdog-reset";
+/// The node shut down with active resources. The prefix [`crate::KEPT`] keeps it over that shutdown.
+const LEFT_ACTIVE: &str = "kept/watchdog-engaged";
 
 #[derive(Default)]
 pub(crate) struct Watchdog {
@@ -56,8 +58,8 @@ impl Watchdog {
     pub fn restore(&mut self, cx: &Reads, start: &Start) {
         let has = |key: &str| start.remembered.contains_key(key);
         self.armed.clone_from(&start.watchdog);
-        // The second case is a watchdog that was enabled while the core was running.
-        self.engaged = has(ENGAGED) || cx.local.own_state().has_active_service();
+        // The last case is a watchdog that was enabled while the core was running.
+        self.engaged = has(ENGAGED) || has(LEFT_ACTIVE) || cx.local.own_state().has_active_service();
         self.reset = has(RESET);
     }
 
@@ -91,6 +93,7 @@ impl Watchdog {
             cover!(LastNodeIsNotReset, !engaged);
             self.engaged = engaged;
             cx.remember(ENGAGED, engaged.then(|| b"1".to_vec()));
+            cx.remember(LEFT_ACTIVE, None);
         }
         self.grant(cx);
     }
@@ -131,17 +134,26 @@ impl Watchdog {
         })
     }
 
-    /// The lease that outlasts this process.
-    pub fn last_lease(&self, cx: &Reads, exit: &Exit) -> Option<Lease> {
-        let lease = Lease { alive_until: cx.now.mono_ms + ABSENCE_MS, ..self.lease(cx)? };
+    /// The lease that outlasts this process, and what the next one must know.
+    pub fn last_outputs(&self, cx: &Reads, exit: &Exit) -> Vec<Output> {
+        let Some(lease) = self.lease(cx) else { return Vec::new() };
+        let mut lease = Lease { alive_until: cx.now.mono_ms + ABSENCE_MS, ..lease };
+        let mut outputs = Vec::new();
         match exit {
-            Exit::Left => Some(Lease { idle: true, ..lease }),
-            Exit::Detached if self.is_diskless() => {
-                Some(Lease { quorate_until: lease.quorate_until + ABSENCE_MS, ..lease })
+            Exit::Left => {
+                // Unmanaged resources keep running. Once they are managed, the others rely on this watchdog.
+                let is_needed = self.engaged && cx.local.own_state().has_active_service();
+                cover!(UnmanagedResourceKeepsWatchdogArmed, is_needed);
+                lease.idle = !is_needed;
+                let value = is_needed.then(|| b"1".to_vec());
+                outputs.push(Output::Remember { key: LEFT_ACTIVE.to_owned(), value });
             }
-            Exit::Detached => Some(lease),
-            Exit::Restart { .. } | Exit::Outlive(_) => None,
+            Exit::Detached if self.is_diskless() => lease.quorate_until += ABSENCE_MS,
+            Exit::Detached => {}
+            Exit::Restart { .. } | Exit::Outlive(_) => return outputs,
         }
+        outputs.push(Output::Watchdog(lease));
+        outputs
     }
 
     /// A member that is to be fenced has quorum, so it has to be told.

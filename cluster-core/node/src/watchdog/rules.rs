@@ -106,7 +106,33 @@ impl<'a> Cluster<'a> {
         if is_claimed && !self.has_watchdog() && !self.member_ids().any(runs_sbd) {
             problems.push(format!("{HAVE_WATCHDOG} is true, but no node has an armed watchdog; {ENABLE}"));
         }
+        problems.extend(self.short_pill_timeouts(cib));
         problems
+    }
+
+    /// An sbd agent sleeps for `msgwait`, so with no more time than that it never succeeds.
+    fn short_pill_timeouts(&self, cib: &Cib) -> Vec<String> {
+        let with_disks =
+            self.member_ids().filter_map(|id| self.watchdog_of(id)).filter(|it| !it.is_diskless());
+        let Some(msgwait_ms) = with_disks.map(|armed| timing::msgwait_ms(armed.timeout_s)).max() else {
+            return Vec::new();
+        };
+        let options = ClusterOptions::at(cib, self.wall_s());
+        let action = if options.choice("stonith-action") == "reboot" { "reboot" } else { "off" };
+        let default_ms = options.duration_ms("stonith-timeout");
+        let mut short = devices::devices(cib, &self.name(self.me()), self.wall_s());
+        short.retain(|device| {
+            sbd::is_sbd(&device.agent) && device.timeout_ms(action, default_ms) <= msgwait_ms
+        });
+        let (msgwait_s, needed_s) = (msgwait_ms / 1000, (msgwait_ms * 6).div_ceil(5000));
+        let describe = |device: devices::Device| {
+            format!(
+                "'{}' would time out within the disk's msgwait of at least {msgwait_s}s; its pcmk_{action}_timeout, \
+                 or else stonith-timeout, should be {needed_s}s or more",
+                device.id
+            )
+        };
+        short.into_iter().map(describe).collect()
     }
 
     /// A `fence_watchdog` device can limit the wait to some nodes.

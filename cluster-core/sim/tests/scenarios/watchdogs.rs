@@ -182,3 +182,46 @@ fn shutdowns_that_end_the_quorum_wait_for_a_slow_stop() {
     }
     check(scenario, Cover::LastNodeIsNotReset);
 }
+
+/// Asks n1 to change the value of an nvpair.
+fn set_value(world: &mut World, id: &str, value: &str) {
+    world.change(0, |cib| {
+        let pair = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(id)).unwrap();
+        cib.set_attr(pair, "value", value);
+    });
+}
+
+#[test]
+fn a_node_that_stops_with_an_unmanaged_resource_is_reset() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = armed(seed, 3, 0);
+        plan.add_resource("left", ("is-managed", "true"), "n3");
+        plan.act(6000, "unmanage", |world| set_value(world, "left-a1", "false"));
+        plan.act(8000, "stop", |world| _ = world.request(2, Request::Stop));
+        if seed.is_multiple_of(2) {
+            plan.act(9500, "it starts again, cut off", |world| {
+                // A slow agent can delay the shutdown.
+                if world.machines[2].process.is_some() {
+                    return;
+                }
+                world.isolate(2);
+                world.machines[2].enabled = true;
+                world.after(1, Event::StartProcess { m: 2, boot: world.machines[2].boot });
+            });
+        }
+        plan.act(16_000, "manage", |world| set_value(world, "left-a1", "true"));
+        let report = run(seed, plan, true);
+        let (down, moved) = (after(&report, 8.0, "POWER OFF"), after(&report, 8.0, "EXEC start left"));
+        must(&report, reset(&report) == ["n3"] && down.first() < moved.first(), "n3 is down before it moves")
+    }
+    check(scenario, Cover::UnmanagedResourceKeepsWatchdogArmed);
+}
+
+#[test]
+fn a_timeout_within_msgwait_is_refused() {
+    for (timeout, is_refused) in [("6s", true), ("8s", false)] {
+        let mut plan = armed(1, 3, 1);
+        plan.act(8000, "a shorter timeout", move |world| set_value(world, "pill-t", timeout));
+        assert_eq!(!seen(&run(1, plan, true), "should be 8s or more").is_empty(), is_refused, "{timeout}");
+    }
+}

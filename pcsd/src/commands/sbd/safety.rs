@@ -2,7 +2,7 @@
 
 use crate::commands::{Ctx, Done, cib, conf, live, stored_cib};
 use crate::daemons::{Daemon, sbd};
-use rhapsody_api::messages;
+use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, duration};
 use rhapsody_conf::Conf;
 use rhapsody_ops::conf::QUORUM_UPDATE;
@@ -137,4 +137,19 @@ pub async fn clear_timeout(ctx: &Ctx, value: &str) -> Done {
     let cluster_properties = names.into_iter().map(|name| (name.to_owned(), value.to_owned())).collect();
     let request = property::set::Request { cluster_properties, ..Default::default() };
     live::run(ctx, SET_PROPERTIES.name, SET_PROPERTIES.params(&request)).await.map(drop)
+}
+
+/// Refuses to stop nodes (none: this one) that their watchdogs would then reset. It needs this node to be running.
+pub async fn check_stop(ctx: &Ctx, nodes: &[String]) -> Done {
+    let engine = ctx.app.engine();
+    let Ok((snapshot, local)) = tokio::try_join!(engine.snapshot(), engine.local_node()) else {
+        return Ok(());
+    };
+    let Ok(cib) = Cib::parse(&snapshot.cib) else { return Ok(()) };
+    let stopping = if nodes.is_empty() { &[local][..] } else { nodes };
+    let at_risk = rhapsody_status::watchdog::reset_by_shutdown(&cib, rhapsody_host::unix_seconds() as i64);
+    let Some((node, resource)) = at_risk.iter().find(|(node, _)| stopping.contains(node)) else {
+        return Ok(());
+    };
+    Err(ctx.fail(Report::error(messages::sbd_would_reset_node(node, resource)).forceable("FORCE")))
 }
