@@ -51,18 +51,26 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
     warnings
 }
 
+/// The online nodes that have armed a watchdog without a disk, each with its timeout in seconds.
+pub fn diskless_timeouts(cib: &Cib) -> Vec<(&str, u32)> {
+    let mut found = Vec::new();
+    for (name, state) in online_nodes(cib) {
+        let armed = attribute(cib, state, ATTRIBUTE).and_then(Announcement::parse);
+        found.extend(armed.filter(Announcement::is_diskless).map(|armed| (name, armed.timeout_s)));
+    }
+    found
+}
+
 /// The nodes whose watchdog would fire after a shutdown, each with an unmanaged resource that keeps it armed.
 pub fn reset_by_shutdown(cib: &Cib, now: i64) -> Vec<(String, String)> {
     let status = std::cell::LazyCell::new(|| Status::new(cib, now));
     let mut found = Vec::new();
-    for (name, state) in online_nodes(cib) {
-        if attribute(cib, state, ATTRIBUTE).and_then(Announcement::parse).is_some_and(|it| it.is_diskless()) {
-            let staying = status.resources.iter().flat_map(Entry::primitives).find(|resource| {
-                let is_here = resource.nodes.iter().any(|node| node.name == name);
-                is_here && !resource.managed && !resource.agent.starts_with("stonith:")
-            });
-            found.extend(staying.map(|resource| (name.to_owned(), resource.id.clone())));
-        }
+    for (name, _) in diskless_timeouts(cib) {
+        let staying = status.resources.iter().flat_map(Entry::primitives).find(|resource| {
+            let is_here = resource.nodes.iter().any(|node| node.name == name);
+            is_here && !resource.managed && !resource.agent.starts_with("stonith:")
+        });
+        found.extend(staying.map(|resource| (name.to_owned(), resource.id.clone())));
     }
     found
 }

@@ -50,6 +50,10 @@ fn a_hung_core_resets_its_node_but_a_crash_or_an_upgrade_does_not() {
     c.ok("n1", "rhapsody property set stonith-watchdog-timeout=-1");
     c.refused("n1", "rhapsody property set no-quorum-policy=ignore", &["both sides"]);
     c.refused("n1", "rhapsody cluster config update totem token=9000", &["SBD_WATCHDOG_TIMEOUT=10"]);
+    c.ok("n1", &format!("{ENABLE} SBD_WATCHDOG_TIMEOUT=10"));
+    c.refused("n1", "rhapsody cluster config update totem token=9000", &["restart the cluster on n1"]);
+    c.ok("n1", &format!("{ENABLE} SBD_WATCHDOG_TIMEOUT=5"));
+    c.ok("n1", "crm_attribute -n stonith-watchdog-timeout -G -q | grep -x -- -1");
     run_service_on_n3(&c);
 
     c.ok("n1", "rhapsody resource unmanage app");

@@ -82,7 +82,7 @@ impl<'a> Cluster<'a> {
                 let problem = match self.watchdog_of(id) {
                     None => Some(format!("its watchdog is not armed; {ENABLE}")),
                     Some(armed) if !armed.is_diskless() => Some(
-                        "it keeps running while it can read its sbd disks; use a fence_sbd device".to_owned(),
+                        "it keeps running while it can read its sbd disks; set it to 0, and use a fence_sbd device".to_owned(),
                     ),
                     Some(armed) => {
                         let too_short =

@@ -52,6 +52,23 @@ pub fn check_settings(ctx: &Ctx, settings: Result<Settings, String>, conf: &Conf
     checked.map_err(|reason| ctx.stop(messages::sbd_settings_unsafe(&reason)))
 }
 
+/// A running node keeps the timeout that it was started with, whatever its file says by now.
+async fn check_armed(ctx: &Ctx, conf: &Conf) -> Done {
+    let Some(cib) = live_cib(ctx).await else { return Ok(()) };
+    let (token_ms, vote_ms) = recovery_ms(conf);
+    for (node, timeout_s) in rhapsody_status::watchdog::diskless_timeouts(&cib) {
+        timing::check_recovery(timeout_s, token_ms, vote_ms).map_err(|reason| {
+            ctx.stop(messages::sbd_settings_unsafe(&format!("{reason}, and restart the cluster on {node}")))
+        })?;
+    }
+    Ok(())
+}
+
+/// `None` if the cluster does not answer on this node.
+async fn live_cib(ctx: &Ctx) -> Option<Cib> {
+    Cib::parse(&ctx.app.engine().snapshot().await.ok()?.cib).ok()
+}
+
 /// Whether the votes can split evenly, with nothing to decide between the halves.
 fn can_tie(conf: &Conf) -> bool {
     let quorum = conf.settings().quorum;
@@ -80,11 +97,11 @@ pub async fn with_tie_breaker(ctx: &Ctx, conf: Conf, may_change: bool) -> Done<C
 /// makes a recovery outlast the watchdog.
 pub async fn keep_tie_breaker(ctx: &Ctx, before: &Conf, after: Conf, running: &[String]) -> Done<Conf> {
     let paths = &ctx.app.paths;
-    if sbd::is_built_in(&ctx.app)
-        && paths.watchdog_enabled().exists()
-        && timeout_min_s(&after) > timeout_min_s(before)
-    {
-        check_settings(ctx, Settings::read(paths), &after)?;
+    if sbd::is_built_in(&ctx.app) && timeout_min_s(&after) > timeout_min_s(before) {
+        if paths.watchdog_enabled().exists() {
+            check_settings(ctx, Settings::read(paths), &after)?;
+        }
+        check_armed(ctx, &after).await?;
     }
     let (old, new) = (before.settings().quorum, after.settings().quorum);
     let is_worse = can_tie(&after) && (!can_tie(before) || (new.two_node && !old.two_node));
@@ -141,11 +158,12 @@ pub async fn clear_timeout(ctx: &Ctx, value: &str) -> Done {
 
 /// Refuses to stop nodes (none: this one) that their watchdogs would then reset. It needs this node to be running.
 pub async fn check_stop(ctx: &Ctx, nodes: &[String]) -> Done {
-    let engine = ctx.app.engine();
-    let Ok((snapshot, local)) = tokio::try_join!(engine.snapshot(), engine.local_node()) else {
+    if !sbd::is_built_in(&ctx.app) {
+        return Ok(());
+    }
+    let (Some(cib), Ok(local)) = tokio::join!(live_cib(ctx), ctx.app.engine().local_node()) else {
         return Ok(());
     };
-    let Ok(cib) = Cib::parse(&snapshot.cib) else { return Ok(()) };
     let stopping = if nodes.is_empty() { &[local][..] } else { nodes };
     let at_risk = rhapsody_status::watchdog::reset_by_shutdown(&cib, rhapsody_host::unix_seconds() as i64);
     let Some((node, resource)) = at_risk.iter().find(|(node, _)| stopping.contains(node)) else {

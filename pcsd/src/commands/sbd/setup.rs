@@ -39,8 +39,10 @@ pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
             push::to_all(ctx, &before, after, skip_offline).await?;
         }
     }
-    // The old wait may be too short for the new watchdog timeout.
-    change_timeout(ctx, &nodes, "remote/remove_stonith_watchdog_timeout").await?;
+    // The old wait may be too short for the new watchdog timeout. The core never waits less than it has computed.
+    if !sbd::is_built_in(&ctx.app) || plan::has_disks(&plan) {
+        change_timeout(ctx, &nodes, "remote/remove_stonith_watchdog_timeout").await?;
+    }
     install(ctx, &plan, &request.sbd_options).await?;
     if !nodes.running.is_empty() {
         ctx.warning(messages::cluster_restart_required_to_apply_changes());
