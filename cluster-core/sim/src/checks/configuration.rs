@@ -15,6 +15,9 @@ impl Checks {
         // The halves of a two-node cluster may each be quorate: there one version has one digest in one view.
         let alone = world.checks.two_node || world.checks.ignore || world.checks.by_order;
         let alone = alone || world.checks.given_up.contains(&belief.config);
+        // A witness knows only acknowledged versions, so a side with other members may give a later one again.
+        let alone = alone
+            || (world.plan.quorum.device.is_some() && belief.config > world.checks.highest_acknowledged);
         let view = belief.view.as_ref().filter(|_| alone).map(|view| view.id).unwrap_or_default();
         let known =
             world.checks.digests.entry((view, belief.config)).or_insert_with(|| belief.digest.clone());
