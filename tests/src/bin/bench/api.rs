@@ -128,8 +128,12 @@ pub fn measure(table: &mut Table, runs: usize) {
     ] {
         table.add(what, "/s", wanted, ours.rates(path, 8, 3, runs), peer);
     }
-    let p99 = (0..runs).map(|_| ours.load("/v1/cluster", 64, 3).p99_ms).collect();
-    table.add("API: p99 of cluster status at 64 connections", "ms", "< 10 ms", p99, Vec::new());
+    // wrk's one thread makes all TLS handshakes while the first requests wait, which decides the p99 of a short run.
+    for (seconds, wanted) in [(30, "< 10 ms"), (3, "")] {
+        let p99 = (0..runs).map(|_| ours.load("/v1/cluster", 64, seconds).p99_ms).collect();
+        let what = format!("API: p99 of cluster status at 64 connections, over {seconds} s");
+        table.add(&what, "ms", wanted, p99, Vec::new());
+    }
     table.add(
         "API: pcsd after 100,000 requests with 1000 listeners",
         "MiB",
