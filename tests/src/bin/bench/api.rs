@@ -128,7 +128,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     ] {
         table.add(what, "/s", wanted, ours.rates(path, 8, 3, runs), peer);
     }
-    // wrk's one thread makes all TLS handshakes while the first requests wait, which decides the p99 of a short run.
+    // The first requests wait while the other connections are set up, which decides the p99 of a short run.
     for (seconds, wanted) in [(30, "< 10 ms"), (3, "")] {
         let p99 = (0..runs).map(|_| ours.load("/v1/cluster", 64, seconds).p99_ms).collect();
         let what = format!("API: p99 of cluster status at 64 connections, over {seconds} s");
