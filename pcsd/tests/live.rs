@@ -333,3 +333,15 @@ async fn ticket_cleanup_keeps_the_tickets_of_all_booth_instances() {
     });
     assert_eq!(changes.collect::<Vec<_>>(), [json!(["old", null]), json!(["a", {"standby": "true"}])]);
 }
+
+#[tokio::test]
+async fn the_quorum_client_does_not_start_without_a_device() {
+    let (pcsd, _core, token) = with_core("no-device").await;
+    let directory = pcsd.root.join("etc/corosync");
+    std::fs::create_dir_all(&directory).unwrap();
+    for (device, status) in [("", 400), ("device {\nmodel: net\nnet {\nhost: q1\n}\n}\n", 200)] {
+        let conf = format!("quorum {{\nprovider: corosync_votequorum\n{device}}}\n");
+        std::fs::write(directory.join("corosync.conf"), conf).unwrap();
+        assert_eq!(pcsd.post(&token, "/remote/qdevice_client_start", &[]).await.0, status);
+    }
+}

@@ -36,6 +36,11 @@ pub async fn control(ctx: &Ctx, daemon: Daemon, action: ServiceAction) -> Done {
         ctx.info(messages::service_action_skipped(name, verb, reason));
         return Ok(());
     }
+    if matches!((daemon, action), (Daemon::Qdevice, Start))
+        && super::conf::read(ctx)?.settings().quorum.device.is_none()
+    {
+        return Err(ctx.stop(messages::qdevice_not_defined()));
+    }
     let done = daemon.control(&ctx.app, action).await;
     done.map_err(|error| ctx.stop(messages::service_action_failed(name, verb, error)))?;
     ctx.info(succeeded(daemon, action));
