@@ -24,7 +24,7 @@ programs:
 	$(CARGO) build -q --workspace --bins
 
 demo: ## boots three nodes on this machine, crashes one, shows the failover
-	@echo "Building takes about three minutes the first time, the demo itself half a minute."
+	@echo "Building takes three to five minutes the first time, the demo itself half a minute."
 	@tests/setup/packages --demo
 	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace --exclude rhapsody-tests --bins
 	@tests/demo $(BIN)
