@@ -97,6 +97,15 @@ impl Board<'_> {
             factor: f32,
             rest: std::slice::Iter<'a, AffinityIdx>,
         }
+        if floor == Floor::EveryNode {
+            // Only after the whole chain: the stickiness of a later link must not make up for a ban.
+            let mut sums = row.to_vec();
+            self.weigh(&mut sums, affinity, Floor::OneNode, budget);
+            for (cell, sum) in row.iter_mut().zip(sums) {
+                *cell = if sum < 0 || *cell < 0 { (*cell).min(1) } else { sum };
+            }
+            return;
+        }
         let mut stack: Vec<Frame> = Vec::new();
         let (mut on_path, mut seen) = (FxHashSet::default(), FxHashSet::default());
         let (mut wishes, mut trial) = (Vec::new(), Vec::new());
@@ -111,13 +120,7 @@ impl Board<'_> {
                 self.wishes(affinity, &mut wishes);
                 self.blend(row, &wishes, affinity, factor, &mut trial);
                 if floor == Floor::None || self.has_candidate(&trial) {
-                    for (cell, &sum) in row.iter_mut().zip(&trial) {
-                        *cell = if floor == Floor::EveryNode && (sum < 0 || *cell < 0) {
-                            (*cell).min(1)
-                        } else {
-                            sum
-                        };
-                    }
+                    row.copy_from_slice(&trial);
                     on_path.insert(voice);
                     stack.push(Frame { voice, factor, rest: self.facts.item(voice).dependents.iter() });
                 }
