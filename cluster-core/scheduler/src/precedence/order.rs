@@ -211,6 +211,9 @@ pub(super) fn around_migrations(
                 out.link_all(ends, Kind::Sequence, [departure]);
             }
         }
+        (Verb::Demote, Verb::Stop) => {
+            out.link_all(steps.end(first.resource, Verb::Demote), Kind::Sequence, departure);
+        }
         _ => {}
     }
 }
