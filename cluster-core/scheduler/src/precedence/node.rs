@@ -143,7 +143,8 @@ fn on_node(
             if scene.observed[unit].active.contains(&node) {
                 out.link_all([at], Kind::Sequence, vacated(node));
             }
-            let is_left_running = steps[at].need == Need::Never && !scene.observed[unit].blocked;
+            let state = &scene.observed[unit];
+            let is_left_running = steps[at].need == Need::Never && (!state.blocked || state.maintenance);
             if !is_left_running {
                 out.link_all([at], Kind::Enables, steps.of_node(node, Task::Shutdown));
             }
