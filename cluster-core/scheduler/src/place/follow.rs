@@ -31,6 +31,13 @@ impl Board<'_> {
             _ => self.anchors(affinity),
         };
         let Some(anchors) = anchors else { return };
+        // No instance of a plain clone has the role, so there is no partner for an interleaved one to follow.
+        if primary_role != affinity.primary_role
+            && self.is_interleaved(affinity)
+            && anchors.iter().any(|anchor| anchor.node.is_some())
+        {
+            return;
+        }
         if anchors.is_empty()
             && affinity.binds()
             && affinity.dependent_role.is_none()

@@ -26,6 +26,10 @@ pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
 /// A primary that is placed may still be unable to start. Then the dependent cannot either.
 fn only_with_primary(scene: Scene, steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
     let config = scene.config;
+    // A plain clone has no role that could be blocked.
+    if affinity.primary_role.is_some() && config[affinity.primary].as_clone().is_some_and(|c| !c.promotable) {
+        return;
+    }
     let replicas = config[affinity.primary].as_bundle().map(|bundle| &bundle.replicas);
     let units: Vec<ResourceIdx> = match replicas {
         Some(replicas) => replicas.iter().map(|replica| replica.container).collect(),
