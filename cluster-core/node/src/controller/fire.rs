@@ -24,6 +24,7 @@ pub(super) const MESSAGES_PER_STEP: usize = 256;
 
 impl Controller {
     pub(super) fn fire_ready(&mut self, cx: &mut Context) {
+        self.runner_do(|r| r.resume(cx.now.mono_ms));
         // Each confirmation may free others; a graph is finite.
         for _ in 0..100_000 {
             if !cx.may_act() || cx.is_message_budget_spent() {
@@ -117,7 +118,12 @@ impl Controller {
                     {
                         return false;
                     }
-                    self.fire_operation(cx, action, node);
+                    // Without quorum, nothing may delay the end of a service (S2).
+                    let is_urgent = !cx.may_decide() && matches!(Task::of(action), Task::Stop | Task::Demote);
+                    match self.term.backoff.retry_at(node, &resource.id, &action.key) {
+                        Some(at) if cx.now.mono_ms < at && !is_urgent => self.runner_do(|r| r.defer(id, at)),
+                        _ => self.fire_operation(cx, action, node),
+                    }
                 }
                 _ => {
                     self.runner_do(|r| r.fail(id));

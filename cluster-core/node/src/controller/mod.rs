@@ -3,6 +3,7 @@
 //! A `Controller` exists while the last installed view names this node as the DC. Operations that it leaves in flight
 //! are pending in the status, and its successor adopts them.
 
+mod backoff;
 mod changes;
 mod cleanup;
 mod commit;
@@ -100,6 +101,7 @@ struct Term {
     dirty_since: Option<u64>,
     /// By node and operation key.
     in_flight: BTreeMap<(NodeId, String), InFlightOp>,
+    backoff: backoff::Backoff,
     /// The numbers of entries that the transition caused, and that therefore do not abort it.
     planned: BTreeSet<u64>,
     /// A node that may shut down waits for the other members' operations until then.
@@ -279,6 +281,7 @@ impl Controller {
             self.absent.values().copied().min(),
             in_flight,
             waiters,
+            self.phase.runner().and_then(Runner::deadline).filter(|at| *at > cx.now.mono_ms),
             self.recheck_at,
             self.dampened.values().copied().min(),
             leave,

@@ -33,7 +33,10 @@ impl Controller {
         match entry {
             Entry::Outcome(outcome) => self.operation_ended(cx, outcome),
             Entry::Forget { node, transition_key: Some(key), .. } => self.cancel_ended(cx, *node, key),
-            Entry::Forget { resource, transition_key: None, .. } => {
+            Entry::Forget { node, resource, slot, transition_key: None } => {
+                if slot.is_none() {
+                    self.term.backoff.reset(*node, resource);
+                }
                 self.abort_transition(cx, &format!("the history of {resource} was changed"));
             }
             Entry::Attribute { node, name, value } if name.starts_with(ARRIVING) => {
@@ -94,7 +97,9 @@ impl Controller {
         let record = &outcome.record;
         let key = (outcome.node, op_key(&record.task, &record.key));
         let mut awaited = false;
+        let failed = outcome.blocks_dependents();
         if outcome.answers {
+            self.term.backoff.record(outcome, cx.now.mono_ms);
             let ours =
                 self.term.in_flight.get(&key).is_some_and(|f| f.transition_key == record.transition_key);
             if ours {
@@ -121,13 +126,13 @@ impl Controller {
                 .and_then(|id| self.phase.runner()?.action(id))
                 .is_some_and(|action| digest_of(&action.params, 0) != record.digest);
         if let (Some(id), Some(runner)) = (in_flight, self.phase.runner_mut()) {
-            if outcome.failed {
+            if failed {
                 runner.fail(id);
             } else {
                 runner.confirm(id);
             }
         }
-        if outcome.failed {
+        if failed {
             self.count_failure(cx, outcome);
             self.abort_transition(cx, &format!("{} failed on {}", record.key, cx.name(outcome.node)));
         } else if is_other {

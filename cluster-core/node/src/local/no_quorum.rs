@@ -35,7 +35,7 @@ impl LocalStop {
     pub fn ended(&mut self, outcome: &Outcome) {
         if let (Some(id), Some(runner)) = (self.in_flight.remove(&outcome.record.key), &mut self.runner) {
             // A failed stop ends what depends on it; the rest goes on.
-            if outcome.failed { runner.fail(id) } else { runner.confirm(id) }
+            if outcome.blocks_dependents() { runner.fail(id) } else { runner.confirm(id) }
         }
     }
 }

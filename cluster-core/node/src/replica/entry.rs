@@ -5,7 +5,7 @@ use super::fencings;
 use super::status::OpRecord;
 use crate::config::CorosyncConf;
 use crate::context::Env;
-use crate::ocf::Task;
+use crate::ocf::{ExecStatus, Task};
 use crate::{Incarnation, NodeId};
 use rhapsody_cib::digest;
 use rhapsody_protocol::FenceEvent;
@@ -188,6 +188,16 @@ pub struct Outcome {
     pub recorded: bool,
     /// The answer to an intent (not a later result of a recurring operation).
     pub answers: bool,
+}
+
+impl Outcome {
+    /// Whether what is ordered after the operation must not run. A notification only informs, so any end of its agent
+    /// will do.
+    pub(crate) fn blocks_dependents(&self) -> bool {
+        let was_delivered = self.record.task == Task::Notify
+            && !matches!(self.record.status, ExecStatus::Error | ExecStatus::Cancelled);
+        self.failed && !was_delivered
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

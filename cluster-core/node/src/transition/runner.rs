@@ -65,6 +65,8 @@ pub struct Runner {
     /// Pseudo actions whose inputs are confirmed.
     passing: Vec<usize>,
     in_flight: BTreeSet<usize>,
+    /// Actions that wait only for a time, with that time.
+    deferred: BTreeSet<(u64, usize)>,
     pub(crate) aborted: Option<String>,
 }
 
@@ -96,9 +98,18 @@ impl Runner {
         for (node, lane) in nodes {
             node.unwrap_or_default().clone_into(&mut lanes[lane].node);
         }
-        let (passing, in_flight) = (Vec::new(), BTreeSet::new());
-        let mut runner =
-            Runner { transition, number: 0, steps, index, lanes, passing, in_flight, aborted: None };
+        let (passing, in_flight, deferred) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        let mut runner = Runner {
+            transition,
+            number: 0,
+            steps,
+            index,
+            lanes,
+            passing,
+            in_flight,
+            deferred,
+            aborted: None,
+        };
         (0..runner.steps.len()).for_each(|i| runner.offer(i));
         runner
     }
@@ -208,7 +219,29 @@ impl Runner {
         self.set(id, State::Failed);
     }
 
+    /// Sets a ready action aside, so that it does not count against its node's limit meanwhile.
+    pub(crate) fn defer(&mut self, id: ActionId, until: u64) {
+        let Some(&i) = self.index.get(&id) else { return };
+        let (step, rank) = (&self.steps[i], self.rank(i));
+        self.lanes[step.lane].free[step.load as usize].remove(&rank);
+        self.deferred.insert((until, i));
+    }
+
+    /// When the next deferred action is due.
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        self.deferred.first().map(|(at, _)| *at)
+    }
+
+    /// Makes the deferred actions ready that are due.
+    pub(crate) fn resume(&mut self, now: u64) {
+        while let Some(&(at, i)) = self.deferred.first().filter(|(at, _)| *at <= now) {
+            self.deferred.remove(&(at, i));
+            self.offer(i);
+        }
+    }
+
     pub(crate) fn abort(&mut self, why: &str) {
+        self.resume(u64::MAX);
         if self.aborted.is_none() {
             self.aborted = Some(why.to_owned());
         }
@@ -246,9 +279,9 @@ impl Runner {
         false
     }
 
-    /// No action is in flight or ready.
+    /// No action is in flight, deferred or ready.
     pub(crate) fn is_over(&mut self) -> bool {
-        self.in_flight() == 0 && self.ready_ids().is_empty()
+        self.in_flight() == 0 && self.deferred.is_empty() && self.ready_ids().is_empty()
     }
 
     /// Actions that were never carried out.

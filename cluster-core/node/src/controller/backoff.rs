@@ -1,0 +1,83 @@
+//! Delays an operation that has failed on the same node before.
+//!
+//! The scheduler may plan it again without end: a promotion, a first monitor, or a start with
+//! `start-failure-is-fatal=false`. Other nodes and other operations are not delayed.
+
+use crate::NodeId;
+use crate::replica::entry::Outcome;
+use std::collections::BTreeMap;
+
+/// It doubles with each failure in a row.
+const DELAY_FIRST_MS: u64 = 100;
+/// Short, because a resource may have to reach its `migration-threshold` before it moves.
+const DELAY_MAX_MS: u64 = 5_000;
+const FORGET_MS: u64 = 60_000;
+
+/// By node, resource and operation key.
+#[derive(Default)]
+pub(super) struct Backoff(BTreeMap<(NodeId, String, String), Retry>);
+
+struct Retry {
+    delay_ms: u64,
+    at: u64,
+}
+
+impl Backoff {
+    pub fn record(&mut self, outcome: &Outcome, now: u64) {
+        let key = (outcome.node, outcome.resource.id.clone(), outcome.record.key.clone());
+        let last = self.0.remove(&key).filter(|retry| now < retry.at + FORGET_MS);
+        if outcome.blocks_dependents() && outcome.record.has_failed() {
+            self.0.retain(|_, retry| now < retry.at + FORGET_MS);
+            let delay_ms = last.map_or(DELAY_FIRST_MS, |retry| (2 * retry.delay_ms).min(DELAY_MAX_MS));
+            self.0.insert(key, Retry { delay_ms, at: now + delay_ms });
+        }
+    }
+
+    /// After a cleanup the administrator expects an attempt at once.
+    pub fn reset(&mut self, node: NodeId, resource: &str) {
+        self.0.retain(|key, _| key.0 != node || key.1 != resource);
+    }
+
+    pub fn retry_at(&self, node: NodeId, resource: &str, key: &str) -> Option<u64> {
+        self.0.get(&(node, resource.to_owned(), key.to_owned())).map(|retry| retry.at)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::OpStatus;
+    use crate::testing::{SingleNode, action};
+    use rhapsody_transition::{Action, ActionId};
+
+    const RESOURCES: &str = "<resources><primitive id='a'/><primitive id='b'/></resources>";
+
+    #[test]
+    fn a_failed_notification_is_not_retried_and_blocks_nothing() {
+        for status in [OpStatus::Done, OpStatus::Timeout, OpStatus::NotInstalled] {
+            let mut one = SingleNode::new(RESOURCES);
+            let promote = Action { inputs: vec![ActionId(1)], ..action(2, "promote", "a", "") };
+            one.plan(vec![action(1, "notify", "a", ""), promote]);
+            let notify = one.executes.pop().unwrap();
+            one.ended(notify.id, status, 1);
+            assert_eq!(one.ends(0).task, "promote");
+            assert!(one.asked.is_none());
+        }
+    }
+
+    #[test]
+    fn only_the_failing_operation_waits_and_only_until_it_succeeds() {
+        let mut one = SingleNode::new(RESOURCES);
+        for _ in 0..8 {
+            one.plan(vec![action(1, "promote", "a", "")]);
+            one.pass(super::DELAY_MAX_MS);
+            one.ends(1);
+        }
+        one.plan(vec![action(1, "promote", "a", ""), action(2, "start", "b", "")]);
+        assert_eq!(one.ends(0).resource.id, "b");
+        assert!(one.executes.is_empty());
+        one.pass(super::DELAY_MAX_MS);
+        one.ends(0);
+        one.plan(vec![action(1, "promote", "a", "")]);
+        assert_eq!(one.executes.len(), 1);
+    }
+}
