@@ -74,8 +74,11 @@ bench: build ## ours beside the peers where they are installed, as ratios (RUNS=
 conformance: programs ## scores by every yardstick that is beside this tree (ONLY='scheduler pcs tools crm live promises')
 	@tests/conformance $(BIN) $(SHARED)
 
-differential: programs ## ours against the installed crm_simulate on generated CIBs
-	@tests/differential $(BIN)
+differential: ## the scheduler against Pacemaker 2.1 and 3.0 on generated clusters (CASES=300 SEED=1 SHOW=1 SHRINK=1)
+	@tests/setup/packages --only pacemaker-cli-utils
+	@tests/setup/pacemaker-3 target/pacemaker-3
+	$(CARGO) run -q -p rhapsody-differential -- --judge target/pacemaker-3/crm_simulate --judge crm_simulate \
+	  $(if $(CASES),--cases $(CASES)) $(if $(SEED),--seed $(SEED)) $(if $(SHOW),--show) $(if $(SHRINK),--shrink)
 
 recipes: programs ## docs/recipes.md in labs, with a switchover and a power cut each (root; ONLY='paf redis')
 	@tests/recipes/run $(BIN) $(ONLY)

@@ -5,8 +5,8 @@ mod large;
 mod rest;
 mod safety;
 
-/// The clusters that `make differential` compares with crm_simulate.
-#[path = "../../../../tests/src/bin/differential/generate.rs"]
+/// The clusters that `differential --arbitrary` compares with crm_simulate.
+#[path = "../../../../tests/differential/src/arbitrary/mod.rs"]
 mod generate;
 
 use rhapsody_cib::Document;

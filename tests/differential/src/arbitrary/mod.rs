@@ -3,7 +3,6 @@
 
 use std::fmt::Write;
 
-#[path = "constraints.rs"]
 mod constraints;
 
 /// A generated cluster and what is in it.

@@ -1,0 +1,29 @@
+//! Seeded choices.
+
+use std::cell::RefCell;
+
+/// Shared, so that a choice can be an argument of a call that chooses too.
+pub struct Dice(RefCell<fastrand::Rng>);
+
+impl Dice {
+    pub fn new(seed: u64) -> Dice {
+        Dice(RefCell::new(fastrand::Rng::with_seed(seed)))
+    }
+
+    pub fn below(&self, limit: usize) -> usize {
+        self.0.borrow_mut().u64(..limit as u64) as usize
+    }
+
+    pub fn one_in(&self, cases: usize) -> bool {
+        self.below(cases) == 0
+    }
+
+    pub fn pick<T: Clone>(&self, choices: &[T]) -> T {
+        choices[self.below(choices.len())].clone()
+    }
+
+    pub fn any<T: Clone>(&self, choices: impl IntoIterator<Item = T>) -> Option<T> {
+        let choices: Vec<T> = choices.into_iter().collect();
+        (!choices.is_empty()).then(|| self.pick(&choices))
+    }
+}

@@ -1,0 +1,58 @@
+//! One version of `crm_simulate`, with its answers cached by input.
+
+use crate::Result;
+use crate::decision::Decision;
+use crate::edit::Cib;
+use rhapsody_cib::digest::md5_hex;
+use rhapsody_xml::Document;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+pub struct Judge {
+    program: PathBuf,
+    pub version: String,
+    cache: PathBuf,
+}
+
+impl Judge {
+    pub fn open(program: &Path, directory: &Path) -> Result<Judge> {
+        let output = Command::new(program).arg("--version").output();
+        let output = output.map_err(|error| format!("cannot run {}: {error}", program.display()))?;
+        let text = String::from_utf8_lossy(&output.stdout);
+        let version =
+            text.lines().next().ok_or(format!("{} prints no version", program.display()))?.to_owned();
+        let cache = directory.join(version.replace([' ', '/'], "-"));
+        fs::create_dir_all(&cache).map_err(|error| format!("cannot create {}: {error}", cache.display()))?;
+        Ok(Judge { program: program.to_owned(), version, cache })
+    }
+
+    pub fn decide(&self, cib: &Cib) -> Result<Decision> {
+        // Validation would take two thirds of the time.
+        let mut doc = cib.0.clone();
+        doc.set_attr(doc.root(), "validate-with", "none");
+        let input = doc.compact(doc.root());
+        let answer = self.cache.join(md5_hex(input.as_bytes()));
+        if !answer.exists() {
+            self.ask(&input, &answer)?;
+        }
+        let graph = Document::from_string(fs::read_to_string(&answer)?).ok();
+        let decision = graph.as_ref().and_then(Decision::from_graph);
+        Ok(decision.ok_or(format!("{} is not a transition graph", answer.display()))?)
+    }
+
+    fn ask(&self, input: &str, answer: &Path) -> Result<()> {
+        let [cib, graph] =
+            ["cib", "graph"].map(|kind| answer.with_extension(format!("{}.{kind}", std::process::id())));
+        fs::write(&cib, input)?;
+        let mut command = Command::new(&self.program);
+        command.arg("--quiet").arg("--xml-file").arg(&cib).arg("--save-graph").arg(&graph);
+        let output = command.env("CIB_shadow_dir", &self.cache).output()?;
+        if !output.status.success() {
+            let reason = String::from_utf8_lossy(&output.stderr);
+            return Err(format!("{} fails on {}: {reason}", self.version, cib.display()).into());
+        }
+        fs::remove_file(cib)?;
+        Ok(fs::rename(graph, answer)?)
+    }
+}

@@ -1,0 +1,71 @@
+//! Removes parts of a CIB for as long as it still shows a difference.
+
+use crate::Result;
+use crate::edit::Cib;
+use rhapsody_xml::Element;
+
+/// The larger ones come first.
+const PARTS: [&str; 11] = [
+    "clone",
+    "group",
+    "primitive",
+    "node",
+    "rsc_location",
+    "rsc_ticket",
+    "rsc_order",
+    "rsc_colocation",
+    "utilization",
+    "nvpair",
+    "op",
+];
+
+/// In the result no single part can be removed.
+pub fn shrink(mut cib: Cib, still_differs: impl Fn(&Cib) -> Result<bool>) -> Result<Cib> {
+    let mut has_shrunk = true;
+    while std::mem::take(&mut has_shrunk) {
+        for kind in PARTS {
+            for position in (0..cib.all(kind).len()).rev() {
+                let smaller = cib.all(kind).get(position).and_then(|&part| without(&cib, part));
+                if let Some(smaller) = smaller
+                    && still_differs(&smaller)?
+                {
+                    (cib, has_shrunk) = (smaller, true);
+                }
+            }
+        }
+    }
+    Ok(cib)
+}
+
+/// Also removes what refers to the part. `None` if the rest would be no sensible cluster.
+fn without(cib: &Cib, part: Element) -> Option<Cib> {
+    let (mut cib, root) = (cib.clone(), cib.0.root());
+    if cib.attr(part, "name") == "promotable" || cib.attr(part, "name") == "stonith-enabled" {
+        return None;
+    }
+    if cib.attr(part, "class") == "stonith" {
+        cib.property("stonith-enabled", "false");
+    }
+    let mut gone: Vec<String> =
+        cib.0.descendants(part).map(|e| cib.id(e)).filter(|id| !id.is_empty()).collect();
+    if cib.0.name(part) == "op" {
+        let primitive = cib.id(cib.0.parent(cib.0.parent(part)?)?);
+        gone.push(format!("{primitive}_monitor_{}", cib.attr(part, "interval").replace('s', "000")));
+    }
+    cib.remove_where(root, |cib, e| {
+        let references = ["id", "rsc", "with-rsc", "first", "then", "node", "operation_key"];
+        references.iter().filter_map(|name| cib.0.attr(e, name)).any(|id| gone.iter().any(|gone| gone == id))
+    });
+    let is_empty = |cib: &Cib, e| cib.0.children(e).next().is_none();
+    cib.remove_where(root, |cib, e| {
+        ["operations", "resource_set"].contains(&cib.0.name(e)) && is_empty(cib, e)
+    });
+    let is_hollow = |e| match cib.0.name(e) {
+        "group" | "clone" => cib.below(e, "primitive").is_empty(),
+        "rsc_order" | "rsc_colocation" => {
+            is_empty(&cib, e) && !cib.0.has_attr(e, "rsc") && !cib.0.has_attr(e, "first")
+        }
+        _ => false,
+    };
+    (!cib.0.descendants(root).any(is_hollow)).then_some(cib)
+}

@@ -1,0 +1,104 @@
+//! Our decision against those of the judges.
+
+use crate::Result;
+use crate::decision::Decision;
+use crate::edit::Cib;
+use crate::judge::Judge;
+use std::collections::BTreeSet;
+
+/// From the best to the worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Verdict {
+    Same,
+    /// The judges plan different actions.
+    Disputed,
+    /// We wait where no judge does.
+    ExtraOrder,
+    /// We reach the same placement by other actions.
+    Actions,
+    Placement,
+    /// Every judge waits where we do not.
+    LostOrder,
+    /// Every judge runs or promotes a resource, and we do so nowhere. They need not agree on the node.
+    Down,
+}
+
+pub struct Finding {
+    pub verdict: Verdict,
+    pub details: Vec<String>,
+}
+
+impl Verdict {
+    pub fn is_difference(self) -> bool {
+        self > Verdict::Disputed
+    }
+
+    pub fn is_harmful(self) -> bool {
+        self >= Verdict::LostOrder
+    }
+}
+
+/// If `lazy`, no judge is asked after one that decides as we do. That misses no difference, but some disputes.
+pub fn try_case(cib: &Cib, judges: &[Judge], lazy: bool) -> Result<Finding> {
+    let ours = Decision::ours(cib);
+    let mut theirs = Vec::new();
+    for judge in judges {
+        let decision = judge.decide(cib)?;
+        let is_ours = actions(&decision) == actions(&ours) && decision.orders == ours.orders;
+        theirs.push(decision);
+        if lazy && is_ours {
+            break;
+        }
+    }
+    Ok(compare(cib, &ours, &theirs))
+}
+
+fn actions(decision: &Decision) -> Vec<&String> {
+    let mut actions: Vec<&String> = decision.actions.iter().collect();
+    actions.sort();
+    actions
+}
+
+fn services(cib: &Cib, decision: &Decision) -> BTreeSet<(String, bool)> {
+    let active = decision.placement(cib).into_iter();
+    active.flat_map(|((resource, _), promoted)| [(resource.clone(), false), (resource, promoted)]).collect()
+}
+
+pub fn compare(cib: &Cib, ours: &Decision, theirs: &[Decision]) -> Finding {
+    let first = &theirs[0];
+    let is_disputed = theirs.iter().any(|other| actions(other) != actions(first));
+    let show = |side: &str, (before, after): &(String, String)| format!("only {side}: {before} -> {after}");
+    let lost = first.orders.difference(&ours.orders).filter(|order| {
+        ours.actions.contains(&order.0)
+            && ours.actions.contains(&order.1)
+            && theirs.iter().all(|other| other.orders.contains(order))
+    });
+    let lost: Vec<String> = lost.map(|order| show("theirs", order)).collect();
+
+    if !is_disputed && actions(ours) == actions(first) {
+        let extra =
+            ours.orders.iter().filter(|order| !theirs.iter().any(|other| other.orders.contains(order)));
+        let extra: Vec<String> = extra.map(|order| show("ours", order)).collect();
+        return match (lost.is_empty(), extra.is_empty()) {
+            (true, true) => Finding { verdict: Verdict::Same, details: Vec::new() },
+            (true, false) => Finding { verdict: Verdict::ExtraOrder, details: extra },
+            (false, _) => Finding { verdict: Verdict::LostOrder, details: lost },
+        };
+    }
+    let common = theirs.iter().map(|other| services(cib, other)).reduce(|a, b| &a & &b).unwrap_or_default();
+    let verdict = if !common.is_subset(&services(cib, ours)) {
+        Verdict::Down
+    } else if is_disputed {
+        Verdict::Disputed
+    } else if ours.placement(cib) != first.placement(cib) {
+        Verdict::Placement
+    } else {
+        Verdict::Actions
+    };
+    let only = |side: &str, one: &Decision, other: &Decision| -> Vec<String> {
+        let count = |decision: &Decision, action| decision.actions.iter().filter(|&a| a == action).count();
+        let surplus = one.actions.iter().filter(|&action| count(one, action) > count(other, action));
+        surplus.map(|action| format!("only {side}: {action}")).collect()
+    };
+    Finding { verdict, details: [only("theirs", first, ours), only("ours", ours, first)].concat() }
+}
