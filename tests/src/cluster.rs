@@ -81,11 +81,14 @@ impl Cluster {
         self.ok("n1", &format!("rhapsody host auth {} -u hacluster -p rhapsody", self.hosts()));
     }
 
+    /// The embedded engine gets the shortest `consensus`, so that a test waits only `token` for each lost node.
     pub fn set_up(&self, cluster_name: &str, options: &[&str]) {
-        self.ok(
-            "n1",
-            &format!("rhapsody cluster setup {cluster_name} {} {}", self.hosts(), options.join(" ")),
-        );
+        let options = match options.join(" ") {
+            given if given.contains("pacemaker") || given.contains("consensus=") => given,
+            given if given.contains("totem ") => given.replace("totem ", "totem consensus=30 "),
+            given => given + " totem consensus=30",
+        };
+        self.ok("n1", &format!("rhapsody cluster setup {cluster_name} {} {options}", self.hosts()));
     }
 
     /// A `rhapsody lab` verb on this lab.

@@ -175,6 +175,13 @@ impl Conf {
         totem("key").filter(|_| totem("keyfile").is_none())
     }
 
+    /// How long a silent node is waited for after `token`. 0 means the default.
+    pub fn consensus_ms(&self) -> u64 {
+        let given =
+            self.get("totem", "consensus").and_then(|value| value.parse::<u32>().ok()).filter(|ms| *ms > 0);
+        given.map_or_else(|| self.settings().token_ms.saturating_mul(6) / 5, u64::from)
+    }
+
     /// The permissions for this file: only root may read one that holds a key.
     pub fn file_mode(&self) -> u32 {
         if self.get("totem", "key").is_some() { 0o600 } else { 0o644 }

@@ -302,5 +302,7 @@ nodelist {
     ));
     assert!(text.contains("provider: corosync_votequorum\n    auto_tie_breaker: 1\n    wait_for_all: 1\n}"));
     let said: Vec<_> = Conf::parse(&text).unwrap().check().iter().map(ToString::to_string).collect();
-    assert_eq!(said, ["corosync.conf line 6: `consensus` is ignored: it has no meaning here"]);
+    assert!(said.is_empty(), "{said:?}");
+    let consensus = |value| Conf::parse(&text.replace("14000", value)).unwrap().consensus_ms();
+    assert_eq!([consensus("14000"), consensus("0"), consensus("")], [14_000, 14_400, 14_400]);
 }

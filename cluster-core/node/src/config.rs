@@ -35,7 +35,7 @@ pub struct CorosyncConf {
     pub version: u64,
     /// All nodes of the nodelist, this one too, in any order.
     pub nodes: Vec<Peer>,
-    /// A peer that is silent for this long is lost.
+    /// With `consensus`, the silence after which a peer is [lost](crate::heartbeat::lost_after_ms).
     pub token_ms: u64,
     pub quorum: QuorumConfig,
     /// The nodelist was discovered and may be incomplete. The daemon merges different lists of one version.
@@ -127,8 +127,7 @@ impl Config {
         self.corosync.nodes.iter().find(|p| p.name == name).map(|p| p.id)
     }
 
-    /// After this much silence a peer is suspected: a little before `token` is over, so that a
-    /// partition without quorum has begun its policy when it is (S2).
+    /// See [`crate::heartbeat::suspect_after_ms`].
     pub fn suspect_after_ms(&self) -> u64 {
         crate::heartbeat::suspect_after_ms(self.corosync.token_ms)
     }

@@ -41,14 +41,14 @@ pub const COROSYNC: &[Setting] = &[
     ),
     option("totem.crypto_model", "nss", "Cryptographic library").harmless("The library is built in."),
     option("totem.crypto_type", "", "Former choice of the cryptographic library").harmless("The library is built in."),
-    option("totem.token", "3000", "Silence after which a node counts as lost"),
+    option("totem.token", "3000", "With `consensus`, the silence after which a node counts as lost"),
     option("totem.token_coefficient", "650", "Added to `token` for each node beyond the second"),
     option("totem.token_warning", "75", "Percentage of `token` after which silence is logged")
-        .unsupported(&["0", "75"], "A silent node is logged when it is suspected, shortly before `token` ends."),
+        .unsupported(&["0", "75"], "A silent node is logged when it is lost; `status --full` shows shorter silences."),
     option("totem.heartbeat_failures_allowed", "0", "Missed heartbeats that declare a loss before `token` ends")
-        .unsupported(&["0"], "Only `token` decides when a node is lost; lower it for faster detection."),
+        .unsupported(&["0"], "`token` and `consensus` decide when a node is lost; lower them for faster detection."),
     option("totem.max_network_delay", "50", "Packet delay assumed by `heartbeat_failures_allowed`")
-        .harmless("Only `token` decides when a node is lost."),
+        .harmless("`token` and `consensus` decide when a node is lost."),
     option("totem.block_unlisted_ips", "yes", "Drop packets from nodes outside the nodelist")
         .unsupported(&["yes"], "Packets with a node ID that is not listed are always dropped."),
     option("totem.netmtu", "1500", "Largest packet").harmless(MTU),
@@ -65,7 +65,8 @@ pub const COROSYNC: &[Setting] = &[
     option("totem.hold", "180", "How long an idle ring keeps the token").legacy(RING),
     option("totem.join", "50", "Wait for join messages").legacy(RING),
     option("totem.send_join", "0", "Longest random delay of a join message").legacy(RING),
-    option("totem.consensus", "3600", "Wait for agreement on a new ring").legacy(RING),
+    option("totem.consensus", "3600", "Further wait for a silent node after `token`")
+        .note("The default is 1.2 times `token`. A watchdog without a disk shortens it to fit its timeout."),
     option("totem.merge", "200", "Interval of the search for other rings").legacy(RING),
     option("totem.downcheck", "1000", "Interval of checks of an interface that is down").legacy(RING),
     option("totem.fail_recv_const", "2500", "Rotations without a missing message before a new ring").legacy(RING),

@@ -19,6 +19,7 @@ pub struct Plan {
     /// The witness of `quorum.device` stores nothing, like corosync-qnetd.
     pub witness_forgets: bool,
     pub token_ms: u64,
+    pub consensus_ms: u64,
     pub resources: Vec<String>,
     pub faults: Vec<Planned>,
     /// When each machine is switched on.
@@ -201,6 +202,7 @@ impl Plan {
             quorum,
             witness_forgets: false,
             token_ms: *rng.pick(&[300, 1000, 1000]),
+            consensus_ms: 0,
             resources: ["r1", "r2", "r3"].map(str::to_owned).to_vec(),
             faults,
             power_on,
@@ -232,6 +234,11 @@ impl Plan {
              <nvpair id='{id}-a1' name='{name}' value='{value}'/></meta_attributes></primitive>"
         );
         self.constraints += &format!("<rsc_location id='{id}-l' rsc='{id}' node='{node}' score='100'/>");
+    }
+
+    /// The longest silence that a node with this token may overlook: `consensus` and a margin of 100 ms more.
+    pub fn tolerated_ms(&self, token_ms: u64) -> u64 {
+        token_ms + self.consensus_ms + self.consensus_ms.min(100)
     }
 
     /// The corosync.conf that all machines begin with.

@@ -55,7 +55,7 @@ pub(super) enum Order {
     Send { to: NodeId, bytes: Vec<u8> },
     Advertise(Beacon),
     Addresses(Addresses),
-    CorosyncConf { corosync: Box<CorosyncConf>, addresses: Addresses, routing: Routing },
+    CorosyncConf { corosync: Box<CorosyncConf>, consensus_ms: u64, addresses: Addresses, routing: Routing },
     SetSecret(Secret),
     OfferSecret(Secret),
     Stop,
@@ -145,8 +145,14 @@ impl Links {
     }
 
     /// Other nodes, other addresses, another token.
-    pub fn set_corosync_conf(&self, corosync: CorosyncConf, addresses: Addresses, routing: Routing) {
-        self.order(Order::CorosyncConf { corosync: Box::new(corosync), addresses, routing });
+    pub fn set_corosync_conf(
+        &self,
+        corosync: CorosyncConf,
+        consensus_ms: u64,
+        addresses: Addresses,
+        routing: Routing,
+    ) {
+        self.order(Order::CorosyncConf { corosync: Box::new(corosync), consensus_ms, addresses, routing });
     }
 
     /// See [`Sessions::set_secret`].

@@ -252,10 +252,11 @@ impl Runner {
                 Ok(Order::Addresses(addresses)) => self.set_addresses(addresses),
                 Ok(Order::SetSecret(secret)) => self.setup.sessions.set_secret(secret),
                 Ok(Order::OfferSecret(secret)) => self.setup.sessions.offer_secret(secret),
-                Ok(Order::CorosyncConf { corosync, addresses, routing }) => {
+                Ok(Order::CorosyncConf { corosync, consensus_ms, addresses, routing }) => {
                     self.setup.routing = routing;
                     self.setup.token_ms = corosync.token_ms;
                     self.setup.heartbeat.set_corosync_conf(&corosync);
+                    self.setup.heartbeat.set_consensus(consensus_ms);
                     self.setup.sessions.set_peers(corosync.nodes.iter().map(|peer| peer.id));
                     let listed = |id: &NodeId| corosync.nodes.iter().any(|peer| peer.id == *id);
                     self.hears_us.retain(|id, _| listed(id));

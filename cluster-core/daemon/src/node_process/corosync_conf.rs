@@ -98,7 +98,8 @@ impl Shell {
         self.setup = next;
         self.setup.note_in_force(&self.paths);
         self.keep_addresses(&addresses);
-        self.links.set_corosync_conf(corosync.clone(), addresses, self.setup.routing);
+        let consensus_ms = self.setup.usable_consensus_ms(self.feeder.as_ref());
+        self.links.set_corosync_conf(corosync.clone(), consensus_ms, addresses, self.setup.routing);
         match Conf::parse(&corosync.text)
             .map_err(anyhow::Error::new)
             .and_then(|conf| authkey::read(&self.paths, &conf))

@@ -1,5 +1,6 @@
 //! What a node process needs to know before it starts: corosync.conf, authkey, which node it is.
 
+use super::feeder_link::FeederLink;
 use super::{authkey, found};
 use crate::links::place::Place;
 use crate::links::{Addresses, Routing, interfaces};
@@ -33,6 +34,7 @@ pub struct Setup {
     pub name: String,
     pub cluster_name: String,
     pub token_ms: u64,
+    pub consensus_ms: u64,
     pub encrypted: bool,
     pub authkey: Vec<u8>,
     /// The key is not the one that corosync.conf names, because the peers may still expect this one.
@@ -209,6 +211,12 @@ impl Setup {
         }
     }
 
+    /// As much of `consensus` as this node's watchdog allows.
+    pub fn usable_consensus_ms(&self, feeder: Option<&FeederLink>) -> u64 {
+        let watchdog = feeder.and_then(FeederLink::announcement);
+        rhapsody_node::heartbeat::usable_consensus_ms(self.consensus_ms, &self.corosync(), watchdog.as_ref())
+    }
+
     /// Addresses that are written as such; names are missing here.
     pub fn addresses(&self, look_up: bool) -> Addresses {
         resolve(&self.written, &self.ports, look_up.then_some(&self.ip_version))
@@ -312,6 +320,7 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
         name: String::new(),
         cluster_name: settings.cluster_name.clone().unwrap_or_default(),
         token_ms: settings.token_ms.max(TOKEN_MIN_MS),
+        consensus_ms: conf.consensus_ms(),
         encrypted: settings.crypto.cipher != "none",
         authkey: Vec::new(),
         written: written.collect(),

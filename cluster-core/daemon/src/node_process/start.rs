@@ -90,7 +90,7 @@ impl Shell {
         let mut agents = Agents::new(places, incarnation, &started_devices);
         let described = std::fs::read(paths.descriptions()).unwrap_or_default();
         agents.descriptions = Descriptions::read(&described, agents.places());
-        let links = start_links(&setup, addresses.clone(), &config, &to_loop)?;
+        let links = start_links(&setup, addresses.clone(), &config, feeder.as_ref(), &to_loop)?;
         let sender = to_loop.clone();
         let witness = crate::witness::link::Link::new(paths.clone(), move |input| {
             drop(sender.send(Happened::Witness(input)))
@@ -194,6 +194,7 @@ fn start_links(
     setup: &Setup,
     addresses: links::Addresses,
     config: &Config,
+    feeder: Option<&FeederLink>,
     to_loop: &SyncSender<Happened>,
 ) -> anyhow::Result<Links> {
     let random = Box::new(|| {
@@ -215,11 +216,13 @@ fn start_links(
         Err(TrySendError::Full(Happened::Heard(heard))) => Err(heard),
         _ => Ok(()),
     };
+    let mut heartbeat = Heartbeat::new(config);
+    heartbeat.set_consensus(setup.usable_consensus_ms(feeder));
     let wanted = links::Setup {
         id: setup.id,
         addresses,
         sessions,
-        heartbeat: Heartbeat::new(config),
+        heartbeat,
         token_ms: setup.token_ms,
         routing: setup.routing,
     };

@@ -32,7 +32,7 @@ impl Cluster {
         let two = if nodes == 2 { "    two_node: 1\n    wait_for_all: 0\n" } else { "" };
         let conf = format!(
             "totem {{\n    version: 2\n    cluster_name: c{number}\n    transport: knet\n    token: {token_ms}\n    \
-             token_coefficient: 0\n    crypto_cipher: aes256\n    crypto_hash: sha256\n    interface {{\n        \
+             consensus: 30\n    token_coefficient: 0\n    crypto_cipher: aes256\n    crypto_hash: sha256\n    interface {{\n        \
              linknumber: 0\n        mcastport: {}\n    }}\n}}\nnodelist {{\n{entries}}}\nquorum {{\n    \
              provider: corosync_votequorum\n{two}}}\n",
             cluster.port()

@@ -14,7 +14,7 @@ impl Controller {
         for member in cx.other_members() {
             cx.send(member, Message::Have { view, number });
         }
-        let until = cx.now.mono_ms + 3 * cx.token_ms();
+        let until = cx.now.mono_ms + 3 * cx.token_ms() + cx.net().consensus_ms;
         match awaiting {
             Awaiting::Ticket(origin) => self.tickets.push(PendingTicket { origin, entry, number, until }),
             Awaiting::Standing => self.term.standing = Some(number),

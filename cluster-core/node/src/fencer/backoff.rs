@@ -38,8 +38,9 @@ impl Fencer {
         let vote_ms = cx.config.corosync.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms);
         let round = self.rounds.entry(node).or_default();
         if round.incarnation != incarnation {
-            let just_done =
-                round.reported.filter(|(of, at, _)| *of < incarnation && now < at + 3 * token_ms + vote_ms);
+            let just_done = round.reported.filter(|(of, at, _)| {
+                *of < incarnation && now < at + 3 * token_ms + cx.net().consensus_ms + vote_ms
+            });
             let took_ms = just_done.map(|(_, _, took_ms)| took_ms).or(at_work.map(|since| now - since));
             (round.incarnation, round.count) = (incarnation, took_ms.map_or(0, |_| round.count + 1));
             let times = round.count.checked_sub(2).map_or(0, |more| 1 << more.min(5));

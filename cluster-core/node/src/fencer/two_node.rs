@@ -19,7 +19,7 @@ use crate::coverage::cover;
 use crate::fencing::devices;
 use crate::fencing::topology::levels;
 use crate::fencing::wire::FenceAction;
-use crate::heartbeat::{interval_ms, suspect_after_ms};
+use crate::heartbeat::interval_ms;
 use crate::ocf::{OcfCode, Task};
 
 /// For starting the agent and cutting the power, in addition to the device's latency.
@@ -73,12 +73,13 @@ impl Fencer {
 
     /// When the first of the two nodes lost the other.
     fn race_began(&self, cx: &Reads, peer: NodeId) -> u64 {
-        let token_ms = cx.token_ms();
         match cx.net().last_heard.get(&peer).zip(cx.net().in_touch.get(&peer)) {
-            Some((heard, in_touch)) => heard.min(in_touch) + suspect_after_ms(token_ms),
+            Some((heard, in_touch)) => heard.min(in_touch) + cx.lost_after_ms(),
             // This process started after the split. The peer gets the first slots, even if it has restarted too.
             None if cx.quorum_memory().met.contains(&peer) => {
-                cx.installed_at() + self.slot_ms(cx) * if cx.me() < peer { 4 } else { 8 }
+                cx.installed_at()
+                    + cx.net().consensus_ms
+                    + self.slot_ms(cx) * if cx.me() < peer { 4 } else { 8 }
             }
             None => cx.installed_at(),
         }

@@ -21,7 +21,7 @@ use std::fmt;
 use tree::Tree;
 
 /// What this build understands: at least its own version and the one before. Version 2 counts a quorum device.
-pub const SPEAKS: Versions = Versions(1, 2);
+pub const SPEAKS: Versions = Versions(1, 3);
 
 /// The protocol before versions were negotiated. It is recognised, but not supported.
 pub(crate) const VERSION_0: Versions = Versions(0, 0);

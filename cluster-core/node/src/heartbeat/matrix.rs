@@ -53,6 +53,9 @@ pub struct Beacon {
     /// It knows that it was fenced, and is in no view before it has stopped everything.
     #[serde(rename = "f", default, skip_serializing_if = "format::is_default")]
     pub condemned: bool,
+    /// How long it can wait for a silent peer beyond `token`. The heartbeat fills it in.
+    #[serde(rename = "t", default, skip_serializing_if = "format::is_default")]
+    pub consensus_ms: u64,
 }
 
 impl Beacon {
@@ -80,7 +83,7 @@ pub struct Row {
 /// The matrix as this node sees it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Connectivity {
-    /// This node's own row and every row heard within `token`, directly or through others.
+    /// This node's own row and every row heard recently, directly or through others.
     pub rows: BTreeMap<NodeId, Arc<Row>>,
     /// When each peer was last heard directly, monotonic. Not over a link that has yet to prove itself: the peer
     /// must be able to know this time, and has only the echo of its heartbeats.
@@ -91,4 +94,6 @@ pub struct Connectivity {
     pub later_lives: BTreeMap<NodeId, Incarnation>,
     /// The longest time this machine did not run since the last report; 0 if it was on time.
     pub late_ms: u64,
+    /// The `consensus` in force: the shortest that this node or a recently heard one advertises.
+    pub consensus_ms: u64,
 }

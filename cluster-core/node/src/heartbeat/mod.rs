@@ -4,12 +4,16 @@
 //! XML. Each heartbeat carries the sender's row of the connectivity matrix and the rows that it has received. All nodes
 //! therefore see the same matrix, even with missing or one-way links.
 //!
+//! A peer is lost after `token` plus `consensus`. All nodes use the shortest `consensus` that any of them advertises,
+//! so that both sides of a split notice it together.
+//!
 //! After a local stall, each peer gets three heartbeat intervals before it is suspected, since its packets may be
 //! queued or dropped. It gets no more, so that a stall cannot hide a loss of quorum.
 //!
 //! A peer with no [protocol version](crate::format) in common counts as disconnected, and disturbs no view.
 
 mod matrix;
+mod timing;
 mod touch;
 mod version0;
 mod wire;
@@ -23,6 +27,7 @@ use std::sync::Arc;
 use touch::Touch;
 
 pub use matrix::{Beacon, Connectivity, Row};
+pub use timing::{grace_ms, interval_ms, lost_after_ms, suspect_after_ms, usable_consensus_ms};
 pub use wire::Beat;
 
 /// With more peers, only rows that some node does not receive directly are relayed. Relaying all grows cubically.
@@ -35,6 +40,8 @@ pub struct Heartbeat {
     id: NodeId,
     peers: BTreeMap<NodeId, PeerState>,
     token_ms: u64,
+    /// See [`Connectivity::consensus_ms`].
+    consensus_ms: u64,
     interval_ms: u64,
     /// [`Bug::ExcusesSilence`].
     excuses_silence: bool,
@@ -77,21 +84,6 @@ struct HeardRow {
     seen: u64,
 }
 
-/// Suspected after so much silence; see [`Config::suspect_after_ms`].
-pub fn suspect_after_ms(token_ms: u64) -> u64 {
-    token_ms - (token_ms / 20).min(100)
-}
-
-/// What a peer gets at least after a time in which this machine did not run.
-pub fn grace_ms(token_ms: u64) -> u64 {
-    3 * interval_ms(token_ms) + 20
-}
-
-/// The time between two heartbeats.
-pub fn interval_ms(token_ms: u64) -> u64 {
-    (token_ms / 10).clamp(10, 500)
-}
-
 impl Heartbeat {
     pub fn new(config: &Config) -> Heartbeat {
         Heartbeat {
@@ -104,6 +96,7 @@ impl Heartbeat {
                 .map(|p| (p.id, PeerState::default()))
                 .collect(),
             token_ms: config.corosync.token_ms,
+            consensus_ms: 0,
             interval_ms: interval_ms(config.corosync.token_ms),
             excuses_silence: planted!(config, ExcusesSilence),
             own: Arc::new(Row { hears: BTreeSet::new(), beacon: Beacon::first(config) }),
@@ -121,11 +114,40 @@ impl Heartbeat {
 
     /// From [`crate::Output::Advertise`]; the next [`poll`](Self::poll) sends it at once.
     pub fn advertise(&mut self, beacon: Beacon) {
+        let beacon = Beacon { consensus_ms: self.own.beacon.consensus_ms, ..beacon };
         if beacon != self.own.beacon {
             Arc::make_mut(&mut self.own).beacon = beacon;
             self.dirty = true;
             self.next_beat = 0;
         }
+    }
+
+    /// Sets this node's [`usable_consensus_ms`]: at the start, and with each new corosync.conf.
+    pub fn set_consensus(&mut self, consensus_ms: u64) {
+        Arc::make_mut(&mut self.own).beacon.consensus_ms = consensus_ms;
+        (self.next_beat, self.dirty) = (0, true);
+        self.agree_on_consensus();
+    }
+
+    /// A peer stops counting only while another is heard, so both nodes of a split pair keep the same value.
+    fn agree_on_consensus(&mut self) {
+        let own = self.own.beacon.consensus_ms;
+        let latest = self.rows.values().map(|heard| heard.seen).max().unwrap_or(0);
+        let recent = self.rows.values().filter(|heard| latest - heard.seen <= 2 * (self.token_ms + own));
+        let shortest = recent.map(|heard| heard.row.beacon.consensus_ms).fold(own, u64::min);
+        if std::mem::replace(&mut self.consensus_ms, shortest) != shortest {
+            (self.reported, self.dirty) = (None, true);
+        }
+    }
+
+    /// After this much silence a peer is lost.
+    pub fn lost_after_ms(&self) -> u64 {
+        lost_after_ms(self.token_ms, self.consensus_ms)
+    }
+
+    /// A row that is not renewed for this long is dropped from the matrix.
+    fn row_lifetime_ms(&self) -> u64 {
+        self.lost_after_ms().max(self.token_ms)
     }
 
     /// From [`crate::Output::CorosyncConf`].
@@ -185,13 +207,14 @@ impl Heartbeat {
                 peer.echo = self.sent.get(age).or(self.sent.back()).map(|sent| (sequence, *sent));
             }
         }
+        self.agree_on_consensus();
         self.heard(now_ms, from);
         cover!(UntrustedLinkNotCounted, self.peers.get(&from).is_some_and(|peer| now_ms < peer.trusted_from));
         // Not over a link that has yet to prove itself: the peer gets no echo over that.
         if let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.heard)
             && let Some((_, sent)) = peer.echo
         {
-            peer.touch.renew(now_ms.min(sent + self.interval_ms), self.token_ms);
+            peer.touch.renew(now_ms.min(sent + self.interval_ms), self.token_ms, self.consensus_ms);
         }
     }
 
@@ -247,7 +270,7 @@ impl Heartbeat {
 
     /// When to call [`poll`](Self::poll) next.
     pub fn deadline(&self) -> u64 {
-        let suspect = suspect_after_ms(self.token_ms);
+        let suspect = self.lost_after_ms();
         let expiry = self.peers.values().filter(|p| p.heard).filter_map(|p| p.last_heard).min();
         let trust = self.peers.values().filter(|p| !p.heard && p.last_heard.is_some());
         let trust = trust.map(|p| p.trusted_from).filter(|t| *t > self.last_poll.unwrap_or(0)).min();
@@ -258,10 +281,10 @@ impl Heartbeat {
     /// as [`crate::Input::Connectivity`]. Call it after `receive` and `poll`.
     pub fn changed(&mut self, now_ms: u64) -> Option<Connectivity> {
         self.judge(now_ms);
-        let token = self.token_ms;
+        let lifetime = self.row_lifetime_ms();
         let is_reported = |id| self.reported.as_ref().is_some_and(|rows| rows.contains_key(id));
         let expired =
-            self.rows.iter().any(|(id, r)| now_ms.saturating_sub(r.seen) > token && is_reported(id));
+            self.rows.iter().any(|(id, r)| now_ms.saturating_sub(r.seen) > lifetime && is_reported(id));
         if !self.dirty && !expired && self.late_ms == 0 {
             return None;
         }
@@ -269,7 +292,7 @@ impl Heartbeat {
         let mut rows = BTreeMap::from([(self.id, self.own.clone())]);
         for (id, heard) in &self.rows {
             // A row is as fresh as its last news; one that nobody renews any more says nothing.
-            if now_ms.saturating_sub(heard.seen) <= self.token_ms {
+            if now_ms.saturating_sub(heard.seen) <= lifetime {
                 rows.insert(*id, heard.row.clone());
             }
         }
@@ -281,10 +304,18 @@ impl Heartbeat {
         let counted = |p: &PeerState| if p.heard { p.last_heard } else { p.heard_before_loss };
         let last_heard = self.peers.iter().filter_map(|(id, p)| Some((*id, counted(p)?))).collect();
         let in_touch = self.peers.iter().filter_map(|(id, p)| Some((*id, p.touch.until()?))).collect();
-        Some(Connectivity { rows, last_heard, in_touch, later_lives: self.later_lives.clone(), late_ms })
+        Some(Connectivity {
+            rows,
+            last_heard,
+            in_touch,
+            later_lives: self.later_lives.clone(),
+            late_ms,
+            consensus_ms: self.consensus_ms,
+        })
     }
 
     fn learn(&mut self, now_ms: u64, id: NodeId, sequence: u64, row: &Arc<Row>) {
+        let lifetime = self.row_lifetime_ms();
         let Some(old) = self.rows.get_mut(&id) else {
             self.rows.insert(id, HeardRow { row: row.clone(), sequence, seen: now_ms });
             self.dirty = true;
@@ -298,7 +329,7 @@ impl Heartbeat {
             peer.touch.forget_gaps();
         }
         if (row.beacon.incarnation, sequence) > (old.row.beacon.incarnation, old.sequence) {
-            self.dirty |= now_ms.saturating_sub(old.seen) > self.token_ms;
+            self.dirty |= now_ms.saturating_sub(old.seen) > lifetime;
             (old.sequence, old.seen) = (sequence, now_ms);
             if old.row != *row {
                 old.row = row.clone();
@@ -313,7 +344,7 @@ impl Heartbeat {
         let gap = now_ms.saturating_sub(last);
         if gap > 2 * self.interval_ms + 20 {
             self.late_ms = self.late_ms.max(gap);
-            let suspect = suspect_after_ms(self.token_ms);
+            let suspect = self.lost_after_ms();
             let excused = (now_ms + grace_ms(self.token_ms)).saturating_sub(suspect);
             let excused = if self.excuses_silence { now_ms } else { excused };
             for peer in self.peers.values_mut().filter(|peer| peer.heard) {
@@ -326,7 +357,7 @@ impl Heartbeat {
     }
 
     fn judge(&mut self, now_ms: u64) {
-        let suspect = suspect_after_ms(self.token_ms);
+        let suspect = self.lost_after_ms();
         for (id, peer) in &mut self.peers {
             let fresh = peer.last_heard.is_some_and(|at| now_ms.saturating_sub(at) < suspect);
             if peer.heard && !fresh {

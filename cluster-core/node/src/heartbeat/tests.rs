@@ -71,13 +71,13 @@ fn silence_is_noticed_before_token_is_over_and_not_much_before() {
 #[test]
 fn incompatible_peer_is_known_but_disconnected() {
     let mut m = mesh(3);
-    m[2] = Heartbeat::new(&Config { speaks: Versions(3, 4), ..config(3, 3) });
+    m[2] = Heartbeat::new(&Config { speaks: Versions(90, 91), ..config(3, 3) });
     run(&mut m, 0, 300, |_, _, _| false);
     // Nor is anything else that it sends.
     m[0].heard(300, 3);
     let c = m[0].changed(300).unwrap();
     assert_eq!(c.rows[&1].hears, BTreeSet::from([2]));
-    assert_eq!(c.rows[&3].beacon.speaks, Versions(3, 4));
+    assert_eq!(c.rows[&3].beacon.speaks, Versions(90, 91));
     assert!(m[2].changed(300).unwrap().rows[&3].hears.is_empty());
 }
 
@@ -234,4 +234,27 @@ fn no_cluster_is_formed_beside_a_node_of_version_0() {
     }
     assert!(refusals.len() == 1 && refusals[0].contains("cluster stop --all"), "{refusals:?}");
     assert!(node.view_id().is_some());
+}
+
+#[test]
+fn all_nodes_wait_for_the_shortest_consensus() {
+    for (third, lost_after) in [(1200, 2300), (500, 1550), (0, 950)] {
+        let mut m = mesh(3);
+        m.iter_mut().zip([1200, 1200, third]).for_each(|(node, ms)| node.set_consensus(ms));
+        let cut = |from, to, at| at >= 500 && (from == 1 || to == 1);
+        run(&mut m, 0, 390 + lost_after, cut);
+        assert!(m.iter().all(|node| node.own.hears.len() == 2), "{third}");
+        run(&mut m, 390 + lost_after, 510 + lost_after, cut);
+        assert_eq!(m.iter().map(|node| node.own.hears.len()).collect::<Vec<_>>(), [0, 1, 1], "{third}");
+    }
+}
+
+#[test]
+fn an_absent_node_limits_the_consensus_only_of_a_pair() {
+    for (nodes, consensus_ms) in [(2, 0), (3, 1200)] {
+        let mut m = mesh(nodes);
+        m[1..].iter_mut().for_each(|node| node.set_consensus(1200));
+        run(&mut m, 0, 9000, |from, _, at| from == 1 && at > 500);
+        assert_eq!(m[1].changed(9000).unwrap().consensus_ms, consensus_ms);
+    }
 }

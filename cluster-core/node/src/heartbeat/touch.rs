@@ -17,10 +17,10 @@ pub(super) struct Touch {
 
 impl Touch {
     /// Heartbeats have gone both ways until `at`.
-    pub fn renew(&mut self, at: u64, token_ms: u64) {
+    pub fn renew(&mut self, at: u64, token_ms: u64, consensus_ms: u64) {
         let step = at.saturating_sub(self.latest.unwrap_or(at));
         // After this long one node has lost the other, and both start over.
-        let is_new = self.is_new || step > token_ms + token_ms / 3;
+        let is_new = self.is_new || step > token_ms + consensus_ms + token_ms / 3;
         self.is_new &= step == 0;
         let gap = step.saturating_sub(2 * interval_ms(token_ms));
         self.lag_ms = if is_new { 0 } else { gap.max(self.lag_ms.saturating_sub(step / 2)) };

@@ -76,6 +76,10 @@ impl<'a> Cluster<'a> {
         &self.membership.net
     }
 
+    pub fn lost_after_ms(&self) -> u64 {
+        self.membership.lost_after_ms(self)
+    }
+
     pub fn installed_at(&self) -> u64 {
         self.membership.tenure.installed_at
     }

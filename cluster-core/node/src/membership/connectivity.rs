@@ -3,7 +3,7 @@
 use super::{Context, Effect, Membership};
 use crate::NodeId;
 use crate::context::Env;
-use crate::heartbeat::{Connectivity, interval_ms};
+use crate::heartbeat::{Connectivity, interval_ms, lost_after_ms};
 use crate::journal::EventKind;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -51,6 +51,16 @@ impl Membership {
         self.net.rows.get(&cx.me()).map(|r| r.hears.clone()).unwrap_or_default()
     }
 
+    /// After this much silence a peer is lost.
+    pub(super) fn lost_after_ms(&self, cx: &Env) -> u64 {
+        lost_after_ms(cx.token_ms(), self.net.consensus_ms)
+    }
+
+    /// By then the matrix no longer shows a peer that falls silent now.
+    pub(super) fn out_of_matrix_at(&self, cx: &Env) -> u64 {
+        cx.now.mono_ms + 2 * cx.token_ms() + self.net.consensus_ms
+    }
+
     fn suspect(&mut self, cx: &mut Context, id: NodeId) {
         let last = self.net.last_heard.get(&id).copied().unwrap_or(0);
         let silence = cx.now.mono_ms.saturating_sub(last);
@@ -76,7 +86,7 @@ impl Membership {
     pub fn handle_leave(&mut self, cx: &mut Context, from: NodeId) {
         let incarnation = cx.transport.peer_incarnation(from);
         cx.event(EventKind::Left, format!("{} leaves", cx.name(from)), json!({"node": cx.name(from)}));
-        self.peers.excluded.insert(from, (cx.now.mono_ms + 2 * cx.token_ms(), incarnation));
+        self.peers.excluded.insert(from, (self.out_of_matrix_at(cx), incarnation));
         self.peers.unresponsive.remove(&from);
         self.witness.seen_down.insert(from);
         if let Some(row) = self.net.rows.get_mut(&cx.config.id) {

@@ -296,7 +296,7 @@ impl Membership {
 
     /// Excludes a peer that is fenced and does not know it yet.
     fn leave_out(&mut self, cx: &mut Context, id: NodeId) {
-        let until = cx.now.mono_ms + 2 * cx.token_ms();
+        let until = self.out_of_matrix_at(cx);
         self.peers.excluded.insert(id, (until, self.incarnation_of(cx, id)));
         self.leave_view(cx);
         self.invalidate_target();

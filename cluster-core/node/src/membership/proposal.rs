@@ -130,7 +130,8 @@ impl Membership {
                     let silent: Vec<NodeId> =
                         members.keys().copied().filter(|id| !flushes.contains_key(id)).collect();
                     self.demand.attempts += 1;
-                    if self.demand.attempts >= 3 {
+                    let waited_ms = now - self.demand.needed_since.unwrap_or(now);
+                    if self.demand.attempts >= 3 && waited_ms >= self.lost_after_ms(cx) {
                         for id in silent {
                             let incarnation = self.incarnation_of(cx, id);
                             self.peers.excluded.insert(id, (now + 2 * cx.token_ms(), incarnation));

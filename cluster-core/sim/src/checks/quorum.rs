@@ -68,7 +68,7 @@ impl Checks {
         }
     }
 
-    /// S2: nobody believes in a quorum whose last packet is older than token.
+    /// S2: nobody believes in a quorum whose last packet is older than `token` plus `consensus`.
     pub(super) fn quorum_is_real(world: &mut World, m: usize) {
         let now = world.now;
         let machine = &world.machines[m];
@@ -77,8 +77,9 @@ impl Checks {
         let Some(process) = &machine.process else { return };
         let token = process.node.corosync().token_ms;
         let grace = if paused > 0 { rhapsody_node::heartbeat::grace_ms(token) + 20 } else { 0 };
+        let token = world.plan.tolerated_ms(token);
         // Who just got a shorter token has heard the others in time by the longer one.
-        let shortened = now < world.checks.reconfigured_at + world.checks.token_ms;
+        let shortened = now < world.checks.reconfigured_at + world.plan.tolerated_ms(world.checks.token_ms);
         let unaware = world.checks.unaware_at[m].is_some_and(|at| now <= at + token + 20);
         if now < paused + grace || unaware || shortened {
             return;
@@ -132,7 +133,7 @@ impl Checks {
         let since = world.checks.split_since.take().unwrap_or(now);
         if split {
             world.checks.split_since = Some(since);
-            if now > since + world.checks.token_ms + 100 {
+            if now > since + world.plan.tolerated_ms(world.checks.token_ms) + 100 {
                 Self::fail(world, format!("S2: two parts believe in a quorum since {since} ms: {parts:?}"));
             }
         }

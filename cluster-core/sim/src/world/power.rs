@@ -154,7 +154,9 @@ impl World {
         let boot = machine.boot;
         let waiting: Vec<OperationId> = machine.unreported.iter().map(|e| e.id).collect();
         self.say(m, || format!("node process starts, incarnation {}", config.incarnation));
-        self.drive(m, Input::Start(Box::new(self.with_watchdog(m, start))));
+        let start = self.with_watchdog(m, start);
+        self.set_consensus(m, start.watchdog.clone());
+        self.drive(m, Input::Start(Box::new(start)));
         Checks::goes_on(self, m);
         if self.plan.reloads {
             let fixed = Some(vec!["state".to_owned(), "value".to_owned()]);

@@ -7,8 +7,9 @@ use crate::plan::Sent;
 use crate::tally::Fault;
 #[cfg(debug_assertions)]
 use rhapsody_node::format::SPEAKS;
-use rhapsody_node::heartbeat::Beat;
+use rhapsody_node::heartbeat::{Beat, usable_consensus_ms};
 use rhapsody_node::{Document, Exit, Input, Now, Output};
+use rhapsody_watchdog::Announcement;
 use rustix::time::{ClockId, clock_gettime};
 use std::panic::resume_unwind;
 use std::rc::Rc;
@@ -45,6 +46,16 @@ impl World {
                 self.beat(m);
             }
             Packet::Datagram(bytes) => self.drive(m, Input::Datagram { from: from as u32 + 1, bytes }),
+        }
+    }
+
+    /// Programs before protocol version 3 know no `consensus`.
+    pub(super) fn set_consensus(&mut self, m: usize, watchdog: Option<Announcement>) {
+        let machine = &mut self.machines[m];
+        if let Some(process) = machine.process.as_mut().filter(|_| machine.speaks.1 >= 3) {
+            let usable =
+                usable_consensus_ms(self.plan.consensus_ms, process.node.corosync(), watchdog.as_ref());
+            process.heartbeat.set_consensus(usable);
         }
     }
 
@@ -219,6 +230,7 @@ impl World {
                 if let Some(process) = &mut self.machines[m].process {
                     process.heartbeat.set_corosync_conf(&corosync);
                 }
+                self.set_consensus(m, self.with_watchdog(m, Default::default()).watchdog);
                 // Unless the operator has put a newer one there meanwhile.
                 if corosync.version > self.machines[m].corosync.version {
                     self.machines[m].corosync = *corosync;

@@ -34,7 +34,8 @@ impl Ours {
     fn new() -> Ours {
         let c = Cluster::boot("bench", 3);
         c.authenticate();
-        c.set_up("bench", &[]);
+        // The default of `cluster setup`, which the tests shorten.
+        c.set_up("bench", &["totem consensus=1200"]);
         Ours(c)
     }
 }
