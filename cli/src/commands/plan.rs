@@ -8,8 +8,10 @@ use crate::{dry_run, plan};
 use rhapsody_ops::cib_diff;
 use serde_json::json;
 
-pub const PLAN: Noun =
-    Noun { name: "plan", verbs: &[Verb { words: "", options: &["-f", "--output-format"], run: show }] };
+pub const PLAN: Noun = Noun {
+    name: "plan",
+    verbs: &[Verb { words: "", options: &["-f", "--force", "--output-format"], run: show }],
+};
 
 pub const APPLY: Noun = Noun {
     name: "apply",
@@ -33,7 +35,7 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     let format = context.format(&["json", "text"])?;
     let wanted = plan::file::read(path)?;
     context.hold()?;
-    let commands = plan::carry_out(context, &wanted)?;
+    let commands = plan::carry_out(context, &wanted, context.options.force())?;
     let changed = context.has_changed();
     // A dry run shows its consequences itself.
     let dry = context.options.has("--dry-run");

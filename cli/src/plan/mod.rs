@@ -12,9 +12,10 @@ mod resources;
 mod same;
 mod steps;
 
-use crate::commands::{batch, config};
+use crate::commands::{self, batch, config};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::options::Options;
 use crate::shell;
 use rhapsody_ops::configuration::Configuration;
 use steps::Steps;
@@ -22,13 +23,17 @@ use steps::Steps;
 /// Removing, changing and making are a round each at most; one more for what depends on them.
 const ROUNDS_MAX: usize = 4;
 
-/// Brings the held copy to what is wanted; returns the commands that it took.
-pub fn carry_out(context: &mut Context, wanted: &Configuration) -> Result<Vec<String>, Failure> {
+/// Brings the held copy to what is wanted; returns the commands that it took. Each validates as it does alone, and
+/// is forced only with `force`.
+pub fn carry_out(context: &mut Context, wanted: &Configuration, force: bool) -> Result<Vec<String>, Failure> {
     let wanted = hidden::put_back(&config::export::get(context)?, wanted)
         .map_err(|error| Failure::Message(format!("the configuration cannot be compared: {error}")))?;
     let mut done = Vec::new();
     for _ in 0..ROUNDS_MAX {
-        let steps = left(context, &wanted)?;
+        let mut steps = left(context, &wanted)?;
+        for command in steps.commands.iter_mut().filter(|command| force && can_be_forced(command)) {
+            *command = command.replacen("rhapsody ", "rhapsody --force ", 1);
+        }
         if let Some(text) = steps.impossible.first() {
             return Err(Failure::Message(format!("{text}; nothing was changed")));
         }
@@ -55,6 +60,13 @@ pub fn carry_out(context: &mut Context, wanted: &Configuration) -> Result<Vec<St
              {command}; nothing was changed"
         ))),
     }
+}
+
+fn can_be_forced(command: &str) -> bool {
+    let words = shell::commands(command).into_iter().flatten().flat_map(|line| line.words).skip(1);
+    Options::parse(words.collect::<Vec<_>>()).is_ok_and(|(options, words)| {
+        !options.force() && commands::find(&words).is_some_and(|verb| verb.options.contains(&"--force"))
+    })
 }
 
 fn left(context: &mut Context, wanted: &Configuration) -> Result<Steps, Failure> {

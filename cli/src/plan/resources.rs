@@ -14,7 +14,7 @@ fn by_id<T>(all: &[T], id: fn(&T) -> &String) -> HashMap<&String, &T> {
 /// Pushes the commands for what goes and what changes; returns what is to be made.
 pub fn steps(steps: &mut Steps, there: &Resources, wanted: &Resources) -> Resources {
     let gone = gone(there, wanted);
-    remove(steps, there, &gone);
+    remove(steps, there, wanted, &gone);
     let mut new = Resources::default();
     let primitives = by_id(&there.primitives, |old| &old.id);
     let groups = by_id(&there.groups, |old| &old.id);
@@ -59,9 +59,7 @@ pub fn steps(steps: &mut Steps, there: &Resources, wanted: &Resources) -> Resour
         {
             let mut commands = crate::output::resources_cmd::Commands::default();
             commands.primitive(&new.primitives.remove(at), Some(&bundle.id));
-            for lines in commands.commands {
-                steps.push(lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" "));
-            }
+            commands.commands.iter().for_each(|lines| steps.push_exported(lines));
         }
     }
     new
@@ -117,7 +115,7 @@ fn bundle_of<'a>(all: &'a Resources, id: &str) -> Option<&'a str> {
     found.map(|bundle| bundle.id.as_str())
 }
 
-fn remove(steps: &mut Steps, there: &Resources, gone: &HashSet<String>) {
+fn remove(steps: &mut Steps, there: &Resources, wanted: &Resources, gone: &HashSet<String>) {
     let is_gone = |id: &String| gone.contains(id);
     let groups = by_id(&there.groups, |group| &group.id);
     let mut rest: Vec<&String> = Vec::new();
@@ -157,10 +155,13 @@ fn remove(steps: &mut Steps, there: &Resources, gone: &HashSet<String>) {
     }
     rest.retain(|id| !covered.contains(id));
     rest.extend(alone);
-    for (noun, ids) in [("resource", rest), ("stonith", devices)] {
+    // Removing the last fence device is refused, which must not prevent its replacement.
+    let has_device = wanted.primitives.iter().any(|new| new.agent_name.standard == "stonith");
+    let remove_devices = if has_device { "stonith remove --force" } else { "stonith remove" };
+    for (verb, ids) in [("resource remove", rest), (remove_devices, devices)] {
         if !ids.is_empty() {
             let ids: Vec<String> = ids.into_iter().map(|id| quote(id)).collect();
-            steps.push(format!("rhapsody {noun} remove --force -- {}", ids.join(" ")));
+            steps.push(format!("rhapsody {verb} -- {}", ids.join(" ")));
         }
     }
 }
@@ -170,7 +171,7 @@ fn change_primitive(steps: &mut Steps, old: &Primitive, new: &Primitive) {
     let (what, id) = (format!("resource '{}'", new.id), quote(&new.id));
     steps.pairs(
         &what,
-        &format!("rhapsody {noun} update --force -- {id}"),
+        &format!("rhapsody {noun} update -- {id}"),
         &old.instance_attributes,
         &new.instance_attributes,
     );
@@ -191,7 +192,7 @@ fn change_primitive(steps: &mut Steps, old: &Primitive, new: &Primitive) {
             words.push(pair("id", &op.id));
         }
         words.extend(operation_options(op).iter().map(|(name, value)| pair(name, value)));
-        steps.push(format!("rhapsody {noun} op add --force -- {id} {}", words.join(" ")));
+        steps.push(format!("rhapsody {noun} op add -- {id} {}", words.join(" ")));
     }
 }
 

@@ -27,6 +27,17 @@ impl Steps {
         self.commands.push(command.into());
     }
 
+    /// A command of an export. Those force what a cluster has accepted before, but a file may have been edited.
+    pub fn push_exported(&mut self, lines: &[String]) {
+        let line = lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" ");
+        let options =
+            line.split_once(" -- ").and_then(|(head, rest)| Some((head.strip_suffix(" --force")?, rest)));
+        self.push(match options {
+            Some((head, rest)) if !head.contains(['\'', '"']) => format!("{head} -- {rest}"),
+            _ => line,
+        });
+    }
+
     /// The pairs of a block, by a command that takes them.
     pub fn pairs(&mut self, what: &str, command: &str, there: &[Nvset], wanted: &[Nvset]) {
         match pairs::changes(there, wanted) {
@@ -117,12 +128,7 @@ pub fn between(there: &Configuration, wanted: &Configuration) -> Steps {
             blocks
         };
         let there = plain(&there.properties.unwrap_or_default().nvsets);
-        steps.pairs(
-            "the cluster properties",
-            "rhapsody property set --force --",
-            &there,
-            &plain(&wanted.nvsets),
-        );
+        steps.pairs("the cluster properties", "rhapsody property set --", &there, &plain(&wanted.nvsets));
     }
     for (noun, there, wanted, new) in [
         ("resource defaults", there.resource_defaults, &wanted.resource_defaults, &mut new.resource_defaults),
@@ -169,16 +175,7 @@ pub fn between(there: &Configuration, wanted: &Configuration) -> Steps {
     }
     let made = export::commands(&new);
     steps.impossible.extend(made.warnings);
-    for lines in &made.commands {
-        let line = lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" ");
-        // The file says what is wanted: what would have to be forced is.
-        let forced =
-            ["rhapsody -- constraint ", "rhapsody resource clone ", "rhapsody resource bundle create "];
-        steps.push(match forced.iter().any(|head| line.starts_with(head)) {
-            true => line.replacen("rhapsody ", "rhapsody --force ", 1),
-            false => line,
-        });
-    }
+    made.commands.iter().for_each(|lines| steps.push_exported(lines));
     let later = std::mem::take(&mut steps.later);
     steps.commands.extend(later);
     steps

@@ -205,19 +205,19 @@ fn a_plan_finds_nothing_to_do_where_it_comes_from() {
     let mut original = Runner::rich();
     let json = original.line("config --output-format json").unwrap();
     let wanted = serde_json::from_str(&json).unwrap();
-    let commands = crate::plan::carry_out(&mut original.context, &wanted).unwrap();
+    let commands = crate::plan::carry_out(&mut original.context, &wanted, true).unwrap();
     assert!(commands.is_empty(), "{commands:#?}");
     // And from nothing to all of it, and then nothing again.
     let mut empty = Runner::new(without("config"));
-    let commands = crate::plan::carry_out(&mut empty.context, &wanted).unwrap();
+    let commands = crate::plan::carry_out(&mut empty.context, &wanted, true).unwrap();
     assert!(!commands.is_empty());
-    let commands = crate::plan::carry_out(&mut empty.context, &wanted).unwrap();
+    let commands = crate::plan::carry_out(&mut empty.context, &wanted, true).unwrap();
     assert!(commands.is_empty(), "{commands:#?}");
     // And back.
     let mut runner = Runner::new(without("config"));
     let nothing = serde_json::from_str(&runner.line("config --output-format json").unwrap()).unwrap();
-    crate::plan::carry_out(&mut empty.context, &nothing).unwrap();
-    assert!(crate::plan::carry_out(&mut empty.context, &nothing).unwrap().is_empty());
+    crate::plan::carry_out(&mut empty.context, &nothing, true).unwrap();
+    assert!(crate::plan::carry_out(&mut empty.context, &nothing, true).unwrap().is_empty());
     let resources = empty.cib().resources().unwrap();
     assert_eq!(empty.cib().children(resources).count(), 0);
 }

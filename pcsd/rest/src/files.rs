@@ -1,6 +1,7 @@
 //! Files that the nodes have: corosync.conf and its key, booth's, checkpoints and backups.
 
 use rhapsody_ops::booth::DEFAULT_NAME;
+use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -96,4 +97,18 @@ pub struct Restore {
     /// On this node alone.
     #[serde(default)]
     pub local: bool,
+}
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PutConfiguration {
+    pub configuration: Configuration,
+    #[serde(default)]
+    pub force_flags: ForceFlags,
+}
+
+impl From<Configuration> for PutConfiguration {
+    fn from(configuration: Configuration) -> Self {
+        PutConfiguration { configuration, force_flags: ForceFlags::default() }
+    }
 }

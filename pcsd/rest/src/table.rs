@@ -136,6 +136,7 @@ commands! {
     CONFIG_CHECKPOINTS "rhapsody.config.checkpoints" Read: Nothing => files::Checkpoints;
     CONFIG_CHECKPOINT "rhapsody.config.checkpoint" Read: files::CheckpointOf => String;
     CONFIG_APPLY "rhapsody.config.apply" Full: Configuration => ();
+    CONFIG_PUT "rhapsody.config.put" Full: files::PutConfiguration => ();
     CONFIG_BACKUP "rhapsody.config.backup" Full: Nothing => String;
     CONFIG_RESTORE "rhapsody.config.restore" Full alone: files::Restore => ();
 

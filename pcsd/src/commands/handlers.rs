@@ -147,6 +147,7 @@ handlers! {
     CONFIG_CHECKPOINTS => config::checkpoint::list;
     CONFIG_CHECKPOINT => config::checkpoint::get;
     CONFIG_APPLY => config::apply::run;
+    CONFIG_PUT => config::apply::run;
     CONFIG_BACKUP => config::backup::backup;
     CONFIG_RESTORE => config::backup::restore;
 

@@ -36,7 +36,8 @@ pub fn is_supported(command: &str) -> bool {
 
 /// Whether a command does nothing but change the CIB.
 pub fn changes_only_cib(command: &str) -> bool {
-    command == rest::CONFIG_APPLY.name || (live::access(command).is_some() && !super::is_question(command))
+    [rest::CONFIG_APPLY.name, rest::CONFIG_PUT.name].contains(&command)
+        || (live::access(command).is_some() && !super::is_question(command))
 }
 
 /// The preview and the command's result. The caller has checked the user's permission.
@@ -48,8 +49,12 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<(Preview, Value)>
     let mut simulation = Request { now: unix_seconds() as i64, ..Request::default() };
     let (mut new, mut result, mut restarted) = (old.clone(), Value::Null, None);
     let find = |id: &str| tree::find(&old, id).ok_or_else(|| ctx.stop(Kind::Resource.not_found(id)));
-    if name == rest::CONFIG_APPLY.name {
-        new = config::apply::plan(ctx, &old, &ctx.request(rest::CONFIG_APPLY, params)?).await?;
+    if name == rest::CONFIG_APPLY.name || name == rest::CONFIG_PUT.name {
+        let wanted = match name == rest::CONFIG_PUT.name {
+            true => ctx.request(rest::CONFIG_PUT, params)?,
+            false => ctx.request(rest::CONFIG_APPLY, params)?.into(),
+        };
+        new = config::apply::plan(ctx, &old, &wanted).await?;
         resource::check_change(ctx, &old, &new).await?;
     } else if name == rest::RESOURCE_MOVE_AUTOCLEAN.name {
         new = resource::moving::preview(ctx, &ctx.request(rest::RESOURCE_MOVE_AUTOCLEAN, params)?).await?;

@@ -165,6 +165,7 @@ fn parse(call: &Call, route: &Route, bytes: Bytes) -> Result<Value, Problem> {
 fn params(call: &Call, run: Run, body: Value) -> Value {
     let mut params = match run.body {
         Body::Spec(kind) => json!({"kind": kind, "spec": body}),
+        Body::Configuration => json!({"configuration": body}),
         Body::Fields | Body::None => body,
     };
     for (name, value) in schema::fields(&(run.bound)(&call.id)) {

@@ -9,6 +9,7 @@ use super::{reads, view::View};
 use crate::commands::{self, preview};
 use crate::permissions::{Access, Permission};
 use axum::http::Method;
+use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::{Schemas, conf, table};
 use schemars::{JsonSchema, SchemaGenerator};
@@ -63,6 +64,8 @@ pub enum Body {
     /// The command's other fields.
     Fields,
     Spec(Kind),
+    /// The command's field `configuration`.
+    Configuration,
 }
 
 /// pcsd's own commands come first: they replace operations of the same name.
@@ -121,6 +124,7 @@ impl Route {
                 schema::resolve(&kind.schema(generator).into(), generator.definitions()).clone(),
             ),
             Body::Spec(kind) => kind.schema(generator).into(),
+            Body::Configuration => Configuration::json_schema(generator).into(),
             Body::Fields => {
                 let (mut schema, bound) =
                     (Value::from((schemas(run.command).request)(generator)), (run.bound)(""));

@@ -76,7 +76,7 @@ fn changes() -> Vec<Route> {
     use Subject::{AnyResource, Object, Unchecked};
     changes! {
         PUT "/v1/config" put_config "Apply a whole configuration; absent sections stay as they are":
-            rest::CONFIG_APPLY, Unchecked, Fields, |_| json!({});
+            rest::CONFIG_PUT, Unchecked, Configuration, |_| json!({});
         PATCH "/v1/cluster" patch_cluster "Change options of corosync.conf":
             conf::CLUSTER_CONFIG_UPDATE, Unchecked, Fields, |_| json!({});
         POST "/v1/cluster/start" start_cluster "Start the cluster on this node, on some or on all":

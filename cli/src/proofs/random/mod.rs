@@ -171,10 +171,10 @@ fn a_plan_leads_from_anything_to_anything() {
         let json = to.line("config --output-format json").expect("the configuration can be shown");
         let wanted = serde_json::from_str(&json).expect("what is shown can be read");
         let before = from.text();
-        if let Err(failure) = crate::plan::carry_out(&mut from.context, &wanted) {
+        if let Err(failure) = crate::plan::carry_out(&mut from.context, &wanted, true) {
             panic!("seed {seed}: {failure:?}\nfrom:\n{before}\nto:\n{}", to.text());
         }
-        let again = crate::plan::carry_out(&mut from.context, &wanted).expect("it is there already");
+        let again = crate::plan::carry_out(&mut from.context, &wanted, true).expect("it is there already");
         assert!(again.is_empty(), "seed {seed}: not there yet: {again:#?}");
     });
     println!("{rounds} plans");

@@ -55,3 +55,7 @@ pub fn tokens_not_sent(mut why: Message) -> Message {
     why.message.push_str("; it receives the change when it can be reached again");
     why
 }
+
+pub fn config_apply_warning(reason: &str) -> Message {
+    Message::new("CONFIG_APPLY_WARNING", reason).with("reason", reason)
+}
