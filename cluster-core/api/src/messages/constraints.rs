@@ -9,6 +9,22 @@ pub fn cannot_order_in_group() -> Message {
     Message::new("CANNOT_ORDER_IN_GROUP", text)
 }
 
+pub fn colocation_with_unpromotable_clone(id: &str) -> Message {
+    let text = format!("clone '{id}' is not promotable, so it has no promoted instance to colocate with");
+    Message::new("COLOCATION_WITH_UNPROMOTABLE_CLONE", text).with("resource_id", id)
+}
+
+pub fn order_does_not_demote(first: &str, then: &str) -> Message {
+    let text =
+        format!("this order delays the promotion of '{then}', but does not demote it when '{first}' stops");
+    Message::new("ORDER_DOES_NOT_DEMOTE", text).with("first", first).with("then", then)
+}
+
+pub fn order_does_not_await_clone(id: &str) -> Message {
+    let text = format!("with require-all=false, the next set waits only until clone '{id}' begins to start");
+    Message::new("ORDER_DOES_NOT_AWAIT_CLONE", text).with("resource_id", id)
+}
+
 /// `weight` is the kind or the score, with its name in front.
 pub fn constraint_adding(first: &str, then: &str, weight: (&str, &str), options: &[(&str, &str)]) -> Message {
     let words: Vec<String> = options.iter().map(|(name, value)| format!("{name}={value}")).collect();

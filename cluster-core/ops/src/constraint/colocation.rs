@@ -37,6 +37,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         check_resource(work, id, request.force);
         work.check()?;
     }
+    super::pitfalls::check_colocated_role(work, &request.with, with_role.as_deref(), request.force);
     check_score(work, &score);
     for name in request.options.keys() {
         if !OPTIONS.contains(&name.as_str()) {

@@ -4,6 +4,7 @@ pub mod colocation;
 pub mod config;
 pub mod location;
 pub mod order;
+mod pitfalls;
 pub mod remove;
 pub mod rule;
 pub mod set;

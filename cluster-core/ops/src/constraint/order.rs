@@ -46,6 +46,19 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     if !request.force {
         check_duplicates(work, &request.first, &first_action, &request.then, &then_action)?;
     }
+    let is_weak = |(name, value): &(String, String)| {
+        matches!(
+            (&**name, &**value),
+            ("kind", "Optional" | "Serialize") | ("symmetrical", "false") | ("score", "0")
+        )
+    };
+    if !attributes.iter().any(is_weak) {
+        super::pitfalls::check_mandatory_order(
+            work,
+            (&request.first, &first_action),
+            (&request.then, &then_action),
+        );
+    }
     tell(work, &request, &first_action, &then_action);
     let id = attributes.iter().find(|(name, _)| name == "id").map(|(_, id)| id.clone()).unwrap_or_default();
     let element = append(work, "rsc_order", &id);

@@ -90,8 +90,13 @@ fn run(work: &mut Work<'_>, request: Request, kind: Kind) -> Result<(), Stop> {
     if kind == Kind::Order {
         let all: Vec<&String> = sets.iter().flat_map(|set| &set.ids).collect();
         super::order::check_groups(work, &all)?;
+        super::pitfalls::check_ordered_sets(work, &sets);
     }
     if kind == Kind::Colocation {
+        for (set, id) in sets.iter().flat_map(|set| set.ids.iter().map(move |id| (set, id))) {
+            let role = set.options.get("role").map(String::as_str);
+            super::pitfalls::check_colocated_role(work, id, role, request.resource_in_clone_alowed);
+        }
         if options.contains_key("influence") {
             work.require_schema((3, 6));
         }
