@@ -79,7 +79,7 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<B
         .collect();
     let running: Vec<String> =
         inner.iter().filter(|id| !nodes_of(cib, id, false).is_empty()).cloned().collect();
-    let kept = Kept::new(inner.into_iter().chain([id.to_owned()]).collect());
+    let kept = Kept::once(inner.into_iter().chain([id.to_owned()]).collect(), cib);
     let left = kept.stop(ctx, &running, wait::at_most(wait)).await;
     kept.release(ctx).await?;
     if left?.is_empty() { Ok(BTreeSet::new()) } else { Ok(nodes_of(&current(ctx).await?, id, false)) }

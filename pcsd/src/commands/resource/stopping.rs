@@ -20,12 +20,34 @@ const KEEP: Duration = Duration::from_secs(5);
 pub struct Kept {
     all: Vec<String>,
     holder: u64,
+    /// In a restart, the starts that preceded it.
+    earlier_starts: Option<BTreeSet<Start>>,
 }
+
+/// The resource, its node, and the transition that started it there.
+type Start = (String, String, String);
 
 impl Kept {
     pub fn new(all: Vec<String>) -> Kept {
         // Half of the bits: every reader of JSON keeps so many.
-        Kept { all, holder: uuid::Uuid::new_v4().as_fields().0.into() }
+        Kept { all, holder: uuid::Uuid::new_v4().as_fields().0.into(), earlier_starts: None }
+    }
+
+    /// For a restart. If pcsd stalls beyond the lease, the cluster starts the resources again by itself, and they must
+    /// not be stopped a second time.
+    pub fn once(all: Vec<String>, cib: &Cib) -> Kept {
+        Kept { earlier_starts: Some(starts(cib)), ..Kept::new(all) }
+    }
+
+    fn not_stopped(&self, cib: &Cib, running: &[String], lease_expired: bool) -> BTreeSet<String> {
+        let earlier = self.earlier_starts.as_ref().filter(|_| lease_expired);
+        let later = earlier.map(|earlier| &starts(cib) - earlier).unwrap_or_default();
+        let has_restarted = |id: &String| {
+            let nodes: BTreeSet<String> =
+                later.iter().filter(|start| start.0 == *id).map(|start| start.1.clone()).collect();
+            !nodes.is_empty() && nodes_of(cib, id, false).is_subset(&nodes)
+        };
+        running.iter().filter(|id| !has_stopped(cib, id) && !has_restarted(id)).cloned().collect()
     }
 
     /// Has the cluster stop all, until `running` have stopped or nothing more will be done; gives those
@@ -39,6 +61,7 @@ impl Kept {
         let give_up = Instant::now() + patience;
         let mut was_idle = false;
         loop {
+            let renewed = Instant::now();
             self.keep(ctx, KEEP).await?;
             let idle = match ctx.app.engine().wait_idle(LOOK).await {
                 Ok(_) => true,
@@ -50,9 +73,12 @@ impl Kept {
                 self.release(ctx).await?;
                 return Err(Stop);
             }
-            let cib = current(ctx).await?;
-            let left: BTreeSet<String> =
-                running.iter().filter(|id| !has_stopped(&cib, id)).cloned().collect();
+            let mut left = self.not_stopped(&current(ctx).await?, running, false);
+            if renewed.elapsed() >= KEEP {
+                // Read again, because the stall may have followed the first read.
+                left = self.not_stopped(&current(ctx).await?, running, true);
+                was_idle = false;
+            }
             // The first time it may be a new coordinator, who has not been told.
             if (idle && was_idle) || left.is_empty() || Instant::now() >= give_up {
                 return Ok(left);
@@ -72,6 +98,20 @@ impl Kept {
     }
 }
 
+fn starts(cib: &Cib) -> BTreeSet<Start> {
+    let start = |node, op| {
+        cib.attr(op, "operation").filter(|task| *task == "start")?;
+        let resource = cib.attr(cib.parent(op)?, "id")?.split(':').next()?;
+        Some((
+            resource.to_owned(),
+            cib.attr(node, "uname")?.to_owned(),
+            cib.attr(op, "transition-key")?.to_owned(),
+        ))
+    };
+    let nodes = cib.status().into_iter().flat_map(|status| cib.children(status));
+    nodes.flat_map(|node| cib.descendants(node).filter_map(move |op| start(node, op))).collect()
+}
+
 fn has_stopped(cib: &Cib, id: &str) -> bool {
     let is_it = |name: &str| name == id || name.strip_prefix(id).is_some_and(|rest| rest.starts_with(':'));
     let histories = cib.status().into_iter().flat_map(|status| cib.descendants(status));
@@ -85,6 +125,27 @@ fn has_stopped(cib: &Cib, id: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_start_after_an_expired_lease_completes_a_restart() {
+        let started = |transition: u32| {
+            Cib::parse(&format!(
+                "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='a' class='ocf' \
+                 provider='heartbeat' type='Dummy'/></resources></configuration><status><node_state id='1' uname='n1' \
+                 in_ccm='true' crmd='online' join='member' expected='member'><lrm><lrm_resources><lrm_resource id='a' \
+                 class='ocf' provider='heartbeat' type='Dummy'><lrm_rsc_op id='a_last_0' operation='start' call-id='1' \
+                 transition-key='1:{transition}:0:x' op-status='0' rc-code='0' interval='0'/></lrm_resource>\
+                 </lrm_resources></lrm></node_state></status></cib>"
+            ))
+            .unwrap()
+        };
+        let running = vec!["a".to_owned()];
+        let restart = Kept::once(running.clone(), &started(1));
+        assert_eq!(restart.not_stopped(&started(1), &running, true).len(), 1);
+        assert_eq!(restart.not_stopped(&started(2), &running, true).len(), 0);
+        let removal = Kept::new(running.clone());
+        assert_eq!(removal.not_stopped(&started(2), &running, true).len(), 1);
+    }
 
     #[test]
     fn a_stop_under_way_is_no_end() {
