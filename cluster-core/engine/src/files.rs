@@ -1,6 +1,7 @@
 //! Reading logs and clearing state directories.
 
 use anyhow::Context;
+use rhapsody_host::files;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
@@ -38,9 +39,18 @@ pub fn entries_of(folder: &Path) -> anyhow::Result<Vec<std::fs::DirEntry>> {
 
 /// A folder that somebody mounted there is emptied and stays.
 pub fn remove_tree(path: &Path) -> anyhow::Result<()> {
+    if path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound) {
+        return Ok(());
+    }
+    unlink_tree(path)?;
+    let synced = files::sync_tree(path).and_then(|()| files::sync_parent(path));
+    synced.with_context(|| format!("cannot sync the removal of {}", path.display()))
+}
+
+fn unlink_tree(path: &Path) -> anyhow::Result<()> {
     let removed = if path.symlink_metadata().is_ok_and(|meta| meta.is_dir()) {
         for entry in entries_of(path)? {
-            remove_tree(&entry.path())?;
+            unlink_tree(&entry.path())?;
         }
         std::fs::remove_dir(path)
     } else {

@@ -1,7 +1,7 @@
 //! The systemd units of the engines. Questions are answered from files, because every request asks some.
 
-use crate::{Result, tool};
-use rhapsody_host::{Paths, system};
+use crate::{EngineError, Result, tool};
+use rhapsody_host::{Paths, files, system};
 use std::path::Path;
 use std::time::Duration;
 use tokio::process::Command;
@@ -50,7 +50,15 @@ pub(crate) async fn start(unit: &str, timeout: Duration) -> Result<()> {
 
 pub(crate) async fn set_enabled(units: &[&str], enabled: bool) -> Result<()> {
     let verb = if enabled { "enable" } else { "disable" };
-    systemctl(&[&["--no-reload", verb], units].concat(), 3 * ANSWER_TIME).await.map(drop)
+    systemctl(&[&["--no-reload", verb], units].concat(), 3 * ANSWER_TIME).await?;
+    sync_enabled().await
+}
+
+/// systemd does not sync the links that enable a unit, so a power cut would undo the change.
+pub async fn sync_enabled() -> Result<()> {
+    let synced = tokio::task::spawn_blocking(|| files::sync_tree(Path::new(system::ADMIN_UNITS))).await;
+    let synced = synced.unwrap_or_else(|error| Err(error.into()));
+    synced.map_err(|error| EngineError::Failed(format!("cannot sync {}: {error}", system::ADMIN_UNITS)))
 }
 
 pub(crate) async fn journal_tail(unit: &str) -> String {

@@ -25,7 +25,7 @@ fn write(path: &Path, bytes: &[u8], mode: u32, durable: bool) -> io::Result<()> 
     static NUMBER: AtomicU64 = AtomicU64::new(0);
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     if !folder.is_dir() {
-        fs::create_dir_all(folder)?;
+        if durable { create_directories(folder, 0o777)? } else { fs::create_dir_all(folder)? }
     }
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
@@ -87,7 +87,32 @@ pub fn set_aside(path: &Path) -> PathBuf {
 
 /// Makes a folder (and those above it) that only we can read.
 pub fn private_folder(path: &Path) -> io::Result<()> {
-    DirBuilder::new().recursive(true).mode(0o750).create(path)
+    create_directories(path, 0o750)
+}
+
+/// A synced file is lost with its directory, unless the directory's own entry is synced too.
+fn create_directories(path: &Path, mode: u32) -> io::Result<()> {
+    let missing: Vec<&Path> = path.ancestors().take_while(|directory| !directory.exists()).collect();
+    DirBuilder::new().recursive(true).mode(mode).create(path)?;
+    missing.into_iter().try_for_each(sync_parent)
+}
+
+/// Makes the creation or removal of `path` durable.
+pub fn sync_parent(path: &Path) -> io::Result<()> {
+    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+    File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
+}
+
+/// Makes durable what another program has written below `path`. Links are not followed.
+pub fn sync_tree(path: &Path) -> io::Result<()> {
+    let sync = || {
+        let metadata = path.symlink_metadata()?;
+        if metadata.is_dir() {
+            fs::read_dir(path)?.try_for_each(|entry| sync_tree(&entry?.path()))?;
+        }
+        if metadata.is_dir() || metadata.is_file() { File::open(path)?.sync_all() } else { Ok(()) }
+    };
+    sync().or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 #[cfg(test)]

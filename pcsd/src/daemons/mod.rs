@@ -125,6 +125,9 @@ impl Daemon {
             other => other.words().0,
         };
         tool::run(paths, "systemctl", &[verb, unit]).await?;
+        if matches!(action, ServiceAction::Enable | ServiceAction::Disable) && paths.is_system() {
+            rhapsody_engine::systemd::sync_enabled().await?;
+        }
         if verb == "stop" {
             // The client sometimes ends as a failed unit, and the host would stay degraded.
             let _ = tool::run(paths, "systemctl", &["reset-failed", unit]).await;

@@ -45,7 +45,9 @@ impl Session<'_> {
                 std::fs::rename(&previous, &self.folder).context("cannot restore the old certificates")?;
             }
         }
-        created.and_then(|_| remove_folder(&previous))
+        created.and_then(|_| remove_folder(&previous))?;
+        let parent = self.folder.parent().unwrap_or(&self.folder);
+        rhapsody_host::files::sync_tree(parent).context("cannot sync the certificates")
     }
 
     pub fn remove(&self) -> Result<()> {

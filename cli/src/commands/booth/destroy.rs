@@ -31,12 +31,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     };
     let key = key.filter(|key| key.parent() == Some(Path::new(FOLDER)));
     for path in key.into_iter().chain([PathBuf::from(path)]) {
-        match std::fs::remove_file(&path) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                return Err(Failure::Message(format!("Unable to remove '{}': {error}", path.display())));
-            }
-            _ => {}
-        }
+        rhapsody_host::files::remove(&path)
+            .map_err(|error| Failure::Message(format!("Unable to remove '{}': {error}", path.display())))?;
     }
     Ok(())
 }

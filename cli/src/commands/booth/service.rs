@@ -61,6 +61,8 @@ pub fn switch(context: &mut Context, words: &[String], action: &str) -> Done {
         return Err(failed("booth's arbitrator is a unit of systemd, which does not run on this host"));
     }
     run("systemctl", &[action, &unit]).map_err(|error| failed(&error))?;
+    let links = Path::new(rhapsody_host::system::ADMIN_UNITS);
+    rhapsody_host::files::sync_tree(links).map_err(|error| failed(&error.to_string()))?;
     let done = match action {
         "enable" => "enabled",
         "disable" => "disabled",

@@ -67,7 +67,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
             context.line(format!("'{}' would be removed.", path.display()));
             continue;
         }
-        fs::remove_file(&path)
+        rhapsody_host::files::remove(&path)
             .map_err(|error| Failure::Message(format!("unable to remove '{}': {error}", path.display())))?;
     }
     Ok(())
