@@ -1,13 +1,14 @@
 //! Shows what a long command is waiting for.
 //!
 //! On a terminal it is a spinner on standard error. Elsewhere only a slow `cluster start` or `cluster stop`
-//! prints anything: a line for each node that is still stopping its resources.
+//! prints anything: a line for each node that is still stopping its resources, or waits for a systemd unit.
 
 use crate::live::Live;
 use indicatif::{ProgressBar, ProgressStyle};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_rest as rest;
+use rhapsody_rest::cluster::Where;
 use rhapsody_rest::state::CibOf;
 use rhapsody_rest::wait::Wait;
 use rhapsody_status::{Entry, Status};
@@ -90,7 +91,9 @@ pub fn during<T>(awaited: Option<Awaited>, host: Option<&str>, request: impl FnO
     }
     let (running, ended) = channel();
     thread::scope(|scope| {
-        scope.spawn(move || if terminal { spin(&awaited, host, &ended) } else { print_lines(host, &ended) });
+        scope.spawn(move || {
+            if terminal { spin(&awaited, host, &ended) } else { print_lines(&awaited, host, &ended) }
+        });
         let result = request();
         drop(running);
         result
@@ -100,7 +103,9 @@ pub fn during<T>(awaited: Option<Awaited>, host: Option<&str>, request: impl FnO
 fn spin(awaited: &Awaited, host: Option<&str>, ended: &Receiver<()>) {
     let mut spinner = None;
     while ended.recv_timeout(SPINNER_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        let text = awaited.text(status(host).as_ref()).replace(char::is_control, " ");
+        let units = awaited_units(awaited, host);
+        let text = if units.is_empty() { awaited.text(status(host).as_ref()) } else { units.join("; ") };
+        let text = text.replace(char::is_control, " ");
         let spinner = spinner.get_or_insert_with(|| {
             let style = ProgressStyle::with_template("{spinner} {elapsed:>3} {wide_msg}");
             let style = style.unwrap_or_else(|_| ProgressStyle::default_spinner());
@@ -115,10 +120,11 @@ fn spin(awaited: &Awaited, host: Option<&str>, ended: &Receiver<()>) {
     }
 }
 
-fn print_lines(host: Option<&str>, ended: &Receiver<()>) {
+fn print_lines(awaited: &Awaited, host: Option<&str>, ended: &Receiver<()>) {
     let mut printed = Vec::new();
     while ended.recv_timeout(LINE_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        let lines = status(host).map(|status| stopping(&status)).unwrap_or_default();
+        let mut lines = status(host).map(|status| stopping(&status)).unwrap_or_default();
+        lines.extend(awaited_units(awaited, host));
         for line in lines.iter().filter(|line| !printed.contains(*line)) {
             eprintln!("{line}");
         }
@@ -132,6 +138,19 @@ fn status(host: Option<&str>) -> Option<Status> {
     let answer = live.run_for(rest::CLUSTER_CIB, &CibOf::default(), STATUS_TIMEOUT).ok()?;
     let cib = Cib::parse(&rest::CLUSTER_CIB.answer(answer.result).ok()?).ok()?;
     Some(Status::new(&cib, unix_seconds() as i64))
+}
+
+/// A line for each node whose start waits for systemd.
+fn awaited_units(awaited: &Awaited, host: Option<&str>) -> Vec<String> {
+    let Awaited::Start(nodes) = awaited else { return Vec::new() };
+    let ask = || {
+        let request = Where { nodes: nodes.clone(), all: nodes.is_empty(), ..Where::default() };
+        let live = host.map_or_else(Live::local, Live::host).ok()?;
+        let answer = live.run_for(rest::CLUSTER_START_WAITS_FOR, &request, 2 * STATUS_TIMEOUT).ok()?;
+        rest::CLUSTER_START_WAITS_FOR.answer(answer.result).ok()
+    };
+    let waiting = ask().into_iter().flatten().filter(|(_, units)| !units.is_empty());
+    waiting.map(|(node, units)| format!("{node}: waiting for {}", units.join(", "))).collect()
 }
 
 /// The fencings and operations that are under way.

@@ -13,8 +13,14 @@ const UNIT_DIRECTORIES: [&str; 5] = [
     "/usr/lib/systemd/system",
     "/lib/systemd/system",
 ];
+const ENGINE_UNITS: [&str; 4] =
+    ["rhapsody-core.service", "corosync.service", "corosync-qdevice.service", "pacemaker.service"];
 /// For requests that start and stop nothing.
 pub const ANSWER_TIME: Duration = Duration::from_secs(20);
+
+/// A start waits for the units before it, such as an iSCSI login. systemd applies their own timeouts, so this only
+/// bounds a unit that has none.
+pub const START_TIME: Duration = Duration::from_secs(15 * 60);
 
 /// systemd runs and knows the unit, such as `corosync.service`.
 pub fn is_installed(paths: &Paths, unit: &str) -> bool {
@@ -39,13 +45,32 @@ pub fn is_enabled(unit: &str) -> bool {
 }
 
 pub async fn systemctl(arguments: &[&str], timeout: Duration) -> Result<String> {
-    tool::run(Command::new("systemctl").args(arguments), "", timeout).await?.success()
+    tool::run(Command::new("systemctl").args(arguments), "", timeout.max(crate::timeout::or(timeout)))
+        .await?
+        .success()
 }
 
-pub(crate) async fn start(unit: &str, timeout: Duration) -> Result<()> {
+pub(crate) async fn start(unit: &str) -> Result<()> {
     // A unit that has failed several times in a row would hit its start limit.
     let _ = systemctl(&["reset-failed", unit], ANSWER_TIME).await;
-    systemctl(&["start", unit], timeout).await.map(drop)
+    systemctl(&["start", unit], START_TIME).await.map(drop)
+}
+
+/// The units that systemd is starting or stopping, while the start of an engine is queued or under way.
+pub async fn start_waits_for(paths: &Paths) -> Result<Vec<String>> {
+    if !ENGINE_UNITS.iter().any(|unit| is_installed(paths, unit)) {
+        return Ok(Vec::new());
+    }
+    Ok(awaited_units(&systemctl(&["list-jobs", "--no-legend", "--full"], ANSWER_TIME).await?))
+}
+
+/// Each line has a job's number, unit, type and state.
+fn awaited_units(jobs: &str) -> Vec<String> {
+    let jobs: Vec<[&str; 4]> =
+        jobs.lines().filter_map(|line| line.split_whitespace().collect::<Vec<_>>().try_into().ok()).collect();
+    let is_starting = jobs.iter().any(|[_, unit, kind, _]| ENGINE_UNITS.contains(unit) && *kind == "start");
+    let running = jobs.iter().filter(|[.., state]| is_starting && *state == "running");
+    running.map(|[_, unit, ..]| (*unit).to_owned()).collect()
 }
 
 pub(crate) async fn set_enabled(units: &[&str], enabled: bool) -> Result<()> {
@@ -78,4 +103,20 @@ pub(crate) async fn remove_drop_ins(name: &str) -> Result<()> {
         }
     }
     if any { systemctl(&["daemon-reload"], ANSWER_TIME).await.map(drop) } else { Ok(()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_queued_start_waits_for_the_running_jobs() {
+        let others = "7 storage.service start running\n8 resource-agents-deps.target start waiting\n";
+        assert_eq!(
+            awaited_units(&format!("{others}6 rhapsody-core.service start waiting\n")),
+            ["storage.service"]
+        );
+        assert!(awaited_units(others).is_empty());
+        assert!(awaited_units("No jobs running.\n").is_empty());
+    }
 }

@@ -60,6 +60,7 @@ commands! {
 
     CLUSTER_SETUP "cluster.setup" Superuser alone: cluster::Setup => ();
     CLUSTER_START "rhapsody.cluster.start" Write: cluster::Where => ();
+    CLUSTER_START_WAITS_FOR "rhapsody.cluster.start_waits_for" Read: cluster::Where => BTreeMap<String, Vec<String>>;
     CLUSTER_STOP "rhapsody.cluster.stop" Write: cluster::Where => ();
     CLUSTER_ENABLE "rhapsody.cluster.enable" Write: cluster::Where => ();
     CLUSTER_DISABLE "rhapsody.cluster.disable" Write: cluster::Where => ();

@@ -4,7 +4,7 @@
 use super::{
     Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, engine,
     fence_test, history, hosts, lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd,
-    scsi, services, setup, stored_cib, sync_options, tickets, tokens, transitions, wait,
+    scsi, services, setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -72,6 +72,7 @@ handlers! {
 
     CLUSTER_SETUP => setup::run;
     CLUSTER_START => lifecycle::start;
+    CLUSTER_START_WAITS_FOR => start_progress::waits_for;
     CLUSTER_STOP => lifecycle::stop;
     CLUSTER_ENABLE => lifecycle::enable;
     CLUSTER_DISABLE => lifecycle::disable;

@@ -2,6 +2,7 @@
 
 use super::hosts::unreachable_report;
 use super::quorum_view::{self, QuorumView};
+use super::start_progress::overdue;
 use super::wait::start_wait;
 use super::{Ctx, Done, Stop};
 use crate::peers::{self, Ask, PeerError};
@@ -36,7 +37,7 @@ pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: 
 }
 
 /// Names of nodes, or none for this node alone.
-fn names(ctx: &Ctx, params: &Where) -> Result<Vec<String>, Stop> {
+pub(super) fn names(ctx: &Ctx, params: &Where) -> Result<Vec<String>, Stop> {
     if params.all && !params.nodes.is_empty() {
         return Err(ctx.stop(messages::command_invalid_payload_nodes_and_all()));
     }
@@ -80,7 +81,12 @@ pub async fn start(ctx: &Ctx, params: Where) -> Done {
     let nodes = names(ctx, &params)?;
     if nodes.is_empty() {
         ctx.info(messages::cluster_start_started(&[]));
-        let started = local_node::start(&ctx.app).await;
+        let started = tokio::select! {
+            started = local_node::start(&ctx.app) => started,
+            units = overdue(ctx, None, params.wait, Duration::MAX) => {
+                return Err(ctx.stop(messages::cluster_start_still_waiting(&units)));
+            }
+        };
         started.map_err(|error| ctx.stop(messages::cluster_start_failed(error)))?;
         return super::wait::local_start(ctx, params.wait).await;
     }
@@ -89,23 +95,35 @@ pub async fn start(ctx: &Ctx, params: Where) -> Done {
 
 /// Starts the nodes, and waits for those that started.
 pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
+    let nodes: Vec<String> = nodes.iter().cloned().collect::<indexmap::IndexSet<_>>().into_iter().collect();
     let groups = nodes.len().div_ceil(START_GROUP) as u32;
     let time = ctx.request_time(START_TIME_A_GROUP * groups);
-    let ask = Ask::get("remote/cluster_start", &ctx.user).within(time);
+    let ask = Ask::get("remote/cluster_start", &ctx.user).within(time + rhapsody_engine::systemd::START_TIME);
+    let reports =
+        futures_util::future::join_all(nodes.iter().map(|node| start_node(ctx, node, &ask, wait, time)))
+            .await;
     let mut started = Vec::new();
-    for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
-        match answer {
-            Ok(text) => {
-                let message = messages::done_by_node("CLUSTER_START_SUCCESS", &text);
-                ctx.report(Report::info(message).on_node(&*node));
-                started.push(node);
-            }
-            Err(error) => ctx.report(unreachable_report(&node, &ask.path, &error)),
-        }
+    for (node, report) in nodes.iter().zip(reports) {
+        started.extend((!report.is_error()).then(|| node.clone()));
+        ctx.report(report);
     }
     let well = started.len() == nodes.len();
     start_wait(ctx, &started, wait).await?;
     result(well)
+}
+
+async fn start_node(ctx: &Ctx, node: &String, ask: &Ask, wait: Wait, silence: Duration) -> Report {
+    let answer = tokio::select! {
+        mut answers = peers::ask_all(&ctx.app, std::slice::from_ref(node), ask) => answers.pop(),
+        units = overdue(ctx, Some(node), wait, silence) => match units.is_empty() {
+            true => None,
+            false => return Report::error(messages::cluster_start_still_waiting(&units)).on_node(&**node),
+        },
+    };
+    match answer.map_or(Err(PeerError::TimedOut(silence)), |(_, answer)| answer) {
+        Ok(text) => Report::info(messages::done_by_node("CLUSTER_START_SUCCESS", &text)).on_node(&**node),
+        Err(error) => unreachable_report(node, &ask.path, &error),
+    }
 }
 
 pub async fn stop(ctx: &Ctx, params: Where) -> Done {

@@ -34,6 +34,7 @@ pub mod sbd;
 mod scsi;
 pub mod services;
 mod setup;
+mod start_progress;
 mod stored_cib;
 pub mod sync_options;
 mod tickets;

@@ -39,6 +39,11 @@ pub fn cluster_start_failed(reason: impl Display) -> Message {
     because("CLUSTER_START_FAILED", "", reason)
 }
 
+pub fn cluster_start_still_waiting(units: &[String]) -> Message {
+    let reason = format!("the start still waits for {}; it continues in the background", units.join(", "));
+    cluster_start_failed(reason).with("units", units)
+}
+
 /// Clients of pcs know two services, which are one of ours.
 pub fn cluster_stop_started(service: &str) -> Message {
     stopping("CLUSTER_STOP_STARTED", service)

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// From the spawn of a core until its socket answers.
-const START_TIME: Duration = Duration::from_secs(20);
+const START_TIME: Duration = Duration::from_secs(120);
 const START_POLL: Duration = Duration::from_millis(20);
 /// Resources may take their time; the client's own limit is usually shorter.
 const STOP_TIME: Duration = Duration::from_secs(3600);
@@ -24,9 +24,9 @@ impl Service for Embedded {
     fn start(&self) -> Pending<'_, ()> {
         Box::pin(async move {
             let _turn = self.turn.write().await;
-            // Whoever asked hears why it failed; it is not tried again behind his back.
             let started = self.try_start().await;
-            if started.is_err() {
+            // A core that has failed is not restarted. One that is only slow is left to finish its start.
+            if started.as_ref().is_err_and(|error| !matches!(error, EngineError::Unresponsive(..))) {
                 self.core.stopping();
                 if let Some(unit) = self.core.unit() {
                     let _ = unit.stop(START_TIME).await;
@@ -45,6 +45,10 @@ impl Service for Embedded {
 
     fn stop(&self) -> Pending<'_, ()> {
         Box::pin(async move {
+            // A start that waits for other units holds the lock until its job is cancelled.
+            if let Some(unit) = self.core.unit().filter(|_| !self.core.is_running()) {
+                unit.stop(STOP_TIME).await?;
+            }
             let _turn = self.turn.read().await;
             self.core.stopping();
             // Also one that systemd is about to start again after a crash.
@@ -202,10 +206,8 @@ impl Embedded {
                         return Err(EngineError::Failed(reason));
                     }
                     if Instant::now() >= deadline {
-                        return Err(EngineError::Failed(format!(
-                            "the core was started, but does not answer: {error}; see {}",
-                            self.core.log().display()
-                        )));
+                        let core = format!("the core ({error}; see {})", self.core.log().display());
+                        return Err(EngineError::Unresponsive(core, START_TIME));
                     }
                 }
             }

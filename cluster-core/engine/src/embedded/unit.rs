@@ -18,7 +18,7 @@ impl Unit {
     }
 
     pub async fn start(self) -> Result<()> {
-        systemd::start(NAME, ANSWER_TIME).await
+        systemd::start(NAME).await
     }
 
     /// Done when the core has left in order.

@@ -55,11 +55,11 @@ impl Service for Pacemaker {
             // Corosync does not start without the directory of its log file.
             let _ = std::fs::create_dir_all(self.paths.at(super::storage::COROSYNC_LOGS));
             for unit in self.units()? {
-                if let Err(error) = systemd::start(unit, START_TIME).await {
+                if let Err(error) = systemd::start(unit).await {
                     return Err(start_failure(unit, &error).await);
                 }
             }
-            let deadline = Instant::now() + START_TIME;
+            let deadline = Instant::now() + crate::timeout::or(START_TIME).max(START_TIME);
             // The fencer is started after the CIB manager, and a status needs both.
             while let Err(error) =
                 self.fence_history().await.and(self.version().await).and(self.local_node().await)
