@@ -37,7 +37,8 @@ pub async fn start_wait(ctx: &Ctx, nodes: &[String], wait: Wait) -> Result<(), S
     }
     ctx.info(messages::wait_for_node_startup_started(nodes));
     let deadline = Instant::now() + time;
-    let ask = Ask::get("remote/pacemaker_node_status", &ctx.user).within(Duration::from_secs(5));
+    let ask =
+        Ask::get("remote/pacemaker_node_status", &ctx.user).within(ctx.request_time(Duration::from_secs(5)));
     let mut left = nodes.to_vec();
     loop {
         let mut waiting = Vec::new();

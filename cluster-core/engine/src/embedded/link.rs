@@ -73,9 +73,10 @@ impl Link {
             writer.write_all(&encode(&own)?).await?;
             std::io::Result::Ok(hello)
         };
-        let hello = match tokio::time::timeout(HELLO_TIME, exchange).await {
+        let time = crate::timeout::or(HELLO_TIME);
+        let hello = match tokio::time::timeout(time, exchange).await {
             Ok(hello) => hello.map_err(|error| EngineError::Lost(error.to_string()))?,
-            Err(_) => return Err(EngineError::Timeout(HELLO_TIME)),
+            Err(_) => return Err(EngineError::Timeout(time)),
         };
         if hello.protocol + 1 < PROTOCOL {
             return Err(EngineError::Failed(format!(

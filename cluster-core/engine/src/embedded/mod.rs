@@ -25,10 +25,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// For what the core answers from memory.
+/// For what the core answers from memory. It counts only while the core answers nothing at all.
 const READ_TIME: Duration = Duration::from_secs(5);
 /// A change waits for disks of other nodes, and perhaps for a new DC.
-const APPLY_TIME: Duration = Duration::from_secs(30);
+const APPLY_TIME: Duration = Duration::from_secs(150);
+const APPLY_SILENCE: Duration = Duration::from_secs(30);
 const REQUEST_TIME: Duration = Duration::from_secs(60);
 /// A fence device may have to power-cycle a machine.
 const FENCE_TIME: Duration = Duration::from_secs(600);
@@ -79,7 +80,7 @@ impl Embedded {
         if self.without_version.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        match link.call(Request::Version, READ_TIME).await {
+        match link.call(Request::Version, crate::timeout::or(READ_TIME)).await {
             Ok(Response::Version { admin_epoch, epoch, num_updates, event }) => {
                 Ok(Some((admin_epoch, epoch, num_updates, event)))
             }
@@ -99,6 +100,34 @@ impl Embedded {
 
     async fn call(&self, request: Request, time: Duration) -> Result<Response, EngineError> {
         self.link().await?.call(request, time).await
+    }
+
+    /// Waits for up to `limit`, or the user's timeout, but only while the core answers other requests.
+    async fn call_while_alive(
+        &self,
+        request: Request,
+        silence: Duration,
+        limit: Duration,
+    ) -> Result<Response, EngineError> {
+        let link = self.link().await?;
+        let silence = crate::timeout::or(silence);
+        let silent = async {
+            loop {
+                tokio::time::sleep(silence / 10).await;
+                if let Err(EngineError::Timeout(_)) = link.call(Request::Version, silence * 9 / 10).await {
+                    return Err(EngineError::Timeout(silence));
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            response = link.call(request, limit.max(silence)) => response,
+            timeout = silent => timeout,
+        }
+    }
+
+    async fn read(&self, request: Request) -> Result<Response, EngineError> {
+        self.call_while_alive(request, READ_TIME, REQUEST_TIME).await
     }
 }
 
@@ -121,7 +150,7 @@ impl Engine for Embedded {
         Box::pin(async move {
             // Asked before: a change in between makes the key too old, never too new.
             let key = self.version().await?;
-            match self.call(Request::Snapshot, READ_TIME).await? {
+            match self.read(Request::Snapshot).await? {
                 Response::Snapshot { cib } => Ok(Snapshot { cib: cib.into(), key }),
                 other => Err(unexpected(&other)),
             }
@@ -137,7 +166,7 @@ impl Engine for Embedded {
             let Change { patch, base, force, user, groups } = change;
             let is_empty = patch.is_empty();
             let request = Request::Apply { patch, base, force, user: Some(user), groups };
-            match self.call(request, APPLY_TIME).await {
+            match self.call_while_alive(request, APPLY_SILENCE, APPLY_TIME).await {
                 Ok(Response::Applied { version }) => Ok(version),
                 Ok(Response::Done) | Err(EngineError::Core(CoreError::Invalid { .. })) if is_empty => {
                     Ok(base)
@@ -193,7 +222,7 @@ impl Engine for Embedded {
 
     fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>> {
         Box::pin(async move {
-            match self.call(Request::FenceHistory, READ_TIME).await {
+            match self.read(Request::FenceHistory).await {
                 Ok(Response::FenceHistory { events }) => Ok(crate::without_hidden(&self.paths, events)),
                 // While the machine is upgraded, an older core knows of none.
                 Err(EngineError::Core(CoreError::Unsupported)) => Ok(Vec::new()),
@@ -228,7 +257,7 @@ impl Engine for Embedded {
 
     fn members(&self) -> Pending<'_, Members> {
         Box::pin(async move {
-            match self.call(Request::Members, READ_TIME).await? {
+            match self.read(Request::Members).await? {
                 Response::Members { view, dc, local, members } => Ok(Members { view, dc, local, members }),
                 other => Err(unexpected(&other)),
             }
@@ -237,7 +266,7 @@ impl Engine for Embedded {
 
     fn quorum(&self) -> Pending<'_, Quorum> {
         Box::pin(async move {
-            match self.call(Request::Quorum, READ_TIME).await? {
+            match self.read(Request::Quorum).await? {
                 Response::Quorum(quorum) => Ok(quorum),
                 other => Err(unexpected(&other)),
             }
@@ -293,7 +322,10 @@ impl Engine for Embedded {
     }
 
     fn keep_stopped(&self, resources: Vec<String>, lease: Duration, holder: u64) -> Pending<'_, ()> {
-        self.perform(Request::KeepStopped { resources, for_ms: lease.as_millis() as u64, holder }, READ_TIME)
+        self.perform(
+            Request::KeepStopped { resources, for_ms: lease.as_millis() as u64, holder },
+            REQUEST_TIME,
+        )
     }
 
     fn attribute(&self, name: String, node: Option<String>) -> Pending<'_, Vec<AttributeValue>> {
