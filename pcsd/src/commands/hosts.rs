@@ -142,7 +142,7 @@ pub async fn spread(ctx: &Ctx, file: HostsFile) {
             "configs": {"known-hosts": {"type": "file", "text": file.text()}},
         });
         Ask::post("remote/set_configs", &ctx.user, &[("configs", &configs.to_string())])
-            .within(Duration::from_secs(30))
+            .within(ctx.at_least(Duration::from_secs(30)))
     };
     // Own names are in the list too; this host takes its own file as "the same".
     let answers = peers::ask_all(&ctx.app, &nodes, &send(&file, false)).await;
@@ -162,7 +162,9 @@ pub async fn spread(ctx: &Ctx, file: HostsFile) {
     let ask = Ask::post("remote/get_configs", &ctx.user, &[("cluster_name", &cluster)]);
     let mut newest = file.data_version;
     let mut merged = BTreeMap::new();
-    for (_, answer) in peers::ask_all(&ctx.app, &nodes, &ask.within(Duration::from_secs(30))).await {
+    for (_, answer) in
+        peers::ask_all(&ctx.app, &nodes, &ask.within(ctx.at_least(Duration::from_secs(30)))).await
+    {
         let Ok(answer) = answer else { continue };
         let value: Value = serde_json::from_str(&answer).unwrap_or_default();
         let text = value["configs"]["known-hosts"]["text"].as_str().unwrap_or_default();
@@ -252,7 +254,7 @@ pub async fn pcsd_status(ctx: &Ctx, params: PcsdStatus) -> Done<IndexMap<String,
 }
 
 pub async fn pcsd_status_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, String)> {
-    let ask = Ask::get("remote/check_auth", &ctx.user).within(peers::STATUS_TIME);
+    let ask = Ask::get("remote/check_auth", &ctx.user).within(ctx.at_least(peers::STATUS_TIME));
     peers::ask_all(&ctx.app, nodes, &ask)
         .await
         .into_iter()

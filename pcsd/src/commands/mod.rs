@@ -135,7 +135,7 @@ impl Ctx {
         let named = named.filter_map(|node| Some(node["name"].as_str()?.to_owned())).collect();
         let words = command.trim_start_matches("rhapsody.").replace(['.', '_'], " ");
         let what = format!("'{words}' of {} on {}", self.user.name, self.app.host);
-        let patience = cluster_lock::TIMEOUT.min(self.request_time(cluster_lock::TIMEOUT));
+        let patience = self.request_time(cluster_lock::TIMEOUT);
         let turn = cluster_lock::take(&self.app, what, &named, patience)
             .await
             .map_err(|other| self.stop(messages::another_change_in_progress(&other)))?;
@@ -184,6 +184,11 @@ impl Ctx {
         // Serde names the field; the values stay out of it (passwords are among them).
         serde_json::from_value(params)
             .map_err(|error| self.stop(messages::command_invalid_payload(without_values(&error))))
+    }
+
+    /// `--request-timeout` can extend this time, but not cut a step short.
+    pub fn at_least(&self, time: std::time::Duration) -> std::time::Duration {
+        self.request_time(time).max(time)
     }
 
     pub fn request_time(&self, default: std::time::Duration) -> std::time::Duration {

@@ -168,7 +168,7 @@ async fn spread(ctx: &Ctx, text: &str) {
     // Whether he may is decided already.
     let ask = Ask::post("remote/put_file", &User::superuser(), &[("data_json", &file.to_string())]);
     for (node, answer) in
-        peers::ask_all(&ctx.app, &cluster_files::other_names(&ctx.app), &ask.within(TIME)).await
+        peers::ask_all(&ctx.app, &cluster_files::other_names(&ctx.app), &ask.within(ctx.at_least(TIME))).await
     {
         let answer = answer.and_then(|answer| {
             let answer: Value = serde_json::from_str(&answer).unwrap_or_default();

@@ -8,7 +8,7 @@ const ASK_TIME: Duration = Duration::from_secs(10);
 
 /// Of those who answer.
 pub async fn texts_of(ctx: &Ctx, nodes: &[String]) -> Vec<String> {
-    let ask = Ask::get("remote/get_quorum_info", &ctx.user).within(ASK_TIME);
+    let ask = Ask::get("remote/get_quorum_info", &ctx.user).within(ctx.at_least(ASK_TIME));
     peers::ask_all(&ctx.app, nodes, &ask).await.into_iter().filter_map(|(_, answer)| answer.ok()).collect()
 }
 

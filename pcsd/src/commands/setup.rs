@@ -194,7 +194,8 @@ async fn prepare(
 ) -> Result<(), Stop> {
     ctx.info(messages::cluster_destroy_started(nodes));
     let engine = params.engine.unwrap_or_default().to_string();
-    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, &[("engine", &engine)]).within(DESTROY_TIME);
+    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, &[("engine", &engine)])
+        .within(ctx.at_least(DESTROY_TIME));
     stop_unless(lifecycle::everywhere(ctx, nodes, &destroy, "CLUSTER_DESTROY_SUCCESS").await)?;
 
     let hosts: Map<String, Value> = nodes
@@ -290,7 +291,7 @@ pub async fn files(
 
 async fn roll_back(ctx: &Ctx, nodes: &[String]) {
     ctx.info(messages::cluster_setup_rollback_started());
-    let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(DESTROY_TIME);
+    let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(ctx.at_least(DESTROY_TIME));
     let mut left = Vec::new();
     for (node, answer) in peers::ask_all(&ctx.app, nodes, &destroy).await {
         match answer {

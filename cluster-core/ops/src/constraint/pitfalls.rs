@@ -11,7 +11,7 @@ fn clone_named(doc: &Document, id: &str) -> Option<Element> {
     tree::find(doc, id).filter(|resource| tree::is_clone(doc, *resource))
 }
 
-/// The scheduler ignores a colocation with a role that the clone never has.
+/// The scheduler ignores a role that the clone never has, so any instance would do.
 pub(super) fn check_colocated_role(work: &mut Work<'_>, id: &str, role: Option<&str>, force: bool) {
     let is_plain = |clone| !tree::is_promotable(&work.cib, clone);
     if role.and_then(values::role) == Some("Promoted") && clone_named(&work.cib, id).is_some_and(is_plain) {

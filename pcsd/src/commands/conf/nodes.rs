@@ -92,7 +92,7 @@ async fn prepare(
     ctx.report(Report::info(messages::cluster_destroy_started(new)));
     let engine = ctx.app.engine().capabilities().engine.to_string();
     let destroy = Ask::post("remote/cluster_destroy", &ctx.user, &[("added", "1"), ("engine", &engine)])
-        .within(DESTROY_TIME);
+        .within(ctx.at_least(DESTROY_TIME));
     if !lifecycle::everywhere(ctx, new, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
     }
@@ -154,7 +154,7 @@ async fn told(ctx: &Ctx, nodes: &[String], ask: &Ask) -> Result<(), Stop> {
 
 /// Nothing of this cluster stays on hosts that did not become nodes of it.
 async fn taken_back(ctx: &Ctx, new: &[String]) -> Stop {
-    let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(DESTROY_TIME);
+    let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(ctx.at_least(DESTROY_TIME));
     let mut left = Vec::new();
     for (node, answer) in peers::ask_all(&ctx.app, new, &destroy).await {
         left.extend(answer.is_err().then_some(node));
@@ -196,7 +196,7 @@ pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
         ctx.report(Report::info(messages::cluster_destroy_started(&leaving)));
     }
     let form: &[_] = if params.force_flags.force() { &[] } else { &[("stop_all", "1")] };
-    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, form).within(DESTROY_TIME);
+    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, form).within(ctx.at_least(DESTROY_TIME));
     if !lifecycle::everywhere(ctx, &leaving, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
     }
@@ -238,7 +238,7 @@ async fn stops_all(ctx: &Ctx, gone: &[String], forced: bool) -> Result<(), Stop>
 async fn forget(ctx: &Ctx, running: &[String], gone: &[String]) -> Done {
     let data = json!({ "node_list": gone }).to_string();
     let ask = Ask::post("remote/remove_nodes_from_cib", &ctx.user, &[("data_json", &data)]);
-    let ask = ask.within(FORGET_TIME);
+    let ask = ask.within(ctx.at_least(FORGET_TIME));
     let mut why = None;
     for node in running {
         for (node, answer) in peers::ask_all(&ctx.app, std::slice::from_ref(node), &ask).await {

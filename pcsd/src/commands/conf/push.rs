@@ -228,7 +228,7 @@ fn check(ctx: &Ctx, conf: &Conf) -> Result<(), Stop> {
 }
 
 async fn files_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, Conf)> {
-    let ask = Ask::get("remote/get_corosync_conf", &ctx.user).within(ASK_TIME);
+    let ask = Ask::get("remote/get_corosync_conf", &ctx.user).within(ctx.at_least(ASK_TIME));
     let answers = peers::ask_all(&ctx.app, nodes, &ask).await.into_iter();
     answers.filter_map(|(node, answer)| Some((node, Conf::parse(&answer.ok()?).ok()?))).collect()
 }

@@ -58,7 +58,7 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
 
 /// The cluster takes what is in this node's file.
 pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
-    let reloading = ctx.app.engine().reload(push::RELOAD_TIME).await;
+    let reloading = ctx.app.engine().reload(ctx.at_least(push::RELOAD_TIME)).await;
     reloading.map_err(|error| {
         ctx.fail(Report::error(messages::corosync_config_reload_error(&error.to_string())))
     })?;
