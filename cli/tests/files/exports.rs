@@ -83,7 +83,7 @@ fn rebuilt(place: &Place, cib: &str, (export, import): (&str, &str)) -> Result<S
 
 const EXPORTS: [(&str, &str); 3] = [
     ("config --output-format cmd", "batch"),
-    ("config --output-format json", "apply input"),
+    ("config --output-format json", "apply input --force"),
     ("crm configure show", "crm -F configure load update input"),
 ];
 

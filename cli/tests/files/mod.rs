@@ -29,7 +29,7 @@ const READERS: [(&str, &str); 4] = [
     ("batch", "# first\nproperty set --force \\\n site=Zürich\n"),
     ("crm -F configure load update input", "# first\nproperty \\\n site=Zürich\n"),
     (
-        "apply input",
+        "apply input --force",
         "{\"properties\": {\"nvsets\":\n[{\"nvpairs\": [{\"name\": \"site\", \"value\": \"Zürich\"}]}]}}\n",
     ),
     (
