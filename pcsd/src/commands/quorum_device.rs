@@ -1,19 +1,26 @@
 //! What a quorum device needs on the nodes besides its section in corosync.conf: certificates and a running
 //! client. It follows from the difference of the files, so every command that changes the section has it.
 
-use super::conf::push::Nodes;
+use super::conf::push::{self, Nodes};
+use super::hosts::warn_unreachable;
 use super::qdevice::{decode, step};
 use super::services::{self, ask_all, control_on};
 use super::{Ctx, Done, Stop, conf, quorum_device_status};
 use crate::app::App;
 use crate::daemons::{Daemon, node_certificates, qdevice, tool};
-use crate::peers::Ask;
+use crate::peers::{self, Ask};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_engine::Capabilities;
 use rhapsody_ops::quorum::config::device;
 use rhapsody_rest::daemons::{ClientCertificate, ClientStatus, ServiceAction};
+use std::time::Duration;
+
+const CA_PATH: &str = "remote/qdevice_net_get_ca_certificate";
+const CA_TIME: Duration = Duration::from_secs(10);
+const NEEDS_VOTE: &str =
+    "these nodes need the vote of the quorum device; start the others before it is replaced";
 
 /// The host that signs the nodes' certificate; `None` if they need none.
 fn certificate_authority(conf: &Conf) -> Option<String> {
@@ -34,8 +41,7 @@ pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> D
     };
     // The core would refuse the file, but by then the certificates of the old device would be gone.
     if old.is_some() && qdevice::is_built_in(&ctx.app) && needs_vote(ctx).await {
-        let reason = "these nodes need the vote of the quorum device; start the others before it is replaced";
-        return Err(ctx.stop(messages::corosync_config_reload_error(reason)));
+        return Err(ctx.stop(messages::corosync_config_reload_error(NEEDS_VOTE)));
     }
     install(
         ctx,
@@ -43,6 +49,35 @@ pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> D
         enroll(ctx, &server, &after.settings().cluster_name.unwrap_or_default()).await?,
     )
     .await
+}
+
+/// After `quorum device update`: enrols the nodes again if the witness was set up anew, and so has another authority.
+pub async fn renew_certificates(ctx: &Ctx, conf: &Conf, skip_offline: bool) -> Done {
+    let Some(server) = certificate_authority(conf).filter(|_| qdevice::is_built_in(&ctx.app)) else {
+        return Ok(());
+    };
+    let Some(host) = known_host(ctx, &server)? else { return Ok(()) };
+    let ask = Ask::get(CA_PATH, &ctx.user).within(ctx.request_time(CA_TIME));
+    let ca = match peers::ask_all(&ctx.app, &[host], &ask).await.pop().ok_or(Stop)? {
+        (_, Ok(answer)) => decode(ctx, &answer)?,
+        // Options can be changed while the witness is down.
+        (host, Err(error)) => {
+            warn_unreachable(ctx, &host, CA_PATH, &error);
+            return Ok(());
+        }
+    };
+    let cluster = conf.settings().cluster_name.unwrap_or_default();
+    if node_certificates::trusts(&ctx.app.paths, &ca)
+        && node_certificates::read(&ctx.app.paths, &cluster).is_some()
+    {
+        return Ok(());
+    }
+    // The new witness does not know which nodes have the latest configuration.
+    if needs_vote(ctx).await {
+        return Err(ctx.stop(messages::corosync_config_reload_error(NEEDS_VOTE)));
+    }
+    let nodes = push::ask_nodes(ctx, &push::names(conf), skip_offline).await?;
+    install(ctx, &nodes.reached, enroll(ctx, &server, &cluster).await?).await
 }
 
 async fn needs_vote(ctx: &Ctx) -> bool {
@@ -162,19 +197,23 @@ async fn signed(ctx: &Ctx, server: &str, cluster: &str, request: &[u8]) -> Done<
 }
 
 async fn ca_certificate(ctx: &Ctx, server: &str) -> Done<Vec<u8>> {
-    fetch(ctx, server, Ask::get("remote/qdevice_net_get_ca_certificate", &ctx.user)).await
+    fetch(ctx, server, Ask::get(CA_PATH, &ctx.user)).await
 }
 
 /// corosync.conf may name the server by the address at which it was authenticated.
-async fn fetch(ctx: &Ctx, server: &str, ask: Ask) -> Done<Vec<u8>> {
+fn known_host(ctx: &Ctx, server: &str) -> Done<Option<String>> {
     let known = conf::first_addresses(ctx)?;
     let found = known.get_key_value(server).or_else(|| known.iter().find(|(_, address)| *address == server));
-    let Some((host, _)) = found else {
+    Ok(found.map(|(host, _)| host.clone()))
+}
+
+async fn fetch(ctx: &Ctx, server: &str, ask: Ask) -> Done<Vec<u8>> {
+    let Some(host) = known_host(ctx, server)? else {
         let reason = format!("it is not authenticated; run 'rhapsody host auth {server}'");
         let message = messages::node_communication_error_unable_to_connect(&ask.path, &reason);
         return Err(ctx.fail(Report::error(message).on_node(server)));
     };
-    let (_, answer) = ask_all(ctx, std::slice::from_ref(host), &ask).await?.pop().ok_or(Stop)?;
+    let (_, answer) = ask_all(ctx, &[host], &ask).await?.pop().ok_or(Stop)?;
     decode(ctx, &answer)
 }
 

@@ -15,7 +15,10 @@ pub fn prepare(paths: &Paths) -> Result<()> {
         // An earlier export is worth trying where the tools have been removed since.
         return if exported.is_some() { Ok(()) } else { done };
     }
-    ensure!(exported.is_some(), "this node has no certificate; remove the quorum device and add it again");
+    ensure!(
+        exported.is_some(),
+        "this node has no certificate; run 'rhapsody quorum device update model host=HOST' here"
+    );
     Ok(())
 }
 

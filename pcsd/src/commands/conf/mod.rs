@@ -45,6 +45,9 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
     if changed {
         push::to_all(ctx, &before, after, skip_offline).await?;
     }
+    if name == rhapsody_ops::conf::QUORUM_DEVICE_UPDATE.name {
+        super::quorum_device::renew_certificates(ctx, &read(ctx)?, skip_offline).await?;
+    }
     Ok(result)
 }
 
