@@ -125,6 +125,8 @@ struct Connection {
     expires: u64,
     /// Until an echo is answered, there is no lease.
     has_lease: bool,
+    /// As of the last echo.
+    disk_is_failing: bool,
     trusted_from: u64,
     next_echo: u64,
     /// Sequence numbers of unanswered echoes, and when they were sent.
@@ -218,6 +220,11 @@ impl Client {
         };
         connection.record = Some((revision, false));
         self.send(Message { revision: Some(revision), ..Message::new(Kind::Record) });
+    }
+
+    /// The witness reports that it cannot write its disk.
+    pub fn disk_is_failing(&self) -> bool {
+        self.connection.as_ref().is_some_and(|connection| connection.disk_is_failing)
     }
 
     pub fn has_recorded(&self, revision: Revision) -> bool {
@@ -407,6 +414,7 @@ impl Client {
                     connection.echoes.pop_front().filter(|(number, _)| message.sequence == Some(*number));
                 let (_, sent) = echo.ok_or("it answers an echo that was not sent")?;
                 (connection.expires, connection.has_lease) = (sent + settings.lease_ms, true);
+                connection.disk_is_failing = connection.extended && message.health == Some(Health::Fail);
                 self.contact_until = self.contact_until.max(connection.expires);
                 (self.retry_ms, self.failure) = (0, None);
             }

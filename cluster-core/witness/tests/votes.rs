@@ -140,3 +140,22 @@ fn connections_are_bounded_and_displace_no_client() {
     site.run(8000);
     assert_eq!((site.holders().len(), &site.holders()[..2]), (CLIENTS_MAX, &[1, 2][..]));
 }
+
+#[test]
+fn a_failing_disk_is_reported_and_votes_stay_ordered() {
+    let mut site = pair(&settings());
+    site.disk_hangs = true;
+    site.split(&[&[1], &[2]]);
+    site.run(400);
+    let (_, last_view) = site.client(1).grant().unwrap().views.unwrap();
+    site.run(3000);
+    assert!(site.client(1).disk_is_failing());
+    site.cut.insert(1);
+    for (disk_hangs, holders) in [(true, &[][..]), (false, &[2])] {
+        site.disk_hangs = disk_hangs;
+        site.replace_server(Server::new(site.now, site.disk.clone()));
+        site.run(4 * LEASE_MS);
+        assert_eq!((&site.holders()[..], site.client(2).disk_is_failing()), (holders, disk_hangs));
+    }
+    assert!(site.client(2).grant().unwrap().views.unwrap().0 > last_view);
+}

@@ -81,10 +81,13 @@ fn serve(paths: Paths, addresses: &[SocketAddr]) -> Result<()> {
 
     let waker = Waker::new()?;
     let (shared, woken) = (server.clone(), waker.clone());
-    let writer = Writer::start(directory, move |cluster, number| {
+    let done = move |cluster: &_, number| {
         shared.lock().stored(mono_ms(), cluster, number);
         woken.wake();
-    })?;
+    };
+    let shared = server.clone();
+    let writer =
+        Writer::start(directory, done, move |is_writable| shared.lock().set_disk_writable(is_writable))?;
 
     let (socket, shared, address) =
         (paths.witness_socket(), server.clone(), listener.local_addr()?.to_string());

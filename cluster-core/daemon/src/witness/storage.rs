@@ -12,6 +12,9 @@ use std::thread::Thread;
 use std::time::Duration;
 
 const RETRY: Duration = Duration::from_secs(1);
+/// A file that is deleted to make room for a write to a full disk.
+const RESERVE: &str = "reserve";
+const RESERVE_BYTES: u64 = 64 << 10;
 
 #[derive(Serialize, Deserialize)]
 struct File {
@@ -49,7 +52,28 @@ fn write(directory: &Path, cluster: &ClusterId, memory: &Memory) -> Result<()> {
     let kind = if cluster.authenticated { "tls" } else { "plain" };
     let path = directory.join(format!("{kind}-{readable}-{}.json", &hash[..32]));
     let bytes = serde_json::to_vec(&File { cluster: cluster.clone(), memory: memory.clone() })?;
-    files::write_whole(&path, &bytes, 0o600).with_context(|| format!("cannot write {}", path.display()))
+    let attempt = || files::write_whole(&path, &bytes, 0o600);
+    let written = attempt().or_else(|error| match std::fs::remove_file(directory.join(RESERVE)) {
+        Ok(()) => attempt(),
+        Err(_) => Err(error),
+    });
+    reserve(directory);
+    written.with_context(|| format!("cannot write {}", path.display()))
+}
+
+fn reserve(directory: &Path) {
+    if let Ok(file) = std::fs::File::options().append(true).create(true).open(directory.join(RESERVE)) {
+        let _ = rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, RESERVE_BYTES);
+    }
+}
+
+/// Asks instead of writing, which would wear out the flash memory of a small host.
+fn is_writable(directory: &Path) -> bool {
+    rustix::fs::statvfs(directory).is_ok_and(|disk| {
+        !disk.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY)
+            && (disk.f_blocks == 0 || disk.f_bavail.saturating_mul(disk.f_frsize) >= RESERVE_BYTES)
+            && (disk.f_files == 0 || disk.f_favail > 0)
+    })
 }
 
 type Queue = BTreeMap<ClusterId, (u64, Memory)>;
@@ -60,13 +84,19 @@ pub struct Writer {
 }
 
 impl Writer {
-    pub fn start(directory: PathBuf, done: impl Fn(&ClusterId, u64) + Send + 'static) -> Result<Writer> {
+    /// `checked` is regularly told whether the disk can be written.
+    pub fn start(
+        directory: PathBuf,
+        done: impl Fn(&ClusterId, u64) + Send + 'static,
+        checked: impl Fn(bool) + Send + 'static,
+    ) -> Result<Writer> {
         let queue = Arc::<Mutex<Queue>>::default();
         let (shared, mut pending) = (queue.clone(), Queue::new());
         let thread = super::thread("disk").spawn(move || {
             loop {
+                checked(pending.is_empty() && is_writable(&directory));
                 if pending.is_empty() {
-                    std::thread::park()
+                    std::thread::park_timeout(RETRY)
                 } else {
                     std::thread::sleep(RETRY)
                 }

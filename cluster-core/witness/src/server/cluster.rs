@@ -1,8 +1,9 @@
 //! The clients of one cluster, and the steps by which the vote moves between them.
 //!
 //! Refusals go out first. The winner gets the vote when they are confirmed, no lost client can still count it, and the
-//! decision is on disk.
+//! decision is on disk. A failing disk does not hold up a vote whose view numbers it has stored ahead.
 
+use super::disk::Disk;
 use super::election::{self, Candidate};
 use super::{ClusterId, ConnectionId, Memory, Output};
 use crate::message::{Health, Kind, List, Message, Vote, error};
@@ -19,9 +20,7 @@ pub struct Cluster {
     id: ClusterId,
     remembers: bool,
     memory: Memory,
-    /// The numbers of the last write that was requested, and of the last that is done.
-    requested: u64,
-    written: u64,
+    pub disk: Disk,
     clients: BTreeMap<NodeId, Client>,
     /// The last winner, with its view numbers.
     winner: Option<(Partition, (u64, u64))>,
@@ -193,7 +192,11 @@ impl Cluster {
             |kind, ring, vote| Message { ring: Some(ring), vote: Some(vote), ..message.reply(kind) };
         let reply = match message.kind {
             Kind::Echo => {
-                out.push(Output::Send(client.connection, message.reply(Kind::EchoReply).encode()));
+                let health = (client.extended && self.disk.is_failing(now)).then_some(Health::Fail);
+                out.push(Output::Send(
+                    client.connection,
+                    Message { health, ..message.reply(Kind::EchoReply) }.encode(),
+                ));
                 return Some(());
             }
             Kind::SetOption => {
@@ -221,7 +224,7 @@ impl Cluster {
                 client.may_hold &= !(is_refusal && message.sequence == Some(client.sequence));
                 None
             }
-            Kind::Record if client.extended => return self.record(node, message, out),
+            Kind::Record if client.extended => return self.record(now, node, message, out),
             _ => return None,
         };
         out.extend(reply.map(|reply| Output::Send(client.connection, reply.encode())));
@@ -230,7 +233,7 @@ impl Cluster {
     }
 
     /// A change counts only while all members hold the vote. The client's own timeout covers the other cases.
-    fn record(&mut self, node: NodeId, message: &Message, out: &mut Vec<Output>) -> Option<()> {
+    fn record(&mut self, now: u64, node: NodeId, message: &Message, out: &mut Vec<Output>) -> Option<()> {
         let revision = message.revision?;
         let holds =
             |id| self.clients.get(id).is_some_and(|it| matches!(it.decision, Some(Decision::Granted(_))));
@@ -240,33 +243,34 @@ impl Cluster {
             client.position = Some(Position { since: revision.made_in, revision });
             client.receipt =
                 Some(Message { revision: Some(revision), ..message.reply(Kind::RecordReply) }.encode());
-            self.store(Memory { revision, ..self.memory.clone() }, out);
+            self.store(now, Memory { revision, ..self.memory.clone() }, out);
         }
         Some(())
     }
 
-    fn store(&mut self, memory: Memory, out: &mut Vec<Output>) {
+    fn store(&mut self, now: u64, memory: Memory, out: &mut Vec<Output>) {
         self.memory = memory.clone();
         if self.remembers {
-            self.requested += 1;
-            out.push(Output::Store { cluster: self.id.clone(), number: self.requested, memory });
+            let (number, memory) = self.disk.begin_write(now, memory);
+            out.push(Output::Store { cluster: self.id.clone(), number, memory });
         }
     }
 
     pub fn stored(&mut self, now: u64, number: u64, out: &mut Vec<Output>) {
-        self.written = self.written.max(number);
-        for client in self.clients.values_mut().filter(|_| self.written == self.requested) {
+        self.disk.handle_written(now, number);
+        for client in self.clients.values_mut().filter(|_| self.disk.is_current()) {
             out.extend(client.receipt.take().map(|receipt| Output::Send(client.connection, receipt)));
         }
         self.decide(now, out);
     }
 
     pub fn deadline(&self) -> Option<u64> {
-        self.reserved_until
+        self.reserved_until.into_iter().chain(self.disk.deadline()).min()
     }
 
     pub fn tick(&mut self, now: u64, out: &mut Vec<Output>) {
-        if self.reserved_until.is_some_and(|until| now >= until) {
+        if self.deadline().is_some_and(|at| now >= at) {
+            self.disk.tick(now);
             self.decide(now, out);
         }
     }
@@ -293,11 +297,11 @@ impl Cluster {
             }
         }
         if let Some(winner) = winner.filter(|_| !is_contested) {
-            self.grant(winner, out);
+            self.grant(now, winner, out);
         }
     }
 
-    fn grant(&mut self, winner: &Candidate, out: &mut Vec<Output>) {
+    fn grant(&mut self, now: u64, winner: &Candidate, out: &mut Vec<Output>) {
         let (partition, mut memory) = (&winner.partition, self.memory.clone());
         let views = match &self.winner {
             Some((last, views)) if last == partition => *views,
@@ -321,10 +325,17 @@ impl Cluster {
             }
             memory.config_version = memory.config_version.max(config_version);
         }
-        if memory != self.memory {
-            self.store(memory, out);
+        if memory != self.memory || self.disk.is_untested() {
+            // Clients do not rely on the stored holders: they wait one lease on every new connection.
+            let is_required =
+                Memory { holders: self.memory.holders.clone(), views: self.memory.views, ..memory.clone() }
+                    != self.memory;
+            self.store(now, memory, out);
+            if is_required {
+                self.disk.require_last_write();
+            }
         }
-        let is_stored = self.written == self.requested;
+        let is_stored = self.disk.allows_vote(self.memory.views);
         for client in self.members_of(winner).filter(|client| is_stored || !client.extended) {
             client.send(Decision::Granted(views), out);
         }

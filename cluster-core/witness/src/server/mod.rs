@@ -1,6 +1,7 @@
 //! The witness's end: admits connections, and hands their messages to the [`cluster`] that they belong to.
 
 mod cluster;
+mod disk;
 mod election;
 mod status;
 
@@ -38,7 +39,7 @@ pub struct Memory {
     /// The partition that got the vote last, and its heartbeat.
     pub holders: BTreeSet<NodeId>,
     pub heartbeat_ms: u64,
-    /// The highest view number that a vote was valid for.
+    /// The highest view number that a vote may have been valid for.
     pub views: u64,
     /// A partition needs this change, and this version of corosync.conf.
     pub revision: Revision,
@@ -136,6 +137,11 @@ impl Server {
         if let Some(cluster) = self.clusters.get_mut(cluster) {
             cluster.stored(now, number, &mut self.outputs);
         }
+    }
+
+    /// Call it regularly. Clients then learn of a full or read-only disk before a write fails.
+    pub fn set_disk_writable(&mut self, is_writable: bool) {
+        self.clusters.values_mut().for_each(|cluster| cluster.disk.is_unwritable = !is_writable);
     }
 
     pub fn tick(&mut self, now: u64) {

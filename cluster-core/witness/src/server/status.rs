@@ -18,6 +18,9 @@ impl Server {
         text += &row(0, "TLS", "Supported (client certificate required)");
         text += &row(0, "Connected clients", clusters().map(|(_, it)| it.clients().len()).sum::<usize>());
         text += &row(0, "Connected clusters", clusters().count());
+        if self.clusters.values().any(|cluster| cluster.disk.is_unwritable) {
+            text += &row(0, "Disk", "Full or read-only");
+        }
         for (id, cluster) in clusters().filter(|(id, _)| only.is_none_or(|name| name == id.name)) {
             let Some(first) = cluster.clients().values().next() else { continue };
             text += &format!("Cluster {:?}:\n", id.name);

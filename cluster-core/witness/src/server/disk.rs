@@ -1,0 +1,76 @@
+//! How much of a cluster's [`Memory`] is on the disk, and whether that is enough to vote.
+//!
+//! Each write reserves view numbers ahead. So votes stay ordered across a restart, even if later writes fail.
+
+use super::Memory;
+
+/// Enough for several hundred votes.
+const VIEWS_AHEAD: u64 = 4096;
+/// A vote waits this long for a write that it can do without.
+const WAIT_MS: u64 = 300;
+/// A write that takes this long is reported.
+const FAILING_MS: u64 = 3000;
+
+#[derive(Debug, Default)]
+pub struct Disk {
+    /// The numbers of the last write that was requested, that no vote can do without, and that is done.
+    requested: u64,
+    required: u64,
+    written: u64,
+    /// The highest view number in the last write, and on the disk.
+    requested_views: u64,
+    written_views: u64,
+    /// Since when a write is awaited.
+    busy_since: Option<u64>,
+    is_overdue: bool,
+    /// The host has found it full or read-only.
+    pub is_unwritable: bool,
+}
+
+impl Disk {
+    /// The number of the write, and its content.
+    pub fn begin_write(&mut self, now: u64, memory: Memory) -> (u64, Memory) {
+        self.requested += 1;
+        self.requested_views = memory.views.saturating_add(VIEWS_AHEAD);
+        self.busy_since.get_or_insert(now);
+        (self.requested, Memory { views: self.requested_views, ..memory })
+    }
+
+    pub fn require_last_write(&mut self) {
+        self.required = self.requested;
+    }
+
+    pub fn handle_written(&mut self, now: u64, number: u64) {
+        self.written = self.written.max(number);
+        self.busy_since = Some(now);
+        if self.is_current() {
+            (self.written_views, self.busy_since, self.is_overdue) = (self.requested_views, None, false);
+        }
+    }
+
+    /// Nothing is reserved yet: an earlier process may have used all stored numbers.
+    pub fn is_untested(&self) -> bool {
+        self.requested == 0
+    }
+
+    pub fn is_current(&self) -> bool {
+        self.written == self.requested
+    }
+
+    pub fn allows_vote(&self, last_view: u64) -> bool {
+        self.is_current()
+            || (self.is_overdue && self.written >= self.required && last_view <= self.written_views)
+    }
+
+    pub fn is_failing(&self, now: u64) -> bool {
+        self.is_unwritable || self.busy_since.is_some_and(|since| now >= since + FAILING_MS)
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        self.busy_since.filter(|_| !self.is_overdue).map(|since| since + WAIT_MS)
+    }
+
+    pub fn tick(&mut self, now: u64) {
+        self.is_overdue |= self.deadline().is_some_and(|at| now >= at);
+    }
+}
