@@ -267,18 +267,18 @@ impl Reads<'_> {
 
     /// Absent nodes that may have had the vote since they were reported as down. They would have fenced a member that
     /// saw them all go down, and of two nodes neither has a report from a third.
+    ///
+    /// But a watchdog spares a member that runs nothing, so that one can have been fenced and still remember.
     pub(super) fn possible_holders(&self, flushes: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
         let all = self.config.corosync.nodes.iter().map(|peer| peer.id);
         let absent: BTreeSet<NodeId> = all.filter(|id| !flushes.contains_key(id)).collect();
+        let has_watchdogs = self.replica.watchdogs().values().any(|record| record.armed.is_some());
         let rules_out = |flush: &FlushState| {
-            flush.was_active
-                || flush.ballot.as_ref().is_some_and(|ballot| ballot.seen_down.is_superset(&absent))
+            let saw_all = self.two_node_peer().is_some()
+                || flush.ballot.as_ref().is_some_and(|ballot| ballot.seen_down.is_superset(&absent));
+            flush.was_active || (saw_all && (!has_watchdogs || flush.state.has_active_service()))
         };
-        if self.two_node_peer().is_some() || flushes.values().any(rules_out) {
-            BTreeSet::new()
-        } else {
-            absent
-        }
+        if flushes.values().any(rules_out) { BTreeSet::new() } else { absent }
     }
 }
 
