@@ -72,6 +72,9 @@ fn main() -> ExitCode {
             .map_err(anyhow::Error::new)
             .and_then(|id| feeder::run(&Paths::from_env(), node, id))
             .map(|()| 0),
+        [word, id, feeder] if word == "watchdog-standby" => {
+            feeder::stand_by(&Paths::from_env(), id, feeder).map(|()| 0)
+        }
         arguments => parse(arguments.iter().cloned()).map_err(anyhow::Error::msg).and_then(run),
     };
     match code {

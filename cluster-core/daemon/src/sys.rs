@@ -97,6 +97,15 @@ pub fn real_time(priority: i32) -> io::Result<()> {
     if done == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
+/// The lowest nice value for this thread, not inherited by what it starts.
+pub fn highest_ordinary_priority() {
+    let param = libc::sched_param { sched_priority: 0 };
+    // SAFETY: a plain system call on this thread with a valid parameter.
+    if unsafe { libc::sched_setscheduler(0, libc::SCHED_OTHER | libc::SCHED_RESET_ON_FORK, &param) } == 0 {
+        let _ = rustix::process::setpriority_process(None, -20);
+    }
+}
+
 /// A time as `date` writes it with this format, digits of the second (`%3N`) included.
 pub fn local_time(format: &str, wall_ms: u64) -> String {
     let digits = format!("{:03}000000", wall_ms % 1000);
@@ -146,6 +155,29 @@ pub fn lock_memory() -> bool {
         && mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT).is_ok()
 }
 
+/// After [`lock_memory`] has succeeded: also loads the code that has not run yet. With memory exhausted, its first use
+/// would wait for seconds.
+pub fn lock_code() {
+    if rustix::process::getrlimit(rustix::process::Resource::Memlock).current.is_some() {
+        return;
+    }
+    for (_, start, bytes) in mappings().into_iter().filter(|(is_read_only, ..)| *is_read_only) {
+        // SAFETY: locking does not change the memory, and fails for a range that is no longer mapped.
+        unsafe { libc::mlock(start as *const _, bytes as usize) };
+    }
+}
+
+/// The readable mappings of this process: whether each is read-only, its address and its size.
+fn mappings() -> Vec<(bool, u64, u64)> {
+    let mapping = |line: &str| {
+        let (range, rights) = line.split_once(' ').filter(|(_, rights)| rights.starts_with('r'))?;
+        let (start, end) = range.split_once('-')?;
+        let (start, end) = (u64::from_str_radix(start, 16).ok()?, u64::from_str_radix(end, 16).ok()?);
+        Some((!rights.starts_with("rw"), start, end - start))
+    };
+    std::fs::read_to_string("/proc/self/maps").unwrap_or_default().lines().filter_map(mapping).collect()
+}
+
 /// Where [`lock_memory`] fails: locks the present mappings as far as the limit allows, data before code. Returns true if
 /// that is all of them.
 pub fn lock_within_limit() -> bool {
@@ -153,16 +185,9 @@ pub fn lock_within_limit() -> bool {
     const RESERVE_BYTES: u64 = 512 << 10;
     let limit = rustix::process::getrlimit(rustix::process::Resource::Memlock).current;
     let mut room = limit.unwrap_or(u64::MAX).saturating_sub(RESERVE_BYTES);
-    let Ok(maps) = std::fs::read_to_string("/proc/self/maps") else { return false };
-    let mapping = |line: &str| {
-        let (range, rights) = line.split_once(' ').filter(|(_, rights)| rights.starts_with('r'))?;
-        let (start, end) = range.split_once('-')?;
-        let (start, end) = (u64::from_str_radix(start, 16).ok()?, u64::from_str_radix(end, 16).ok()?);
-        Some((!rights.starts_with("rw"), start, end - start))
-    };
-    let mut mappings: Vec<_> = maps.lines().filter_map(mapping).collect();
+    let mut mappings = mappings();
     mappings.sort_unstable();
-    let mut is_complete = true;
+    let mut is_complete = !mappings.is_empty();
     for (_, start, bytes) in mappings {
         // SAFETY: locking neither reads nor changes the memory, and fails for a range that is no longer mapped.
         let is_locked = bytes <= room

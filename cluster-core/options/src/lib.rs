@@ -14,10 +14,12 @@ mod fencing;
 #[cfg(test)]
 mod page;
 mod properties;
+mod sbd;
 
 pub use corosync::COROSYNC;
 pub use fencing::{FENCING, RESOURCES};
 pub use properties::PROPERTIES;
+pub use sbd::SBD;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Support {
@@ -57,6 +59,8 @@ pub struct Setting {
 pub const IGNORED_OPTIONS_ATTRIBUTE: &str = "#ignored-options";
 /// Node attribute with the reason why the node cannot get the vote of the quorum device.
 pub const WITNESS_ATTRIBUTE: &str = "#witness-problem";
+/// Node attribute that is set while the quorum device reports that it cannot write its disk.
+pub const WITNESS_DISK_ATTRIBUTE: &str = "#witness-disk-failing";
 /// Node attribute that is set while the node uses another link key than the configured one, or a peer does.
 pub const AUTHKEY_ATTRIBUTE: &str = "#authkey-differs";
 
@@ -142,7 +146,7 @@ mod tests {
 
     #[test]
     fn names_are_unique_and_every_deviation_is_explained() {
-        for table in [COROSYNC, PROPERTIES, FENCING, RESOURCES] {
+        for table in [COROSYNC, PROPERTIES, FENCING, RESOURCES, SBD] {
             let mut seen = BTreeSet::new();
             for row in table {
                 assert!(row.names().all(|name| seen.insert(name)), "{} is listed twice", row.name);

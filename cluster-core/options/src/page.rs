@@ -1,6 +1,6 @@
 //! Generates `docs/reference/options.md`. `UPDATE=1 cargo test -p rhapsody-options` rewrites the page.
 
-use crate::{COROSYNC, FENCING, PROPERTIES, RESOURCES, Setting, Support};
+use crate::{COROSYNC, FENCING, PROPERTIES, RESOURCES, SBD, Setting, Support};
 use std::path::Path;
 
 const INTRODUCTION: &str = "\
@@ -35,6 +35,11 @@ fn page() -> String {
         ),
         ("Parameters of fence devices", "They are set beside the parameters of the fence agent.", FENCING),
         ("Resources", "An attribute of operations and a special value of parameters.", RESOURCES),
+        (
+            "sbd",
+            "Variables of `/etc/default/sbd` or `/etc/sysconfig/sbd`. `status` warns of any other `SBD_*` variable.",
+            SBD,
+        ),
     ] {
         page += &format!("\n## {title}\n\n{introduction}\n\n");
         page += "| Name | Default | Meaning | State | Note |\n|---|---|---|---|---|\n";

@@ -1,6 +1,6 @@
 //! `cargo run -p rhapsody-sim --example seed -- FROM [COUNT] [first]`: runs runs; of a single one it prints
 //! the log. With `first` they are drawn without the topics, as the runs of old are known.
-//! With `witness`, seeds without a quorum device are skipped.
+//! With `witness`, seeds without a quorum device are skipped, and likewise with `watchdogs`.
 
 use rhapsody_sim::{Plan, run, tally::Tally};
 
@@ -14,9 +14,11 @@ fn main() {
     let mut failed = 0;
     let begun = std::time::Instant::now();
     let only_witness = std::env::args().any(|a| a == "witness");
-    for seed in
-        (first..).filter(|seed| !only_witness || plan(*seed).quorum.device.is_some()).take(count as usize)
-    {
+    let only_watchdogs = std::env::args().any(|a| a == "watchdogs");
+    let is_wanted = |plan: Plan| {
+        (!only_witness || plan.quorum.device.is_some()) && (!only_watchdogs || plan.watchdogs.is_some())
+    };
+    for seed in (first..).filter(|seed| is_wanted(plan(*seed))).take(count as usize) {
         let report = run(seed, plan(seed), count == 1);
         tally.add(&report.tally);
         if let Some(failure) = &report.failure {

@@ -47,6 +47,11 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
             nodes.iter().filter(|(_, state)| matches(*state)).map(|(name, _)| *name).collect();
         (!names.is_empty()).then(|| names.join(", "))
     };
+    if names(&|state| attribute(cib, state, rhapsody_options::WITNESS_DISK_ATTRIBUTE).is_some()).is_some() {
+        let text = "The disk of the quorum device (the witness) is full, read-only or hung. Nodes that need its vote \
+                    may be unable to change the configuration, and it may give no vote after a restart";
+        warn("QDEVICE_DISK_FAILING", text.to_owned());
+    }
     if let Some(names) = names(&|state| attribute(cib, state, AUTHKEY_ATTRIBUTE).is_some()) {
         let text = format!(
             "The authkey in use on {names} is not the one that every node has on its disk, so a node that restarts may \

@@ -4,7 +4,7 @@ use crate::types::Warning;
 use crate::unsupported::{attribute, online_nodes};
 use crate::{Entry, Status};
 use rhapsody_cib::{Cib, sbd};
-use rhapsody_watchdog::{ATTRIBUTE, Announcement, LOST_DISKS_ATTRIBUTE};
+use rhapsody_watchdog::{ATTRIBUTE, Announcement, IGNORED_ATTRIBUTE, LOST_DISKS_ATTRIBUTE};
 
 pub fn warnings(cib: &Cib) -> Vec<Warning> {
     let mut warnings = Vec::new();
@@ -21,6 +21,13 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
         }
         if let Some(disks) = attribute(cib, state, LOST_DISKS_ATTRIBUTE) {
             warn("FENCE_DISK_LOST", format!("{name} cannot read these sbd disks: {}", disks.escape_debug()));
+        }
+        if let Some(ignored) = attribute(cib, state, IGNORED_ATTRIBUTE) {
+            let ignored = ignored.replace(';', ", ");
+            warn(
+                "SETTING_NOT_SUPPORTED",
+                format!("{name} ignores this in sbd's file: {}", ignored.escape_debug()),
+            );
         }
         if let Some(misfit) = attribute(cib, state, sbd::MISFIT_ATTRIBUTE) {
             warn("SBD_SETTINGS_UNSAFE", format!("On {name}, {}", misfit.replace(char::is_control, " ")));

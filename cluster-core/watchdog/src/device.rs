@@ -3,33 +3,78 @@
 #![allow(unsafe_code)]
 
 use rustix::ioctl::{Opcode, Updater, ioctl, opcode};
-use std::fs::{File, OpenOptions};
+use std::fs::{File, Metadata, OpenOptions};
 use std::io::{Error, Result, Write};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// `struct watchdog_info`: options, firmware version and 32 bytes of identity.
 type Info = [u32; 10];
 const GET_SUPPORT: Opcode = opcode::read::<Info>(b'W', 0);
+const SET_OPTIONS: Opcode = opcode::read::<i32>(b'W', 4);
 const SET_TIMEOUT: Opcode = opcode::read_write::<i32>(b'W', 6);
 const GET_TIMEOUT: Opcode = opcode::read::<i32>(b'W', 7);
+const DISABLE_CARD: i32 = 1;
 const MAGIC_CLOSE: u32 = 0x0100;
 
 pub struct Device(File);
 
+/// Where sysfs describes a watchdog of this kernel; `None` for any other file.
+pub(crate) fn sysfs_directory(file: &Metadata) -> Option<PathBuf> {
+    match (rustix::fs::major(file.rdev()), rustix::fs::minor(file.rdev())) {
+        _ if !file.file_type().is_char_device() => None,
+        // /dev/watchdog is another name of the first one.
+        (10, 130) => Some("/sys/class/watchdog/watchdog0".into()),
+        (major, minor) => Some(PathBuf::from(format!("/sys/dev/char/{major}:{minor}"))).filter(|directory| {
+            directory.join("subsystem").read_link().is_ok_and(|class| class.ends_with("watchdog"))
+        }),
+    }
+}
+
+/// `ipmi_watchdog` has magic close without reporting it, and is not in sysfs's class of watchdogs.
+fn is_ipmi(info: &Info) -> bool {
+    info[2].to_ne_bytes() == *b"IPMI"
+}
+
+impl From<OwnedFd> for Device {
+    fn from(inherited: OwnedFd) -> Device {
+        Device(inherited.into())
+    }
+}
+
+impl AsFd for Device {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.0.as_fd()
+    }
+}
+
 impl Device {
-    /// Writes nothing to a file that is not a watchdog.
+    /// Writes nothing to a file that is not a watchdog. One that is refused is left disarmed.
     pub fn open(path: &Path) -> Result<Device> {
         let file =
             OpenOptions::new().write(true).custom_flags(libc::O_NONBLOCK | libc::O_NOCTTY).open(path)?;
-        let mut info = Info::default();
-        // SAFETY: the request fills a `watchdog_info`, which has the size and alignment of `Info`.
-        unsafe { ioctl(&file, Updater::<GET_SUPPORT, Info>::new(&mut info)) }
-            .map_err(|_| Error::other("it is not a watchdog"))?;
-        if info[0] & MAGIC_CLOSE == 0 {
+        let device = Device(file);
+        let info = device.info().map_err(|_| Error::other("it is not a watchdog"))?;
+        if info[0] & MAGIC_CLOSE == 0 && !is_ipmi(&info) && device.can_be_disarmed() {
+            device.disarm()?;
             return Err(Error::other("its driver has no magic close, so a crash would disarm it"));
         }
-        Ok(Device(file))
+        Ok(device)
+    }
+
+    fn info(&self) -> Result<Info> {
+        let mut info = Info::default();
+        // SAFETY: the request fills a `watchdog_info`, which has the size and alignment of `Info`.
+        unsafe { ioctl(&self.0, Updater::<GET_SUPPORT, Info>::new(&mut info)) }?;
+        Ok(info)
+    }
+
+    /// Stops the timer at once, whereas [`disarm`](Self::disarm) takes effect when the last descriptor is closed.
+    pub(crate) fn stop(&self) -> Result<()> {
+        let mut option = DISABLE_CARD;
+        // SAFETY: the request takes a pointer to an int.
+        Ok(unsafe { ioctl(&self.0, Updater::<SET_OPTIONS, i32>::new(&mut option)) }?)
     }
 
     /// Returns the timeout that is in force, because a driver may round it or have a fixed one.
@@ -61,13 +106,12 @@ impl Device {
 
     /// False if the driver was loaded with `nowayout`.
     pub fn can_be_disarmed(&self) -> bool {
-        let number = self.0.metadata().map_or(0, |file| file.rdev());
-        let directory = match (rustix::fs::major(number), rustix::fs::minor(number)) {
-            // /dev/watchdog is another name of the first one.
-            (10, 130) => "/sys/class/watchdog/watchdog0".to_owned(),
-            (major, minor) => format!("/sys/dev/char/{major}:{minor}"),
+        let directory = match self.info().is_ok_and(|info| is_ipmi(&info)) {
+            true => Some("/sys/module/ipmi_watchdog/parameters".into()),
+            false => self.0.metadata().ok().as_ref().and_then(sysfs_directory),
         };
-        !std::fs::read(directory + "/nowayout").is_ok_and(|flag| flag.starts_with(b"1"))
+        let flag = directory.and_then(|directory| std::fs::read(directory.join("nowayout")).ok());
+        !matches!(flag.as_deref(), Some([b'1' | b'Y', ..]))
     }
 }
 

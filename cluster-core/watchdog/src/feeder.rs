@@ -3,8 +3,9 @@
 //! Every reason to feed has a deadline, so a part that fails or stalls leads to a reset without having to act.
 
 use crate::format::Command;
-use crate::{Announcement, majority, timing};
+use crate::{Announcement, disks_to_read, timing};
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// What the node process grants.
@@ -29,10 +30,9 @@ impl Lease {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
     Feed,
-    /// Feed, and close the armed device. Linux feeds a watchdog when it is closed, so a feeder that crashed with it open
-    /// would postpone the reset.
+    /// Never decided: another program could open a closed device, and feed it.
     FeedAndClose,
-    /// Feed with the shortest timeout, and close. This is the last feeding.
+    /// The node is fenced, and the device may be fed one last time to give it the shortest timeout.
     Hasten(Command),
     /// Do not touch the device; even opening it feeds it.
     Starve(Cause),
@@ -58,27 +58,87 @@ impl fmt::Display for Cause {
     }
 }
 
+/// Why the machine must go down now, whether or not the watchdog works.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reset {
+    Pill(Command),
+    Timeout,
+}
+
+/// What the successor of a crashed feeder must know.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Memory {
+    /// Disks that were missing at the start, and do not count yet. Their first read clears the slot.
+    pub late_disks: BTreeSet<usize>,
+    pub starved_since: Option<u64>,
+}
+
 #[derive(Debug, Clone)]
 pub struct Feeder {
     timeout_s: u32,
     /// By disk: until when its last read counts.
     clear_until: Vec<u64>,
+    /// By late disk: when a pill may have been cleared from it.
+    cleared_at: BTreeMap<usize, u64>,
+    memory: Memory,
+    fed_at: Option<u64>,
     pill: Option<Command>,
     hastened: bool,
 }
 
 impl Feeder {
     pub fn new(armed: &Announcement) -> Feeder {
-        Feeder { timeout_s: armed.timeout_s, clear_until: vec![0; armed.disks], pill: None, hastened: false }
+        Feeder::resume(armed, Memory::default())
+    }
+
+    pub fn resume(armed: &Announcement, memory: Memory) -> Feeder {
+        Feeder {
+            timeout_s: armed.timeout_s,
+            clear_until: vec![0; armed.disks],
+            cleared_at: BTreeMap::new(),
+            memory,
+            fed_at: None,
+            pill: None,
+            hastened: false,
+        }
+    }
+
+    pub fn memory(&self) -> &Memory {
+        &self.memory
+    }
+
+    /// A pill may have been cleared from this disk. Call it before the [`handle_read`](Self::handle_read) of that read.
+    ///
+    /// On a late disk that is mostly the pill of the last boot. A new one is on another disk too, so this one counts once
+    /// all others are still clear some time later.
+    pub fn handle_cleared(&mut self, disk: usize, now: u64) {
+        if self.memory.late_disks.contains(&disk) {
+            self.cleared_at.insert(disk, now);
+        }
     }
 
     /// A read of this node's slot has ended. It counts from its start, because a pill may have been written since.
     pub fn handle_read(&mut self, disk: usize, started: u64, command: Command) {
         if command.is_pill() {
             self.pill = Some(command);
-        } else if let Some(until) = self.clear_until.get_mut(disk) {
-            *until = started + timing::disk_lease_ms(self.timeout_s);
+            return;
         }
+        let lease_ms = timing::disk_lease_ms(self.timeout_s);
+        let mut others = self.clear_until.iter().enumerate().filter(|(other, _)| *other != disk);
+        if self.cleared_at.get(&disk).is_some_and(|at| others.any(|(_, until)| *until < at + 2 * lease_ms)) {
+            return;
+        }
+        self.memory.late_disks.remove(&disk);
+        if let Some(until) = self.clear_until.get_mut(disk) {
+            *until = started + lease_ms;
+        }
+    }
+
+    /// As of the last [`decide`](Self::decide).
+    pub fn reset_due(&self, at: u64) -> Option<Reset> {
+        let is_over = |since: &u64| at >= since + 1000 * u64::from(self.timeout_s);
+        self.pill.map(Reset::Pill).or(self.memory.starved_since.filter(is_over).map(|_| Reset::Timeout))
     }
 
     pub fn is_disk_lost(&self, disk: usize, now: u64) -> bool {
@@ -89,6 +149,8 @@ impl Feeder {
     pub fn decide(&mut self, now: u64, lease: &Lease, node_process_exists: bool) -> Action {
         self.pill = self.pill.or(lease.reset.then_some(Command::Reset));
         let obstacle = self.obstacle(now, lease, node_process_exists);
+        self.memory.starved_since = obstacle.and(self.memory.starved_since.or(self.fed_at).or(Some(now)));
+        self.fed_at = obstacle.is_none().then_some(now);
         match (self.pill, obstacle) {
             (Some(pill), None) if !self.hastened => {
                 self.hastened = true;
@@ -97,9 +159,6 @@ impl Feeder {
             (Some(_), _) => Action::Starve(Cause::Fenced),
             (None, Some(cause)) => Action::Starve(cause),
             _ if lease.idle && !node_process_exists => Action::Disarm,
-            _ if self.obstacle(now + 2 * timing::TICK_MS, lease, node_process_exists).is_some() => {
-                Action::FeedAndClose
-            }
             _ => Action::Feed,
         }
     }
@@ -109,7 +168,7 @@ impl Feeder {
         let readable = (0..disks).filter(|disk| !self.is_disk_lost(*disk, at)).count();
         if node_process_exists && at >= lease.alive_until {
             Some(Cause::Hung)
-        } else if lease.idle || at < lease.quorate_until || readable >= majority(disks) {
+        } else if lease.idle || at < lease.quorate_until || readable >= disks_to_read(disks) {
             None
         } else {
             Some(if disks == 0 { Cause::NoQuorum } else { Cause::NoDisks })
@@ -134,7 +193,7 @@ mod tests {
         for (now, lease, exists, action) in [
             (1000, quorate, true, Feed),
             (1000, quorate, false, Feed),
-            (1900, quorate, true, FeedAndClose),
+            (1900, quorate, true, Feed),
             (2000, quorate, false, Starve(Cause::NoQuorum)),
             (1000, Lease { alive_until: 1000, ..quorate }, true, Starve(Cause::Hung)),
             (9000, Lease::RELEASED, true, Feed),
@@ -156,6 +215,38 @@ mod tests {
         feeder.handle_read(2, 9000, Command::Test);
         assert_eq!(feeder.decide(9100, &Lease::default(), false), Feed);
         assert_eq!(feeder.decide(9100, &Lease::default(), true), Starve(Cause::Hung));
+    }
+
+    #[test]
+    fn one_of_two_disks_is_enough() {
+        let mut feeder = with_disks(2);
+        feeder.handle_read(1, 9000, Command::Clear);
+        assert_eq!(feeder.decide(9100, &ALIVE, true), Feed);
+    }
+
+    #[test]
+    fn the_reset_is_due_one_timeout_after_the_last_feeding_also_for_a_successor() {
+        let (mut first, lease) = (with_disks(0), Lease { quorate_until: 2000, ..ALIVE });
+        first.decide(1900, &lease, true);
+        first.decide(2000, &lease, true);
+        let mut feeder = Feeder { memory: first.memory, ..with_disks(0) };
+        feeder.decide(6000, &lease, true);
+        assert_eq!([6899, 6900].map(|at| feeder.reset_due(at)), [None, Some(Reset::Timeout)]);
+        feeder.decide(6100, &Lease { quorate_until: 7000, ..ALIVE }, true);
+        assert_eq!(feeder.reset_due(6900), None);
+    }
+
+    #[test]
+    fn a_late_disk_with_a_pill_counts_once_all_others_are_still_clear() {
+        let mut feeder = with_disks(3);
+        feeder.memory.late_disks.insert(2);
+        feeder.handle_read(1, 900, Command::Clear);
+        feeder.handle_cleared(2, 1000);
+        for (other, is_lost) in [(0, true), (1, false)] {
+            feeder.handle_read(other, 4000, Command::Clear);
+            feeder.handle_read(2, 4000, Command::Clear);
+            assert_eq!(feeder.is_disk_lost(2, 4000), is_lost);
+        }
     }
 
     #[test]

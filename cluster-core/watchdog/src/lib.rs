@@ -1,12 +1,14 @@
 //! Fencing without a power switch: a watchdog resets its own machine, and shared disks carry poison pills.
 //!
-//! [`feeder`], [`timing`] and [`format`] do no I/O, and the simulation runs the first two. [`device`], [`disk`] and
-//! [`sysconfig`] access the machine. Nothing here knows views or the CIB; see `docs/protocol.md` for those.
+//! [`feeder`], [`timing`] and [`format`] do no I/O, and the simulation runs the first two. [`device`], [`disk`],
+//! [`kernel`] and [`sysconfig`] access the machine. Nothing here knows views or the CIB; see `docs/protocol.md` for those.
 
 pub mod device;
 pub mod disk;
 pub mod feeder;
 pub mod format;
+pub mod kernel;
+pub mod policy;
 pub mod sysconfig;
 pub mod timing;
 
@@ -17,6 +19,9 @@ use std::fmt;
 pub const ATTRIBUTE: &str = "#watchdog";
 /// The node attribute with the disks that the node cannot read, separated by `;`.
 pub const LOST_DISKS_ATTRIBUTE: &str = "#sbd-lost-disks";
+
+/// The node attribute with what the node ignores in sbd's file, separated by `;`.
+pub const IGNORED_ATTRIBUTE: &str = "#sbd-ignored";
 
 /// What a node with an armed watchdog tells the others.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,7 +52,7 @@ impl Announcement {
     /// Whether the node finds every pill that is on a majority of `written` disks, of which it reads `shared`.
     pub fn receives(&self, written: usize, shared: usize) -> bool {
         let surely_written = (shared + majority(written)).saturating_sub(written);
-        !self.is_diskless() && surely_written + majority(self.disks) > self.disks
+        !self.is_diskless() && surely_written + disks_to_read(self.disks) > self.disks
     }
 }
 
@@ -59,6 +64,11 @@ impl fmt::Display for Announcement {
 
 pub fn majority(disks: usize) -> usize {
     disks / 2 + 1
+}
+
+/// The fewest disks that include one of every majority. Of two disks that is one, because a pill needs both.
+fn disks_to_read(disks: usize) -> usize {
+    disks.div_ceil(2).max(1)
 }
 
 #[cfg(test)]
@@ -78,7 +88,8 @@ mod tests {
             (1, 1, 1, true),
             (1, 1, 0, false),
             (1, 3, 1, false),
-            (2, 1, 1, true),
+            (2, 1, 1, false),
+            (2, 2, 2, true),
             (3, 1, 1, false),
             (3, 2, 2, true),
             (3, 3, 2, false),

@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 pub const DISKS_MAX: usize = 3;
+pub(crate) const YES: &[&str] = &["yes", "true", "on", "y", "1"];
+pub(crate) const NO: &[&str] = &["no", "false", "off", "n", "0"];
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -71,12 +73,7 @@ impl Settings {
                 .ok_or_else(|| invalid("SBD_WATCHDOG_TIMEOUT", "a positive number of seconds"))?,
             disks,
             slot: get("SBD_OPTS").and_then(slot_name).map(str::to_owned),
-            trusts_quorum: choice(
-                "SBD_PACEMAKER",
-                true,
-                &["yes", "true", "on", "y", "1"],
-                &["no", "false", "off", "n", "0"],
-            )?,
+            trusts_quorum: choice("SBD_PACEMAKER", true, YES, NO)?,
             needs_clear_slot: choice("SBD_STARTMODE", false, &["clean"], &["always"])?,
         })
     }

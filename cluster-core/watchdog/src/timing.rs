@@ -24,12 +24,23 @@ pub fn disk_interval_ms(timeout_s: u32) -> u64 {
     (ms(timeout_s) / 5).min(1000)
 }
 
-/// How long a node must have been outside of a quorate view to be down. The margin is for an inexact timer.
-pub fn wait_ms(timeout_s: u32) -> u64 {
-    lease_ms(timeout_s) + ms(timeout_s) + (ms(timeout_s) / 10).max(1000)
+/// From the last feeding until the machine is down, with any driver. Timers with two stages, such as iTCO, reset after
+/// twice the timeout that they report. The margin is for an inexact timer.
+fn reset_ms(timeout_s: u32) -> u64 {
+    2 * ms(timeout_s) + (ms(timeout_s) / 5).max(1000)
 }
 
-/// How long a pill must have been on the disks.
+/// How long a node must have been outside of a quorate view to be down.
+pub fn wait_ms(timeout_s: u32) -> u64 {
+    lease_ms(timeout_s) + reset_ms(timeout_s)
+}
+
+/// How long a pill must have been on the disks for a node that cannot read it to be down.
+pub fn pill_wait_ms(timeout_s: u32) -> u64 {
+    disk_lease_ms(timeout_s) + reset_ms(timeout_s)
+}
+
+/// The least time for which an agent sleeps after it has written a pill.
 pub fn msgwait_ms(timeout_s: u32) -> u64 {
     2 * ms(timeout_s)
 }
@@ -81,16 +92,16 @@ mod tests {
     #[test]
     fn every_wait_outlasts_the_reset() {
         for timeout_s in (1..600).chain([u32::MAX]) {
-            assert!(wait_ms(timeout_s) > lease_ms(timeout_s) + ms(timeout_s));
-            assert!(msgwait_ms(timeout_s) > disk_lease_ms(timeout_s) + ms(timeout_s));
+            assert!(wait_ms(timeout_s) > lease_ms(timeout_s) + 2 * ms(timeout_s));
+            assert!(pill_wait_ms(timeout_s) > disk_lease_ms(timeout_s) + 2 * ms(timeout_s));
             assert!(disk_interval_ms(timeout_s) < disk_lease_ms(timeout_s));
         }
     }
 
     #[test]
     fn a_refusal_names_a_value_that_is_accepted() {
-        assert!(check_wait(5000, 5).unwrap_err().contains("use 7s"));
-        assert_eq!(check_wait(7000, 5), Ok(()));
+        assert!(check_wait(5000, 5).unwrap_err().contains("use 12s"));
+        assert_eq!(check_wait(12_000, 5), Ok(()));
         assert!(check_msgwait(9, 5).unwrap_err().contains("msgwait-timeout=10"));
         assert_eq!(check_msgwait(10, 5), Ok(()));
         assert!(check_recovery(15, 3000, 12_000).unwrap_err().contains("SBD_WATCHDOG_TIMEOUT=16"));

@@ -66,7 +66,6 @@ fn really_fails_unless_the_node_reboots_and_returns() {
 }
 
 #[test]
-#[ignore = "make recovery"]
 fn a_witness_and_watchdogs_pass_the_test_and_survive_a_split() {
     if !can_run_live() {
         return;

@@ -46,7 +46,7 @@ fn a_hung_core_resets_its_node_but_a_crash_or_an_upgrade_does_not() {
     c.ok("n1", &format!("{ENABLE} watchdog=/dev/watchdog && {START}"));
     c.shows("n1", "rhapsody stonith sbd status", &["n3: YES | YES | YES"]);
     c.ok("n1", "read pid rest < /run/rhapsody/watchdog/pid && grep -E 'VmLck:.*[1-9]' /proc/$pid/status");
-    c.refused("n1", "crm_attribute -n stonith-watchdog-timeout -v 4", &["use 7s"]);
+    c.refused("n1", "crm_attribute -n stonith-watchdog-timeout -v 4", &["use 12s"]);
     c.ok("n1", "rhapsody property set stonith-watchdog-timeout=-1");
     c.refused("n1", "rhapsody property set no-quorum-policy=ignore", &["both sides"]);
     c.refused("n1", "rhapsody cluster config update totem token=9000", &["SBD_WATCHDOG_TIMEOUT=10"]);
@@ -68,6 +68,10 @@ fn a_hung_core_resets_its_node_but_a_crash_or_an_upgrade_does_not() {
     c.ok("n3", "rhapsody cluster start --wait=60");
 
     signal(&c, "n3", "STOP", "node.pid");
+    // Neither the feeder's death nor a program that waits for the device may postpone the reset.
+    c.ok("n3", "grep -q '^watchdog /dev/watchdog fuse' /proc/mounts");
+    signal(&c, "n3", "KILL", "watchdog/pid");
+    c.refused("n3", "sleep 1.5; printf . > /dev/watchdog", &["busy"]);
     c.started_elsewhere("n1", "app", "n3");
     assert_eq!(powered(&c), [true, true, false]);
 

@@ -97,6 +97,8 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
     let patience = if options.successor { Duration::from_millis(500) } else { Duration::ZERO };
     let lock = Lock::take(&options.paths.core_lock(), patience)?;
     log::open(&options.paths.log(), "executor");
+    // Before signals are blocked, so that a stop ends it.
+    crate::feeder::start_delay::wait(&options.paths);
     let signals = sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGCHLD, libc::SIGPIPE])?;
     // The last to go when memory is short; children put it back.
     let _ = fs::write("/proc/self/oom_score_adj", "-900");

@@ -1,4 +1,6 @@
 //! Arms the watchdog, once a majority of the disks has shown a clear slot and timeouts that fit.
+//!
+//! Opening the device arms it, so all that can be checked without it is checked first.
 
 use super::readers::Readers;
 use anyhow::{Context, bail};
@@ -7,47 +9,111 @@ use rhapsody_watchdog::device::Device;
 use rhapsody_watchdog::format::Timeouts;
 use rhapsody_watchdog::sysconfig::Settings;
 use rhapsody_watchdog::{majority, timing};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::os::fd::AsFd;
+use std::path::Path;
 use std::sync::atomic::Ordering;
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 /// How long the last disks are awaited once a majority is there.
 const ALL_DISKS_TIME: Duration = Duration::from_millis(1500);
 /// Storage may appear some time after the boot. `cluster start` must still be waiting, to show the error.
 const MAJORITY_TIME: Duration = Duration::from_secs(8);
+/// The last feeder may still be closing the device.
+const BUSY_TRIES: u32 = 5;
+const TICK: Duration = Duration::from_millis(timing::TICK_MS);
 
-/// Returns the device with the timeout that it reports. After an error it is not armed.
-pub fn arm(paths: &Paths, settings: &Settings, readers: &Readers) -> anyhow::Result<(Device, u32)> {
+pub struct Armed {
+    pub device: Device,
+    /// As the device reports it.
+    pub timeout_s: u32,
+    pub late_disks: BTreeSet<usize>,
+}
+
+/// A watchdog that was refused and cannot be disarmed (`nowayout`). It is fed until this is dropped.
+pub struct Refused {
+    path: String,
+    device: Device,
+    _feeding: Sender<()>,
+}
+
+impl Refused {
+    fn feed(path: String, device: Device) -> io::Result<Refused> {
+        let (copy, (feeding, dropped)) = (Device::from(device.as_fd().try_clone_to_owned()?), channel());
+        super::spawn("refused", move || {
+            super::raise_priority();
+            while dropped.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
+                let _ = copy.feed();
+            }
+        })?;
+        Ok(Refused { path, device, _feeding: feeding })
+    }
+}
+
+/// After an error the device is disarmed, or else in `refused`, from where the next call takes it.
+pub fn arm(
+    paths: &Paths,
+    settings: &Settings,
+    readers: &Readers,
+    refused: &mut Option<Refused>,
+) -> anyhow::Result<Armed> {
+    if let Some(other) = refused.as_ref().filter(|it| it.path != settings.watchdog) {
+        bail!("{} is armed with nowayout; reboot to use another watchdog", other.path);
+    }
     let headers = await_disks(settings, readers)?;
-    readers.clear_pills.store(false, Ordering::SeqCst);
-    let wanted_s = headers.iter().map(|header| header.watchdog_s.max(1)).min().unwrap_or(settings.timeout_s);
-    let device = Device::open(&paths.at(&settings.watchdog)).with_context(|| settings.watchdog.clone())?;
-    let fitting = device.set_timeout(wanted_s).map_err(|error| error.to_string()).and_then(|timeout_s| {
-        headers.iter().try_for_each(|header| timing::check_msgwait(header.msgwait_s, timeout_s))?;
-        Ok(timeout_s)
-    });
-    match fitting {
-        Ok(timeout_s) => Ok((device, timeout_s)),
+    readers.is_armed.store(true, Ordering::SeqCst);
+    let fit = |timeout_s| {
+        let checked =
+            headers.values().try_for_each(|header| timing::check_msgwait(header.msgwait_s, timeout_s));
+        checked.map(|()| timeout_s).map_err(io::Error::other)
+    };
+    let wanted_s =
+        fit(headers.values().map(|header| header.watchdog_s.max(1)).min().unwrap_or(settings.timeout_s))?;
+    let device = match refused.take() {
+        Some(refused) => refused.device,
+        None => open(&paths.at(&settings.watchdog)).with_context(|| settings.watchdog.clone())?,
+    };
+    match device.set_timeout(wanted_s).and_then(fit) {
+        Ok(timeout_s) => {
+            let late_disks = (0..settings.disks.len()).filter(|disk| !headers.contains_key(disk)).collect();
+            Ok(Armed { device, timeout_s, late_disks })
+        }
         Err(why) => {
-            device.disarm()?;
+            match device.can_be_disarmed() {
+                true => device.disarm()?,
+                false => *refused = Some(Refused::feed(settings.watchdog.clone(), device)?),
+            }
             bail!("{}: {why}", settings.watchdog)
         }
     }
 }
 
-fn await_disks(settings: &Settings, readers: &Readers) -> anyhow::Result<Vec<Timeouts>> {
+fn open(path: &Path) -> io::Result<Device> {
+    for _ in 1..BUSY_TRIES {
+        match Device::open(path) {
+            Err(error) if error.kind() == io::ErrorKind::ResourceBusy => std::thread::sleep(TICK),
+            opened => return opened,
+        }
+    }
+    Device::open(path)
+}
+
+fn await_disks(settings: &Settings, readers: &Readers) -> anyhow::Result<BTreeMap<usize, Timeouts>> {
     let (begun, count) = (Instant::now(), settings.disks.len());
     let mut results: BTreeMap<usize, Result<Timeouts, String>> =
         settings.disks.iter().map(|path| Err(format!("{path} does not answer"))).enumerate().collect();
     loop {
-        let headers: Vec<Timeouts> = results.values().flatten().copied().collect();
+        let headers: BTreeMap<_, _> =
+            results.iter().filter_map(|(disk, it)| Some((*disk, *it.as_ref().ok()?))).collect();
         if headers.len() == count || (headers.len() >= majority(count) && begun.elapsed() >= ALL_DISKS_TIME) {
             return Ok(headers);
         }
         if begun.elapsed() >= MAJORITY_TIME {
             bail!(results.into_values().filter_map(Result::err).collect::<Vec<_>>().join("; "));
         }
-        let Ok(reading) = readers.readings.recv_timeout(Duration::from_millis(timing::TICK_MS)) else {
+        let Ok(reading) = readers.readings.recv_timeout(TICK) else {
             continue;
         };
         if reading.result.as_ref().is_ok_and(|(_, command)| command.is_pill()) {

@@ -3,6 +3,7 @@
 use super::{Log, spawn};
 use crate::clock;
 use rhapsody_watchdog::disk::Disk;
+use rhapsody_watchdog::feeder::Memory;
 use rhapsody_watchdog::format::{Command, Timeouts};
 use rhapsody_watchdog::sysconfig::Settings;
 use rhapsody_watchdog::timing;
@@ -17,13 +18,15 @@ const RETRY_MS: u64 = 500;
 pub struct Reading {
     pub disk: usize,
     pub started: u64,
+    /// A pill may have been cleared since the last read that succeeded.
+    pub cleared: bool,
     pub result: Result<(Timeouts, Command), String>,
 }
 
 pub struct Readers {
     pub readings: Receiver<Reading>,
-    /// Set until the watchdog is armed: a pill that is found then was meant for an earlier boot.
-    pub clear_pills: Arc<AtomicBool>,
+    /// A pill that is found before was meant for an earlier boot.
+    pub is_armed: Arc<AtomicBool>,
 }
 
 struct Reader {
@@ -31,38 +34,47 @@ struct Reader {
     name: String,
     preferred_slot: u8,
     open: Option<(Disk, u8)>,
-    clear_pills: Arc<AtomicBool>,
+    /// The disk has not been read in this boot, so a pill on it is cleared.
+    is_new: bool,
+    cleared: bool,
+    is_armed: Arc<AtomicBool>,
+    needs_clear_slot: bool,
     log: Log,
 }
 
+/// `inherited` comes from a crashed feeder.
 pub fn start(
     settings: &Settings,
     name: &str,
     node_id: u32,
-    clear_pills: bool,
+    inherited: Option<&Memory>,
     log: &Log,
 ) -> io::Result<Readers> {
     let (to_feeder, readings) = sync_channel(16);
-    let clear_pills = Arc::new(AtomicBool::new(clear_pills));
+    let is_armed = Arc::new(AtomicBool::new(inherited.is_some()));
     for (disk, path) in settings.disks.iter().enumerate() {
+        let was_late = inherited.map(|memory| memory.late_disks.contains(&disk));
         let reader = Reader {
             path: path.clone(),
             name: name.to_owned(),
             // Nodes that start together should not compete for one slot.
             preferred_slot: (node_id.wrapping_sub(1) % 255) as u8,
             open: None,
-            clear_pills: clear_pills.clone(),
+            is_new: was_late != Some(false),
+            cleared: was_late == Some(true),
+            is_armed: is_armed.clone(),
+            needs_clear_slot: settings.needs_clear_slot,
             log: log.clone(),
         };
         let to_feeder = to_feeder.clone();
         spawn("disk", move || reader.run(disk, &to_feeder))?;
     }
-    Ok(Readers { readings, clear_pills })
+    Ok(Readers { readings, is_armed })
 }
 
 impl Reader {
     fn run(mut self, disk: usize, to_feeder: &SyncSender<Reading>) {
-        let _ = crate::sys::real_time(super::PRIORITY);
+        super::raise_priority();
         let mut last_error = None;
         loop {
             let started = clock::mono_ms();
@@ -75,7 +87,8 @@ impl Reader {
             let pause_ms = result
                 .as_ref()
                 .map_or(RETRY_MS, |(timeouts, _)| timing::disk_interval_ms(timeouts.watchdog_s.max(1)));
-            if to_feeder.send(Reading { disk, started, result }).is_err() {
+            let cleared = result.is_ok() && std::mem::take(&mut self.cleared);
+            if to_feeder.send(Reading { disk, started, cleared, result }).is_err() {
                 return;
             }
             std::thread::sleep(Duration::from_millis(pause_ms));
@@ -99,13 +112,16 @@ impl Reader {
             slot.command.ok_or_else(|| io::Error::other("this node's slot has an unknown message"))?;
         if command != Command::Clear {
             self.log.warn(format!("{} has the message '{}' from {}", self.path, command.name(), slot.sender));
+            let is_old =
+                if self.is_armed.load(Ordering::SeqCst) { self.is_new } else { !self.needs_clear_slot };
             // `exit` is not obeyed: the other nodes would still rely on this watchdog.
-            if !command.is_pill() || self.clear_pills.load(Ordering::SeqCst) {
+            if !command.is_pill() || is_old {
+                self.cleared |= command.is_pill();
                 disk.clear(index)?;
                 command = Command::Clear;
             }
         }
-        self.open = Some((disk, index));
+        (self.open, self.is_new) = (Some((disk, index)), false);
         Ok((timeouts, command))
     }
 }

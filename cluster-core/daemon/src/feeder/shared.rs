@@ -6,7 +6,7 @@
 use rhapsody_cib::digest::md5_hex;
 use rhapsody_host::{Paths, Process, files};
 use rhapsody_watchdog::Announcement;
-use rhapsody_watchdog::feeder::Lease;
+use rhapsody_watchdog::feeder::{Lease, Memory};
 use rhapsody_watchdog::sysconfig::Settings;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -15,6 +15,8 @@ use std::io;
 use std::marker::PhantomData;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 
+/// A node process replaces a feeder with a lower [`State::version`].
+pub const VERSION: u32 = 1;
 const RECORD_BYTES: usize = 4096;
 
 /// Written by the node process.
@@ -36,6 +38,9 @@ pub struct State {
     pub error: Option<String>,
     pub lost_disks: Vec<String>,
     pub fenced: bool,
+    pub memory: Memory,
+    /// 0 from a feeder that closes the device and never asks the kernel for a reset.
+    pub version: u32,
 }
 
 pub struct Record<T>(File, PhantomData<T>);

@@ -1,14 +1,16 @@
 //! The node process's side of the [feeder](crate::feeder): it starts one, passes leases on, and replaces one that has
-//! crashed.
+//! crashed or is outdated.
 
 use super::sbd;
 use crate::executor::lock;
 use crate::feeder::shared::{self, Grant, Record, State};
-use crate::log;
+use crate::{clock, log, sys};
 use anyhow::{Context, bail};
 use rhapsody_host::{Paths, Process};
 use rhapsody_watchdog::Announcement;
 use rhapsody_watchdog::feeder::Lease;
+use rhapsody_watchdog::policy::Policy;
+use rustix::process::Signal;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -24,6 +26,8 @@ pub struct FeederLink {
     pid_file: PathBuf,
     command: Command,
     child: Option<Child>,
+    ignored: Vec<String>,
+    is_first_grant: bool,
 }
 
 impl FeederLink {
@@ -35,8 +39,9 @@ impl FeederLink {
         }
         let (grants, states) = shared::open(paths)?;
         let pid_file = paths.watchdog("pid");
-        let is_armed =
-            lock::owner(&pid_file).is_some() || states.read().is_some_and(|state| state.armed.is_some());
+        // A feeder with an error only keeps a refused device from firing.
+        let state = states.read().unwrap_or_default();
+        let is_armed = state.armed.is_some() || (state.error.is_none() && lock::owner(&pid_file).is_some());
         // The sbd daemon cannot be stopped, and has the device until the next boot.
         if !is_armed && (!is_enabled || sbd::is_running()) {
             return Ok(None);
@@ -51,8 +56,17 @@ impl FeederLink {
             by: me,
             lease: Lease { idle: last.idle, reset: last.reset, ..Lease::RELEASED },
         })?;
-        let mut link =
-            FeederLink { grants, states, state: State::default(), me, pid_file, command, child: None };
+        let mut link = FeederLink {
+            grants,
+            states,
+            state: State::default(),
+            me,
+            pid_file,
+            command,
+            child: None,
+            ignored: Policy::read(paths).ignored,
+            is_first_grant: true,
+        };
         link.await_feeder()?;
         Ok(Some(link))
     }
@@ -80,10 +94,33 @@ impl FeederLink {
         Ok(is_missing)
     }
 
+    /// Ending a feeder feeds the watchdog, so it waits for a time at which that is allowed.
+    fn end_outdated_feeder(&mut self, lease: &Lease) {
+        let reads_disks = || {
+            let state = self.states.read().filter(|state| state.lost_disks.is_empty() && !state.fenced);
+            state.and_then(|state| state.armed).is_some_and(|(_, armed)| !armed.is_diskless())
+        };
+        if self.state.version >= shared::VERSION || !(clock::mono_ms() < lease.quorate_until || reads_disks())
+        {
+            return;
+        }
+        self.state.version = shared::VERSION;
+        if let Some(feeder) = lock::owner(&self.pid_file) {
+            log::info("replacing the watchdog's feeder of an earlier version");
+            feeder.signal(Signal::KILL);
+        }
+    }
+
     pub fn grant(&mut self, lease: Lease) {
+        if std::mem::take(&mut self.is_first_grant) {
+            // From now on, a stall of this thread resets the machine.
+            sys::highest_ordinary_priority();
+            let _ = std::thread::Builder::new().name("lock".to_owned()).spawn(sys::lock_code);
+        }
+        self.end_outdated_feeder(&lease);
         match self.grants.write(&Grant { by: self.me, lease }).and_then(|()| self.keep_running()) {
             Ok(false) => {}
-            Ok(true) => log::error("the watchdog's feeder has ended; starting another"),
+            Ok(true) => log::warning("the watchdog's feeder has ended; starting another"),
             Err(error) => log::error(format!("cannot reach the watchdog's feeder: {error}")),
         }
     }
@@ -104,6 +141,11 @@ impl FeederLink {
     /// The loser of a fence race must not fence the winner while it waits for its watchdog.
     pub fn fencing_refusal(&self) -> Option<String> {
         self.states.read()?.fenced.then(|| "this node is fenced itself".to_owned())
+    }
+
+    /// The value of [`rhapsody_watchdog::IGNORED_ATTRIBUTE`].
+    pub fn ignored(&self) -> Option<String> {
+        joined(&self.ignored)
     }
 
     pub fn lost_disks(&mut self) -> Option<String> {

@@ -2,7 +2,9 @@
 
 use super::Shell;
 use rhapsody_cib::sbd::{DISKS_ATTRIBUTE, MISFIT_ATTRIBUTE};
-use rhapsody_options::{AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE};
+use rhapsody_options::{
+    AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE, WITNESS_DISK_ATTRIBUTE,
+};
 
 /// Peers take a new key within a fraction of this time if they have it.
 const KEY_TIMEOUT_MS: u64 = 5000;
@@ -55,11 +57,13 @@ impl Shell {
         let key_differs = self.setup.has_former_key || since.is_some_and(|at| now_ms >= at + KEY_TIMEOUT_MS);
         for (name, value) in [
             (WITNESS_ATTRIBUTE, self.witness_problem()),
+            (WITNESS_DISK_ATTRIBUTE, self.machine.witness_disk_is_failing().then(|| "true".to_owned())),
             (IGNORED_OPTIONS_ATTRIBUTE, Some(self.setup.ignored.join(" ")).filter(|paths| !paths.is_empty())),
             (
                 rhapsody_watchdog::LOST_DISKS_ATTRIBUTE,
                 self.feeder.as_mut().and_then(|feeder| feeder.lost_disks()),
             ),
+            (rhapsody_watchdog::IGNORED_ATTRIBUTE, self.feeder.as_ref().and_then(|feeder| feeder.ignored())),
             (MISFIT_ATTRIBUTE, self.machine.watchdog_misfit()),
             (AUTHKEY_ATTRIBUTE, key_differs.then(|| "true".to_owned())),
             (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),

@@ -1,7 +1,7 @@
 //! The delegate's wait for a target that resets itself.
 //!
 //! It is the whole call of the watchdog device. It also follows a poison pill, because a target that has lost its disks
-//! lives on for as long as it has quorum.
+//! lives on for as long as it has quorum or, where both sides of a split have that, as all nodes answer it.
 
 use super::{Context, Effect, Reads};
 use crate::NodeId;
@@ -40,9 +40,10 @@ impl ResetWait {
     pub fn after_agent(cx: &Reads, call: &Call, agent: &str, took_ms: u64) -> Option<ResetWait> {
         let target =
             cx.id_of(&call.target).filter(|_| sbd::is_sbd(agent) && call.action.is_off_or_reboot())?;
-        let (now, msgwait_ms) = (cx.now.mono_ms, timing::msgwait_ms(cx.watchdog_of(target)?.timeout_s));
+        let (now, timeout_s) = (cx.now.mono_ms, cx.watchdog_of(target)?.timeout_s);
         // An agent may return at once when it finds an earlier pill.
-        let pill_read_at = Some(if took_ms < msgwait_ms { now + msgwait_ms } else { now });
+        let slept_ms = Some(timing::msgwait_ms(timeout_s)).filter(|msgwait_ms| took_ms >= *msgwait_ms);
+        let pill_read_at = Some(now + timing::pill_wait_ms(timeout_s) - slept_ms.unwrap_or(0));
         Some(ResetWait { target, since: now, pill_read_at, ordered_in: None })
     }
 
@@ -58,10 +59,8 @@ impl ResetWait {
         {
             return Some(End::Done);
         }
-        match self.pill_read_at {
-            Some(at) if now < at => return None,
-            Some(_) if cx.shared_quorum(cx.cib()).is_some() => return Some(End::Done),
-            _ => {}
+        if self.pill_read_at.is_some_and(|at| now < at) {
+            return None;
         }
         let wait_ms = match self.wait_ms(cx, call) {
             Ok(wait_ms) => wait_ms,
@@ -72,7 +71,7 @@ impl ResetWait {
             cover!(UnreadPillDoesNotCount, self.pill_read_at.is_some());
             self.order_reset(cx);
             is_overdue.then(|| End::Failed(format!("{name} has not reset itself")))
-        } else if cx.watchdog.quorate_for_ms(cx) >= wait_ms {
+        } else if unconfirmed_for_ms(cx) >= wait_ms {
             cover!(WatchdogWaitFences);
             cover!(StoredAnnouncementCounts, state.is_none());
             Some(End::Done)
@@ -89,13 +88,7 @@ impl ResetWait {
             cx.watchdog_of(self.target).ok_or_else(|| format!("{name} has announced no armed watchdog"))?;
         // The timeout may have been raised on all nodes since an unseen target announced its own.
         let own = cx.watchdog_of(cx.me()).filter(|_| cx.state_of(self.target).is_none());
-        let computed_ms = timing::wait_ms(armed.timeout_s.max(own.map_or(0, |own| own.timeout_s)))
-            + cx.config
-                .corosync
-                .quorum
-                .device
-                .as_ref()
-                .map_or(0, |device| device.lease_ms.max(cx.token_ms()));
+        let computed_ms = cx.computed_wait_ms(armed.timeout_s.max(own.map_or(0, |own| own.timeout_s)));
         if self.pill_read_at.is_some() {
             return Ok(computed_ms);
         }
@@ -126,5 +119,14 @@ impl ResetWait {
         } else {
             cx.send(self.target, Message::Reset { view });
         }
+    }
+}
+
+/// For how long no node outside of the view can have renewed its lease.
+fn unconfirmed_for_ms(cx: &Reads) -> u64 {
+    match cx.shared_quorum(cx.cib()) {
+        // A renewal needs the answer of this node too.
+        Some(_) => cx.view().map_or(0, |_| cx.now.mono_ms - cx.installed_at()),
+        None => cx.watchdog.quorate_for_ms(cx),
     }
 }

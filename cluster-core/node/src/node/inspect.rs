@@ -58,6 +58,10 @@ impl Node {
         self.cluster().witness().status()
     }
 
+    pub fn witness_disk_is_failing(&self) -> bool {
+        self.cluster().witness().disk_is_failing()
+    }
+
     /// The whole CIB as tools see it.
     pub fn cib(&self) -> crate::Cib {
         self.picture().write()
@@ -120,7 +124,7 @@ impl Node {
 
     /// Why this node's watchdog does not fit the settings in force.
     pub fn watchdog_misfit(&self) -> Option<String> {
-        self.cluster().watchdog_misfit(self.env.me(), self.configuration())
+        self.cluster().watchdog_advice()
     }
 
     /// Why this call of an sbd fence agent must fail without being run.

@@ -15,6 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Confirmation {
     /// The latest time at which a quorum was in this node's view.
     at: Option<u64>,
+    /// The same for all nodes of the cluster.
+    by_all_at: Option<u64>,
     /// By member: when the last question that it has answered in this view was sent.
     answered: BTreeMap<NodeId, u64>,
     /// Members whose disks record that this node detaches.
@@ -26,8 +28,12 @@ impl Confirmation {
         self.at
     }
 
+    pub fn last_by_all(&self) -> Option<u64> {
+        self.by_all_at
+    }
+
     pub fn on_view(&mut self) {
-        *self = Confirmation { at: self.at, ..Confirmation::default() };
+        *self = Confirmation { at: self.at, by_all_at: self.by_all_at, ..Confirmation::default() };
     }
 
     pub fn ask(&mut self, cx: &mut Context) {
@@ -42,15 +48,19 @@ impl Confirmation {
         self.count(cx, cx.me(), sent);
     }
 
-    /// Returns true if quorum is confirmed for a later time than before.
+    /// Returns true if that may extend the lease.
     fn count(&mut self, cx: &Reads, member: NodeId, sent: u64) -> bool {
         self.answered.insert(member, sent);
+        if cx.view().is_some_and(|view| view.version >= super::VERSION) {
+            let answers = cx.config.corosync.nodes.iter().map(|peer| self.answered.get(&peer.id).copied());
+            self.by_all_at = self.by_all_at.max(answers.min().flatten());
+        }
         let since = || self.answered.iter().filter(|(_, at)| **at >= sent).map(|(id, _)| *id).collect();
         let is_later = self.at < Some(sent) && cx.is_quorum(&since());
         if is_later {
             self.at = Some(sent);
         }
-        is_later
+        is_later || self.by_all_at == Some(sent)
     }
 
     pub fn all_stored_detach(&self, cx: &Reads) -> bool {

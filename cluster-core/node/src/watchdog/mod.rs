@@ -3,6 +3,7 @@
 //! Both rest on [`confirmation`]: a node renews its lease only from a time at which a quorum was still in its view. Any
 //! quorate view without that node is installed later, so its members can count the wait from there.
 
+mod advice;
 mod confirmation;
 mod rules;
 #[cfg(test)]
@@ -21,6 +22,9 @@ use confirmation::Confirmation;
 use rhapsody_watchdog::feeder::Lease;
 use rhapsody_watchdog::{Announcement, LOST_DISKS_ATTRIBUTE, timing};
 use serde_json::json;
+
+/// The first protocol version whose nodes wait for two timeouts, and also after a pill in a two-node cluster.
+const VERSION: u16 = 3;
 
 /// Keys of what the next node process must know.
 const ENGAGED: &str = "watchdog-engaged";
@@ -123,9 +127,11 @@ impl Watchdog {
 
     fn lease(&self, cx: &Reads) -> Option<Lease> {
         let lease_ms = timing::lease_ms(self.armed.as_ref()?.timeout_s);
-        // Where both sides of a split may act, only the disks show that this node is not being fenced.
-        let confirmed =
-            self.confirmation.last().filter(|_| self.is_diskless() || cx.shared_quorum(cx.cib()).is_none());
+        // Where both sides of a split may act, any node could be fencing this one.
+        let confirmed = match self.is_diskless() || cx.shared_quorum(cx.cib()).is_none() {
+            true => self.confirmation.last(),
+            false => self.confirmation.last_by_all(),
+        };
         Some(Lease {
             alive_until: cx.now.mono_ms + lease_ms,
             quorate_until: confirmed.map_or(0, |at| at + lease_ms),
@@ -176,6 +182,11 @@ impl Watchdog {
             "an absent node could get the quorum device's vote, and would not wait for it"
         } else if has_lost_disks {
             "it cannot read all of its sbd disks"
+        } else if let Some(peer) = cx.other_members().find(|id| cx.needs_all_nodes(*id)) {
+            return Some(format!(
+                "{} cannot read all of its sbd disks, and could be reset without this node",
+                cx.name(peer)
+            ));
         } else {
             return None;
         };

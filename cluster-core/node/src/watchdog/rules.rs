@@ -6,7 +6,7 @@ use crate::membership::Cluster;
 use crate::replica::status::Status;
 use crate::{Cib, NodeId};
 use rhapsody_cib::{ClusterOptions, boolean, nvpair, sbd};
-use rhapsody_watchdog::{Announcement, timing};
+use rhapsody_watchdog::{Announcement, LOST_DISKS_ATTRIBUTE, timing};
 use std::collections::BTreeSet;
 
 const HAVE_WATCHDOG: &str = "have-watchdog";
@@ -19,6 +19,23 @@ impl<'a> Cluster<'a> {
 
     fn resets_without_quorum(&self, id: NodeId) -> bool {
         self.watchdog_of(id).is_some_and(Announcement::is_diskless)
+    }
+
+    /// Whether the node may be alive only because all others answer it.
+    pub(super) fn needs_all_nodes(&self, id: NodeId) -> bool {
+        self.state_of(id).is_some_and(|state| state.attributes.contains_key(LOST_DISKS_ATTRIBUTE))
+            && self.shared_quorum(self.cib()).is_some()
+    }
+
+    /// For how long a quorate view must have lacked a node with this timeout.
+    pub fn computed_wait_ms(&self, timeout_s: u32) -> u64 {
+        let device = self.config.corosync.quorum.device.as_ref();
+        timing::wait_ms(timeout_s) + device.map_or(0, |device| device.lease_ms.max(self.token_ms()))
+    }
+
+    /// The silence after which a peer is lost, and the longest wait for the witness's vote.
+    pub(super) fn recovery_ms(&self) -> (u64, u64) {
+        (self.token_ms(), self.config.corosync.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms))
     }
 
     fn member_ids(&self) -> impl Iterator<Item = NodeId> + use<'a> {
@@ -62,8 +79,8 @@ impl<'a> Cluster<'a> {
     /// Why a diskless watchdog does not fit the settings in force.
     pub fn watchdog_misfit(&self, id: NodeId, cib: &Cib) -> Option<String> {
         let armed = self.watchdog_of(id).filter(|armed| armed.is_diskless())?;
-        let vote_ms = self.config.corosync.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms);
-        let recovery = || timing::check_recovery(armed.timeout_s, self.token_ms(), vote_ms).err();
+        let (token_ms, vote_ms) = self.recovery_ms();
+        let recovery = || timing::check_recovery(armed.timeout_s, token_ms, vote_ms).err();
         self.shared_quorum(cib).map(str::to_owned).or_else(recovery)
     }
 

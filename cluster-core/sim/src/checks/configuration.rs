@@ -3,6 +3,7 @@
 use super::Checks;
 use crate::world::World;
 use rhapsody_node::replica::snapshot::CibSnapshot;
+use rhapsody_witness::Algorithm;
 
 impl Checks {
     /// S3: quorate nodes with one version have one digest.
@@ -15,6 +16,7 @@ impl Checks {
         // The halves of a two-node cluster may each be quorate: there one version has one digest in one view.
         let alone = world.checks.two_node || world.checks.ignore || world.checks.by_order;
         let alone = alone || world.checks.given_up.contains(&belief.config);
+        let alone = alone || !world.checks.unrecorded.is_empty();
         // A witness knows only acknowledged versions, so a side with other members may give a later one again.
         let alone = alone
             || (world.plan.quorum.device.is_some() && belief.config > world.checks.highest_acknowledged);
@@ -41,6 +43,39 @@ impl Checks {
         process.known = Some(now);
         if is_stale {
             Self::fail(world, format!("the CIB of n{} has changed and its key has not", m + 1));
+        }
+    }
+
+    pub fn acknowledge(world: &mut World, m: usize, marker: String) {
+        if world.plan.witness_forgets {
+            let disks: Vec<usize> =
+                (0..world.plan.nodes).filter(|m| world.machines[*m].disk.has(&marker)).collect();
+            if !Self::is_majority(world, m, &disks) {
+                world.checks.unrecorded.insert(marker.clone());
+            }
+        }
+        world.checks.acknowledged.push(marker);
+    }
+
+    /// Call it before a disk loses data. What `lms` let this node acknowledge alone has no other copy
+    /// (docs/known-limits.md).
+    pub fn before_damage(world: &mut World, m: usize) {
+        let is_lms = world
+            .plan
+            .quorum
+            .device
+            .as_ref()
+            .is_some_and(|device| device.algorithm == Algorithm::LastManStanding);
+        let is_only_copy =
+            |marker: &String| (0..world.plan.nodes).filter(|m| world.machines[*m].disk.has(marker)).eq([m]);
+        if is_lms && world.checks.acknowledged.iter().any(is_only_copy) {
+            let checks = &mut world.checks;
+            checks.acknowledged.retain(|marker| !is_only_copy(marker));
+            let others = world.machines.iter().enumerate().filter(|(other, _)| *other != m);
+            let versions =
+                others.filter_map(|(_, it)| it.disk.stored.as_ref()).map(|it| (it.admin_epoch, it.epoch));
+            checks.highest_acknowledged = checks.highest_acknowledged.min(versions.max().unwrap_or_default());
+            checks.forget_versions_above((0, 0));
         }
     }
 
@@ -95,7 +130,7 @@ impl Checks {
             .filter(|marker| {
                 let name = format!("name=\"{marker}\"");
                 let kept = || world.kept.iter().any(|k| k.contains(&name));
-                !(text.contains(&name) || halves && kept())
+                !(text.contains(&name) || (halves || world.checks.unrecorded.contains(*marker)) && kept())
             })
             .cloned()
             .collect();

@@ -17,6 +17,8 @@ pub struct Checks {
     pub violations: Vec<String>,
     /// Markers of changes that somebody was told are safe.
     pub acknowledged: Vec<String>,
+    /// Those that needed the vote of a witness that forgets. The other side may replace them (docs/witness.md).
+    pub unrecorded: BTreeSet<String>,
     /// The highest (admin_epoch, epoch) among them.
     pub highest_acknowledged: (u64, u64),
     /// Of those that he was told are not made.
@@ -58,7 +60,7 @@ pub struct Checks {
     ignore: bool,
     /// last_man_standing, auto_tie_breaker, a witness: less than a majority may be quorate.
     shrinks: bool,
-    /// Quorum was given to a part that may know less than the rest, by an operator or by a witness that forgets.
+    /// Quorum was given to a part that may know less than the rest, by an operator.
     by_order: bool,
     reconfigured_at: u64,
     /// Without quorum nothing is started (freeze goes on with what its partition had).
@@ -85,6 +87,7 @@ impl Checks {
         Checks {
             violations: Vec::new(),
             acknowledged: Vec::new(),
+            unrecorded: BTreeSet::new(),
             highest_acknowledged: (0, 0),
             refused: BTreeSet::new(),
             gone: Vec::new(),
@@ -111,7 +114,7 @@ impl Checks {
             shrinks: plan.quorum.last_man_standing
                 || plan.quorum.auto_tie_breaker
                 || plan.quorum.device.is_some(),
-            by_order: plan.witness_forgets,
+            by_order: false,
             reconfigured_at: 0,
             no_starts: !matches!(plan.policy, "ignore" | "freeze"),
             calm_since: None,

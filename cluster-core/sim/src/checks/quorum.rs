@@ -4,6 +4,14 @@ use super::Checks;
 use crate::world::World;
 
 impl Checks {
+    /// A watchdog's timeout resets no machine of a majority that nothing is wrong with.
+    pub fn reset_has_a_reason(world: &mut World, m: usize) {
+        let healthy = Self::healthy(world);
+        if healthy.contains(&m) && Self::is_majority(world, m, &healthy) {
+            Self::fail(world, format!("n{} is reset without a fault that calls for it", m + 1));
+        }
+    }
+
     /// After each step of a node.
     pub fn look(world: &mut World, m: usize) {
         let Some(process) = &world.machines[m].process else { return };

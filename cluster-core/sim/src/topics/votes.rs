@@ -35,6 +35,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         let (at, off) = (rng.pick(&plan.clients) + rng.below(300), rng.between(300, 4000));
         plan.act(at, "a crash tears a file", move |world| {
             world.power_off(m, "crash");
+            crate::checks::Checks::before_damage(world, m);
             world.machines[m].disk.damage();
             world.after(off, Event::Boot { m });
         });

@@ -3,16 +3,17 @@
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
-use crate::world::{Rack, Watchdogs, World};
+use crate::world::{Driver, Rack, Watchdogs, World};
 use rhapsody_protocol::{FenceAction, Request};
 use rhapsody_watchdog::timing;
 
 type Fault = fn(&mut World, usize, u64);
 
-const FAULTS: [(&str, Fault); 8] = [
+const FAULTS: [(&str, Fault); 9] = [
     ("a long isolation", isolate),
     ("the core hangs", |world, m, ms| world.pause(m, ms, true)),
     ("the feeder crashes", |world, m, _| world.kill_feeder(m)),
+    ("the feeder and its standby crash", |world, m, _| world.kill_feeder_and_standby(m)),
     ("the feeder hangs", |world, m, ms| world.machines[m].watchdog.hung_until = world.now + ms),
     ("a reset is requested", |world, m, ms| {
         let request = Request::Fence { node: format!("n{}", m + 1), action: FenceAction::Reboot };
@@ -25,7 +26,9 @@ const FAULTS: [(&str, Fault); 8] = [
     ("the sbd disks are slow", |world, m, ms| world.machines[m].watchdog.read_ms = ms / 4),
 ];
 /// The first so many need no disk.
-const DISKLESS_FAULTS: usize = 5;
+const DISKLESS_FAULTS: usize = 6;
+const DEVICES: [&str; 3] =
+    ["the watchdogs are late", "the watchdogs are mute", "another program wants the watchdog"];
 
 pub const TOPIC: Topic = Topic {
     acts: &[
@@ -37,6 +40,10 @@ pub const TOPIC: Topic = Topic {
         FAULTS[5].0,
         FAULTS[6].0,
         FAULTS[7].0,
+        FAULTS[8].0,
+        DEVICES[0],
+        DEVICES[1],
+        DEVICES[2],
     ],
     draw,
     repair,
@@ -85,6 +92,25 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         at += rng.below(3000);
         m = if rng.percent(60) { m } else { rng.below(nodes) as usize };
     }
+    draw_device(plan, rng);
+}
+
+/// Leaves out two limits of docs/watchdog.md: with its feeder and standby both killed, a node needs an exact watchdog
+/// that no other program takes; and a mute watchdog needs a feeder that runs.
+fn draw_device(plan: &mut Plan, rng: &mut Rng) {
+    let has = |fault: usize| plan.acts.iter().any(|act| act.name == FAULTS[fault].0);
+    let stalls = has(4) || plan.faults.iter().any(|planned| planned.fault == crate::tally::Fault::Pause);
+    let (name, driver, has_rival) = match rng.below(4) {
+        _ if has(3) => return,
+        0 | 1 if !stalls => (DEVICES[1], Driver::Mute, false),
+        0 | 2 => (DEVICES[0], Driver::Late, false),
+        _ => (DEVICES[2], Driver::Exact, true),
+    };
+    plan.act(1, name, move |world| {
+        for machine in &mut world.machines {
+            (machine.watchdog.driver, machine.watchdog.has_rival) = (driver, has_rival);
+        }
+    });
 }
 
 fn isolate(world: &mut World, m: usize, ms: u64) {

@@ -69,7 +69,7 @@ impl World {
         match response {
             Response::Applied { version } => {
                 self.say(m, || format!("ACKNOWLEDGED {marker} as {}.{}", version.admin_epoch, version.epoch));
-                self.checks.acknowledged.push(marker);
+                Checks::acknowledge(self, m, marker);
                 let highest = &mut self.checks.highest_acknowledged;
                 *highest = (version.admin_epoch, version.epoch).max(*highest);
             }

@@ -28,7 +28,7 @@ use rhapsody_node::{Document, FenceResult, Input, OperationId, Runner};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
-pub use watchdog::{Watchdog, Watchdogs};
+pub use watchdog::{Driver, Watchdog, Watchdogs};
 
 /// What travels between machines.
 #[derive(Clone)]

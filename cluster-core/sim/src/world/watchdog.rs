@@ -1,10 +1,12 @@
 //! Each machine's watchdog with the real feeder's state machine, and the shared disks with their fence agent.
 
 use super::{Event, World};
+use crate::checks::Checks;
 use rhapsody_node::{FenceRequest, FenceResult, Start};
-use rhapsody_watchdog::feeder::{Action, Feeder, Lease};
+use rhapsody_watchdog::feeder::{Action, Feeder, Lease, Memory, Reset};
 use rhapsody_watchdog::format::Command;
 use rhapsody_watchdog::{Announcement, majority, timing};
+use std::collections::BTreeSet;
 
 const PATHS: [&str; 3] = ["/dev/a", "/dev/b", "/dev/c"];
 
@@ -18,8 +20,22 @@ pub struct Watchdogs {
     pub boot_ms: u64,
 }
 
+/// When a watchdog that is not fed resets its machine.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Driver {
+    #[default]
+    Exact,
+    /// After two timeouts, as iTCO.
+    Late,
+    /// Never; only the feeder can reset the machine, through the kernel.
+    Mute,
+}
+
 #[derive(Default)]
 pub struct Watchdog {
+    pub driver: Driver,
+    /// Another program opens and feeds the device as soon as it is closed.
+    pub has_rival: bool,
     /// By disk: this machine's message, unless its slot is clear.
     pills: [Option<Command>; 3],
     /// By disk: this machine cannot reach it until then.
@@ -36,15 +52,39 @@ pub(super) struct Armed {
     /// `None` after a crash.
     feeder: Option<Feeder>,
     lease: Lease,
-    fenced: bool,
+    memory: Memory,
+    /// The disks that this feeder has yet to clear.
+    unread: BTreeSet<usize>,
     is_open: bool,
-    fires_at: u64,
+    is_taken: bool,
+    fed_at: u64,
+
     read_at: u64,
 }
 
 impl Armed {
-    fn feed(&mut self, now: u64) {
-        self.fires_at = now + 1000 * u64::from(self.announced.timeout_s);
+    fn start_feeder(&mut self) {
+        self.feeder = Some(Feeder::resume(&self.announced, self.memory.clone()));
+        self.unread.clone_from(&self.memory.late_disks);
+    }
+
+    fn has_fired(&self, driver: Driver, now: u64) -> bool {
+        let stages = if driver == Driver::Late { 2 } else { 1 };
+        driver != Driver::Mute
+            && !self.is_taken
+            && now >= self.fed_at + stages * 1000 * u64::from(self.announced.timeout_s)
+    }
+}
+
+impl Watchdog {
+    fn read_slot(&mut self, disk: usize, now: u64) -> Command {
+        if let Some(Armed { feeder: Some(feeder), unread, .. }) = &mut self.armed
+            && unread.remove(&disk)
+        {
+            self.pills[disk] = None;
+            feeder.handle_cleared(disk, now);
+        }
+        self.pills[disk].unwrap_or(Command::Clear)
     }
 }
 
@@ -63,18 +103,21 @@ impl World {
             self.after(500, Event::StartProcess { m, boot });
             return false;
         }
+        let late_disks = (0..disks).filter(|disk| !reachable.contains(disk)).collect();
         reachable.into_iter().for_each(|disk| machine.watchdog.pills[disk] = None);
         let announced = Announcement { timeout_s, disks, slot: machine.name.clone() };
         let armed = Armed {
             announced,
             feeder: None,
             lease: Lease::RELEASED,
-            fenced: false,
             is_open: true,
-            fires_at: 0,
+            is_taken: false,
+            memory: Memory { late_disks, ..Memory::default() },
+            unread: BTreeSet::new(),
+            fed_at: self.now,
             read_at: 0,
         };
-        machine.watchdog.armed.insert(armed).feed(self.now);
+        machine.watchdog.armed.insert(armed).start_feeder();
         self.later(0, move |world| world.tick_watchdog(m, boot));
         true
     }
@@ -89,27 +132,50 @@ impl World {
     pub(super) fn grant_lease(&mut self, m: usize, lease: Lease) {
         if let Some(armed) = &mut self.machines[m].watchdog.armed {
             armed.lease = lease;
-            armed.feeder.get_or_insert_with(|| Feeder::new(&armed.announced));
+            if armed.feeder.is_none() {
+                armed.start_feeder();
+            }
         }
     }
 
+    /// Its standby has the device open too, and takes over.
     pub fn kill_feeder(&mut self, m: usize) {
-        let Some(armed) = &mut self.machines[m].watchdog.armed else { return };
-        armed.feeder = None;
-        // As Linux does when the device is closed.
-        if std::mem::take(&mut armed.is_open) {
-            armed.feed(self.now);
+        let watchdog = &mut self.machines[m].watchdog;
+        watchdog.hung_until = 0;
+        match &mut watchdog.armed {
+            Some(armed) if armed.is_open => armed.start_feeder(),
+            Some(armed) => armed.feeder = None,
+            None => {}
         }
+    }
+
+    pub fn kill_feeder_and_standby(&mut self, m: usize) {
+        self.close_watchdog(m);
+        self.kill_feeder(m);
+    }
+
+    fn close_watchdog(&mut self, m: usize) {
+        let watchdog = &mut self.machines[m].watchdog;
+        if let Some(armed) = watchdog.armed.as_mut().filter(|armed| armed.is_open) {
+            // Linux feeds a device that is closed.
+            (armed.is_open, armed.is_taken, armed.fed_at) = (false, watchdog.has_rival, self.now);
+        }
+    }
+
+    fn reset(&mut self, m: usize, why: Reset) {
+        if why == Reset::Timeout {
+            Checks::reset_has_a_reason(self, m);
+        }
+        self.power_off(m, "watchdog");
+        self.checks.fault_at(self.now, 3000);
+        self.after(self.plan.watchdogs.as_ref().map_or(0, |plan| plan.boot_ms), Event::Boot { m });
     }
 
     fn tick_watchdog(&mut self, m: usize, boot: u64) {
         let (now, machine) = (self.now, &self.machines[m]);
         let Some(armed) = machine.watchdog.armed.as_ref().filter(|_| machine.boot == boot) else { return };
-        if now >= armed.fires_at {
-            self.power_off(m, "watchdog");
-            self.checks.fault_at(now, 3000);
-            return self
-                .after(self.plan.watchdogs.as_ref().map_or(0, |plan| plan.boot_ms), Event::Boot { m });
+        if armed.has_fired(machine.watchdog.driver, now) {
+            return self.reset(m, Reset::Timeout);
         }
         if now >= machine.paused_until.max(machine.watchdog.hung_until) {
             self.read_disks(m);
@@ -124,17 +190,20 @@ impl World {
         let (mono_ms, machine) = (self.clock(m).mono_ms, &mut self.machines[m]);
         let Some(armed) = &mut machine.watchdog.armed else { return };
         let Some(feeder) = &mut armed.feeder else { return };
-        let lease = Lease { reset: armed.lease.reset || armed.fenced, ..armed.lease };
-        match feeder.decide(mono_ms, &lease, machine.process.is_some()) {
-            action @ (Action::Feed | Action::FeedAndClose) => {
-                armed.feed(self.now);
-                armed.is_open = action == Action::Feed;
+        let action = feeder.decide(mono_ms, &armed.lease, machine.process.is_some());
+        armed.memory.clone_from(feeder.memory());
+        if let Some(reset) = feeder.reset_due(mono_ms) {
+            return self.reset(m, reset);
+        }
+        match action {
+            Action::Feed | Action::FeedAndClose => {
+                (armed.fed_at, armed.is_open) = (self.now, !armed.is_taken);
+                if action == Action::FeedAndClose {
+                    self.close_watchdog(m);
+                }
                 return;
             }
-            Action::Hasten(_) => {
-                (armed.fires_at, armed.is_open, armed.fenced) = (self.now + 1000, false, true)
-            }
-            Action::Starve(_) => {}
+            Action::Hasten(_) | Action::Starve(_) => {}
             Action::Disarm => machine.watchdog.armed = None,
         }
         // The run is not over while a reset may follow.
@@ -148,15 +217,16 @@ impl World {
 
     fn read_disks(&mut self, m: usize) {
         let (started, boot) = (self.clock(m).mono_ms, self.machines[m].boot);
-        let Watchdog { pills, read_ms, ref mut armed, .. } = self.machines[m].watchdog;
+        let Watchdog { read_ms, ref mut armed, .. } = self.machines[m].watchdog;
         let Some(armed) = armed.as_mut().filter(|armed| self.now >= armed.read_at) else { return };
         armed.read_at = self.now + read_ms + timing::disk_interval_ms(armed.announced.timeout_s);
         for disk in self.reachable_disks(m) {
+            let command = self.machines[m].watchdog.read_slot(disk, started);
             self.later(read_ms, move |world| {
                 let machine = &mut world.machines[m];
                 let feeder = machine.watchdog.armed.as_mut().and_then(|armed| armed.feeder.as_mut());
                 if let Some(feeder) = feeder.filter(|_| machine.boot == boot) {
-                    feeder.handle_read(disk, started, pills[disk].unwrap_or(Command::Clear));
+                    feeder.handle_read(disk, started, command);
                 }
             });
         }

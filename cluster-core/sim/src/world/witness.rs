@@ -24,6 +24,8 @@ pub struct Witness {
     pub cut: BTreeSet<usize>,
     pub delay_ms: u64,
     pub disk_ms: u64,
+    /// Writes fail, and are repeated until then.
+    pub disk_full_until: u64,
     /// Machines whose heuristics fail.
     pub unhealthy: BTreeSet<usize>,
 }
@@ -202,7 +204,9 @@ impl World {
                 server::Output::StartTls { .. } => {}
                 server::Output::Log(text) => self.log.line(self.now, "witness", || text),
                 server::Output::Store { cluster, number, memory } => {
-                    let done = self.now + self.rng.between(1, 15) + self.witness.disk_ms;
+                    let done = self.now.max(self.witness.disk_full_until)
+                        + self.rng.between(1, 15)
+                        + self.witness.disk_ms;
                     self.witness.disk_busy_until = done.max(self.witness.disk_busy_until + 1);
                     self.on_witness_at(self.witness.disk_busy_until, move |world| {
                         world.witness.disk.insert(cluster.clone(), memory);

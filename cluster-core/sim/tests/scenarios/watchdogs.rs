@@ -2,6 +2,9 @@
 
 use super::*;
 use rhapsody_sim::topics::watchdogs::arm;
+use rhapsody_sim::world::Driver;
+use rhapsody_sim::world::witness::device;
+use rhapsody_witness::Algorithm;
 
 fn armed(seed: u64, nodes: usize, disks: usize) -> Plan {
     let mut plan = quiet(seed, nodes, Rack::default());
@@ -38,11 +41,11 @@ fn a_lost_node_is_down_before_its_resources_move() {
             2 => world.kill_process(2, true),
             _ => {
                 world.isolate(2);
-                world.later(3500, |world| world.kill_feeder(2));
+                world.later(3500, |world| world.kill_feeder_and_standby(2));
             }
         });
         let report = run(seed, plan, true);
-        must(&report, reset(&report) == ["n3"] && moves_by(&report, 19.0), "only n3 is reset, and far moves")
+        must(&report, reset(&report) == ["n3"] && moves_by(&report, 22.0), "only n3 is reset, and far moves")
     }
     check(scenario, Cover::WatchdogWaitFences);
 }
@@ -224,4 +227,93 @@ fn a_timeout_within_msgwait_is_refused() {
         plan.act(8000, "a shorter timeout", move |world| set_value(world, "pill-t", timeout));
         assert_eq!(!seen(&run(1, plan, true), "should be 8s or more").is_empty(), is_refused, "{timeout}");
     }
+}
+
+#[test]
+fn a_late_mute_or_contested_watchdog_lets_nothing_run_twice() {
+    for seed in 0..18 {
+        let (nodes, disks) = [(3, 0), (3, 1), (2, 1)][seed as usize / 3 % 3];
+        let (mut plan, last) = (armed(seed, nodes, disks), nodes - 1);
+        let driver = [Driver::Late, Driver::Mute, Driver::Exact][seed as usize % 3];
+        plan.act(8000, "its core hangs, and then its feeder", move |world| {
+            world.pause(last, 20_000, true);
+            let watchdog = &mut world.machines[last].watchdog;
+            (watchdog.driver, watchdog.has_rival) = (driver, true);
+            if driver != Driver::Mute {
+                world.later(950, move |world| world.machines[last].watchdog.hung_until = 28_000);
+            }
+        });
+        plan.act(7999, "and it is cut off", move |world| world.isolate(last));
+        let report = run(seed, plan, true);
+        must(&report, moves_by(&report, 29.0), "far moves")
+            .unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    }
+}
+
+#[test]
+fn two_nodes_need_no_disk_while_they_see_each_other() {
+    for seed in 1..=4 {
+        let mut plan = armed(seed, 2, 1 + seed as usize % 2);
+        plan.act(8000, "the storage fails", |world| {
+            world.machines.iter_mut().for_each(|machine| machine.watchdog.lost_until = [28_000; 3])
+        });
+        let report = run(seed, plan, true);
+        must(&report, reset(&report).is_empty(), "no reset").unwrap();
+    }
+}
+
+#[test]
+fn an_old_pill_on_a_late_disk_resets_nothing() {
+    let mut plan = armed(1, 3, 3);
+    plan.act(7000, "a disk is late", |world| world.machines[2].watchdog.lost_until[2] = 24_000);
+    cut_off(&mut plan, 8000, 4000);
+    let report = run(1, plan, true);
+    must(&report, reset(&report) == ["n3"], "one reset").unwrap();
+}
+
+fn witnessed_pair(seed: u64) -> Plan {
+    let quorum =
+        QuorumConfig { device: Some(device(Algorithm::FiftyFiftySplit, 2)), ..QuorumConfig::default() };
+    let mut plan = Plan { quorum, policy: "stop", ..armed(seed, 2, 0) };
+    plan.properties.push(("dc-deadtime", "1s".to_owned()));
+    plan.watchdogs.as_mut().unwrap().timeouts_s.fill(Some(5));
+    plan
+}
+
+#[test]
+fn a_witness_with_a_full_disk_lets_the_survivor_live() {
+    for seed in 1..=4 {
+        let mut plan = witnessed_pair(seed);
+        plan.act(7000, "the disk is full", |world| world.witness.disk_full_until = 29_000);
+        plan.act(8000, "n2 goes", move |world| match seed % 2 {
+            0 => world.power_off(1, "crash"),
+            _ => _ = world.request(1, Request::Stop),
+        });
+        let report = run(seed, plan, true);
+        must(&report, reset(&report).is_empty() && moves_by(&report, 28.0), "n1 takes over").unwrap();
+    }
+}
+
+#[test]
+fn an_idle_node_does_not_trust_an_old_stop() {
+    let mut plan = witnessed_pair(1);
+    plan.act(3000, "n1 loses the witness", |world| _ = world.witness.cut.insert(0));
+    plan.act(4500, "n1 reports that", |world| {
+        let (name, value) = ("#witness-problem".to_owned(), Some("cut".to_owned()));
+        world.request(0, Request::SetAttribute { node: None, name, value, dampen_ms: None });
+    });
+    plan.act(5000, "n2 stops", |world| _ = world.request(1, Request::Stop));
+    plan.act(7000, "n2 starts alone", |world| {
+        world.isolate(1);
+        world.machines[1].enabled = true;
+        world.after(1, Event::StartProcess { m: 1, boot: world.machines[1].boot });
+    });
+    plan.act(23_000, "n1 reaches the witness", |world| world.witness.cut.clear());
+    plan.act(25_000, "n2 hangs", |world| world.pause(1, 9000, true));
+    let is_hit = Cover::PossibleHoldersDistrusted.is_hit_by(|| {
+        let report = run(1, plan, true);
+        must(&report, moves_by(&report, 25.0) && reset(&report) == ["n2"], "far runs on n2 while n1 idles")
+            .unwrap();
+    });
+    assert!(is_hit || !cfg!(debug_assertions));
 }

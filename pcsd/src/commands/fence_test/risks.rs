@@ -22,6 +22,12 @@ pub fn all(facts: &Facts, quorum: &Quorum, tested: &[TestedNode]) -> Vec<Message
                 format!("If {node} fails, the other nodes have no quorum and will not fence it"),
             ));
         }
+        if sbd::attribute(facts, node, rhapsody_options::WITNESS_DISK_ATTRIBUTE).is_some() {
+            risks.insert((
+                "quorum",
+                "The quorum device cannot write its disk, and may give no vote after a restart".to_owned(),
+            ));
+        }
         for used in levels.iter().flat_map(|level| &level.devices) {
             let (id, detail) = (&used.device, &used.detail);
             let Some(device) = facts.device(id).filter(|_| used.works) else {

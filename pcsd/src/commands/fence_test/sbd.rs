@@ -31,7 +31,7 @@ fn disks_of(device: &Device) -> Option<Vec<String>> {
     Some(sbd::Device::new(&device.id, &device.agent, params)?.disks)
 }
 
-fn attribute<'a>(facts: &'a Facts, node: &str, name: &str) -> Option<&'a str> {
+pub fn attribute<'a>(facts: &'a Facts, node: &str, name: &str) -> Option<&'a str> {
     let (_, state) = node_state::all(&facts.cib).find(|(uname, _)| *uname == node)?;
     node_state::attributes(&facts.cib, state).find(|(key, _)| *key == name).map(|(_, value)| value)
 }

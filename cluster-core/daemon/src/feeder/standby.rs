@@ -1,0 +1,61 @@
+//! A second process that holds the watchdog open, and becomes the feeder when that dies.
+//!
+//! Linux feeds a watchdog when its last descriptor is closed, and any program can then open it. So the death of a lone
+//! feeder would postpone a reset that the other nodes rely on.
+
+use super::{Log, spawn};
+use rhapsody_host::{Paths, Process};
+use rhapsody_watchdog::device::Device;
+use rustix::event::{PollFd, PollFlags, poll};
+use rustix::fs::{FlockOperation, flock};
+use std::fs::File;
+use std::io;
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::time::Duration;
+
+const RESTART_PAUSE: Duration = Duration::from_millis(200);
+
+/// A lock that both processes hold, so that no new feeder starts while one of them has the device.
+pub struct Holders(OwnedFd);
+
+impl Holders {
+    pub fn lock(paths: &Paths) -> io::Result<Holders> {
+        let file = File::create(paths.watchdog("holders.lock"))?;
+        flock(&file, FlockOperation::NonBlockingLockExclusive)?;
+        Ok(Holders(file.into()))
+    }
+}
+
+/// Keeps a standby running for as long as this process lives.
+pub(super) fn start(device: &Device, holders: &Holders, node_id: u32, log: Log) -> io::Result<()> {
+    // The installed program may be another version by now.
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("rhapsody-core").process_group(0);
+    command.args(["watchdog-standby", &node_id.to_string(), &Process::current().to_string()]);
+    command.stdin(device.as_fd().try_clone_to_owned()?).stdout(holders.0.try_clone()?);
+    spawn("standby", move || {
+        let mut last = String::new();
+        loop {
+            let end = command.status().map_or_else(|error| error.to_string(), |status| status.to_string());
+            if end != last {
+                log.warn(format!("the feeder's standby has ended ({end}); starting another"));
+                last = end;
+            }
+            std::thread::sleep(RESTART_PAUSE);
+        }
+    })
+}
+
+/// In the standby: returns what it has inherited, once the feeder has ended.
+pub fn await_end(feeder: Process) -> io::Result<(Device, Holders)> {
+    // With a name of its own, it survives a `killall rhapsody-core`.
+    let _ = rustix::thread::set_name(c"sbd-standby");
+    let (device, lock) =
+        (io::stdin().as_fd().try_clone_to_owned()?, io::stdout().as_fd().try_clone_to_owned()?);
+    while let Some(end) = feeder.watch() {
+        let _ = poll(&mut [PollFd::new(&end, PollFlags::IN)], None);
+    }
+    Ok((device.into(), Holders(lock)))
+}

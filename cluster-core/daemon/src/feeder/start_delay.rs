@@ -1,0 +1,34 @@
+//! `SBD_DELAY_START`: a fenced machine that boots quickly waits until the others have finished with it.
+
+use crate::log;
+use rhapsody_host::Paths;
+use rhapsody_watchdog::disk::Disk;
+use rhapsody_watchdog::policy::{Delay, Policy};
+use rhapsody_watchdog::sysconfig::Settings;
+use sd_notify::NotifyState;
+use std::time::Duration;
+
+/// What systemd leaves for the start itself.
+const START_US: u32 = 90_000_000;
+
+pub fn wait(paths: &Paths) {
+    // After a crash or an upgrade resources are running, and the others expect this node back at once.
+    if !paths.watchdog_enabled().exists() || paths.corosync_conf_in_force().exists() {
+        return;
+    }
+    let seconds = match Policy::read(paths).start_delay {
+        Delay::Seconds(0) => return,
+        Delay::Seconds(seconds) => seconds,
+        Delay::Msgwait => Settings::read(paths).map_or(0, |settings| msgwait_s(&settings)),
+    };
+    log::info(format!("SBD_DELAY_START delays the start by {seconds} s"));
+    for _ in 0..seconds {
+        let _ = sd_notify::notify(&[NotifyState::ExtendTimeoutUsec(START_US)]);
+        std::thread::sleep(Duration::from_secs(1));
+    }
+}
+
+fn msgwait_s(settings: &Settings) -> u32 {
+    let header = settings.disks.iter().find_map(|path| Disk::open(path).ok()?.header().ok());
+    header.map_or(settings.timeout_s.saturating_mul(2), |header| header.timeouts.msgwait_s)
+}

@@ -1,0 +1,168 @@
+//! The variables of sbd's file that say when a node starts and how it goes down.
+//!
+//! No other node relies on them, so a bad value keeps its default and is reported, and the node still starts.
+
+use crate::format::Command;
+use crate::sysconfig;
+use rhapsody_host::Paths;
+use rhapsody_text::input::{self, Kind};
+
+/// More are not reported, and each is cut to [`IGNORED_CHARS_MAX`].
+const IGNORED_MAX: usize = 16;
+const IGNORED_CHARS_MAX: usize = 80;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Delay {
+    Seconds(u32),
+    Msgwait,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Policy {
+    pub start_delay: Delay,
+    /// The pill that a timeout equals.
+    pub timeout_action: Command,
+    pub flushes: bool,
+    /// The watchdog's timeout during a crash dump; 0 stops it.
+    pub dump_timeout_s: u32,
+    /// Unknown variables, bad values and unsupported options.
+    pub ignored: Vec<String>,
+}
+
+impl Policy {
+    /// The defaults if the file cannot be read, which [`sysconfig::Settings::read`] reports.
+    pub fn read(paths: &Paths) -> Policy {
+        Policy::parse(&input::file(sysconfig::path(paths), Kind::Settings).unwrap_or_default())
+    }
+
+    pub fn parse(text: &str) -> Policy {
+        let mut policy = Policy {
+            start_delay: Delay::Seconds(0),
+            timeout_action: Command::Reset,
+            flushes: true,
+            dump_timeout_s: 0,
+            ignored: Vec::new(),
+        };
+        let variables = sysconfig::variables(text);
+        for (name, value) in variables.iter().filter(|(name, _)| name.starts_with("SBD_")) {
+            let taken = match (name.as_str(), value.trim()) {
+                (_, "") => Some(()),
+                ("SBD_DELAY_START", value) => delay(value).map(|delay| policy.start_delay = delay),
+                ("SBD_TIMEOUT_ACTION", value) => policy.set_action(value),
+                _ => rhapsody_options::SBD.iter().find(|row| row.name == name).map(drop),
+            };
+            if taken.is_none() {
+                policy.ignore(&format!("{name}={value}"));
+            }
+        }
+        // Last, because options take precedence over variables.
+        policy.set_options(variables.get("SBD_OPTS").map_or("", String::as_str));
+        policy
+    }
+
+    fn set_action(&mut self, value: &str) -> Option<()> {
+        let (mut action, mut flushes) = (Command::Reset, true);
+        for word in value.split(',').map(str::trim) {
+            match word {
+                "flush" | "noflush" => flushes = word == "flush",
+                "reboot" => action = Command::Reset,
+                "off" => action = Command::Off,
+                "crashdump" => action = Command::Crashdump,
+                _ => return None,
+            }
+        }
+        (self.timeout_action, self.flushes) = (action, flushes);
+        Some(())
+    }
+
+    fn set_options(&mut self, options: &str) {
+        let mut words = options.split_whitespace().peekable();
+        while let Some(word) = words.next() {
+            let (option, attached) = word.split_at_checked(2).unwrap_or((word, ""));
+            let value =
+                words.next_if(|next| attached.is_empty() && !next.starts_with('-')).unwrap_or(attached);
+            let taken = match option {
+                "-n" | "-v" => Some(()),
+                "-r" => self.set_action(value),
+                "-C" => value.parse().ok().map(|seconds| self.dump_timeout_s = seconds),
+                _ => None,
+            };
+            if taken.is_none() {
+                self.ignore(&format!("{word} in SBD_OPTS"));
+            }
+        }
+    }
+
+    fn ignore(&mut self, what: &str) {
+        if self.ignored.len() < IGNORED_MAX {
+            let printable = what.chars().map(|c| if c.is_ascii_graphic() && c != ';' { c } else { ' ' });
+            self.ignored.push(printable.take(IGNORED_CHARS_MAX).collect());
+        }
+    }
+}
+
+fn delay(value: &str) -> Option<Delay> {
+    match value.to_ascii_lowercase().as_str() {
+        word if sysconfig::YES.contains(&word) => Some(Delay::Msgwait),
+        word if sysconfig::NO.contains(&word) => Some(Delay::Seconds(0)),
+        number => number.strip_suffix('s').unwrap_or(number).parse().ok().map(Delay::Seconds),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_delay_of_one_means_yes() {
+        let delays =
+            ["1", "Yes", "no", "40"].map(|it| Policy::parse(&format!("SBD_DELAY_START={it}")).start_delay);
+        assert_eq!(delays, [Delay::Msgwait, Delay::Msgwait, Delay::Seconds(0), Delay::Seconds(40)]);
+    }
+
+    #[test]
+    fn options_take_precedence() {
+        let of =
+            |text| Some(Policy::parse(text)).map(|it| (it.timeout_action, it.flushes, it.dump_timeout_s));
+        assert_eq!(of("SBD_TIMEOUT_ACTION=off,noflush"), Some((Command::Off, false, 0)));
+        assert_eq!(
+            of("SBD_OPTS='-C60 -r crashdump'\nSBD_TIMEOUT_ACTION=off"),
+            Some((Command::Crashdump, true, 60))
+        );
+    }
+
+    #[test]
+    fn what_has_no_effect_is_named() {
+        let policy =
+            Policy::parse("SBD_DELAY=3\nSBD_TIMEOUT_ACTION=off,x\nSBD_OPTS=-n a -I 9 -Z\nSBD_PACEMAKER=no");
+        assert_eq!(
+            policy.ignored,
+            ["SBD_DELAY=3", "SBD_TIMEOUT_ACTION=off,x", "-I in SBD_OPTS", "-Z in SBD_OPTS"]
+        );
+        assert_eq!(policy.timeout_action, Command::Reset);
+    }
+
+    #[test]
+    fn any_text_gives_a_printable_report() {
+        let parts = [
+            "\nSBD_OPTS=",
+            "\nSBD_DELAY_START=",
+            "\nSBD_",
+            "=",
+            "-",
+            "C",
+            "r",
+            "é",
+            ";",
+            " ",
+            "\x1b",
+            "99999",
+        ];
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..5000 {
+            let text: String = (0..rng.usize(..14)).map(|_| parts[rng.usize(..parts.len())]).collect();
+            assert!(!Policy::parse(&text).ignored.concat().contains([';', '\x1b']), "{text}");
+        }
+    }
+}
