@@ -1,0 +1,151 @@
+"""One engine in one lab: starts nodes, runs commands, and waits until nothing more happens."""
+
+import shlex
+import subprocess
+import time
+import xml.etree.ElementTree as xml
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
+
+from . import site_files
+from .engines import Engine
+from .lab import COMMAND_LIMIT_S, Lab, LabError, checked, sleep
+from .scenario import SBD_DISK, WATCHDOG_S, Scenario
+from .services import Services
+from .shared_disk import SharedDisk
+
+QUIET_S = 3
+SETTLE_LIMIT_S = 120
+# More calls than that in one step are a loop.
+CALLS_MAX = 400
+
+
+class CommandFailed(Exception):
+    pass
+
+
+class Cluster:
+    def __init__(self, lab: Lab, engine: Engine, scenario: Scenario, directory: Path) -> None:
+        self.lab = lab
+        self.engine = engine
+        self.scenario = scenario
+        self.directory = directory
+        self.services = Services(lab.directory / "shared/twin")
+        self.sbd_disk = SharedDisk(directory / "sbd-disk")
+        self.started: set[str] = set()
+        self.last_cib = ""
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        scenario = self.scenario
+        site_files.write(self.directory, scenario, self.lab.programs)
+        options = [
+            "--nodes",
+            str(len(scenario.nodes) + scenario.quorum_device),
+            "--private",
+            "/var/lib/rhapsody-witness",
+        ]
+        with self.sbd_disk.attached() if scenario.fencing == "disk" else nullcontext():
+            self.lab.do("up", "--bare", *options, *["--watchdog"] * (scenario.fencing != "power"))
+            try:
+                self.form()
+                yield
+            finally:
+                self.lab.do("down")
+
+    def form(self) -> None:
+        scenario = self.scenario
+        self.services.create()
+        for node in scenario.nodes:
+            checked(self.shell(node, f'sh "$RUN/boot" "$RUN" {node}\n{self.engine.install}'))
+        if scenario.fencing == "disk":
+            timeouts = f"-1 {WATCHDOG_S['disk']} -4 {2 * WATCHDOG_S['disk']}"
+            create = f"sbd -d {SBD_DISK} {timeouts} create"
+            slots = [f"sbd -d {SBD_DISK} allocate {node}" for node in scenario.nodes]
+            checked(self.shell("n1", "\n".join([f"ln -s {self.sbd_disk.device} {SBD_DISK}", create, *slots])))
+        if scenario.quorum_device:
+            self.launch(scenario.witness, self.engine.witness)
+        for node in scenario.nodes:
+            self.start(node)
+        if not self.settle():
+            raise LabError(f"the {self.engine.name} cluster does not form")
+
+    def note(self, text: str) -> None:
+        with (self.directory / "log").open("a") as log:
+            print(time.strftime("%T"), text, file=log)
+
+    def powered(self) -> list[str]:
+        return [node for node in self.scenario.nodes if self.lab.is_on(node)]
+
+    def members(self) -> list[str]:
+        return [node for node in self.powered() if node in self.started]
+
+    def shell(self, node: str, script: str, limit_s: float = COMMAND_LIMIT_S) -> subprocess.CompletedProcess[str]:
+        return self.lab.shell(node, f"RUN={shlex.quote(str(self.directory))}; PATH=$RUN/tools:$PATH\n{script}", limit_s)
+
+    def command(self, script: str, node: str | None = None) -> None:
+        """An operator's command. It has not failed if its node was fenced meanwhile."""
+        node = node or next(iter(self.members()), None)
+        if node is None:
+            raise CommandFailed
+        result = self.shell(node, script)
+        self.note(f"{node}: {script}: exit {result.returncode} {result.stdout}{result.stderr}".strip())
+        if result.returncode != 0:
+            sleep(1)
+            if self.lab.is_on(node):
+                raise CommandFailed
+
+    def launch(self, node: str, script: str) -> None:
+        if self.shell(node, f'exec >>"$RUN/{node}.out" 2>&1\n{script}').returncode != 0:
+            raise LabError(f"the daemons of {node} do not start; see {self.directory}/{node}.out")
+
+    def start(self, node: str) -> None:
+        if not self.lab.is_on(node):
+            self.services.forget(node)
+            self.lab.do("boot", node)
+            checked(self.shell(node, f'sh "$RUN/boot" "$RUN" {node}'))
+        self.launch(node, self.engine.start)
+        self.started.add(node)
+
+    def stop(self, node: str) -> None:
+        self.command(self.engine.stop, node)
+        self.started.discard(node)
+
+    def settle(self) -> bool:
+        """Asks the engine only while the agents are quiet, since reading their log costs far less."""
+        end, calls = (
+            time.monotonic() + SETTLE_LIMIT_S + 2 * WATCHDOG_S[self.scenario.fencing],
+            len(self.services.calls()),
+        )
+        sleep(QUIET_S)
+        while time.monotonic() < end and len(self.services.calls()) - calls < CALLS_MAX:
+            if self.services.quiet_s() < QUIET_S:
+                sleep(1)
+            elif self.is_idle() and self.services.quiet_s() >= QUIET_S:
+                return True
+            else:
+                sleep(QUIET_S)
+        return False
+
+    def is_idle(self) -> bool:
+        members = self.members()
+        if not members:
+            return True
+        self.last_cib = self.query(members[0], "cibadmin -Q")
+        try:
+            cib = xml.fromstring(self.last_cib)
+        except xml.ParseError:
+            return False
+        online = [state for state in cib.iter("node_state") if state.get("crmd", "0") not in ("offline", "0")]
+        if {state.get("uname"): state.get("join") for state in online} != dict.fromkeys(members, "member"):
+            return False
+        return (
+            "S_IDLE" in self.query(members[0], f"crmadmin -S n{cib.get('dc-uuid')} 2>&1") and members == self.members()
+        )
+
+    def query(self, node: str, script: str) -> str:
+        try:
+            return self.shell(node, script, 15).stdout
+        except subprocess.TimeoutExpired:
+            return ""

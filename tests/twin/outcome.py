@@ -1,0 +1,59 @@
+"""What a step has led to, and when ours is worse. Times are no part of it."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Literal
+
+CommandResult = Literal["succeeds", "fails", "hangs"]
+
+
+@dataclass(frozen=True)
+class Outcome:
+    # Resource, node, role.
+    roles: dict[str, dict[str, str]]
+    off: list[str] = field(default_factory=list)
+    twice: list[str] = field(default_factory=list)
+    # How often each resource has stopped or was demoted in this step, on the nodes that still have power.
+    stops: dict[str, int] = field(default_factory=dict)
+    demotions: dict[str, int] = field(default_factory=dict)
+    command: CommandResult = "succeeds"
+    settled: bool = True
+
+    def instances(self, resource: str) -> int:
+        return len(self.roles.get(resource, {}))
+
+    def promoted(self, resource: str) -> int:
+        return list(self.roles.get(resource, {}).values()).count("Promoted")
+
+    def is_stuck(self) -> bool:
+        return self.command == "hangs" or not self.settled
+
+    def same_state(self, other: "Outcome") -> bool:
+        return (self.roles, self.off) == (other.roles, other.off)
+
+    def __str__(self) -> str:
+        places = [
+            f"{resource}={','.join(node + '*' * (role == 'Promoted') for node, role in nodes.items())}"
+            for resource, nodes in self.roles.items()
+        ]
+        return " ".join(
+            (places or ["nothing runs"]) + [f"({node} off)" for node in self.off] + ["(stuck)"] * self.is_stuck()
+        )
+
+
+def worse(ours: Outcome, theirs: Outcome) -> Iterator[str]:
+    yield from (f"{resource} runs twice" for resource in ours.twice if resource not in theirs.twice)
+    yield from (f"{node} is fenced" for node in ours.off if node not in theirs.off)
+    if ours.command != "succeeds" and theirs.command not in (ours.command, "hangs"):
+        yield f"the command {ours.command}"
+    if theirs.settled and not ours.settled:
+        yield "the cluster does not settle"
+    for resource in theirs.roles:
+        if ours.instances(resource) < theirs.instances(resource):
+            yield f"{resource} is down"
+        elif ours.promoted(resource) < theirs.promoted(resource):
+            yield f"{resource} is not promoted"
+        elif ours.stops.get(resource, 0) > theirs.stops.get(resource, 0):
+            yield f"{resource} restarts needlessly"
+        elif ours.demotions.get(resource, 0) > theirs.demotions.get(resource, 0):
+            yield f"{resource} is demoted needlessly"
