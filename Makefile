@@ -36,7 +36,7 @@ quick: ## format, lints and unit tests of the crates that you changed (BASE=REV)
 	@tests/quick
 
 test: setup ## everything: format, lints, unit tests, simulation, live clusters
-	@tests/run $(MAKE) --no-print-directory format lint-scripts test-all test-browser
+	@tests/run $(MAKE) --no-print-directory format lint-scripts test-twin test-all test-browser
 
 format:
 	$(CARGO) fmt --all --check
@@ -80,7 +80,16 @@ differential: ## the scheduler against Pacemaker 2.1 and 3.0 on generated cluste
 	$(CARGO) run -q -p rhapsody-differential -- --judge target/pacemaker-3/crm_simulate --judge crm_simulate \
 	  $(if $(CASES),--cases $(CASES)) $(if $(SEED),--seed $(SEED)) $(if $(SHOW),--show) $(if $(SHRINK),--shrink)
 
-recipes: programs ## docs/recipes.md in labs, with a switchover and a power cut each (root; ONLY='paf redis')
+.PHONY: twin test-twin
+twin: SEEDS = 1-30
+twin: programs ## seeded faults on Pacemaker and on ours, compared by outcome (root; SEEDS=1-30 FAMILY=general LABS=4)
+	@tests/setup/packages --only python3 iproute2 nftables util-linux e2fsprogs pacemaker pacemaker-cli-utils corosync corosync-qdevice corosync-qnetd sbd fence-agents
+	@python3 -m tests.twin $(SEEDS) --programs $(BIN) $(FAMILY:%=--family %) $(LABS:%=--labs %)
+
+test-twin:
+	@python3 -m unittest -q tests.twin.test_twin
+
+recipes: programs ## docs/recipes.md in labs, with a switchover, a power cut and a failed address each (root; ONLY='paf redis')
 	@tests/recipes/run $(BIN) $(ONLY)
 
 clients: programs ## Debian's pcs, crmsh and exporter, and Ansible, against a lab; installs them (root; ONLY='pcs ansible')
