@@ -100,10 +100,12 @@ fn a_whole_cluster_does_not_notice_what_the_witness_does() {
 fn the_wait_for_a_vote_is_bounded() {
     check_briefly(Cover::WaitForVoteEnds, |seed| {
         let mut plan = witnessed(2 * seed, 2);
-        plan.act(8000, "split", |world| {
-            world.witness.disk_ms = 10_000;
-            world.isolate(1);
+        plan.act(5000, "the witness restarts, and cannot reserve view numbers", |world| {
+            world.witness.disk_full_until = 19_000;
+            world.stop_witness(true);
+            world.start_witness();
         });
+        plan.act(8000, "split", |world| world.isolate(1));
         expect(&mut plan, 11_500, "n1 holds", |world| world.machines[0].active.contains("mine"));
         expect(&mut plan, 13_000, "n1 has stopped", |world| world.machines[0].active.is_empty());
         let report = run(seed, plan, true);

@@ -60,7 +60,7 @@ pub fn measure_watchdog(table: &mut Table, runs: usize) {
         [failover, memory_mib(&lab, "n2", stack, "Pss"), witness]
     });
     let rows = [
-        ("two nodes, witness and watchdog only: failover", "ms", "0.4"),
+        ("two nodes, witness and watchdog only: failover", "ms", ""),
         ("memory of the survivor's daemons (PSS; the peer without pcsd)", "MiB", "20 MiB"),
         ("memory of the witness (RSS)", "MiB", "10 MiB"),
     ];
