@@ -6,6 +6,7 @@ use crate::controller::Controller;
 use crate::local::LocalOperations;
 use crate::membership::Membership;
 use crate::membership::view::View;
+use crate::outbox::{BATCH_VERSION, linger_ms};
 use crate::replica::Replica;
 use crate::replica::disk::DISK_FAILING;
 use crate::replica::entry::Entry;
@@ -58,6 +59,7 @@ impl Node {
         use membership::Effect;
         match effect {
             Effect::ViewLeft => {
+                self.send_batches(u64::MAX);
                 self.log = Log::default();
                 self.controller(Controller::end_phase);
             }
@@ -183,6 +185,7 @@ impl Node {
             Output::Exit(ref exit) => {
                 let last = self.watchdog.last_outputs(&self.watchdog_reads(), exit);
                 self.outputs.extend(last);
+                self.send_batches(u64::MAX);
                 self.transport.poll(self.env.now.mono_ms, &mut self.outputs);
                 self.lifecycle = Lifecycle::Exited;
             }
@@ -201,15 +204,18 @@ impl Node {
     }
 
     fn sequence(&mut self, entry: Entry) {
-        let Some(view) = self.view_id() else { return };
+        let Some(&View { id: view, version, .. }) = self.membership.view() else { return };
         let message = Message::Ordered { view, number: self.log.last() + 1, entry };
         let bytes = format::write(&message);
+        let Message::Ordered { entry, .. } = message else { return };
         for member in self.cluster().other_members().collect::<Vec<_>>() {
-            self.send_bytes(member, &bytes);
+            self.messages_sent += 1;
+            let is_full = self.outbox.push(member, &bytes, self.env.now.mono_ms + linger_ms(&entry, member));
+            if is_full || version < BATCH_VERSION {
+                self.send_batch(member);
+            }
         }
-        if let Message::Ordered { entry, .. } = message {
-            self.log.append(entry);
-        }
+        self.log.append(entry);
     }
 
     fn sequence_planned(&mut self, entry: Entry) {
@@ -218,11 +224,25 @@ impl Node {
     }
 
     pub(super) fn send(&mut self, to: NodeId, message: &Message) {
+        self.messages_sent += 1;
+        // No message overtakes an entry.
+        self.send_batch(to);
         self.send_bytes(to, &format::write(message));
     }
 
+    pub(super) fn send_batches(&mut self, due_by: u64) {
+        for to in self.outbox.due_by(due_by) {
+            self.send_batch(to);
+        }
+    }
+
+    fn send_batch(&mut self, to: NodeId) {
+        if let Some(bytes) = self.outbox.take(to) {
+            self.send_bytes(to, &bytes);
+        }
+    }
+
     fn send_bytes(&mut self, to: NodeId, bytes: &[u8]) {
-        self.messages_sent += 1;
         // A simulated node of a later version adds an unknown message and an unknown field.
         #[cfg(debug_assertions)]
         let later = (self.env.config.speaks.1 > format::SPEAKS.1).then(|| {

@@ -30,6 +30,7 @@ use crate::journal::EventKind;
 use crate::local::LocalOperations;
 use crate::membership::view::{View, ViewId};
 use crate::membership::{Early, Membership, ViewInstalled};
+use crate::outbox::{self, Outbox};
 use crate::replica::Replica;
 use crate::replica::config::Configuration;
 use crate::replica::entry::{Entry, Origin};
@@ -62,6 +63,7 @@ pub struct Node {
     controller: Option<Controller>,
     clients: Clients,
     transport: Transport,
+    outbox: Outbox,
     log: Log,
     capacities: Capacities,
     outputs: VecDeque<Output>,
@@ -110,6 +112,7 @@ impl Node {
             controller: None,
             clients: Clients::default(),
             transport,
+            outbox: Outbox::default(),
             log: Log::default(),
             capacities: Capacities::default(),
             outputs: VecDeque::new(),
@@ -164,6 +167,7 @@ impl Node {
             self.tick();
         }
         if self.lifecycle != Lifecycle::Exited {
+            self.send_batches(now.mono_ms);
             self.transport.poll(now.mono_ms, &mut self.outputs);
         }
         self.replica.free_some();
@@ -181,6 +185,7 @@ impl Node {
         }
         let deadlines = [
             self.transport.deadline(),
+            self.outbox.deadline(),
             self.replica.deadline(),
             self.membership.deadline(&self.membership_reads()),
             self.membership.conf_deadline(&self.membership_reads()),
@@ -351,13 +356,17 @@ impl Node {
 
     fn route_datagram(&mut self, from: NodeId, bytes: &[u8]) {
         for bytes in self.transport.receive(self.env.now.mono_ms, from, bytes) {
-            match Message::read(&bytes) {
-                Some(message) if self.lifecycle == Lifecycle::Running => self.route_message(from, message),
-                Some(_) => {}
-                None => self.counters.unreadable += 1,
+            let Some(messages) = outbox::read(&bytes) else {
+                self.counters.unreadable += 1;
+                continue;
+            };
+            for message in messages {
+                if self.lifecycle == Lifecycle::Running {
+                    self.route_message(from, message);
+                }
+                // Entries take effect before the next message of the same datagram.
+                self.apply_log();
             }
-            // Entries take effect before the next message of the same datagram.
-            self.apply_log();
         }
     }
 

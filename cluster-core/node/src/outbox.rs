@@ -1,0 +1,104 @@
+//! Batches the entries that the DC sends to each member.
+//!
+//! Every resource is probed on every node, and every member gets each probe's intent and outcome. Sent one by one, their
+//! datagrams, acknowledgements and wake-ups cost more than the agents. A batch is a MessagePack array of messages.
+
+use crate::ocf::Task;
+use crate::replica::entry::Entry;
+use crate::wire::Message;
+use crate::{NodeId, format};
+use std::collections::BTreeMap;
+
+/// The first protocol version that reads batches.
+pub(crate) const BATCH_VERSION: u16 = 3;
+/// The longest delay of an entry that its receiver only records.
+const LINGER_MS: u64 = 50;
+/// A batch of this size is sent at once, because the receiver applies it in one step.
+const BATCH_BYTES: usize = 32 << 10;
+/// MessagePack's `array 32`. A single message is a map or a string.
+const ARRAY: u8 = 0xdd;
+
+#[derive(Default)]
+pub(crate) struct Outbox(BTreeMap<NodeId, Batch>);
+
+struct Batch {
+    bytes: Vec<u8>,
+    count: u32,
+    due: u64,
+}
+
+impl Outbox {
+    /// Adds an encoded message that must be sent by `due`. Returns true if the batch is full.
+    pub fn push(&mut self, to: NodeId, message: &[u8], due: u64) -> bool {
+        let batch = self.0.entry(to).or_insert(Batch { bytes: Vec::new(), count: 0, due });
+        batch.bytes.extend_from_slice(message);
+        batch.count += 1;
+        batch.due = batch.due.min(due);
+        batch.bytes.len() >= BATCH_BYTES
+    }
+
+    /// Removes the member's batch, and encodes it for the channel.
+    pub fn take(&mut self, to: NodeId) -> Option<Vec<u8>> {
+        let Batch { bytes, count, .. } = self.0.remove(&to)?;
+        Some(if count == 1 { bytes } else { [&[ARRAY][..], &count.to_be_bytes(), &bytes].concat() })
+    }
+
+    pub fn due_by(&self, time: u64) -> Vec<NodeId> {
+        self.0.iter().filter(|(_, batch)| batch.due <= time).map(|(to, _)| *to).collect()
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        self.0.values().map(|batch| batch.due).min()
+    }
+}
+
+/// How long an entry may wait for more. No member acts on another's monitor, unless it fails.
+pub(crate) fn linger_ms(entry: &Entry, to: NodeId) -> u64 {
+    match entry {
+        Entry::Intent(intent) if intent.node != to && intent.task == Task::Monitor => LINGER_MS,
+        Entry::Outcome(outcome)
+            if outcome.node != to && outcome.record.task == Task::Monitor && !outcome.failed =>
+        {
+            LINGER_MS
+        }
+        _ => 0,
+    }
+}
+
+/// Reads a batch, or a single message.
+pub(crate) fn read(bytes: &[u8]) -> Option<Vec<Message>> {
+    if bytes.first() == Some(&ARRAY) { format::read(bytes) } else { Some(vec![Message::read(bytes)?]) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn message(incarnation: u64) -> Vec<u8> {
+        format::write(&Message::YouWereFenced { incarnation })
+    }
+
+    #[test]
+    fn a_batch_keeps_the_order_and_no_truncation_is_read() {
+        for count in [1, 2, 17] {
+            let (mut outbox, sent) = (Outbox::default(), (0..count).map(message).collect::<Vec<_>>());
+            assert!(sent.iter().all(|message| !outbox.push(2, message, 0)));
+            let bytes = outbox.take(2).unwrap();
+            assert_eq!(read(&bytes).unwrap().iter().map(format::write).collect::<Vec<_>>(), sent);
+            assert!((0..bytes.len()).all(|end| read(&bytes[..end]).is_none()));
+        }
+        assert!(read(&[ARRAY, 0xff, 0xff, 0xff, 0xff]).is_none());
+    }
+
+    #[test]
+    fn a_batch_is_due_with_its_most_urgent_message() {
+        let mut outbox = Outbox::default();
+        for (to, due) in [(2, 50), (3, 50), (2, 10), (3, 60)] {
+            outbox.push(to, &message(1), due);
+        }
+        assert_eq!((outbox.due_by(9), outbox.due_by(10)), (vec![], vec![2]));
+        outbox.take(2);
+        assert_eq!(outbox.deadline(), Some(50));
+        assert!(outbox.push(3, &[0; BATCH_BYTES], 60));
+    }
+}
