@@ -59,6 +59,16 @@ impl Agent {
     }
 }
 
+/// Whether the agent's `status` is a power state. Agents for storage and network ports have no `reboot`, and an agent
+/// that does not declare `status` might do anything when it gets that action.
+pub fn reports_power(metadata: &str) -> bool {
+    Metadata::parse_any(metadata).is_ok_and(|metadata| {
+        metadata.has_action("status")
+            && metadata.has_action("reboot")
+            && !metadata.actions.iter().any(|action| action.on_target)
+    })
+}
+
 /// The names in the output of `list`, in lower case: `port,alias,...` or `port alias ...`, one machine a line.
 pub fn parse_list(stdout: &str) -> BTreeSet<String> {
     let names = stdout.split(['\n', ',', ' ', '\t', ';']).map(|s| s.trim_matches(['\'', '"', '\r']));
@@ -93,6 +103,14 @@ mod tests {
             "<action name='off'/>",
         ));
         assert!(renamed.is_same_parameter("ip", "ipaddr") && !renamed.is_same_parameter("ip", "port"));
+        let status = |more: &str| text("", &format!("<action name='status'/>{more}"));
+        assert!(reports_power(&status("<action name='reboot'/>")));
+        let storage = status("<action name='reboot'/><action name='on' on_target='1'/>");
+        assert!(
+            ![&status(""), &storage, &text("", "<action name='reboot'/>"), "no metadata"]
+                .into_iter()
+                .any(reports_power)
+        );
         assert_eq!(Agent::read("no metadata"), Agent::default());
     }
 }

@@ -108,6 +108,13 @@ pub enum Cover {
     UntrustedLinkNotCounted,
     HeartbeatGapSmoothed,
     FirstHeartbeatIsUnagreed,
+    PowerOffEndsWait,
+    PowerCheckInconclusive,
+    PowerQueriesLimited,
+    PowerQueryYieldsToFencing,
+    WrongPowerStateDistrusted,
+    RaceUsesEarlySlot,
+    NewBootEndsWait,
 }
 
 thread_local! {

@@ -123,7 +123,7 @@ pub enum Output {
     /// Run one agent operation, once. Directly before exec: refuse (as [`OpStatus::NotExecuted`]) if
     /// `exec_before_ms` has passed.
     Execute(Box<Operation>),
-    /// End an operation early (its process group is killed; it is still answered).
+    /// End an operation early (its process group is killed; it is still answered), or the [`Output::Fence`] of this id.
     Cancel(OperationId),
     /// The cluster no longer manages this resource, which may keep running.
     LeftAlone(Box<ActionResource>),

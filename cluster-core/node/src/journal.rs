@@ -31,6 +31,8 @@ pub(crate) enum EventKind {
     Lost,
     Operation,
     PeerSuspected,
+    PowerCheck,
+    PowerDevice,
     Quorum,
     Refused,
     Shutdown,

@@ -93,6 +93,14 @@ pub const PROPERTIES: &[Setting] = &[
     .note("A negative value has it computed. The computed wait also applies where it is longer."),
     Setting::new("fencing-max-attempts", "score", "10", "How often fencing may fail before it waits")
         .formerly("stonith-max-attempts"),
+    Setting::new(
+        "fencing-power-check",
+        "boolean",
+        "true",
+        "Stop waiting for a silent node if its fence device reports it as off",
+    )
+    .advanced()
+    .note("Pacemaker does not have it."),
     Setting::new("concurrent-fencing", "boolean", "true", "Fence several nodes at the same time"),
     Setting::new("startup-fencing", "boolean", "true", "Fence nodes that were never seen").advanced(),
     Setting::new(

@@ -124,7 +124,16 @@ impl Story {
                 *self = Story::default();
                 Some(line(Notice, "The cluster starts on this node."))
             }
-            "peer_suspected" => Some(line(Warning, format!("Node {node} does not answer."))),
+            "peer_suspected" => Some(line(
+                Warning,
+                match text(event, "ended_by") {
+                    "power_off" => format!("Node {node} does not answer, and its power is off."),
+                    "new_boot" => format!("Node {node} has rebooted without leaving the cluster."),
+                    _ => format!("Node {node} does not answer."),
+                },
+            )),
+            "power_check" => Some(line(Info, format!("Node {}.", event.text))),
+            "power_device" => (flag("trusted") != Some(true)).then(|| line(Warning, said())),
             "left" => {
                 self.leaving.insert(node.to_owned());
                 None

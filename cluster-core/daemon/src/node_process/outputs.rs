@@ -47,7 +47,7 @@ impl Shell {
             }
             Output::Cancel(id) => match self.agents.cancelled(id) {
                 Some(answer) => self.at_once.push_back(answer),
-                None => self.executor.cancel(id),
+                None => self.executor.cancel(self.agents.fence_run(id).unwrap_or(id)),
             },
             Output::LeftAlone(resource) => {
                 self.service_events.forget(&resource.id);

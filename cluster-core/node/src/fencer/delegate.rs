@@ -36,6 +36,10 @@ pub(crate) struct Calls {
 }
 
 impl Calls {
+    pub fn has_calls(&self) -> bool {
+        !self.uses.is_empty()
+    }
+
     pub fn is_idle(&self) -> bool {
         self.uses.is_empty() && self.describing.is_empty()
     }
@@ -106,6 +110,7 @@ impl Fencer {
             self.send_result(cx, from, call.id, End::NotNow);
             return;
         }
+        self.power.yield_to_fencing(cx);
         let same = |u: &&mut DeviceCall| {
             let c = &u.call;
             (&c.device, &c.target, c.incarnation, c.action)
@@ -295,9 +300,10 @@ impl Fencer {
 
     pub fn handle_fence_result(&mut self, cx: &mut Context, id: u64, result: FenceResult) {
         if let Some((agent, _)) = self.calls.describing.remove(&id) {
-            self.handle_metadata(&agent, &result);
+            self.handle_metadata(cx, &agent, &result);
             return;
         }
+        self.power.handle_result(cx, id, &result);
         let mine = |u: &DeviceCall| u.running.as_ref().is_some_and(|run| run.id == id);
         if let Some(i) = self.calls.uses.iter().position(mine) {
             self.handle_device_answer(cx, i, result);
@@ -441,9 +447,12 @@ impl Fencer {
         }
     }
 
-    fn handle_metadata(&mut self, agent: &str, result: &FenceResult) {
+    fn handle_metadata(&mut self, cx: &Reads, agent: &str, result: &FenceResult) {
         let read = match result {
-            FenceResult::Ok { stdout } => Agent::read(stdout),
+            FenceResult::Ok { stdout } => {
+                self.power.on_metadata(cx, agent, stdout);
+                Agent::read(stdout)
+            }
             // A missing agent is reported when it is used.
             _ => Agent::default(),
         };
@@ -473,9 +482,10 @@ impl Fencer {
         uses.chain(calls.describing.values().map(|(_, at)| *at)).filter(|at| *at > now).min()
     }
 
-    /// The device of each call that runs or waits here.
+    /// The device of each call that runs or waits here, and of each power query.
     pub fn devices_in_use(&self) -> Vec<&str> {
-        self.calls.uses.iter().filter(|u| u.reset.is_none()).map(|u| u.call.device.as_str()).collect()
+        let calls = self.calls.uses.iter().filter(|u| u.reset.is_none()).map(|u| u.call.device.as_str());
+        calls.chain(self.power.devices_in_use()).collect()
     }
 }
 

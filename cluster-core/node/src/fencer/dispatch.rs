@@ -150,7 +150,7 @@ impl Reads<'_> {
             })
     }
 
-    fn device_runs_on(&self, device: &str, node: NodeId) -> bool {
+    pub(super) fn device_runs_on(&self, device: &str, node: NodeId) -> bool {
         let history = self.state_of(node).and_then(|state| state.resources.get(device));
         let last = history.and_then(|history| history.ops.get("last_0"));
         last.is_some_and(|op| {

@@ -14,6 +14,7 @@ mod escalation;
 mod history;
 mod operation;
 mod partial_level;
+mod power;
 mod reset;
 mod sbd;
 mod two_node;
@@ -44,6 +45,7 @@ pub(crate) struct Fencer {
     last_number: u64,
     operations: Vec<FenceOperation>,
     calls: Calls,
+    power: power::PowerCheck,
     /// This node's history entries, until their final state is sequenced. `None`: cancelled.
     history: BTreeMap<u64, Option<FenceEvent>>,
     /// Calls to this node itself that have ended.
@@ -165,6 +167,7 @@ impl Fencer {
 
     pub fn on_view(&mut self, cx: &mut Context) {
         self.request_metadata(cx);
+        self.power.reassign(cx);
         self.update_slot_length(cx);
         self.republish_history(cx);
         self.redelegate(cx);
@@ -193,10 +196,16 @@ impl Fencer {
     pub fn deadline(&self, cx: &Reads) -> Option<u64> {
         let now = cx.now.mono_ms;
         let again = self.failures.values().map(|f| f.not_before).filter(|at| *at > now).min();
-        [again, self.operations_deadline(cx), self.unfencing_deadline(cx), self.calls_deadline(cx)]
-            .into_iter()
-            .flatten()
-            .min()
+        [
+            again,
+            self.operations_deadline(cx),
+            self.unfencing_deadline(cx),
+            self.calls_deadline(cx),
+            self.power.deadline(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     pub fn handle_request(&mut self, cx: &mut Context, origin: Origin, target: &str, action: FenceAction) {
@@ -204,6 +213,7 @@ impl Fencer {
     }
 
     pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
+        self.power.on_entry(cx, entry);
         match entry {
             Entry::Fenced { node, incarnation } => self.on_fenced(cx, *node, *incarnation),
             Entry::FenceEvent { key, event } => self.on_history_entry(cx, *key, event.as_deref()),

@@ -347,7 +347,7 @@ impl Reads<'_> {
         let Some(id) = self.id_of(&op.target).filter(|_| op.lost && op.only_planned()) else {
             return false;
         };
-        let heals = self.is_healing();
+        let heals = self.is_healing() && !self.was_just_found_off(id);
         cover!(JoiningNodeAwaited, heals);
         let is_heard = self.membership.connected_peers(self).contains(&id)
             && !self.membership.is_declared_fenced(self, id);

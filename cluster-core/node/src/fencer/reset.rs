@@ -89,6 +89,10 @@ impl ResetWait {
         // The timeout may have been raised on all nodes since an unseen target announced its own.
         let own = cx.watchdog_of(cx.me()).filter(|_| cx.state_of(self.target).is_none());
         let computed_ms = cx.computed_wait_ms(armed.timeout_s.max(own.map_or(0, |own| own.timeout_s)));
+        // If the power check was wrong, the target counts the witness's vote until it notices the loss itself.
+        let is_early =
+            cx.config.corosync.quorum.device.is_some() && cx.net().powered_off.contains_key(&self.target);
+        let computed_ms = computed_ms + if is_early { cx.lost_after_ms() } else { 0 };
         if self.pill_read_at.is_some() {
             return Ok(computed_ms);
         }

@@ -9,6 +9,9 @@
 //! So the two never coincide, even if they disagree about the status. Differing or random device delays replace the
 //! slots, and `priority-fencing-delay` replaces the resource count.
 //!
+//! A device may tell both nodes that the other is off. So the power check does not end the race, but adds earlier slots,
+//! which alternate in the same way and end before the first regular one.
+//!
 //! A node that is shutting down yields, because nothing would run if it won. It leaves without fencing when it has
 //! nothing to stop. If its stops depend on the fencing, the peer gets all its slots first.
 
@@ -19,7 +22,7 @@ use crate::coverage::cover;
 use crate::fencing::devices;
 use crate::fencing::topology::levels;
 use crate::fencing::wire::FenceAction;
-use crate::heartbeat::interval_ms;
+use crate::heartbeat::{interval_ms, silent_after_ms};
 use crate::ocf::{OcfCode, Task};
 
 /// For starting the agent and cutting the power, in addition to the device's latency.
@@ -37,6 +40,9 @@ impl Fencer {
         if by_priority > 0 {
             return by_priority.max(2 * slot_ms);
         }
+        if cx.was_just_found_off(peer) {
+            return 0;
+        }
         // With equal priorities the scheduler has neither of them wait.
         let by_priorities = cx.options().duration_ms("priority-fencing-delay") > 0;
         let slots_to_wait =
@@ -50,13 +56,23 @@ impl Fencer {
         let Some(peer) = cx.slotted_peer(target) else {
             return at;
         };
-        let slot_ms = self.slot_ms(cx);
-        let first = self.race_began(cx, peer) + if cx.me() < peer { 0 } else { slot_ms };
-        match at.checked_sub(first).map(|since| since % (2 * slot_ms)) {
-            None => first,
-            Some(late) if late <= cx.race_late_ms() => at,
-            Some(late) => at - late + 2 * slot_ms,
-        }
+        let (slot_ms, began) = (self.slot_ms(cx), self.race_began(cx, peer));
+        let slot_from = |origin: u64| {
+            let first = origin + if cx.me() < peer { 0 } else { slot_ms };
+            match at.checked_sub(first).map(|since| since % (2 * slot_ms)) {
+                None => first,
+                Some(late) if late <= cx.race_late_ms() => at,
+                Some(late) => at - late + 2 * slot_ms,
+            }
+        };
+        // The early slots begin when the device's answer is expected.
+        let latency_ms = slot_ms.saturating_sub(cx.race_late_ms() + POWER_OFF_MS) / 2;
+        let answered =
+            began.saturating_sub(cx.lost_after_ms()) + silent_after_ms(cx.token_ms(), 1) + latency_ms;
+        let early =
+            cx.was_just_found_off(peer).then(|| slot_from(answered)).filter(|slot| slot + slot_ms <= began);
+        cover!(RaceUsesEarlySlot, early.is_some());
+        early.unwrap_or_else(|| slot_from(began))
     }
 
     /// The start of this node's next time slot, for fencing that has been delayed; now if there is no race.

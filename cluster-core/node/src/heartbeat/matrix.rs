@@ -56,6 +56,9 @@ pub struct Beacon {
     /// How long it can wait for a silent peer beyond `token`. The heartbeat fills it in.
     #[serde(rename = "t", default, skip_serializing_if = "format::is_default")]
     pub consensus_ms: u64,
+    /// Silent members that its power check has found off.
+    #[serde(rename = "x", default, skip_serializing_if = "format::is_default")]
+    pub powered_off: BTreeMap<NodeId, Incarnation>,
 }
 
 impl Beacon {
@@ -94,6 +97,10 @@ pub struct Connectivity {
     pub later_lives: BTreeMap<NodeId, Incarnation>,
     /// The longest time this machine did not run since the last report; 0 if it was on time.
     pub late_ms: u64,
+    /// Connected peers that have missed a few heartbeats, and when each was last heard.
+    pub silent: BTreeMap<NodeId, u64>,
+    /// Peers that were lost before the timeout, each with the node whose power check found it off.
+    pub powered_off: BTreeMap<NodeId, NodeId>,
     /// The `consensus` in force: the shortest that this node or a recently heard one advertises.
     pub consensus_ms: u64,
 }

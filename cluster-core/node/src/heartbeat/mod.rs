@@ -13,6 +13,7 @@
 //! A peer with no [protocol version](crate::format) in common counts as disconnected, and disturbs no view.
 
 mod matrix;
+mod silence;
 mod timing;
 mod touch;
 mod version0;
@@ -27,6 +28,7 @@ use std::sync::Arc;
 use touch::Touch;
 
 pub use matrix::{Beacon, Connectivity, Row};
+pub(crate) use silence::silent_after_ms;
 pub use timing::{grace_ms, interval_ms, lost_after_ms, suspect_after_ms, usable_consensus_ms};
 pub use wire::Beat;
 
@@ -75,6 +77,10 @@ struct PeerState {
     heard: bool,
     /// How often the link was lost lately, for a growing `trusted_from`.
     losses: u32,
+    /// See [`Connectivity::silent`].
+    silent_since: Option<u64>,
+    /// See [`Connectivity::powered_off`].
+    found_off_by: Option<NodeId>,
 }
 
 #[derive(Debug)]
@@ -256,7 +262,7 @@ impl Heartbeat {
         if now_ms < self.next_beat {
             return None;
         }
-        self.next_beat = now_ms + self.interval_ms;
+        self.next_beat = now_ms + silence::send_interval_ms(self.token_ms, self.peers.len());
         self.sequence += 1;
         self.sent.truncate(SENT_MAX - 1);
         self.sent.push_front(now_ms);
@@ -274,7 +280,11 @@ impl Heartbeat {
         let expiry = self.peers.values().filter(|p| p.heard).filter_map(|p| p.last_heard).min();
         let trust = self.peers.values().filter(|p| !p.heard && p.last_heard.is_some());
         let trust = trust.map(|p| p.trusted_from).filter(|t| *t > self.last_poll.unwrap_or(0)).min();
-        [Some(self.next_beat), expiry.map(|at| at + suspect), trust].into_iter().flatten().min().unwrap_or(0)
+        [Some(self.next_beat), expiry.map(|at| at + suspect), trust, self.silence_deadline()]
+            .into_iter()
+            .flatten()
+            .min()
+            .unwrap_or(0)
     }
 
     /// The matrix, if it changed since the last call (or this machine was late): give it to the node
@@ -310,6 +320,8 @@ impl Heartbeat {
             in_touch,
             later_lives: self.later_lives.clone(),
             late_ms,
+            silent: self.peers.iter().filter_map(|(id, p)| Some((*id, p.silent_since?))).collect(),
+            powered_off: self.peers.iter().filter_map(|(id, p)| Some((*id, p.found_off_by?))).collect(),
             consensus_ms: self.consensus_ms,
         })
     }
@@ -370,13 +382,14 @@ impl Heartbeat {
                 // Advertise the change at once.
                 self.next_beat = 0;
             } else if !peer.heard && fresh && now_ms >= peer.trusted_from {
-                peer.heard = true;
+                (peer.heard, peer.found_off_by) = (true, None);
                 Arc::make_mut(&mut self.own).hears.insert(*id);
                 self.dirty = true;
                 // The peer is waiting for this confirmation.
                 self.next_beat = 0;
             }
         }
+        self.judge_silence(now_ms);
     }
 }
 

@@ -62,18 +62,16 @@ impl Membership {
     }
 
     fn suspect(&mut self, cx: &mut Context, id: NodeId) {
-        let last = self.net.last_heard.get(&id).copied().unwrap_or(0);
-        let silence = cx.now.mono_ms.saturating_sub(last);
         // Silence is expected from a node that has announced its shutdown.
         let incarnation = self.incarnation_of(cx, id);
         let left = self.peers.excluded.get(&id);
         let left = left.is_some_and(|(until, left)| cx.now.mono_ms < *until && *left >= incarnation);
         if self.peers.suspected.insert(id) && !left && !self.is_incompatible(cx, id) {
-            cx.event(
-                EventKind::PeerSuspected,
-                format!("{} is silent for {silence} ms", cx.name(id)),
-                json!({"node": cx.name(id), "silent_ms": silence}),
-            );
+            self.log_loss(cx, id);
+        }
+        if self.net.powered_off.contains_key(&id) {
+            // It needs no time to reconnect, however recently it has started.
+            self.peers.first_seen.remove(&id);
         }
         // Messages queued for it are dropped, which breaks the view's sequence.
         cx.emit(Effect::PeerLost(id));

@@ -14,6 +14,7 @@ mod durability;
 pub mod exchange;
 mod incarnations;
 pub mod install;
+mod loss;
 mod proposal;
 mod target;
 mod versions;

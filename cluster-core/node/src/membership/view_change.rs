@@ -107,6 +107,7 @@ impl Membership {
     }
 
     pub fn announce_view(&mut self, cx: &mut Context, was: Option<&View>) {
+        self.log_reboots(cx, was);
         let Some(view) = &self.view else { return };
         let names = |view: &View| view.members.keys().map(|id| cx.name(*id)).collect::<Vec<String>>();
         let (members, before) = (names(view), was.map(names).unwrap_or_default());

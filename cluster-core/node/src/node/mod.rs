@@ -245,8 +245,10 @@ impl Node {
                 break;
             }
         }
+        self.fencer(Fencer::tick_power_check);
         self.clients(Clients::tick);
         let beacon = self.membership.beacon(&self.membership_reads(), || self.local.runs_nothing());
+        let beacon = Beacon { powered_off: self.fencer.powered_off(), ..beacon };
         if beacon != self.beacon {
             self.beacon = beacon.clone();
             self.output(Output::Advertise(beacon));

@@ -79,6 +79,10 @@ impl Fencings {
         self.tidy();
     }
 
+    pub(crate) fn has_pending(&self) -> bool {
+        self.events.values().any(|event| event.state == FenceState::Pending)
+    }
+
     pub fn is_pending(&self, target: &str) -> bool {
         self.events.values().any(|event| event.target == target && event.state == FenceState::Pending)
     }

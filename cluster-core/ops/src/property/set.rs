@@ -14,6 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const BLOCK: &str = "cib-bootstrap-options";
+const NOT_IN_PCS: [&str; 1] = ["fencing-power-check"];
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -67,6 +68,8 @@ fn check_known(work: &mut Work<'_>, given: &IndexMap<String, String>, force: boo
     let is_unknown = |name: &&String| !is_readonly(name) && described.parameter(name).is_none();
     let invalid: Vec<&String> = given.keys().filter(set).filter(is_unknown).collect();
     let known = described.parameters.iter().map(|parameter| &parameter.name);
+    // The message is pcs's, word for word.
+    let known = known.filter(|name| !NOT_IN_PCS.contains(&name.as_str()));
     let allowed: Vec<&String> = known.filter(|name| !is_readonly(name)).collect();
     if !readonly.is_empty() {
         work.error(messages::invalid_options("cluster property", &readonly, &allowed));

@@ -19,6 +19,7 @@ pub mod migration;
 mod nodes;
 mod operators;
 pub mod parameters;
+mod power_checks;
 mod racks;
 pub mod resources;
 mod slow_agents;
@@ -71,6 +72,7 @@ const ALL: &[(&str, Topic)] = &[
     ("slow devices", slow_devices::TOPIC),
     ("witness", witness::TOPIC),
     ("watchdogs", watchdogs::TOPIC),
+    ("power checks", power_checks::TOPIC),
 ];
 
 /// The first so many.

@@ -29,10 +29,9 @@ impl World {
         };
         let victim = self.machines.iter().position(|x| x.name == target);
         if request.action == "status" {
-            let is_off = victim.is_some_and(|v| self.machines[v].shut_out || !self.machines[v].powered);
-            let result = if is_off { FenceResult::Failed { rc: 2, reason: String::new() } } else { ok("") };
-            return self.after(5, Event::FenceEnd { m, life, id, result });
+            return self.query_status(m, victim, &request);
         }
+        self.check_device_is_free(m, &request);
         if let Some(victim) = victim.filter(|_| request.agent == "fence_sbd") {
             let (delay, result) = self.write_pill(m, victim, &request);
             return self.after(delay, Event::FenceEnd { m, life, id, result });
@@ -82,6 +81,7 @@ impl World {
     }
 
     pub(super) fn fence_ends(&mut self, m: usize, life: u64, id: u64, result: FenceResult) {
+        self.status.end(m, id);
         if self.machines[m].life == life {
             self.drive(m, Input::Fenced { id, result });
         }

@@ -8,6 +8,7 @@ mod power;
 mod process;
 mod queue;
 mod rack;
+mod status;
 mod watchdog;
 pub mod witness;
 
@@ -25,6 +26,7 @@ use queue::Queue;
 pub use rack::{Device, Rack};
 use rhapsody_node::heartbeat::Beat;
 use rhapsody_node::{Document, FenceResult, Input, OperationId, Runner};
+pub use status::StatusMode;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -136,6 +138,7 @@ pub struct World {
     pub log: Log,
     pub checks: Checks,
     pub fence_mode: FenceMode,
+    status: status::StatusQueries,
     pub slow_schedules: bool,
     /// The next probe on this machine says that its resource is not configured.
     pub refuses_probe: Option<usize>,
@@ -178,6 +181,7 @@ impl World {
             log: Log { keep: keep_log, ..Log::default() },
             checks,
             fence_mode: FenceMode::Works,
+            status: status::StatusQueries::default(),
             slow_schedules: false,
             refuses_probe: None,
             agent_faults: Vec::new(),

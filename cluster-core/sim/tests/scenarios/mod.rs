@@ -5,6 +5,7 @@ mod corosync_conf;
 mod departures;
 mod fencing;
 mod migrations;
+mod power_checks;
 mod requests;
 mod restarts;
 mod two_node;

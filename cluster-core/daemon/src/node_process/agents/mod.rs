@@ -212,6 +212,12 @@ impl Agents {
         if request.action == "metadata" { Begun::Run(Box::new(run)) } else { self.vet(&request.agent, run) }
     }
 
+    /// The executor's number for a running fence request.
+    pub fn fence_run(&self, request: u64) -> Option<u64> {
+        let is_it = |running: &Running| matches!(running, Running::Fence { id, .. } if *id == request);
+        self.running.iter().find(|(_, running)| is_it(running)).map(|(run, _)| *run)
+    }
+
     /// When a device is to be asked again.
     pub fn deadline(&self) -> Option<u64> {
         self.waiting().map(|(_, due)| due).min()

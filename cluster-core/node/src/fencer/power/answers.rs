@@ -1,0 +1,131 @@
+//! What a device's answer means: trust in the device, or a member that is off.
+
+use super::{PowerCheck, Query, RESERVE_MS};
+use crate::FenceResult;
+use crate::coverage::cover;
+use crate::fencer::{Context, Effect};
+use crate::fencing::agents::parse_list;
+use crate::journal::EventKind;
+use serde_json::json;
+
+/// Verifications are repeated, because cables and virtual machines move.
+const VERIFY_MS: u64 = 600_000;
+/// After a verification without an answer; it doubles up to [`VERIFY_MS`].
+const RETRY_MS: u64 = 30_000;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Power {
+    On,
+    Off,
+    Unknown,
+}
+
+impl PowerCheck {
+    /// Ignores results of other calls, and of cancelled queries.
+    pub fn handle_result(&mut self, cx: &mut Context, id: u64, result: &FenceResult) {
+        let Some((device, &query)) = self.running.iter().find(|(_, query)| query.id == id) else { return };
+        let (device, now) = (device.clone(), cx.now.mono_ms);
+        self.running.remove(&device);
+        let is_list = self.watches[&query.target].outlets[&device].needs_list;
+        let power = match result {
+            FenceResult::Ok { .. } => Power::On,
+            FenceResult::Failed { rc: 2, .. } if !is_list => Power::Off,
+            _ => Power::Unknown,
+        };
+        let rate = self.rates.entry(device.clone()).or_default();
+        if power == Power::Unknown {
+            rate.on_error(now);
+        } else {
+            rate.on_answer(now);
+        }
+        match (result, query.silence.filter(|since| cx.silent_since(query.target) == Some(*since))) {
+            (FenceResult::Ok { stdout }, _) if is_list => self.on_list(cx, &device, stdout),
+            (_, Some(silence)) => {
+                self.on_silent_member(cx, &device, query, silence, power);
+                self.reserved_until.insert(device.clone(), now + RESERVE_MS);
+            }
+            _ => self.on_running_member(cx, &device, query, power),
+        }
+        cx.emit(Effect::DeviceFree(device));
+    }
+
+    fn on_list(&mut self, cx: &Context, device: &str, stdout: &str) {
+        let ports = parse_list(stdout);
+        for (target, watch) in &mut self.watches {
+            let Some(outlet) = watch.outlets.get_mut(device).filter(|outlet| outlet.needs_list) else {
+                continue;
+            };
+            if ports.contains(&outlet.device.port(&cx.name(*target)).to_ascii_lowercase()) {
+                outlet.needs_list = false;
+            } else {
+                (outlet.trusted, outlet.verify_at) = (Some(false), cx.now.mono_ms + VERIFY_MS);
+            }
+        }
+    }
+
+    /// A verification, or a query about a silence that has ended meanwhile.
+    fn on_running_member(&mut self, cx: &mut Context, device: &str, query: Query, power: Power) {
+        let outlet = self.watches.get_mut(&query.target).and_then(|watch| watch.outlets.get_mut(device));
+        let Some(outlet) = outlet.filter(|_| cx.is_responsive(query.target)) else { return };
+        let (now, node, before) = (cx.now.mono_ms, cx.name(query.target), outlet.trusted);
+        if power == Power::Unknown {
+            outlet.trusted.get_or_insert(false);
+            outlet.verify_at = now + (RETRY_MS << outlet.errors.min(8)).min(VERIFY_MS);
+            outlet.errors += 1;
+        } else {
+            (outlet.trusted, outlet.verify_at, outlet.errors) =
+                (Some(power == Power::On), now + VERIFY_MS, 0);
+        }
+        cover!(WrongPowerStateDistrusted, power == Power::Off);
+        if outlet.trusted != before {
+            let verdict = if power == Power::On { "is" } else { "is not" };
+            let text = format!("{}, and {verdict} used for its power check", power.describe(device, &node));
+            let fields =
+                json!({"node": node, "device": device, "power": power.as_str(), "trusted": outlet.trusted});
+            cx.event(EventKind::PowerDevice, text, fields);
+        }
+    }
+
+    fn on_silent_member(&mut self, cx: &mut Context, device: &str, query: Query, silence: u64, power: Power) {
+        let Some(watch) = self.watches.get_mut(&query.target) else { return };
+        let (now, node) = (cx.now.mono_ms, cx.name(query.target));
+        watch
+            .outlets
+            .entry(device.to_owned())
+            .and_modify(|outlet| outlet.answer = Some((silence, power == Power::Off)));
+        let fields =
+            json!({"node": node, "device": device, "power": power.as_str(), "exec_ms": now - query.began});
+        cx.event(
+            EventKind::PowerCheck,
+            format!("{node} misses heartbeats; {}", power.describe(device, "it")),
+            fields,
+        );
+        if !watch.is_off(silence) {
+            cover!(PowerCheckInconclusive);
+            return;
+        }
+        cover!(PowerOffEndsWait);
+        // After the full wait, every node has lost it anyway.
+        self.off.insert(query.target, (watch.incarnation, now + cx.lost_after_ms()));
+        for device in watch.level() {
+            self.rates.entry(device.clone()).or_default().refund();
+        }
+    }
+}
+
+impl Power {
+    fn as_str(self) -> &'static str {
+        match self {
+            Power::On => "on",
+            Power::Off => "off",
+            Power::Unknown => "unknown",
+        }
+    }
+
+    fn describe(self, device: &str, node: &str) -> String {
+        match self {
+            Power::Unknown => format!("device {device} reports no power state for {node}"),
+            _ => format!("device {device} reports {node} as {}", self.as_str()),
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! Limits the queries to one device, because an API that throttles them would refuse a fencing too.
+
+/// Queries about silent nodes: this many at once, and then one in each period.
+const BURST: u64 = 3;
+const PERIOD_MS: u64 = 20_000;
+/// From the end of any query until the next verification.
+const PAUSE_MS: u64 = 250;
+
+/// A token bucket.
+#[derive(Default)]
+pub(super) struct Rate {
+    full_at: u64,
+    verify_from: u64,
+}
+
+impl Rate {
+    pub fn next_query(&self) -> u64 {
+        self.full_at.saturating_sub((BURST - 1) * PERIOD_MS)
+    }
+
+    pub fn next_verification(&self) -> u64 {
+        self.verify_from
+    }
+
+    pub fn charge(&mut self, now: u64) {
+        self.full_at = self.full_at.max(now) + PERIOD_MS;
+    }
+
+    /// Finding a node off is free: it happens once for each node, and a whole rack may have lost power.
+    pub fn refund(&mut self) {
+        self.full_at = self.full_at.saturating_sub(PERIOD_MS);
+    }
+
+    pub fn on_answer(&mut self, now: u64) {
+        self.verify_from = now + PAUSE_MS;
+    }
+
+    /// The device may be throttling already, so it is left alone for one period.
+    pub fn on_error(&mut self, now: u64) {
+        self.full_at = now + BURST * PERIOD_MS;
+        self.verify_from = now + PERIOD_MS;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_burst_is_followed_by_one_query_in_each_period() {
+        let mut rate = Rate::default();
+        let times = [(); 5].map(|()| {
+            let at = rate.next_query().max(1000);
+            rate.charge(at);
+            at
+        });
+        assert_eq!(times, [1000, 1000, 1000, 21_000, 41_000]);
+        rate.refund();
+        assert_eq!(rate.next_query(), 41_000);
+        rate.on_error(500_000);
+        assert_eq!((rate.next_query(), rate.next_verification()), (520_000, 520_000));
+    }
+}

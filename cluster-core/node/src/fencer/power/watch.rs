@@ -1,0 +1,126 @@
+//! Which member checks the power of which, and with which devices.
+
+use crate::fencer::Reads;
+use crate::fencing::agents::Agent;
+use crate::fencing::bans;
+use crate::fencing::devices::{Check, Device};
+use crate::fencing::topology::{Level, levels};
+use crate::fencing::wire::FenceAction;
+use crate::membership::view::View;
+use crate::{Incarnation, NodeId};
+use rhapsody_cib::sbd;
+use std::collections::BTreeMap;
+
+/// Older members send too few heartbeats, and would ignore the result.
+const VERSION: u16 = 3;
+
+/// A member whose power this node checks.
+pub(super) struct Watch {
+    pub incarnation: Incarnation,
+    /// Its fencing levels that consist of power devices, by the devices' ids.
+    levels: Vec<Vec<String>>,
+    pub outlets: BTreeMap<String, Outlet>,
+}
+
+/// What one device has reported about one member.
+pub(super) struct Outlet {
+    pub device: Device,
+    /// Only `list` can show that the device covers the member.
+    pub needs_list: bool,
+    /// Whether it reported the running member as on; `None` before the first verification.
+    pub trusted: Option<bool>,
+    pub verify_at: u64,
+    /// Verifications in a row without an answer.
+    pub errors: u32,
+    /// The start of the last silence that it was asked about, and whether it reported `off`.
+    pub answer: Option<(u64, bool)>,
+}
+
+impl Watch {
+    /// The first level without a device that has failed its verification, or none.
+    pub fn level(&self) -> &[String] {
+        self.levels.get(self.failed_levels()).map_or(&[], Vec::as_slice)
+    }
+
+    fn failed_levels(&self) -> usize {
+        let has_failed = |id: &String| self.outlets[id].trusted == Some(false);
+        self.levels.iter().take_while(|level| level.iter().any(has_failed)).count()
+    }
+
+    /// The devices that have yet to be asked about this silence. Any answer but `off` ends the check.
+    pub fn unasked(&self, silence: u64) -> impl Iterator<Item = &Outlet> {
+        let level = self.level().iter().map(|id| &self.outlets[id]);
+        let is_open = level.clone().all(|o| o.trusted == Some(true) && o.answer != Some((silence, false)));
+        level.filter(move |outlet| is_open && outlet.answer != Some((silence, true)))
+    }
+
+    pub fn is_off(&self, silence: u64) -> bool {
+        let level = self.level();
+        !level.is_empty() && level.iter().all(|id| self.outlets[id].answer == Some((silence, true)))
+    }
+
+    /// Later levels are left alone while an earlier one works.
+    pub fn verifiable(&self) -> impl Iterator<Item = &Outlet> {
+        self.levels.iter().take(self.failed_levels() + 1).flatten().map(|id| &self.outlets[id])
+    }
+
+    /// Keeps what unchanged devices have reported about the same incarnation.
+    pub fn inherit(&mut self, old: Watch) {
+        for (id, outlet) in old.outlets.into_iter().filter(|_| old.incarnation == self.incarnation) {
+            if let Some(new) = self.outlets.get_mut(&id).filter(|new| new.device == outlet.device) {
+                *new = outlet;
+            }
+        }
+    }
+}
+
+/// This node's watches. All members derive the same assignment: a target goes to the member that would be asked first to
+/// fence it, so that `pcmk_action_limit` covers the queries too. `agents` are those that report a power state.
+pub(super) fn assign(cx: &Reads, view: &View, agents: &BTreeMap<String, Agent>) -> BTreeMap<NodeId, Watch> {
+    let options = cx.options();
+    if view.version < VERSION || !options.fencing_enabled() || !options.flag("fencing-power-check") {
+        return BTreeMap::new();
+    }
+    let devices = cx.own_devices();
+    let members = || view.members.keys().copied();
+    let is_banned =
+        |device: &Device, node| bans::is_banned(cx.cib(), &device.id, &cx.name(node), cx.wall_s());
+    let watch = |target: NodeId| {
+        let name = cx.name(target);
+        let is_usable = |device: &&Device| {
+            agents.contains_key(&device.agent)
+                && !(device.unfences || sbd::is_sbd(&device.agent) || device.excludes(&name))
+                && members().any(|node| cx.device_runs_on(&device.id, node))
+        };
+        let usable = |level: Level| -> Option<Vec<&Device>> {
+            level
+                .iter()
+                .map(|member| devices.iter().find(|d| d.id == member.device).filter(is_usable))
+                .collect()
+        };
+        let mut levels: Vec<_> =
+            levels(cx.cib(), &devices, &name, FenceAction::Off).into_iter().filter_map(usable).collect();
+        let first = *levels.first()?.first()?;
+        let others = || members().filter(|node| *node != target);
+        let host = others().find(|node| cx.device_runs_on(&first.id, *node));
+        host.or_else(|| others().find(|node| !is_banned(first, *node))).filter(|node| *node == cx.me())?;
+        levels.retain(|level| !level.iter().any(|device| is_banned(device, cx.me())));
+        let outlet = |device: &Device| Outlet {
+            device: device.clone(),
+            needs_list: device.check(&name, &agents[&device.agent]) == Check::List,
+            trusted: None,
+            verify_at: 0,
+            errors: 0,
+            answer: None,
+        };
+        Some(Watch {
+            incarnation: view.members[&target],
+            outlets: levels.iter().flatten().map(|device| (device.id.clone(), outlet(device))).collect(),
+            levels: levels
+                .iter()
+                .map(|level| level.iter().map(|device| device.id.clone()).collect())
+                .collect(),
+        })
+    };
+    cx.other_members().filter_map(|target| Some((target, watch(target)?))).collect()
+}

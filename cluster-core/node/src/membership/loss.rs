@@ -1,0 +1,44 @@
+//! Logs what has ended the wait for a silent peer: the timeout, the power check, or its next boot.
+
+use super::view::View;
+use super::{Context, Membership};
+use crate::NodeId;
+use crate::coverage::cover;
+use crate::journal::EventKind;
+use serde_json::json;
+
+impl Membership {
+    pub(super) fn log_loss(&self, cx: &mut Context, id: NodeId) {
+        let last = self.net.last_heard.get(&id).copied().unwrap_or(0);
+        let (node, silent_ms) = (cx.name(id), cx.now.mono_ms.saturating_sub(last));
+        let (ended_by, why) = match self.net.powered_off.get(&id) {
+            Some(by) => {
+                ("power_off", format!("its fence device has told {} that the power is off", cx.name(*by)))
+            }
+            None => ("timeout", "the timeout has expired".to_owned()),
+        };
+        let text = format!("{node} is silent for {silent_ms} ms, and {why}");
+        cx.event(
+            EventKind::PeerSuspected,
+            text,
+            json!({"node": node, "silent_ms": silent_ms, "ended_by": ended_by}),
+        );
+    }
+
+    /// Members of the previous view that are in the new one from a later boot, and did not announce a shutdown.
+    pub(super) fn log_reboots(&self, cx: &mut Context, previous: Option<&View>) {
+        for (id, incarnation) in previous.iter().flat_map(|view| &view.members) {
+            let has_left = self.peers.excluded.get(id).is_some_and(|(_, left)| left >= incarnation);
+            if !has_left && cx.state_of(*id).is_some_and(|state| state.member && state.born > *incarnation) {
+                cover!(NewBootEndsWait);
+                let node = cx.name(*id);
+                let text = format!("{node} is heard from a new boot");
+                cx.event(
+                    EventKind::PeerSuspected,
+                    text,
+                    json!({"node": node, "silent_ms": 0, "ended_by": "new_boot"}),
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! How fence devices answer `status`.
+
+use super::{Event, World};
+use crate::checks::Checks;
+use rhapsody_node::{FenceRequest, FenceResult};
+use std::collections::BTreeMap;
+
+/// Applies to power devices. It does not change how they fence.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum StatusMode {
+    #[default]
+    Works,
+    /// The answer is this many milliseconds old when it arrives.
+    Late(u64),
+    SaysOff,
+    SaysOn,
+    Hangs,
+    Throttles,
+}
+
+#[derive(Default)]
+pub(super) struct StatusQueries {
+    mode: StatusMode,
+    /// By machine and request: the life of the process that asks, and the power device.
+    running: BTreeMap<(usize, u64), (u64, String)>,
+}
+
+impl StatusQueries {
+    /// Returns false if this is no running query.
+    pub fn end(&mut self, m: usize, id: u64) -> bool {
+        self.running.remove(&(m, id)).is_some()
+    }
+}
+
+impl World {
+    pub fn set_status_mode(&mut self, mode: StatusMode) {
+        self.status.mode = mode;
+    }
+
+    pub(super) fn query_status(&mut self, m: usize, target: Option<usize>, request: &FenceRequest) {
+        let (life, id) = (self.machines[m].life, request.id);
+        let device = self.plan.rack.device(&request.device).cloned().unwrap_or_default();
+        let is_off = target.map(|target| &self.machines[target]).is_some_and(|target| match device.feeds {
+            // A power strip knows only its own outlet.
+            [supply] => !target.supplies[*supply],
+            _ => target.shut_out || !target.powered,
+        });
+        let failed = |rc, reason: &str| FenceResult::Failed { rc, reason: reason.to_owned() };
+        let state = |is_off| if is_off { failed(2, "") } else { FenceResult::Ok { stdout: String::new() } };
+        if device.unfences || device.feeds.is_empty() {
+            return self.after(5, Event::FenceEnd { m, life, id, result: state(is_off) });
+        }
+        let (delay, result) = match self.status.mode {
+            _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed(1, "no route")),
+            StatusMode::Works => (5, state(is_off)),
+            StatusMode::Late(ms) => (ms, state(is_off)),
+            StatusMode::SaysOff => (5, state(true)),
+            StatusMode::SaysOn => (5, state(false)),
+            StatusMode::Hangs => (request.timeout_ms, FenceResult::Timeout),
+            StatusMode::Throttles => (5, failed(1, "too many requests")),
+        };
+        self.say(m, || {
+            format!("STATUS of {} by {}", request.target.as_deref().unwrap_or_default(), request.device)
+        });
+        self.check_device_is_free(m, request);
+        self.status.running.insert((m, id), (life, request.device.clone()));
+        self.after(delay, Event::FenceEnd { m, life, id, result });
+    }
+
+    /// A device with one session would refuse this request.
+    pub(super) fn check_device_is_free(&mut self, m: usize, request: &FenceRequest) {
+        let own = (self.machines[m].life, request.device.clone());
+        if self.status.running.iter().any(|((machine, _), query)| *machine == m && *query == own) {
+            Checks::fail(
+                self,
+                format!("n{} runs {} of {} during its own query", m + 1, request.action, request.device),
+            );
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! A fence device that reports a silent node as off ends the wait for it. Nothing else does.
+
+use super::*;
+use rhapsody_sim::world::StatusMode;
+
+const FAULT_MS: u64 = 8000;
+const FAULT_S: f64 = 8.0;
+
+/// Each scenario varies only by the target and one more choice, so a few seeds cover it.
+fn check_each(scenario: fn(u64) -> Result<(), String>, mark: Cover) {
+    let all = || (1..=12).for_each(|seed| scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}")));
+    assert!(mark.is_hit_by(all) || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
+}
+
+/// The full wait is 6.6 s.
+fn patient(seed: u64, nodes: usize, rack: Rack) -> Plan {
+    Plan { token_ms: 3000, consensus_ms: 3600, ..quiet(seed, nodes, rack) }
+}
+
+fn cut_power(plan: &mut Plan, m: usize) {
+    plan.act(FAULT_MS, "power cut", move |world| world.power_off(m, "crash"));
+}
+
+fn set_mode(plan: &mut Plan, at: u64, mode: StatusMode) {
+    plan.act(at, "the device changes", move |world| world.set_status_mode(mode));
+}
+
+/// Seconds from the fault to the first line with these words.
+fn delay_s(report: &Report, words: &str) -> f64 {
+    after(report, FAULT_S, words).first().map_or(f64::INFINITY, |at| at - FAULT_S)
+}
+
+fn waits_in_full(report: &Report) -> bool {
+    (6.4..7.0).contains(&delay_s(report, "FENCE n")) && delay_s(report, "the timeout has expired") < 7.0
+}
+
+#[test]
+fn a_node_that_is_off_is_fenced_at_once_whatever_the_token() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan =
+            Plan { token_ms: [3000, 30_000][seed as usize % 2], ..patient(seed, 3, Rack::default()) };
+        cut_power(&mut plan, seed as usize % 3);
+        let report = run(seed, plan, true);
+        must(&report, delay_s(&report, "FENCE n") < 0.5, "it is fenced at once")?;
+        must(&report, seen(&report, "misses heartbeats").len() == 1, "one member asks")?;
+        must(&report, seen(&report, "the power is off").len() == 2, "both survivors log the reason")
+    }
+    check_each(scenario, Cover::PowerOffEndsWait);
+}
+
+#[test]
+fn two_nodes_that_lose_power_together_are_both_found() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = patient(seed, 5, Rack::default());
+        plan.constraints += "<rsc_location id='l' rsc='fence' node='n5' score='INFINITY'/>";
+        cut_power(&mut plan, seed as usize % 3);
+        cut_power(&mut plan, 3);
+        let report = run(seed, plan, true);
+        must(&report, delay_s(&report, "FENCE n") < 0.6, "the first is fenced at once")
+    }
+    check_each(scenario, Cover::PowerOffEndsWait);
+}
+
+#[test]
+fn a_new_boot_ends_the_wait_without_a_device() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = Plan { token_ms: 30_000, ..patient(seed, 3, Rack::default()) };
+        plan.properties.push(("fencing-power-check", "false".to_owned()));
+        let m = seed as usize % 3;
+        cut_power(&mut plan, m);
+        plan.act(FAULT_MS + 2000, "boot", move |world| world.boot(m));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "STATUS").is_empty(), "the property turns all queries off")?;
+        must(
+            &report,
+            delay_s(&report, "from a new boot") < 2.5 && delay_s(&report, "_start_0") < 3.5,
+            "recovery follows the boot",
+        )
+    }
+    check_each(scenario, Cover::NewBootEndsWait);
+}
+
+#[test]
+fn any_other_answer_means_the_full_wait_and_no_more() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = patient(seed, 3, Rack::default());
+        let modes = [StatusMode::SaysOn, StatusMode::Hangs, StatusMode::Throttles, StatusMode::Late(9000)];
+        set_mode(&mut plan, FAULT_MS - 1, modes[seed as usize % 4]);
+        cut_power(&mut plan, seed as usize % 3);
+        let report = run(seed, plan, true);
+        let queries = after(&report, FAULT_S, "STATUS").into_iter().filter(|at| *at < FAULT_S + 6.5).count();
+        must(&report, waits_in_full(&report) && queries == 1, "one query, and fencing at the timeout")
+    }
+    check_each(scenario, Cover::PowerQueryYieldsToFencing);
+}
+
+#[test]
+fn a_requested_fencing_does_not_wait_for_a_hung_query() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = patient(seed, 3, Rack::default());
+        set_mode(&mut plan, 1, StatusMode::Hangs);
+        plan.act(FAULT_MS, "fence", move |world| {
+            world.request(
+                0,
+                Request::Fence { node: format!("n{}", 2 + seed % 2), action: FenceAction::Reboot },
+            );
+        });
+        let report = run(seed, plan, true);
+        must(&report, delay_s(&report, "FENCE n") < 0.05, "the device is called at once")
+    }
+    check_each(scenario, Cover::PowerQueryYieldsToFencing);
+}
+
+#[test]
+fn a_device_that_reports_a_running_node_as_off_is_not_trusted() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = patient(seed, 3, Rack::default());
+        set_mode(&mut plan, 1, StatusMode::SaysOff);
+        plan.act(FAULT_MS, "pause", move |world| world.pause(seed as usize % 3, 2500, false));
+        let report = run(seed, plan, true);
+        must(&report, after(&report, FAULT_S, "view_installed").is_empty(), "the pause changes nothing")
+    }
+    check_each(scenario, Cover::WrongPowerStateDistrusted);
+}
+
+#[test]
+fn a_late_answer_is_not_held_against_the_next_boot() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let (mut plan, m) = (patient(seed, 3, Rack::default()), seed as usize % 3);
+        set_mode(&mut plan, FAULT_MS - 1, StatusMode::Late(3000));
+        cut_power(&mut plan, m);
+        plan.act(FAULT_MS + 1000, "boot", move |world| world.boot(m));
+        plan.act(FAULT_MS + 2500, "pause", move |world| world.pause(m, 2000, false));
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).is_empty(), "nobody is fenced")
+    }
+    check_each(scenario, Cover::NewBootEndsWait);
+}
+
+#[test]
+fn both_supplies_must_be_off() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let (mut plan, m) = (patient(seed, 3, Rack::two_switches()), seed as usize % 3);
+        let supplies = [seed & 1 == 0, seed & 2 == 0];
+        plan.act(FAULT_MS, "outlets", move |world| world.machines[m].supplies = supplies);
+        cut_power(&mut plan, m);
+        let report = run(seed, plan, true);
+        let holds =
+            if supplies == [false; 2] { delay_s(&report, "FENCE n") < 0.5 } else { waits_in_full(&report) };
+        must(&report, holds, "only two outlets that are off end the wait")
+    }
+    check_each(scenario, Cover::PowerCheckInconclusive);
+}
+
+#[test]
+fn storage_fencing_is_no_evidence() {
+    let mut plan = patient(1, 3, Rack::storage());
+    cut_power(&mut plan, 2);
+    let report = run(1, plan, true);
+    must(&report, waits_in_full(&report), "the full wait").unwrap();
+}
+
+#[test]
+fn a_node_that_keeps_stalling_causes_few_queries() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = patient(seed, 3, Rack::default());
+        for i in 0..18 {
+            plan.act(FAULT_MS + 1000 * i, "pause", move |world| world.pause(seed as usize % 3, 600, false));
+        }
+        let report = run(seed, plan, true);
+        let queries = seen(&report, &format!("STATUS of n{}", seed % 3 + 1));
+        must(
+            &report,
+            queries.iter().filter(|(at, _)| *at > FAULT_S).count() == 3 && fenced(&report).is_empty(),
+            "three queries",
+        )
+    }
+    check_each(scenario, Cover::PowerQueriesLimited);
+}
+
+#[test]
+fn either_of_two_nodes_takes_over_within_one_time_slot() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = Plan { token_ms: 30_000, ..patient(seed, 2, Rack::default()) };
+        cut_power(&mut plan, seed as usize % 2);
+        let report = run(seed, plan, true);
+        must(&report, delay_s(&report, "FENCE n") < [3.0, 0.7][seed as usize % 2], "an early slot is used")
+    }
+    check_each(scenario, Cover::RaceUsesEarlySlot);
+}
+
+#[test]
+fn fence_race_has_one_survivor_if_the_device_lies_to_both() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = patient(seed, 2, Rack::one(|device| device.slow_ms = 500));
+        (plan.token_ms, plan.consensus_ms) = (1000, 120 * seed);
+        set_mode(&mut plan, FAULT_MS - 1, StatusMode::SaysOff);
+        if seed.is_multiple_of(3) {
+            let deaf = seed as usize % 2;
+            plan.act(FAULT_MS, "one is deaf", move |world| world.network.link(1 - deaf, deaf).cut = true);
+        }
+        cut_off(&mut plan, FAULT_MS + 37 * seed, 14_000);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() == 1, "one is fenced")
+    }
+    check(scenario, Cover::RaceUsesEarlySlot);
+}
