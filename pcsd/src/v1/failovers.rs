@@ -24,6 +24,8 @@ pub struct Failover {
     pub started_ms: u64,
     /// Null while it is in progress.
     pub duration_ms: Option<u64>,
+    /// What ended the wait for a lost node: `timeout`, `power_off` or `new_boot`.
+    pub detected_by: Option<String>,
     pub phases: Vec<Phase>,
     /// The node on which each resource was started or promoted.
     pub recovered: BTreeMap<String, String>,
@@ -68,8 +70,8 @@ pub struct Tracker {
     ended: VecDeque<Failover>,
     /// Nodes that announced their shutdown.
     leaving: BTreeSet<String>,
-    /// When each node was suspected, and for how long it had been silent.
-    suspected: BTreeMap<String, (u64, u64)>,
+    /// When each node was suspected, for how long it had been silent, and what ended the wait.
+    suspected: BTreeMap<String, (u64, u64, Option<String>)>,
 }
 
 struct Open {
@@ -137,6 +139,7 @@ impl Tracker {
             resource: event.resource.clone(),
             started_ms: event.time_ms,
             duration_ms: None,
+            detected_by: None,
             phases: Vec::new(),
             recovered: BTreeMap::new(),
         };
@@ -144,7 +147,8 @@ impl Tracker {
         match event.code.as_str() {
             "left" => self.leaving.extend(event.node.clone()),
             "peer_suspected" => {
-                self.suspected.extend([(event.node.clone()?, (event.time_ms, number("silent_ms")))])
+                let ended_by = event.fields["ended_by"].as_str().map(str::to_owned);
+                self.suspected.extend([(event.node.clone()?, (event.time_ms, number("silent_ms"), ended_by))])
             }
             // 190 and 191 report a degraded resource, which is not recovered.
             "operation"
@@ -161,10 +165,15 @@ impl Tracker {
                 };
                 let (before, members, suspected) =
                     (names("before"), names("members"), std::mem::take(&mut self.suspected));
-                let lost = before.difference(&members).find(|node| !self.leaving.contains(**node));
+                let has_rebooted = |node: &str| {
+                    suspected.get(node).is_some_and(|(.., by)| by.as_deref() == Some("new_boot"))
+                };
+                let mut gone = before.iter().filter(|node| !members.contains(**node) || has_rebooted(node));
+                let lost = gone.find(|node| !self.leaving.contains(**node));
                 self.leaving.retain(|node| before.contains(node.as_str()) && members.contains(node.as_str()));
                 let mut failover = new(FailoverCause::NodeLost, lost?);
-                if let Some((time_ms, silent_ms)) = suspected.get(&failover.node) {
+                if let Some((time_ms, silent_ms, ended_by)) = suspected.get(&failover.node) {
+                    failover.detected_by.clone_from(ended_by);
                     failover.started_ms = time_ms.saturating_sub(*silent_ms);
                     failover.reach("detection", *time_ms);
                     failover.reach("membership", event.time_ms);
@@ -214,6 +223,15 @@ mod tests {
             [("detection", 1000), ("membership", 10), ("scheduling", 2), ("fencing", 300), ("recovery", 40)]
         );
         assert_eq!((failover.duration_ms, failover.recovered["vip"].as_str()), (Some(1352), "n1"));
+    }
+
+    #[test]
+    fn a_reboot_within_the_timeout_is_a_failover() {
+        let tracker = track(&[
+            (1, "peer_suspected", json!({"node": "n2", "ended_by": "new_boot"})),
+            (1, "view_installed", json!({"before": ["n1", "n2"], "members": ["n1", "n2"]})),
+        ]);
+        assert_eq!(tracker.all()[0].detected_by.as_deref(), Some("new_boot"));
     }
 
     #[test]

@@ -60,7 +60,7 @@ fn timeline(events: &[Event]) -> Vec<Step> {
     }
     let start = events[first].mono_ms;
     let phase = |e: &Event| e.fields.get("phase").and_then(Value::as_str).unwrap_or_default().to_owned();
-    let mut steps: Vec<Step> = Vec::new();
+    let mut steps = power_checks(&events[..first], &events[first]);
     // When what is under way began, by what it is.
     let mut begun: Vec<(String, u64)> = Vec::new();
     let mut answered_ms = None;
@@ -79,6 +79,7 @@ fn timeline(events: &[Event]) -> Vec<Step> {
         }
         let known = [
             "peer_suspected",
+            "power_check",
             "view_installed",
             "quorum",
             "dc",
@@ -123,6 +124,20 @@ fn timeline(events: &[Event]) -> Vec<Step> {
     steps
 }
 
+/// What devices have answered this node during the silence that ended with `loss`.
+fn power_checks(before: &[Event], loss: &Event) -> Vec<Step> {
+    let silence = loss.mono_ms.saturating_sub(loss.fields["silent_ms"].as_u64().unwrap_or(0))..=loss.mono_ms;
+    let first = before.iter().rposition(|e| !silence.contains(&e.mono_ms)).map_or(0, |i| i + 1);
+    let step = |e: &Event| Step {
+        at_ms: 0,
+        code: e.code.clone(),
+        text: e.text.clone(),
+        took_ms: e.fields["exec_ms"].as_u64(),
+        fields: e.fields.clone(),
+    };
+    before[first..].iter().filter(|e| e.code == "power_check").map(step).collect()
+}
+
 fn text(steps: &[Step]) -> String {
     let mut text = String::from("Time line of the last loss of a node (ms since it was suspected):\n");
     for step in steps {
@@ -139,6 +154,17 @@ mod tests {
 
     fn event(number: u64, mono_ms: u64, code: &str, fields: Value) -> Event {
         Event { number, wall_ms: 0, mono_ms, code: code.into(), text: code.into(), fields }
+    }
+
+    #[test]
+    fn only_the_power_check_of_the_last_silence_is_shown() {
+        let steps = timeline(&[
+            event(1, 500, "power_check", json!({"exec_ms": 7})),
+            event(2, 8_990, "power_check", json!({"exec_ms": 9})),
+            event(3, 9_000, "peer_suspected", json!({"silent_ms": 400})),
+        ]);
+        let seen: Vec<_> = steps.iter().map(|s| (s.code.as_str(), s.took_ms)).collect();
+        assert_eq!(seen, [("power_check", Some(9)), ("peer_suspected", None)]);
     }
 
     #[test]

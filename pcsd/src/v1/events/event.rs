@@ -36,7 +36,7 @@ impl EventKind {
         match code {
             "operation" | "adopted" => EventKind::Resource,
             "peer_suspected" | "view_installed" | "dc" | "left" | "lost" | "shutdown" | "started"
-            | "detached" => EventKind::Node,
+            | "detached" | "power_check" | "power_device" => EventKind::Node,
             "quorum" => EventKind::Quorum,
             "link" => EventKind::Link,
             "fence" | "fenced" | "fence_history_cleaned" => EventKind::Fence,
