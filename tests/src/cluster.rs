@@ -3,7 +3,7 @@
 use crate::{View, bin_dir, until};
 use std::fs::File;
 use std::os::fd::AsFd;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -24,6 +24,7 @@ impl Output {
 
 /// A lab; taken down when dropped.
 pub struct Cluster {
+    program: PathBuf,
     name: String,
     nodes: Vec<String>,
     // labs are started one after the other: two cores do not carry two of them in time
@@ -38,9 +39,15 @@ impl Cluster {
 
     /// The same with further options of `lab up`.
     pub fn boot_with(name: &str, count: usize, options: &[&str]) -> Cluster {
+        Cluster::boot_from(&bin_dir().join("rhapsody"), name, count, options)
+    }
+
+    /// The same with another `rhapsody`, and the daemons beside it.
+    pub fn boot_from(program: &Path, name: &str, count: usize, options: &[&str]) -> Cluster {
         let turn = File::create(std::env::temp_dir().join("rhapsody-live-tests.lock")).expect("lock file");
         flock(&turn);
         let cluster = Cluster {
+            program: program.to_owned(),
             name: format!("t-{name}"),
             nodes: (1..=count).map(|n| format!("n{n}")).collect(),
             _turn: turn,
@@ -93,7 +100,7 @@ impl Cluster {
 
     /// A `rhapsody lab` verb on this lab.
     pub fn lab(&self, words: &[&str]) -> Output {
-        run(Command::new(bin_dir().join("rhapsody")).arg("lab").args(words).args(["--name", &self.name]))
+        run(Command::new(&self.program).arg("lab").args(words).args(["--name", &self.name]))
     }
 
     /// A `rhapsody lab` verb that must succeed.
@@ -118,7 +125,7 @@ impl Cluster {
     }
 
     fn shell(&self, node: &str, command: &str) -> Command {
-        let mut c = Command::new(bin_dir().join("rhapsody"));
+        let mut c = Command::new(&self.program);
         c.args(["lab", "exec", "--name", &self.name, node, "--", "sh", "-c", command]);
         c
     }
@@ -197,7 +204,7 @@ impl Cluster {
 
     /// A client that pings `address` in the background.
     pub fn probe(&self, address: &str, seconds: u32) -> Probe {
-        let child = Command::new(bin_dir().join("rhapsody"))
+        let child = Command::new(&self.program)
             .args(["lab", "probe", "--name", &self.name, address, "--duration", &seconds.to_string()])
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

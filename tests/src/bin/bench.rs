@@ -1,9 +1,10 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery|detection|pauses|start] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
-//! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`.
+//! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`;
+//! with `--only start`, the start of live clusters of `--sizes NODESxRESOURCES,...`.
 
 #[path = "bench/api.rs"]
 mod api;
@@ -15,6 +16,8 @@ mod commands;
 mod console;
 #[path = "bench/crm.rs"]
 mod crm;
+#[path = "bench/detection.rs"]
+mod detection;
 #[path = "bench/engines.rs"]
 mod engines;
 #[path = "bench/large_input.rs"]
@@ -29,6 +32,8 @@ mod peer;
 mod recovery;
 #[path = "bench/scheduler.rs"]
 mod scheduler;
+#[path = "bench/start.rs"]
+mod start;
 #[path = "bench/table.rs"]
 mod table;
 #[path = "bench/witness.rs"]
@@ -44,7 +49,12 @@ fn main() {
     let only = option("--only");
     let wanted = |part: &str| only.as_deref().is_none_or(|o| o == part);
     let mut table = Table::default();
-    if let Some(older) = option("--older") {
+    let Some(sizes) = start::parse_sizes(option("--sizes").as_deref().unwrap_or(start::SIZES)) else {
+        eprintln!("Error: --sizes takes nodes and resources, such as {}", start::SIZES);
+        std::process::exit(2);
+    };
+    let older = option("--older");
+    if let Some(older) = older.as_ref().filter(|_| only.as_deref() != Some("start")) {
         scheduler::measure_beside_older(&mut table, runs, older.as_ref());
         println!("{table}");
         return;
@@ -76,6 +86,15 @@ fn main() {
     }
     if wanted("recovery") {
         recovery::measure(&mut table, runs);
+    }
+    if wanted("detection") {
+        detection::measure_failovers(&mut table, runs);
+    }
+    if wanted("pauses") {
+        detection::measure_pauses(&mut table, runs);
+    }
+    if wanted("start") {
+        start::measure(&mut table, runs, &sizes, older.as_deref().map(std::path::Path::new));
     }
     if wanted("api") {
         api::measure(&mut table, runs);

@@ -1,0 +1,112 @@
+//! A node that loses power, hangs or pauses, under both engines, with fencing and the same totem settings.
+
+use crate::table::Table;
+use rhapsody_tests::{Cluster, has};
+use std::thread::sleep;
+use std::time::{Duration, SystemTime};
+
+const TOKEN_MS: u64 = 3000;
+/// Dummy creates this file when it starts.
+const STATE: &str = "/run/service.state";
+/// The search for the longest pause begins a little below `token` plus the default `consensus`.
+const FIRST_PAUSE_MS: u64 = TOKEN_MS * 22 / 10 - 200;
+const STEP_MS: u64 = 100;
+
+pub fn measure_failovers(table: &mut Table, runs: usize) {
+    let series = |lab: &Lab, fault| (0..runs).map(|_| lab.failover_ms(fault)).collect::<Vec<_>>();
+    let (ours, peer) = both(|lab| [series(lab, "crash"), series(lab, "pause")]);
+    let ([our_cut, our_hang], [peer_cut, peer_hang]) = (ours, peer);
+    let patient = series(&Lab::start("embedded", 10 * TOKEN_MS), "crash");
+    table.add(
+        "power cut that the device can see, token 3000: failover",
+        "ms",
+        "0.1",
+        our_cut.clone(),
+        peer_cut,
+    );
+    table.add("the same with token 30000, beside ours with 3000", "ms", "1", patient, our_cut);
+    table.add("hung node, token 3000: failover", "ms", "at most 1", our_hang, peer_hang);
+}
+
+pub fn measure_pauses(table: &mut Table, runs: usize) {
+    let (ours, peer) = both(|lab| (0..runs).map(|_| lab.longest_pause_ms() as f64).collect());
+    table.add("longest pause that fences nobody, token 3000", "ms", "at least 1", ours, peer);
+}
+
+fn both<T: Default>(measure: impl Fn(&Lab) -> T) -> (T, T) {
+    let ours = measure(&Lab::start("embedded", TOKEN_MS));
+    (ours, if has("pacemakerd") { measure(&Lab::start("pacemaker", TOKEN_MS)) } else { T::default() })
+}
+
+/// Three nodes. The service runs on n3, which gets the faults, and fails over to n2.
+struct Lab(Cluster);
+
+impl Lab {
+    fn start(engine: &str, token_ms: u64) -> Lab {
+        let lab = Cluster::boot_with("bench-detection", 3, &["--systemd"]);
+        lab.on_each(|node| drop(lab.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
+        lab.authenticate();
+        for command in [
+            &format!(
+                "cluster setup bench n1 n2 n3 totem token={token_ms} token_coefficient=0 --engine {engine} --enable --start --wait=180"
+            ),
+            "stonith create switch fence_rhapsody_lab pcmk_host_list=n1,n2,n3 pcmk_reboot_action=off",
+            &format!("resource create service ocf:heartbeat:Dummy state={STATE} --disabled"),
+            "constraint location service prefers n3=100 n2=50",
+            "resource enable service",
+        ] {
+            lab.ok("n1", &format!("rhapsody {command}"));
+        }
+        Lab(lab)
+    }
+
+    /// Brings n3 and its service back.
+    fn restore(&self) {
+        if !self.has_power("n3") {
+            self.0.must(&["boot", "n3"]);
+        }
+        self.await_service("n3");
+        self.0.ok("n1", "rhapsody status wait 120");
+        // The fault should hit a cluster at rest.
+        sleep(Duration::from_secs(3));
+    }
+
+    fn has_power(&self, node: &str) -> bool {
+        self.0.on(node, "true").code == 0
+    }
+
+    /// When the service started there, in seconds since 1970.
+    fn await_service(&self, node: &str) -> f64 {
+        let wait =
+            format!("timeout 120 sh -c 'until test -e {STATE}; do sleep 0.2; done' && stat -c %.3Y {STATE}");
+        self.0.ok(node, &wait).trim().parse().expect("stat prints seconds")
+    }
+
+    /// `fault` is a verb of `rhapsody lab`.
+    fn failover_ms(&self, fault: &str) -> f64 {
+        self.restore();
+        let began = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970");
+        self.0.must(&[fault, "n3"]);
+        let started = self.await_service("n2");
+        assert!(!self.has_power("n3"), "the service has moved while n3 has power");
+        (started - began.as_secs_f64()) * 1000.0
+    }
+
+    fn longest_pause_ms(&self) -> u64 {
+        let first = FIRST_PAUSE_MS / STEP_MS;
+        let survives = |steps: &u64| self.survives_pause(steps * STEP_MS);
+        let longer = (first..2 * first).take_while(survives).last();
+        STEP_MS * longer.or_else(|| (1..first).rev().find(survives)).unwrap_or(0)
+    }
+
+    fn survives_pause(&self, ms: u64) -> bool {
+        self.restore();
+        self.0.must(&["pause", "n3"]);
+        sleep(Duration::from_millis(ms));
+        // This fails if the node is fenced already.
+        self.0.lab(&["resume", "n3"]);
+        sleep(Duration::from_millis(TOKEN_MS));
+        self.0.ok("n1", "rhapsody status wait 120");
+        self.0.nodes().iter().all(|node| self.has_power(node))
+    }
+}
