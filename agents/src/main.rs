@@ -64,7 +64,12 @@ fn main() -> ExitCode {
                 ip::announce::WORD => return ExitCode::from(ip::announce::main(&args)),
                 name => match find(name) {
                     Some(agent) => agent,
-                    None => return usage(&format!("there is no agent {name} in this program")),
+                    None => {
+                        return match glue::installed::Installed::find(name) {
+                            Some(plugin) => ExitCode::from(plugin.main(&args)),
+                            None => usage(&format!("there is no agent {name} in this program")),
+                        };
+                    }
                 },
             }
         }

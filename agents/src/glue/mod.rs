@@ -3,6 +3,7 @@
 //! is one. `fence_sbd` and `fence_watchdog` are built on the same frame.
 
 mod helper;
+pub mod installed;
 mod ipmi;
 mod meatware;
 mod metadata;

@@ -36,6 +36,7 @@ const STAND_INS: &[&str] = &["IPaddr2", "Dummy"];
 const OWN_FENCE_AGENTS: &[&str] = &["fence_rhapsody_lab", "fence_sbd", "fence_watchdog"];
 /// By the names that cluster-glue had for them: they work, and nobody is offered them.
 const OLD_FENCE_AGENTS: &[&str] = &["external/ipmi", "external/sbd", "external/stonith-helper", "meatware"];
+const GLUE_PLUGINS: [&str; 2] = ["/usr/lib/stonith/plugins", "/usr/lib64/stonith/plugins"];
 /// Of a fence device's list: more than a hundred thousand machines.
 pub const LIST_BYTES_MAX: usize = 8 << 20;
 const METADATA_TIMEOUT_MS: u64 = 20_000;
@@ -267,11 +268,7 @@ pub fn validate_with(
     let variables = crate::environment::load(&rhapsody_host::Paths::from_env());
     command.env.extend(variables.into_iter().filter(|(name, _)| name != "PATH"));
     if name.is_stonith() {
-        let mut text = String::from("action=validate-all\n");
-        for (option, value) in options.iter().filter(|(option, _)| option != "action") {
-            text.push_str(&format!("{option}={value}\n"));
-        }
-        command.stdin = Some(text);
+        command.stdin = Some(fence_validation_input(options));
     } else if name.standard == "ocf" {
         words.push("validate-all".to_owned());
         command = ocf_environment(command, name, ocf_root);
@@ -296,6 +293,27 @@ pub fn validate_with(
         }
         _ => Validation::Unknown,
     }
+}
+
+/// The parameters as the agent gets them when it fences: with a target, and without those of the cluster.
+fn fence_validation_input(options: &[(String, String)]) -> String {
+    const TARGET: &str = "validation-target";
+    let get = |name: &str| options.iter().find(|(option, value)| option == name && !value.is_empty());
+    let mut text = format!("action=validate-all\nnodename={TARGET}\n");
+    let argument = get("pcmk_host_argument").map_or("port", |(_, value)| value);
+    let is_plug = matches!(argument, "port" | "plug");
+    let has_target = if is_plug { get("port").or(get("plug")) } else { get(argument) }.is_some();
+    if argument != "none" && !has_target {
+        text.push_str(&format!("{argument}={TARGET}\n"));
+    }
+    for (option, value) in options {
+        let is_ours = matches!(option.as_str(), "action" | "option") || option.starts_with("pcmk_");
+        // A line break would begin another parameter, which could be an action.
+        if !is_ours && !value.is_empty() && !value.contains('\n') && !option.contains('\n') {
+            text.push_str(&format!("{option}={value}\n"));
+        }
+    }
+    text
 }
 
 pub(crate) fn ocf_environment(command: Command, name: &AgentName, ocf_root: &Path) -> Command {
@@ -341,9 +359,18 @@ pub fn ask_fence_agent(command: &mut Command) {
     command.stdout_bytes_max = METADATA_BYTES_MAX;
 }
 
-/// Whether `rhapsody-agent` is this fence agent.
+/// Whether `rhapsody-agent` is this fence agent, or runs it as a plugin of cluster-glue.
 pub fn is_own(fence_agent: &str) -> bool {
-    OWN_FENCE_AGENTS.contains(&fence_agent) || OLD_FENCE_AGENTS.contains(&fence_agent)
+    OWN_FENCE_AGENTS.contains(&fence_agent)
+        || OLD_FENCE_AGENTS.contains(&fence_agent)
+        || GLUE_PLUGINS.iter().any(|directory| is_glue_plugin(Path::new(directory), fence_agent))
+}
+
+fn is_glue_plugin(directory: &Path, name: &str) -> bool {
+    match name.strip_prefix("external/") {
+        Some(script) => plain(script).is_some() && is_program(&directory.join(name)),
+        None => plain(name).is_some() && directory.join(format!("stonith2/{name}.so")).is_file(),
+    }
 }
 
 /// Where the init script `name` would be: a full path, or a file of `directory`.
@@ -513,5 +540,31 @@ mod tests {
             );
             std::fs::remove_dir_all(&root).unwrap();
         }
+    }
+
+    #[test]
+    fn a_fence_agent_validates_with_a_target() {
+        for (name, value, rest) in [
+            ("pcmk_host_map", "n1:a", "port=validation-target\n"),
+            ("plug", "7", "plug=7\n"),
+            ("pcmk_host_argument", "uuid", "uuid=validation-target\n"),
+            ("pcmk_host_argument", "none", ""),
+            ("ip", "a\naction=off", "port=validation-target\n"),
+        ] {
+            let input = fence_validation_input(&[(name.to_owned(), value.to_owned())]);
+            assert_eq!(input, format!("action=validate-all\nnodename=validation-target\n{rest}"));
+        }
+    }
+
+    #[test]
+    fn plugins_of_cluster_glue_are_found_in_their_directory() {
+        let directory = std::env::temp_dir().join(format!("rhapsody-glue-{}", std::process::id()));
+        for file in ["external/ssh", "stonith2/null.so", "other"] {
+            rhapsody_host::files::write_volatile(&directory.join(file), b"", 0o755).unwrap();
+        }
+        let found =
+            ["external/ssh", "null", "ssh", "external/../other"].map(|name| is_glue_plugin(&directory, name));
+        assert_eq!(found, [true, true, false, false]);
+        std::fs::remove_dir_all(directory).unwrap();
     }
 }
