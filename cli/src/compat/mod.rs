@@ -53,6 +53,8 @@ const TOOLS: &[(&str, Tool)] = &[
     ("corosync-cfgtool", corosync::cfgtool::run),
     ("corosync-cmapctl", corosync::cmapctl::run),
     ("corosync-keygen", corosync::keygen::run),
+    ("corosync-qdevice-tool", corosync::qdevice::client),
+    ("corosync-qnetd-tool", corosync::qdevice::server),
     ("corosync-quorumtool", corosync::quorumtool::run),
     ("crm", crate::crm::tool),
     ("crm_attribute", crm_attribute::run),

@@ -13,7 +13,11 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// Looks below `RHAPSODY_ROOT` if that is set: the machine's programs would change the machine's files.
 pub fn find(paths: &Paths, program: &str) -> Result<PathBuf> {
     let mut candidates = FOLDERS.iter().map(|folder| paths.at(folder).join(program));
-    candidates.find(|path| path.is_file()).with_context(|| format!("{program} is not installed on this host"))
+    // Our tool of the same name would ask this daemon again.
+    let is_ours = |path: &PathBuf| path.canonicalize().is_ok_and(|target| target.ends_with("rhapsody"));
+    candidates
+        .find(|path| path.is_file() && !is_ours(path))
+        .with_context(|| format!("{program} is not installed on this host"))
 }
 
 /// The standard output of a program that has succeeded.

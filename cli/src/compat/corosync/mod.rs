@@ -3,5 +3,6 @@
 pub mod cfgtool;
 pub mod cmapctl;
 pub mod keygen;
+pub mod qdevice;
 pub mod quorumtool;
 mod stats;
