@@ -13,8 +13,9 @@ use rhapsody_tls::Seen;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -342,11 +343,16 @@ pub async fn ask_all(app: &Arc<App>, names: &[String], what: &Ask) -> Answers<St
 pub async fn each(app: &Arc<App>, names: &[String], what: impl Fn(&str) -> Ask) -> Answers<String> {
     let names: IndexSet<&String> = names.iter().collect();
     let known = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
+    // A nodelist without names has addresses in their place until the nodes have met.
+    let needs_addresses =
+        names.iter().any(|name| !known.contains_key(*name) && name.parse::<IpAddr>().is_ok());
+    let by_address = if needs_addresses { names_by_address(&known).await } else { HashMap::new() };
     let running: Vec<_> = names
         .iter()
         .map(|name| {
-            let host = known.get(*name)?.clone();
-            let (app, name, what) = (app.clone(), (*name).clone(), what(name));
+            let known_as = if known.contains_key(*name) { *name } else { by_address.get(*name)? };
+            let host = known.get(known_as)?.clone();
+            let (app, name, what) = (app.clone(), known_as.clone(), what(name));
             Some(tokio::spawn(async move { ask(&app, &name, &host, &what).await }))
         })
         .collect();
@@ -361,6 +367,25 @@ pub async fn each(app: &Arc<App>, names: &[String], what: impl Fn(&str) -> Ask) 
     answers
 }
 
+/// The known hosts by the addresses that they resolve to. An address of several hosts names none.
+async fn names_by_address(known: &BTreeMap<String, Host>) -> HashMap<String, String> {
+    let lookups = known.iter().flat_map(|(name, host)| {
+        host.destinations(name).into_iter().map(move |at| async move {
+            let found = tokio::time::timeout(STATUS_TIME, tokio::net::lookup_host((at.addr, at.port))).await;
+            (name, found.into_iter().flatten().flatten().collect::<Vec<_>>())
+        })
+    });
+    let lookups: Vec<_> = lookups.collect();
+    let mut names: HashMap<IpAddr, IndexSet<&String>> = HashMap::new();
+    for (name, addresses) in futures_util::future::join_all(lookups).await {
+        for address in addresses {
+            names.entry(address.ip()).or_default().insert(name);
+        }
+    }
+    names.retain(|_, names| names.len() == 1);
+    names.into_iter().map(|(address, names)| (address.to_string(), names[0].clone())).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -370,5 +395,16 @@ mod tests {
         let at = |addr: &str| url(&Destination { addr: addr.into(), port: 7 }, "remote/auth");
         assert_eq!(at("n1"), "https://n1:7/remote/auth");
         assert_eq!(at("fe80::1"), "https://[fe80::1]:7/remote/auth");
+    }
+
+    #[tokio::test]
+    async fn an_address_names_the_one_host_that_has_it() {
+        let host = |(name, addr): (&str, &str)| {
+            let dest_list = vec![Destination { addr: addr.into(), port: 7 }];
+            (name.to_owned(), Host { dest_list, token: String::new(), cert_sha256: None })
+        };
+        let known = [("a", "localhost"), ("b", "192.0.2.1"), ("c", "192.0.2.1")].map(host).into();
+        let names = names_by_address(&known).await;
+        assert_eq!((names["127.0.0.1"].as_str(), names.get("192.0.2.1")), ("a", None));
     }
 }

@@ -1,7 +1,7 @@
 //! Compares a file with the table in `rhapsody-options`: what it sets that has no effect here.
 
-use crate::settings::yes;
-use crate::{Conf, Problem, Section, Severity};
+use crate::settings::{interfaces, link_number, yes};
+use crate::{Conf, Problem, Section, Settings, Severity};
 use rhapsody_options::{Setting, Support, corosync_option};
 
 /// An option that is set and has no effect.
@@ -66,7 +66,18 @@ impl Conf {
                 found.push(Ignored { path, line, setting, affects_safety });
             }
         }
+        found.extend(self.link_without_addresses(&settings));
         found
+    }
+
+    /// Corosync 2 took a ring's addresses from `bindnetaddr`, also beside a nodelist.
+    fn link_without_addresses(&self, settings: &Settings) -> Option<Ignored> {
+        const PATH: &str = "totem.interface.bindnetaddr";
+        let is_unused = |link| !settings.nodes.is_empty() && settings.link(link).is_none();
+        let unused = interfaces(self).filter(|interface| link_number(interface).is_some_and(is_unused));
+        let (_, _, line) =
+            unused.flat_map(Section::pairs_with_lines).find(|(key, ..)| *key == "bindnetaddr")?;
+        Some(Ignored { path: PATH.to_owned(), line, setting: corosync_option(PATH), affects_safety: false })
     }
 
     /// The first option that forbids a start and that `before` does not have.
@@ -171,5 +182,12 @@ mod tests {
             [("quorum.allow_downscale".to_owned(), true)]
         );
         assert_eq!(found("expected_votes_tracking: 0\nexpected_votes: 1"), []);
+    }
+
+    #[test]
+    fn a_ring_that_the_nodelist_lacks_is_reported() {
+        let ring = "totem {\ninterface {\nringnumber: 1\nbindnetaddr: 198.51.100.0\n}\n}\n";
+        let count = |nodes: &str| Conf::parse(&format!("{nodes}{ring}")).unwrap().ignored().len();
+        assert_eq!([NODES, "", &NODES.replace("ring0", "ring1")].map(count), [1, 0, 0]);
     }
 }

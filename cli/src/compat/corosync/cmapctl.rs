@@ -146,6 +146,11 @@ fn read(name: &str) -> Result<Map, Problem> {
     let conf = target_conf::of_this_host().ok().flatten();
     let conf = conf.ok_or_else(|| failed("corosync.conf of this node cannot be read".to_owned()))?;
     let mut map = configured(&conf);
+    if let Some(written) =
+        crate::settings::corosync_conf().and_then(|path| target_conf::read(path.to_str()?).ok())
+    {
+        totem_as_written(&mut map, &written);
+    }
     runtime(&mut map, &members.0, &members.1, &quorum);
     totem_timings(&mut map, conf.settings().token_ms);
     Ok(map)
@@ -158,6 +163,12 @@ fn configured(conf: &Conf) -> Map {
         section_keys(section, section.name(), &mut map);
     }
     map
+}
+
+/// A file whose nodes find each other is in force in a newer form, which scripts do not expect.
+fn totem_as_written(map: &mut Map, written: &Conf) {
+    let is_option = |key: &str| key.starts_with("totem.") && key != "totem.config_version";
+    map.extend(configured(written).into_iter().filter(|(key, _)| is_option(key)));
 }
 
 fn section_keys(section: &Section, prefix: &str, map: &mut Map) {
@@ -259,5 +270,13 @@ mod tests {
                 "totem.version (u32) = 2",
             ]
         );
+    }
+
+    #[test]
+    fn the_transport_is_that_of_the_file() {
+        let conf = |options: &str| Conf::parse(&format!("totem {{\n{options}\n}}\n")).unwrap();
+        let mut map = configured(&conf("transport: knet\nconfig_version: 3"));
+        totem_as_written(&mut map, &conf("transport: udpu\nconfig_version: 1"));
+        assert_eq!([&map["totem.transport"].1, &map["totem.config_version"].1], ["udpu", "3"]);
     }
 }
