@@ -2,6 +2,7 @@
 
 use rhapsody_cib::{Cib, ids};
 use rhapsody_xml::{Document, Element};
+use std::collections::{HashMap, HashSet, VecDeque};
 
 /// What has an id, besides resources and constraints, which have one already.
 const NAMED: &[&str] = &[
@@ -29,10 +30,11 @@ const NAMED: &[&str] = &[
 /// Gives ids to `top` and all below it; `prefix` is what the ids of its parts begin with.
 pub fn fill(cib: &mut Cib, top: Element, prefix: &str) {
     let mut todo = vec![(top, prefix.to_owned())];
+    let mut free = FreeIds::default();
     while let Some((e, prefix)) = todo.pop() {
         let tag = cib.name(e).to_owned();
         if NAMED.contains(&tag.as_str()) && !cib.has_attr(e, "id") && !cib.has_attr(e, "id-ref") {
-            let id = unique(&base(cib, e, &tag, &prefix), &tag, cib);
+            let id = free.take(base(cib, e, &tag, &prefix), &tag, cib);
             cib.set_attr(e, "id", &id);
         }
         let own = cib.attr(e, "id").filter(|_| e != top || tag != "node").map(str::to_owned);
@@ -59,15 +61,39 @@ fn base(doc: &Document, e: Element, tag: &str, prefix: &str) -> String {
     }
 }
 
-/// Recipients are counted from 1 in any case, everything else from 0 when its name is taken.
-fn unique(base: &str, tag: &str, doc: &Document) -> String {
-    let is_free = |id: &str| ids::find(doc, id).is_none();
-    let first = if tag == "recipient" { 1 } else { 0 };
-    if tag != "recipient" && is_free(base) {
-        return base.to_owned();
+/// Finds ids for the parts of one object, in a time that is linear in their number.
+#[derive(Default)]
+struct FreeIds {
+    /// By base, the first number that has not been tried.
+    next: HashMap<String, u64>,
+    searches: usize,
+    taken: Option<HashSet<String>>,
+}
+
+impl FreeIds {
+    /// For a small object, searching the document is cheaper than indexing it.
+    const SEARCHES_MAX: usize = 64;
+
+    /// Recipients are counted from 1 in any case, everything else from 0 when its name is taken.
+    fn take(&mut self, base: String, tag: &str, doc: &Document) -> String {
+        if tag != "recipient" && self.claim(&base, doc) {
+            return base;
+        }
+        let first = self.next.get(&base).copied().unwrap_or(u64::from(tag == "recipient"));
+        // Ends: there are only as many taken ids as elements.
+        let mut numbered = (first..).map(|n| (n, format!("{base}-{n}")));
+        let (number, id) = numbered.find(|(_, id)| self.claim(id, doc)).unwrap_or_default();
+        self.next.insert(base, number + 1);
+        id
     }
-    // Ends: there are only as many taken ids as elements.
-    (first..).map(|n: u64| format!("{base}-{n}")).find(|id| is_free(id)).unwrap_or_default()
+
+    fn claim(&mut self, id: &str, doc: &Document) -> bool {
+        self.searches += 1;
+        if self.searches <= Self::SEARCHES_MAX {
+            return ids::find(doc, id).is_none();
+        }
+        self.taken.get_or_insert_with(|| ids::taken(doc)).insert(id.to_owned())
+    }
 }
 
 /// What an element is, for finding it again in another version of its object.
@@ -85,13 +111,14 @@ fn key(doc: &Document, e: Element) -> String {
 pub fn inherit(cib: &mut Cib, old: Element, new: Element) {
     let mut todo = vec![(old, new)];
     while let Some((old, new)) = todo.pop() {
-        let mut theirs: Vec<Element> = cib.children(old).collect();
+        let mut theirs: HashMap<_, VecDeque<Element>> = HashMap::new();
+        for other in cib.children(old) {
+            theirs.entry((cib.name(other).to_owned(), key(cib, other))).or_default().push_back(other);
+        }
         let mine: Vec<Element> = cib.children(new).collect();
         for child in mine {
-            let same =
-                |other: &Element| cib.name(*other) == cib.name(child) && key(cib, *other) == key(cib, child);
-            let Some(at) = theirs.iter().position(same) else { continue };
-            let other = theirs.remove(at);
+            let same = theirs.get_mut(&(cib.name(child).to_owned(), key(cib, child)));
+            let Some(other) = same.and_then(VecDeque::pop_front) else { continue };
             let id = cib.attr(other, "id").map(str::to_owned);
             if let Some(id) = id.filter(|_| !cib.has_attr(child, "id") && !cib.has_attr(child, "id-ref")) {
                 // One id cannot be there twice, not even for a moment.
@@ -101,4 +128,16 @@ pub fn inherit(cib: &mut Cib, old: Element, new: Element) {
             todo.push((other, child));
         }
     }
+}
+
+#[test]
+fn each_id_takes_a_constant_number_of_searches() {
+    let mut doc = Document::parse("<rule id='e-500'/>").unwrap();
+    let mut free = FreeIds::default();
+    for _ in 0..1000 {
+        let id = free.take("e".to_owned(), "expression", &doc);
+        let expression = doc.append(doc.root(), "expression");
+        doc.set_attr(expression, "id", &id);
+    }
+    assert_eq!((free.searches, free.next["e"]), (2000, 1000));
 }
