@@ -191,8 +191,8 @@ changes! {
     RESOURCE_UPDATE "rhapsody.resource.update" Write resource::update::run: resource::update::Request, |r, _| any(&r.resource_id);
     RESOURCE_UPDATE_META "resource.update_meta" Write resource::update::meta: resource::update::MetaRequest, |r, _| any(&r.resource_id);
     RESOURCE_UTILIZATION "rhapsody.resource.utilization" Write node::attribute::resource: node::attribute::Request, nothing;
-    STONITH_CREATE "stonith.create" Write stonith::create::run: stonith::create::Request, nothing;
-    STONITH_CREATE_IN_GROUP "stonith.create_in_group" Write stonith::create::in_group: stonith::create::InGroup, nothing;
+    STONITH_CREATE "stonith.create" Write stonith::create::run: stonith::create::Request, |r, cib| started(&r.stonith_id, cib);
+    STONITH_CREATE_IN_GROUP "stonith.create_in_group" Write stonith::create::in_group: stonith::create::InGroup, |r, cib| started(&r.device.stonith_id, cib);
     STONITH_LEVEL_ADD "rhapsody.stonith.level_add" Write stonith::level::add: stonith::level::AddRequest, nothing;
     STONITH_LEVEL_REMOVE "rhapsody.stonith.level_remove" Write stonith::level::remove: stonith::level::RemoveRequest, nothing;
     TAG_CREATE "rhapsody.tag.create" Write tag::create: tag::CreateRequest, nothing;

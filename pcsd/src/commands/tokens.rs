@@ -19,7 +19,8 @@ pub async fn deauth(ctx: &Ctx, params: DropTokens) -> Done {
 
 /// A token made elsewhere works here from now on, for hacluster.
 pub async fn accept_token(ctx: &Ctx, params: AcceptToken) -> Done {
-    const BYTES: std::ops::RangeInclusive<usize> = 16..=256;
+    // The longest is a file of 256 bytes in base64.
+    const BYTES: std::ops::RangeInclusive<usize> = 16..=344;
     let token = params.token.trim();
     if !BYTES.contains(&token.len()) || !token.chars().all(|c| c.is_ascii_graphic() && c != ';') {
         return Err(ctx.stop(messages::invalid_token(*BYTES.start(), *BYTES.end())));

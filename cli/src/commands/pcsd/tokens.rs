@@ -3,8 +3,10 @@
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rhapsody_rest as rest;
 use rhapsody_rest::hosts::{AcceptToken, DropTokens};
+use rhapsody_text::input::{self, Kind};
 
 pub fn deauth(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::PCSD_DEAUTH, &DropTokens { tokens: words.to_vec() })
@@ -19,9 +21,30 @@ pub fn accept_token(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::PCSD_ACCEPT_TOKEN, &AcceptToken { token })
 }
 
-/// What a file holds, without the end of its line.
+/// As in pcs.
+const FILE_BYTES_MAX: usize = 256;
+
 pub fn read_token(path: &str) -> Result<String, Failure> {
-    let text = rhapsody_host::text_file::read_settings(path)
-        .map_err(|error| Failure::Message(format!("Unable to read file '{path}': {error}")))?;
-    Ok(text.trim_end_matches(['\r', '\n']).to_owned())
+    let unreadable = |error: String| Failure::Message(format!("Unable to read file '{path}': {error}"));
+    let bytes = input::binary_file(path, Kind::Settings.bytes_max())
+        .map_err(|error| unreadable(error.to_string()))?;
+    token_of(&bytes).ok_or_else(|| unreadable(format!("a token has at most {FILE_BYTES_MAX} bytes")))
+}
+
+/// A line that fits into a cookie is the token itself. Other bytes are encoded as pcs encodes them.
+fn token_of(bytes: &[u8]) -> Option<String> {
+    match input::stream(bytes, Kind::Settings) {
+        Ok(text) if text.trim().chars().all(|c| c.is_ascii_graphic() && c != ';') => {
+            Some(text.trim().to_owned())
+        }
+        _ => (bytes.len() <= FILE_BYTES_MAX).then(|| BASE64_STANDARD.encode(bytes)),
+    }
+}
+
+#[test]
+fn any_bytes_make_a_token() {
+    assert_eq!(token_of(b"plain-text\r\n").unwrap(), "plain-text");
+    assert_eq!(token_of(b"a;b").unwrap(), "YTti");
+    assert_eq!(token_of(&[0xff; 3]).unwrap(), "////");
+    assert_eq!(token_of(&[0xff; 257]), None);
 }

@@ -41,7 +41,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "unblock", options: &["--force", "--yes"], run: votes::unblock },
         Verb {
             words: "update",
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
+            options: &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
             run: update::run,
         },
     ],

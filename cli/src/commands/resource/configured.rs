@@ -29,16 +29,19 @@ pub fn configured(context: &mut Context) -> Result<Resources, Failure> {
     context.run(table::RESOURCE_GET_CONFIGURED_RESOURCES, &Default::default())
 }
 
-/// Fence devices have their own commands.
-pub(super) fn refuse_stonith(context: &mut Context, words: &[String], instead: Option<&str>) -> Done {
-    let any = match context.cib()? {
+pub(super) fn has_stonith(context: &mut Context, words: &[String]) -> Result<bool, Failure> {
+    Ok(match context.cib()? {
         Some(cib) => words.iter().any(|id| tree::find(cib, id).is_some_and(|r| tree::is_stonith(cib, r))),
         None => {
             let all = configured(context)?;
             words.iter().any(|word| is_stonith(&all, word))
         }
-    };
-    if !any {
+    })
+}
+
+/// Fence devices have their own commands.
+pub(super) fn refuse_stonith(context: &mut Context, words: &[String], instead: Option<&str>) -> Done {
+    if !has_stonith(context, words)? {
         return Ok(());
     }
     Err(Failure::Message(match instead {

@@ -13,8 +13,45 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    super::refuse_stonith(context, &words[..1], Some("update"))?;
+    warn_of_stonith(context, words, "update")?;
     run(context, words)
+}
+
+/// Automation written for pcs 0.11 changes fence devices with these commands. `words` begin with the id.
+fn warn_of_stonith(context: &mut Context, words: &[String], verb: &str) -> Done {
+    if words.len() == 1 {
+        return super::refuse_stonith(context, words, Some(verb));
+    }
+    if super::configured::has_stonith(context, &words[..1])? {
+        eprintln!(
+            "Deprecation Warning: '{}' is a fence device, please use 'stonith {verb}' instead",
+            words[0]
+        );
+    }
+    Ok(())
+}
+
+/// Scripts give `update` the words of `create`. Another agent is refused, as it would not be applied.
+fn without_agent<'a>(context: &mut Context, id: &str, words: &'a [String]) -> Result<&'a [String], Failure> {
+    let Some((word, rest)) = words.split_first().filter(|(word, _)| !word.contains('=')) else {
+        return Ok(words);
+    };
+    let all = super::configured(context)?;
+    let Some(agent) = all.primitives.iter().find(|found| found.id == id).map(|found| &found.agent_name)
+    else {
+        return Ok(words);
+    };
+    let provider = agent.provider.as_ref().map(|provider| format!("{provider}:")).unwrap_or_default();
+    let name = format!("{}:{provider}{}", agent.standard, agent.kind);
+    if word.replace("::", ":") == name || word.eq_ignore_ascii_case(&agent.kind) {
+        return Ok(rest);
+    }
+    if word.contains(':') {
+        return Err(Failure::Message(format!(
+            "the agent of '{id}' is {name}; to use {word}, delete it and create it again"
+        )));
+    }
+    Ok(words)
 }
 
 /// The same for resources and fence devices.
@@ -31,7 +68,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     wait::refuse_on_file(context)?;
     let request = Request {
         resource_id: id.clone(),
-        instance_attributes: grammar::pairs(&parts.head)?,
+        instance_attributes: grammar::pairs(without_agent(context, id, &parts.head)?)?,
         meta_attributes: grammar::pairs(&parts.flat("meta"))?,
         operations,
         enable_agent_self_validation: context.options.has("--agent-validation"),
@@ -72,7 +109,7 @@ fn operation(name: &str, options: &[String]) -> Result<Pairs, Failure> {
 
 pub fn meta(context: &mut Context, words: &[String]) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
-    super::refuse_stonith(context, std::slice::from_ref(id), Some("meta"))?;
+    warn_of_stonith(context, words, "meta")?;
     if rest.is_empty() {
         return Err(usage());
     }

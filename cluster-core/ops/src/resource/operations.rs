@@ -65,7 +65,11 @@ pub fn check(work: &mut Work<'_>, given: &mut [OperationOptions], metadata: Opti
     }
     let names: Vec<String> = given.iter().filter_map(|operation| operation.get("name").cloned()).collect();
     if let Some(metadata) = metadata {
-        let allowed: Vec<&str> = metadata.actions.iter().map(|action| action.name.as_str()).collect();
+        let mut allowed: Vec<&str> = metadata.actions.iter().map(|action| action.name.as_str()).collect();
+        // The cluster starts and stops a fence device without its agent, which so does not list these.
+        if metadata.name.starts_with("stonith:") {
+            allowed.extend(["start", "stop"].into_iter().filter(|name| !metadata.has_action(name)));
+        }
         check_names(&names, &allowed, force, &mut work.reports);
     }
     if given.iter().any(|operation| option(operation, "on-fail") == Some("demote")) && !work.failed() {
