@@ -10,16 +10,18 @@ use rhapsody_agents_catalog::Agents;
 use rhapsody_api::report::Level;
 use rhapsody_api::task::{TaskFinish, TaskResult};
 use rhapsody_cib::Cib;
-use rhapsody_crm::{Input, Node};
+use rhapsody_crm::{Input, Node, Sbd};
 use rhapsody_host::Paths;
 use rhapsody_ops::Call;
 use rhapsody_ops::property::set::risk_of_quorum_policy;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
+use rhapsody_rest::daemons::{sbd_devices, sbd_settings};
 use rhapsody_rest::files::ConfOf;
 use rhapsody_rest::hosts::{AcceptToken, Change};
 use rhapsody_rest::journal::InputOf;
 use rhapsody_rest::resource::Removed;
+use rhapsody_watchdog::disk::Disk;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use serde::Serialize;
@@ -123,6 +125,41 @@ fn result_of(command: &str, task: TaskResult) -> Result<Value, String> {
 }
 
 impl rhapsody_crm::Host for Here {
+    fn sbd(&mut self) -> Result<Sbd, String> {
+        let states = self.ask(rest::SBD_STATUS, &Nothing {}, QUESTION)?;
+        if states.values().all(|state| state.enabled != Some(true)) {
+            return Err("sbd is not enabled; 'rhapsody stonith sbd enable' sets it up".to_owned());
+        }
+        let mut sbd =
+            Sbd { in_use: states.values().any(|state| state.running != Some(false)), ..Sbd::default() };
+        for (index, (node, text)) in
+            self.ask(rest::SBD_CONFIG, &Nothing {}, QUESTION)?.into_iter().enumerate()
+        {
+            let settings =
+                sbd_settings(&text.ok_or_else(|| format!("cannot read the sbd configuration of {node}"))?);
+            if index > 0 && sbd.disks != sbd_devices(&settings) {
+                return Err(
+                    "the nodes have different paths for their disks; use 'rhapsody stonith sbd enable'"
+                        .to_owned(),
+                );
+            }
+            sbd.disks = sbd_devices(&settings);
+            sbd.watchdogs.extend(settings.get("SBD_WATCHDOG_DEV").map(|path| (node, path.clone())));
+        }
+        // A failed disk is the usual reason to add or remove one.
+        if let Some(header) = sbd.disks.iter().find_map(|path| Disk::open(path).ok()?.header().ok()) {
+            let of = header.timeouts;
+            let all = [
+                ("watchdog", of.watchdog_s),
+                ("allocate", of.allocate_s),
+                ("loop", of.loop_s),
+                ("msgwait", of.msgwait_s),
+            ];
+            sbd.timeouts = all.map(|(name, seconds)| (format!("{name}-timeout"), seconds)).into();
+        }
+        Ok(sbd)
+    }
+
     fn read(&mut self) -> Result<Cib, String> {
         self.store()?.cib().map_err(|problem| problem.text)
     }

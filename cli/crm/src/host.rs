@@ -24,7 +24,22 @@ pub struct Node {
     pub is_here: bool,
 }
 
+/// sbd as the nodes have it configured.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Sbd {
+    /// Node and device, where one is named.
+    pub watchdogs: Vec<(String, String)>,
+    pub disks: Vec<String>,
+    /// Those of the first readable disk, by their names in `stonith sbd device setup`.
+    pub timeouts: Vec<(String, u32)>,
+    /// Some node runs it, or may.
+    pub in_use: bool,
+}
+
 pub trait Host {
+    fn sbd(&mut self) -> Result<Sbd, String> {
+        Err("sbd needs a live cluster".to_owned())
+    }
     /// The configuration and status as they are now.
     fn read(&mut self) -> Result<Cib, String>;
     /// Makes of the configuration what `change` makes of it; that is asked again when somebody else is faster.

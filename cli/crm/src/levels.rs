@@ -70,6 +70,7 @@ pub static ROOT: Level = Level {
         &options::LEVEL,
         &ra::LEVEL,
         &resource::LEVEL,
+        &crate::sbd::LEVEL,
         &elsewhere::SITE,
     ],
 };

@@ -31,6 +31,7 @@ mod remote;
 mod report;
 mod resource;
 pub mod say;
+mod sbd;
 mod scratch;
 mod script;
 mod settings;
@@ -45,7 +46,7 @@ mod tests;
 
 pub mod host;
 
-pub use host::{Host, Input, Node};
+pub use host::{Host, Input, Node, Sbd};
 
 use rhapsody_text::input;
 use settings::Settings;
@@ -158,7 +159,10 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
     if !rest.is_empty() {
         shell.interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
         shell.one_shot = true;
-        let failed = tell(shell.run(rest));
+        let is_xml = rest.iter().any(|word| word.starts_with('<'));
+        let words =
+            if is_xml { rest.to_vec() } else { rest.iter().map(|word| script::unquoted(word)).collect() };
+        let failed = tell(shell.run(&words));
         shell.one_shot = false;
         // Words that end at a level enter it.
         if failed || shell.path.is_empty() {

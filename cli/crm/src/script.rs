@@ -65,6 +65,18 @@ pub fn commands(text: &str) -> Result<Vec<Command>, (Place, String)> {
     Ok(found)
 }
 
+/// An argument without the quotes that a program which uses no shell has put around it or its value. As in crmsh,
+/// an argument with a blank is taken as it is.
+pub fn unquoted(argument: &str) -> String {
+    let inside = |at: usize| {
+        let (name, quote) = (&argument[..at], &argument[at..=at]);
+        let value = argument[at + 1..].strip_suffix(quote).filter(|value| !value.contains(quote))?;
+        let is_name = name.is_empty() || name.find('=').or(name.find(':')) == Some(at - 1);
+        (is_name && !argument.contains(' ')).then(|| format!("{name}{value}"))
+    };
+    argument.find(['\'', '"']).and_then(inside).unwrap_or_else(|| argument.to_owned())
+}
+
 /// Whether `shown` is read as the one word `meant`, without a complaint.
 pub fn reads_as(shown: &str, meant: &str) -> bool {
     let mut is_quiet = true;
@@ -147,5 +159,16 @@ mod tests {
     fn pasted_text_is_understood_or_named() {
         assert_eq!(read("a\u{a0}b \"–c\""), "1:a|b|–c");
         assert!(read("a \\\n rule –inf:").starts_with("2.7: the typographic dash – (U+2013)"));
+    }
+
+    #[test]
+    fn quotes_around_an_argument_or_its_value_are_removed() {
+        assert_eq!(
+            ["a='b'", "a=\"b='c'\"", "'#uname'", "a=''", "ref:'é'"].map(unquoted),
+            ["a=b", "a=b='c'", "#uname", "a=", "ref:é"]
+        );
+        for kept in ["a='b c'", "a=it's", "'", "a={\"k\":1}", "xpath://a[@id='b']", "a=b='c'", "a='b','c'"] {
+            assert_eq!(unquoted(kept), kept);
+        }
     }
 }
