@@ -56,6 +56,18 @@ unsafe fn close_between(first: RawFd, last: RawFd) -> io::Result<()> {
     if done == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
+/// The status, as from `wait`, of a process that another has reaped. Linux keeps it from 6.15 on.
+pub fn exit_status(pidfd: &OwnedFd) -> Option<i32> {
+    let wanted = u64::from(libc::PIDFD_INFO_EXIT);
+    // SAFETY: the structure has only integers, and the request tells the kernel its size.
+    unsafe {
+        let mut info: libc::pidfd_info = std::mem::zeroed();
+        info.mask = wanted;
+        let done = libc::ioctl(std::os::fd::AsRawFd::as_raw_fd(pidfd), libc::PIDFD_GET_INFO, &raw mut info);
+        (done == 0 && info.mask & wanted != 0).then_some(info.exit_code)
+    }
+}
+
 /// Ends this process without destructors or exit handlers.
 pub fn exit_now(code: i32) -> ! {
     // SAFETY: `_exit` has no preconditions.

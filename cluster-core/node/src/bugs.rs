@@ -37,6 +37,8 @@ pub enum Bug {
     IgnoresLastManStanding,
     /// A fabric-fenced node that rejoins is unfenced only when a resource is to start there.
     UnfencesLazily,
+    /// A failed notification aborts the transition, so that the next one repeats it.
+    RetriesNotifications,
 }
 
 /// Whether the simulation has planted this bug in a node's [`Config`](crate::Config).

@@ -1,5 +1,8 @@
 //! Maps the names in the operation history to configured resources.
 
+pub(crate) mod relations;
+pub(crate) mod settings;
+
 use crate::Cib;
 use rhapsody_cib::{Element, boolean, nvpair};
 use std::collections::BTreeSet;
@@ -7,6 +10,16 @@ use std::collections::BTreeSet;
 /// Without the number of an instance.
 pub(crate) fn base(id: &str) -> &str {
     id.split_once(':').map_or(id, |(base, _)| base)
+}
+
+/// All primitives, with their ids.
+pub(crate) fn primitives(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
+    let all = cib.resources().into_iter().flat_map(|all| cib.descendants(all));
+    all.filter(|e| cib.name(*e) == "primitive").filter_map(|e| Some((cib.attr(e, "id")?, e)))
+}
+
+pub(crate) fn primitive(cib: &Cib, history: &str) -> Option<Element> {
+    primitives(cib).find(|(id, _)| *id == base(history)).map(|(_, e)| e)
 }
 
 /// Whether something is configured that this is the history of.

@@ -186,6 +186,7 @@ impl Shell {
         for known in greeting.operations {
             self.finished_already(known);
         }
+        self.machine.stopped().for_each(|resource| self.service_events.watch_stopped(&resource));
         self.machine.monitored().for_each(|(resource, params)| self.service_events.watch(resource, params));
     }
 }

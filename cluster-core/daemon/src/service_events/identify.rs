@@ -43,6 +43,9 @@ pub struct Candidate {
     parent: u32,
     /// The resource whose agent has started it. A program that sets its process title erases this.
     resource: Option<String>,
+    pid_file: Option<PathBuf>,
+    /// As from `wait`, if it is a zombie.
+    pub status: Option<i32>,
 }
 
 impl Candidate {
@@ -52,7 +55,20 @@ impl Candidate {
         let (name, fields) = stat.split_once('(')?.1.rsplit_once(')')?;
         let field = |number: usize| fields.split_ascii_whitespace().nth(number - 3);
         let process = Process { pid, started: field(22)?.parse().ok()? };
-        Some(Candidate { process, name: name.to_owned(), parent: field(4)?.parse().ok()?, resource: None })
+        let status = field(52).filter(|_| field(3) == Some("Z")).and_then(|status| status.parse().ok());
+        Some(Candidate {
+            process,
+            name: name.to_owned(),
+            parent: field(4)?.parse().ok()?,
+            resource: None,
+            pid_file: None,
+            status,
+        })
+    }
+
+    /// A daemon removes its pid file when it stops cleanly.
+    pub fn has_removed_pid_file(&self) -> bool {
+        self.pid_file.as_ref().is_some_and(|file| !file.exists())
     }
 }
 
@@ -125,7 +141,8 @@ fn pid_files(directory: &Path, depth: usize) -> Vec<PathBuf> {
 }
 
 fn read_pid_file(path: &Path) -> Option<Candidate> {
-    Candidate::read(head(path, 32)?.split_ascii_whitespace().next()?.parse().ok()?)
+    let found = Candidate::read(head(path, 32)?.split_ascii_whitespace().next()?.parse().ok()?)?;
+    Some(Candidate { pid_file: Some(path.to_owned()), ..found })
 }
 
 /// The beginning of a regular file. A service's user may put a FIFO or a link to a device in place of its pid file.
@@ -155,6 +172,8 @@ mod tests {
             name: name.into(),
             parent: 1,
             resource: resource.map(Into::into),
+            pid_file: None,
+            status: None,
         });
         let inventory = Inventory { daemons: daemons.into(), pid_files: Vec::new() };
         for (resource, agent, want) in [

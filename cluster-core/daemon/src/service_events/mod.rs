@@ -1,4 +1,6 @@
-//! Watches monitored resources for signs of a failure: a process exits, a unit stops, an address or a carrier is lost.
+//! Watches monitored resources for signs of a failure: a process crashes, a unit fails, an address or a carrier is lost.
+//! A clean stop is no event, because whoever stopped the service may be about to start it. Stopped units are watched for
+//! a start.
 //!
 //! An event only makes the node run the resource's monitor early. A wrong event therefore costs one monitor, and a
 //! missed one leaves the failure to the interval. Each source has its own thread, so that none delays another.
@@ -9,6 +11,7 @@ mod processes;
 mod source;
 mod units;
 
+use crate::systemd::subscription::Change;
 use crate::systemd::unit;
 use rhapsody_node::Operation;
 use rhapsody_transition::ActionResource;
@@ -38,7 +41,12 @@ impl ServiceEvents {
     pub fn on_operation(&mut self, operation: &Operation) {
         match operation.task.as_str() {
             "monitor" if operation.interval_ms > 0 => self.watch(&operation.resource, &operation.params),
-            "start" | "stop" | "promote" | "demote" | "migrate_to" => self.forget(&operation.resource.id),
+            "monitor" => self.watch_stopped(&operation.resource),
+            "stop" => {
+                self.forget(&operation.resource.id);
+                self.watch_stopped(&operation.resource);
+            }
+            "start" | "promote" | "demote" | "migrate_to" => self.forget(&operation.resource.id),
             _ => {}
         }
     }
@@ -50,7 +58,7 @@ impl ServiceEvents {
         };
         match (resource.class.as_str(), &mut self.units) {
             ("systemd" | "service", Some(units)) => {
-                units.watch(&resource.id, unit::full_name(&resource.agent))
+                units.watch(&resource.id, (unit::full_name(&resource.agent), Change::Failed))
             }
             ("ocf" | "lsb" | "service", _) => {
                 self.processes.watch(&resource.id, identify::Service::new(&resource.agent, params()));
@@ -61,6 +69,12 @@ impl ServiceEvents {
                 }
             }
             _ => {}
+        }
+    }
+
+    pub fn watch_stopped(&mut self, resource: &ActionResource) {
+        if let ("systemd" | "service", Some(units)) = (resource.class.as_str(), &mut self.units) {
+            units.watch(&resource.id, (unit::full_name(&resource.agent), Change::Started));
         }
     }
 

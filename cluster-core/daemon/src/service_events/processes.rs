@@ -1,9 +1,11 @@
-//! Reports the exit of a service's main process, by pidfd.
+//! Reports the crash of a service's main process, by pidfd.
 
 use super::identify::{Candidate, Inventory, Service};
 use super::source::{Report, Source, is_readable};
 use std::collections::BTreeMap;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 const PER_RESOURCE_MAX: usize = 8;
@@ -34,6 +36,7 @@ struct Watch {
 struct Exit {
     resource: String,
     of: Candidate,
+    pidfd: OwnedFd,
     at: Instant,
     is_reported: bool,
 }
@@ -60,8 +63,8 @@ impl Source for Processes {
     fn check(&mut self, report: &Report) -> Option<Instant> {
         let now = Instant::now();
         for (resource, watch) in &mut self.watches {
-            for (of, _) in watch.processes.extract_if(.., |(_, pidfd)| is_readable(pidfd)) {
-                self.exits.push(Exit { resource: resource.clone(), of, at: now, is_reported: false });
+            for (of, pidfd) in watch.processes.extract_if(.., |(_, pidfd)| is_readable(pidfd)) {
+                self.exits.push(Exit { resource: resource.clone(), of, pidfd, at: now, is_reported: false });
                 watch.monitors = 0;
             }
         }
@@ -105,7 +108,12 @@ impl Exit {
     /// Returns whether to check again.
     fn report_if_due(&mut self, report: &Report) -> bool {
         let Candidate { process, name, .. } = &self.of;
-        let is_zombie = Candidate::read(process.pid).is_some_and(|now| now.process == *process);
+        let zombie = Candidate::read(process.pid).filter(|now| now.process == *process);
+        let is_zombie = zombie.is_some();
+        let status = zombie.and_then(|zombie| zombie.status).or_else(|| crate::sys::exit_status(&self.pidfd));
+        if status.map_or_else(|| self.of.has_removed_pid_file(), is_clean) {
+            return false;
+        }
         if !is_zombie || (!self.is_reported && self.at.elapsed() >= REAP_WAIT) {
             report(&self.resource, format!("process {} ({name}) exited", process.pid));
             self.is_reported = true;
@@ -114,10 +122,42 @@ impl Exit {
     }
 }
 
+/// Whether the process ended by itself without an error, or on request. Shells and Java turn SIGTERM into an exit code.
+fn is_clean(status: i32) -> bool {
+    let status = ExitStatus::from_raw(status);
+    status.success()
+        || status.code() == Some(128 + libc::SIGTERM)
+        || matches!(status.signal(), Some(libc::SIGTERM | libc::SIGINT))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use std::sync::{Arc, mpsc};
+
+    #[test]
+    fn a_clean_stop_is_not_reported() {
+        for is_reaped in [false, true] {
+            let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
+            let file = std::env::temp_dir().join(format!("rhapsody-clean-{}", child.id()));
+            std::fs::write(&file, child.id().to_string()).unwrap();
+            let report: Report = Arc::new(|_, reason| panic!("{reason}"));
+            let mut source = Processes::default();
+            source.watch("a".into(), Service::new("x", [("pidfile", file.to_str().unwrap())].into_iter()));
+            source.check(&report);
+            assert_eq!(source.descriptors().len(), 1);
+
+            std::fs::remove_file(file).unwrap();
+            let process = rhapsody_host::Process::of(child.id()).unwrap();
+            process.signal(rustix::process::Signal::TERM);
+            assert!(process.wait_dead(Duration::from_secs(10)));
+            if is_reaped {
+                child.wait().unwrap();
+            }
+            assert_eq!(source.check(&report), None);
+            child.wait().unwrap();
+        }
+    }
 
     #[test]
     fn a_zombie_is_reported_again_when_it_is_reaped() {

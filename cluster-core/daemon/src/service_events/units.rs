@@ -1,7 +1,7 @@
-//! Reports a systemd unit that stops being active.
+//! Reports a systemd unit that fails, or starts where it should be stopped.
 
 use super::source::{Report, Source, is_readable};
-use crate::systemd::subscription::Subscription;
+use crate::systemd::subscription::{Change, Subscription};
 use std::collections::BTreeMap;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
@@ -11,22 +11,24 @@ const RECONNECT: Duration = Duration::from_millis(500);
 
 #[derive(Default)]
 pub struct Units {
-    /// The unit of each resource.
-    watches: BTreeMap<String, String>,
+    /// The unit of each resource, and the change to report.
+    watches: BTreeMap<String, (String, Change)>,
     subscription: Option<Subscription>,
 }
 
 impl Source for Units {
     const THREAD: &'static str = "watch-units";
-    type Target = String;
+    type Target = (String, Change);
 
-    fn watch(&mut self, resource: String, unit: String) {
+    fn watch(&mut self, resource: String, (unit, change): Self::Target) {
         self.subscription.take_if(|subscription| subscription.add(&unit).is_err());
-        self.watches.insert(resource, unit);
+        self.watches.insert(resource, (unit, change));
     }
 
     fn forget(&mut self, resource: &str) {
-        if let Some((unit, subscription)) = self.watches.remove(resource).zip(self.subscription.as_mut()) {
+        if let Some(((unit, _), subscription)) = self.watches.remove(resource).zip(self.subscription.as_mut())
+            && self.watches.values().all(|(other, _)| *other != unit)
+        {
             subscription.remove(&unit);
         }
     }
@@ -47,11 +49,15 @@ impl Source for Units {
 
 impl Units {
     fn receive(&self, subscription: Option<Subscription>, report: &Report) -> anyhow::Result<Subscription> {
-        let mut subscription = subscription.map_or_else(|| Subscription::open(self.watches.values()), Ok)?;
+        let mut subscription = subscription
+            .map_or_else(|| Subscription::open(self.watches.values().map(|(unit, _)| unit)), Ok)?;
         if is_readable(&subscription)
-            && let Some((unit, state)) = subscription.receive()?
+            && let Some((unit, change)) = subscription.receive()?
         {
-            for (resource, _) in self.watches.iter().filter(|(_, watched)| **watched == unit) {
+            let state = if change == Change::Failed { "failed" } else { "active" };
+            for (resource, _) in
+                self.watches.iter().filter(|(_, watched)| watched.0 == unit && watched.1 == change)
+            {
                 report(resource, format!("{unit} changed to '{state}'"));
             }
         }

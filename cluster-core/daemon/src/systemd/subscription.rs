@@ -17,7 +17,40 @@ struct Unit {
     path: Option<String>,
     /// The serial of the latest call about it.
     call: u32,
-    is_active: bool,
+    /// Likewise of the question for its job, which goes before that for its state.
+    job_call: Option<u32>,
+    has_job: bool,
+    phase: Phase,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Change {
+    /// It has failed although nobody was stopping it.
+    Failed,
+    Started,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Phase {
+    Active,
+    /// It is going down without a job.
+    Ending,
+    Down,
+}
+
+impl Phase {
+    fn advance(&mut self, state: &str, has_job: bool) -> Option<Change> {
+        let (next, change) = match state {
+            _ if is_active(state) => (Phase::Active, (*self != Phase::Active).then_some(Change::Started)),
+            // Many services answer a stop with an exit code that systemd calls a failure.
+            _ if has_job || *self == Phase::Down => (Phase::Down, None),
+            "deactivating" => (Phase::Ending, None),
+            "inactive" => (Phase::Down, None),
+            _ => (Phase::Down, Some(Change::Failed)),
+        };
+        *self = next;
+        change
+    }
 }
 
 impl Subscription {
@@ -32,7 +65,10 @@ impl Subscription {
     pub fn add(&mut self, unit: &str) -> anyhow::Result<()> {
         if !self.units.contains_key(unit) {
             let call = self.bus.send(MANAGER, "LoadUnit", &[unit])?;
-            self.units.insert(unit.to_owned(), Unit { path: None, call, is_active: true });
+            self.units.insert(
+                unit.to_owned(),
+                Unit { path: None, call, job_call: None, has_job: false, phase: Phase::Active },
+            );
         }
         Ok(())
     }
@@ -41,24 +77,26 @@ impl Subscription {
         self.units.remove(unit);
     }
 
-    /// Reads one message. Returns a unit that is no longer active, with its state.
-    pub fn receive(&mut self) -> anyhow::Result<Option<(String, String)>> {
+    /// Reads one message. Returns a unit that has changed.
+    pub fn receive(&mut self) -> anyhow::Result<Option<(String, Change)>> {
         let message = self.bus.next()?;
         let changed = (message.member == "PropertiesChanged").then_some(&message.path);
         for (name, unit) in &mut self.units {
+            if unit.job_call == Some(message.reply_serial) && message.error.is_none() {
+                unit.has_job = message.number().is_some_and(|job| job != 0);
+            }
             let is_reply = unit.call == message.reply_serial && message.error.is_none();
             if is_reply && unit.path.is_some() {
                 let state = message.text().unwrap_or_default();
-                let was_active = std::mem::replace(&mut unit.is_active, is_active(&state));
-                return Ok((was_active && !unit.is_active).then(|| (name.clone(), state)));
+                return Ok(unit.phase.advance(&state, unit.has_job).map(|change| (name.clone(), change)));
             }
             if is_reply {
                 unit.path = message.text();
             }
             if let Some(path) = unit.path.as_ref().filter(|path| is_reply || changed == Some(path)) {
                 let object = Object { path, interface: "org.freedesktop.DBus.Properties", ..MANAGER };
-                unit.call =
-                    self.bus.send(object, "Get", &["org.freedesktop.systemd1.Unit", "ActiveState"])?;
+                let mut get = |name| self.bus.send(object, "Get", &["org.freedesktop.systemd1.Unit", name]);
+                (unit.job_call, unit.call) = (Some(get("Job")?), get("ActiveState")?);
             }
         }
         Ok(None)
@@ -68,5 +106,27 @@ impl Subscription {
 impl AsFd for Subscription {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.bus.as_fd()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_requested_or_clean_stop_is_no_failure() {
+        for (states, expected) in [
+            ("active deactivating failed failed", &[Change::Failed][..]),
+            ("deactivating+job failed", &[]),
+            ("deactivating inactive", &[]),
+            ("reloading+job active", &[]),
+            ("inactive activating+job active failed", &[Change::Started, Change::Failed]),
+        ] {
+            let mut phase = Phase::Active;
+            let changes = states
+                .split(' ')
+                .filter_map(|state| phase.advance(state.trim_end_matches("+job"), state.ends_with("+job")));
+            assert_eq!(changes.collect::<Vec<_>>(), expected, "{states}");
+        }
     }
 }

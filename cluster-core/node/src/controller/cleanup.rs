@@ -24,6 +24,15 @@ pub(crate) struct Cleanup {
 }
 
 impl Context<'_> {
+    /// The scheduler then probes before it starts anything. Where a history has to be kept, its node probes by itself.
+    pub(super) fn probe_after_maintenance(&mut self) {
+        for (node, id, history) in self.unverified_after_maintenance() {
+            if history.is_dispensable() {
+                self.sequence(Entry::Forget { node, resource: id.clone(), slot: None, transition_key: None });
+            }
+        }
+    }
+
     pub(super) fn clean(&mut self, origin: Origin, wanted: Cleanup) {
         let only = match &wanted.node {
             Some(name) => match self.id_of(name) {

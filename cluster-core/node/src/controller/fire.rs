@@ -232,7 +232,8 @@ impl Controller {
         let op_key = (node, op_key(&Task::of(action), &action.key));
         // The scheduler names no operation where none is configured.
         if Task::of(action) == Task::Stop && action.meta("name").is_none() {
-            intent.timeout_ms = intent.timeout_ms.max(cx.replica.last_stop_timeout_ms(&intent.resource.id));
+            intent.timeout_ms =
+                intent.timeout_ms.max(cx.replica.deleted().stop_timeout_ms(&intent.resource.id));
         }
         let op = InFlightOp {
             transition_key: intent.transition_key.clone(),

@@ -208,6 +208,7 @@ impl Controller {
                 self.term.in_flight.insert((*id, op.key.clone()), adopted);
             }
         }
+        cx.probe_after_maintenance();
         self.adopt_dampened(cx);
         self.resume_change(cx, installed);
     }
@@ -250,6 +251,7 @@ impl Controller {
     }
 
     pub fn tick_waiters(&mut self, cx: &mut Context) {
+        self.end_provisional(cx);
         let (idle, now) = (self.is_idle(cx), cx.now.mono_ms);
         for (origin, _) in self.waiters.extract_if(.., |(_, deadline)| idle || now >= *deadline) {
             cx.answer(origin, if idle { Response::Done } else { Response::Error(CoreError::Timeout) });

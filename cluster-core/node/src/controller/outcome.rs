@@ -10,6 +10,7 @@ use crate::ocf::Task;
 use crate::replica::attributes::DAMPENED;
 use crate::replica::entry::{Entry, Outcome, digest_of};
 use crate::replica::migration::ARRIVING;
+use crate::replica::provisional::PROVISIONAL;
 use crate::resources::is_configured;
 use crate::transition::op_key;
 use crate::{Incarnation, NodeId};
@@ -45,6 +46,7 @@ impl Controller {
             Entry::Attribute { name, value, .. } if name.starts_with(DAMPENED) => {
                 value.iter().for_each(|held| self.dampen(cx, &name[DAMPENED.len()..], held));
             }
+            Entry::Attribute { name, .. } if name.starts_with(PROVISIONAL) => {}
             Entry::Attribute { name, .. } => {
                 self.abort_transition(cx, &format!("attribute {name} was changed"));
             }
@@ -54,7 +56,10 @@ impl Controller {
             Entry::Fenced { node, incarnation } => self.fencing_confirmed(cx, *node, *incarnation),
             Entry::Left { .. } => self.abort_transition(cx, "a node left"),
             Entry::Away { .. } => self.abort_transition(cx, "a node has detached, or has not returned"),
-            Entry::Commit { .. } => self.abort_transition(cx, "the configuration was changed"),
+            Entry::Commit { .. } => {
+                self.abort_transition(cx, "the configuration was changed");
+                cx.probe_after_maintenance();
+            }
             Entry::Intent(_)
             | Entry::FenceEvent { .. }
             | Entry::FenceHistoryCleaned { .. }
@@ -97,7 +102,8 @@ impl Controller {
         let record = &outcome.record;
         let key = (outcome.node, op_key(&record.task, &record.key));
         let mut awaited = false;
-        let failed = outcome.blocks_dependents();
+        let failed =
+            outcome.blocks_dependents() || (outcome.failed && planted!(cx.config, RetriesNotifications));
         if outcome.answers {
             self.term.backoff.record(outcome, cx.now.mono_ms);
             let ours =
@@ -178,18 +184,33 @@ impl Controller {
         self.invalidate_schedule();
     }
 
-    /// Gives up on operations whose result is overdue.
+    /// With nothing left to do, each [provisional](crate::replica::provisional) recovery is complete.
+    pub(super) fn end_provisional(&self, cx: &mut Context) {
+        if !self.is_idle(cx) {
+            return;
+        }
+        for (node, state) in cx.status().nodes.iter().filter(|(_, state)| state.member) {
+            for (resource, _) in state.provisional() {
+                cx.sequence(Entry::Attribute {
+                    node: *node,
+                    name: format!("{PROVISIONAL}{resource}"),
+                    value: None,
+                });
+            }
+        }
+    }
+
+    /// Gives up on overdue operations, unless their node still has them. It enforces the timeout itself and replaces a
+    /// stalled executor, so a second request would only run the operation twice.
     pub(super) fn expire_operations(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let overdue: Vec<_> =
             self.term.in_flight.iter().filter(|(_, f)| now >= f.deadline).map(|(k, _)| k.clone()).collect();
         for key in overdue {
-            // The scheduler does not see a pending promotion, and would promote a second instance.
-            let state = cx.state_of(key.0);
-            let promotes = state.is_some_and(|state| {
-                state.pending().any(|(_, op)| op.task == Task::Promote && op.key == key.1)
-            });
-            if let Some(op) = self.term.in_flight.get_mut(&key).filter(|_| promotes) {
+            let mut pending = cx.state_of(key.0).into_iter().flat_map(|state| state.pending());
+            if let Some(op) = self.term.in_flight.get_mut(&key)
+                && pending.any(|(_, record)| record.key == key.1)
+            {
                 op.deadline = now + GRACE_MS;
                 continue;
             }

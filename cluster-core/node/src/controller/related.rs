@@ -2,15 +2,16 @@
 //!
 //! The scheduler keeps only some orderings with pending operations: not `Serialize`, not that of an ordered clone, and
 //! none with a reload or migration. So a resource waits for operations on any resource that it is ordered with, however
-//! indirectly. Operations of an earlier view are exempt, so that recovery waits only for what it needs.
+//! indirectly. After a change of membership it waits only in those cases, so that a slow start does not delay recovery.
 
-use super::{Controller, Phase, Reads};
+use super::{Controller, InFlightOp, Phase, Reads};
+use crate::NodeId;
 use crate::ocf::Task;
 use crate::resources::base;
+use crate::resources::relations::{families, serialized};
 use crate::transition::op_key;
-use crate::{Cib, NodeId};
 use rhapsody_transition::Action;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 type OpKey = (NodeId, String);
 
@@ -27,13 +28,22 @@ pub(super) struct Related {
 impl Controller {
     pub(super) fn related(&self, cx: &Reads) -> Related {
         let in_flight = self.term.in_flight.iter();
-        let mut in_flight = in_flight.filter(|(_, op)| !op.adopted && op.changes(&op.resource)).peekable();
+        let mut in_flight = in_flight.filter(|(_, op)| op.changes(&op.resource)).peekable();
         let mut related = Related::default();
-        if in_flight.peek().is_some() {
-            related.families = families(cx.cib());
+        if in_flight.peek().is_none() {
+            return related;
         }
+        related.families = families(cx.cib());
+        let serialized: BTreeSet<usize> =
+            serialized(cx.cib()).filter_map(|id| related.families.get(id).copied()).collect();
         for (key, op) in in_flight {
             let earlier = match related.families.get(base(&op.resource)) {
+                Some(family)
+                    if op.adopted && !cx.holds_across_views(key.0, op, serialized.contains(family)) =>
+                {
+                    continue;
+                }
+                None if op.adopted && !cx.may_decide() => continue,
                 Some(family) => related.earlier.entry(*family).or_default(),
                 None => &mut related.removed,
             };
@@ -58,34 +68,17 @@ impl Controller {
     }
 }
 
-/// Whatever one group, clone or order names is one family.
-fn families(cib: &Cib) -> BTreeMap<String, usize> {
-    let orders = cib.constraints().into_iter().flat_map(|all| cib.children_named(all, "rsc_order"));
-    let tags = cib.configuration().and_then(|all| cib.child(all, "tags"));
-    let wholes = [cib.resources(), tags].into_iter().flatten().flat_map(|all| cib.children(all));
-    // Each number points to a later one of its family, or to itself.
-    let (mut numbers, mut next) = (BTreeMap::<String, usize>::new(), Vec::new());
-    for (number, tie) in wholes.chain(orders).enumerate() {
-        next.push(number);
-        for e in cib.descendants(tie) {
-            let names: &[&str] = match cib.name(e) {
-                "rsc_order" => &["first", "then"],
-                "primitive" | "group" | "clone" | "master" | "resource_ref" | "tag" | "obj_ref" => &["id"],
-                _ => &[],
-            };
-            for id in names.iter().filter_map(|name| cib.attr(e, name)) {
-                let mut at = *numbers.entry(id.to_owned()).or_insert(number);
-                while at != number {
-                    at = std::mem::replace(&mut next[at], number);
-                }
-            }
-        }
+impl Reads<'_> {
+    /// Whether an operation of an earlier view holds up its whole family.
+    fn holds_across_views(&self, node: NodeId, op: &InFlightOp, is_serialized: bool) -> bool {
+        // A migration may hang on a lost peer until its timeout.
+        let has_both_ends = || {
+            let history = self.state_of(node)?.resources.get(&op.resource)?;
+            let (source, target) = history.ops.get(&op.task.slot(0))?.migration.as_ref()?;
+            Some(self.is_member(self.id_of(source)?) && self.is_member(self.id_of(target)?))
+        };
+        self.may_decide() && (is_serialized || op.task.is_reload() || has_both_ends() == Some(true))
     }
-    for at in (0..next.len()).rev() {
-        next[at] = next[next[at]];
-    }
-    numbers.values_mut().for_each(|number| *number = next[*number]);
-    numbers
 }
 
 #[cfg(test)]
@@ -108,6 +101,24 @@ mod tests {
             assert_eq!(one.executes.is_empty(), waits, "{id}");
             one.ended(slow.id, OpStatus::Done, 0);
             assert_eq!(one.ends(0).resource.id, id);
+        }
+    }
+
+    #[test]
+    fn a_new_view_keeps_apart_what_the_scheduler_does_not() {
+        for (kind, task, waits) in
+            [("Serialize", "start", true), ("Optional", "reload-agent", true), ("Optional", "start", false)]
+        {
+            let mut one = SingleNode::new(&format!(
+                "<resources><primitive id='a'/><primitive id='b'/></resources>\
+                 <constraints><rsc_order id='o' first='b' then='a' kind='{kind}'/></constraints>"
+            ));
+            one.plan(vec![action(1, task, "a", "")]);
+            let slow = one.executes.pop().unwrap();
+            let mut one = one.crash(&[slow.id]);
+            one.pass(100_000);
+            one.plan(vec![action(1, "start", "b", "")]);
+            assert_eq!(one.executes.is_empty(), waits, "{kind} {task}");
         }
     }
 

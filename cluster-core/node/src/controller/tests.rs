@@ -424,3 +424,94 @@ fn ticket_change_is_acknowledged_once_all_members_confirm_it() {
     assert!(matches!(effects(cx)[..], [Effect::Answer(Origin { request: 7, .. }, Response::Done)]));
     assert_eq!(controller.check_invariants(cx), Ok(()));
 }
+
+fn delete(one: &mut SingleNode, id: &str) {
+    let response = change(one, |cib| {
+        let found = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(id));
+        cib.remove(found.unwrap());
+    });
+    assert!(!matches!(response, Response::Error(_)), "{response:?}");
+}
+
+/// A node that has started the group of `a`, `b` and `c`.
+fn with_group(settings: &str) -> SingleNode {
+    let members = ["a", "b", "c"].map(|id| format!("<primitive id='{id}' class='lsb' type='x'/>")).concat();
+    let mut one = SingleNode::new(&format!(
+        "<crm_config/><nodes/><resources><group id='g'>{settings}{members}</group></resources><constraints/>"
+    ));
+    for id in ["a", "b", "c"] {
+        one.plan(vec![action(1, "start", id, "")]);
+        one.ends(0);
+    }
+    one
+}
+
+fn run_one_by_one(one: &mut SingleNode, ids: &[&str]) {
+    for id in ids {
+        assert_eq!(one.executes.len(), 1, "{id}");
+        assert_eq!(one.ends(0).resource.id, *id);
+    }
+}
+
+#[test]
+fn deleted_group_stops_in_order_and_not_past_a_failed_stop() {
+    let mut one = with_group("");
+    delete(&mut one, "g");
+    let mut one = one.crash(&[]);
+    one.plan(vec![action(1, "stop", "a", ""), action(2, "stop", "b", ""), action(3, "stop", "c", "")]);
+    run_one_by_one(&mut one, &["c"]);
+    assert_eq!(one.ends(1).resource.id, "b");
+    one.plan(vec![action(1, "stop", "a", "")]);
+    assert!(one.executes.is_empty());
+}
+
+#[test]
+fn renamed_resource_stops_after_its_dependents_and_before_its_probe() {
+    let mut one = with_group("");
+    delete(&mut one, "b");
+    let (probe, mut dependent) = (action(1, "monitor", "new", ""), action(2, "stop", "c", ""));
+    dependent.inputs.push(probe.id);
+    one.plan(vec![probe, dependent, action(3, "stop", "b", "")]);
+    run_one_by_one(&mut one, &["c", "b", "new"]);
+}
+
+#[test]
+fn stopped_resources_are_probed_when_maintenance_ends() {
+    let mut one = with_group(
+        "<meta_attributes id='m'><nvpair id='n' name='maintenance' value='true'/></meta_attributes>",
+    );
+    for (task, id, rc) in [("monitor 10000", "c", 7), ("stop", "c", 0), ("stop", "b", 0)] {
+        one.plan(vec![action(1, task, id, "")]);
+        one.ends(rc);
+    }
+    delete(&mut one, "m");
+    assert!(one.history("a_last_0").is_some() && one.history("b_last_0").is_none());
+    assert_eq!(one.ends(7).resource.id, "c");
+    assert!(one.history("c_last_failure_0").is_some());
+}
+
+#[test]
+fn an_overdue_operation_runs_once() {
+    for task in ["stop", "notify"] {
+        let mut one = with_group("");
+        let (late, mut next) = (action(1, task, "c", ""), action(2, "stop", "b", ""));
+        next.inputs.push(late.id);
+        one.plan(vec![late.clone()]);
+        one.pass(60_000);
+        one.plan(vec![late, next]);
+        run_one_by_one(&mut one, &["c", "b"]);
+    }
+}
+
+#[test]
+fn a_stop_behind_a_blocking_failure_is_not_run() {
+    for (on_fail, stops) in [("block", 0), ("restart", 1)] {
+        let mut one = with_group("");
+        one.plan(vec![action(1, "monitor 10000", "c", &format!("CRM_meta_on_fail={on_fail}"))]);
+        one.ends(0);
+        one.pass(10_000);
+        one.plan(vec![action(1, "stop", "c", "")]);
+        assert_eq!(one.ends(1).task, "monitor");
+        assert_eq!(one.executes.len(), stops);
+    }
+}

@@ -7,6 +7,7 @@ pub(crate) mod agents;
 mod early_monitor;
 pub(crate) mod inspect;
 mod migration;
+mod missing_agent;
 mod no_quorum;
 mod own_status;
 mod queue;
@@ -17,6 +18,7 @@ mod results;
 mod self_fence;
 pub(crate) mod started;
 mod stderr;
+mod strays;
 
 use crate::context::{PartContext, extends};
 use crate::coverage::cover;
@@ -52,6 +54,10 @@ pub(crate) struct LocalOperations {
     /// By (history resource, operation key).
     recurring: BTreeMap<(String, String), recurring::Recurring>,
     early_monitors: early_monitor::RateLimit,
+    /// When the regular monitor was due that an early one has preempted. A restart does not move it.
+    preempted: BTreeMap<String, u64>,
+    /// Units that have become active although they are stopped here.
+    strays: BTreeMap<String, early_monitor::Trigger>,
     /// The start parameters of each resource that may be active.
     started: BTreeMap<String, started::Started>,
     /// Likewise for stopped resources, while they have a history.
@@ -118,6 +124,9 @@ pub(crate) struct Job {
     /// A probe on a node whose unfencing failed. An error counts as "not running".
     #[serde(default, skip_serializing_if = "crate::format::is_default")]
     blind: bool,
+    /// For a probe that is repeated because its agent is missing.
+    #[serde(skip)]
+    retry_at: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,6 +165,7 @@ impl LocalOperations {
                 Some(started::SLOT) => self.release(cx, resource),
                 slot => self.forget_history(cx, resource, slot),
             },
+            Entry::Commit { .. } => self.probe_after_maintenance(cx),
             // The local value of an arrival may be newer than the sequenced one, so it is not copied back.
             Entry::Attribute { name, .. } if name.starts_with(ARRIVING) => {
                 self.run_queue(cx, name[ARRIVING.len()..].to_owned())
@@ -178,6 +188,9 @@ impl LocalOperations {
         }
         if intent.task == Task::Cancel {
             return self.cancel_recurring(cx, intent);
+        }
+        if self.joins_notification(cx, intent) {
+            return;
         }
         let history = self.state.resources.get(&intent.resource.id);
         let before = history.and_then(|h| h.ops.get(&intent.task.slot(intent.interval_ms))).cloned();
@@ -213,6 +226,7 @@ impl LocalOperations {
             executed: false,
             instead: None,
             refused: None,
+            retry_at: None,
         }
     }
 
@@ -230,6 +244,7 @@ impl LocalOperations {
             job.delayed_until().is_some_and(|at| cx.now.mono_ms < at) && job.intent.task != Task::Stop
         });
         self.cancel_obsolete_notifications(cx, was);
+        self.probe_after_maintenance(cx);
         self.probe_removed(cx);
     }
 

@@ -4,16 +4,23 @@ use super::{Context, Job, LocalOperations, Mode, Purpose, Reads};
 use crate::coverage::cover;
 use crate::fencing::{UNFENCED, UNFENCING_FAILED, devices};
 use crate::ocf::Task;
+use crate::replica::entry::Intent;
+use crate::replica::status::NodeState;
 use crate::resources::base;
 use crate::{Cib, Operation, Output};
 use rhapsody_cib::nvpair;
 use rhapsody_transition::ActionResource;
 
 impl Job {
+    pub(super) fn is_probe(&self) -> bool {
+        self.intent.task == Task::Monitor && self.intent.interval_ms == 0
+    }
+
     /// When its `start-delay` ends. Later operations queue behind it. Recurring operations have their own timer.
     pub(super) fn delayed_until(&self) -> Option<u64> {
         let waits = self.purpose == Purpose::Ordered && self.intent.interval_ms == 0;
-        Some(self.intent.delay_ms()).filter(|ms| waits && *ms > 0).map(|ms| self.queued_at.saturating_add(ms))
+        let delay = Some(self.intent.delay_ms()).filter(|ms| waits && *ms > 0);
+        self.retry_at.or(delay.map(|ms| self.queued_at.saturating_add(ms)))
     }
 }
 
@@ -33,6 +40,41 @@ impl LocalOperations {
         let key = job.intent.resource.id.clone();
         self.queues.entry(key.clone()).or_default().push_back(job);
         self.run_queue(cx, key);
+    }
+
+    /// A notification is not in the history, so the DC repeats one that is late. Returns true if the first one is still
+    /// the resource's last operation; its result then answers the new request.
+    pub(super) fn joins_notification(&mut self, cx: &mut Context, intent: &Intent) -> bool {
+        if intent.task != Task::Notify {
+            return false;
+        }
+        let id = &intent.resource.id;
+        let running = self.running.values_mut().filter(|job| job.intent.resource.id == *id);
+        let last = running
+            .chain(self.queues.get_mut(id).into_iter().flatten())
+            .rfind(|job| job.purpose != Purpose::Repeat);
+        let Some(job) = last.filter(|job| job.intent.key == intent.key && job.intent.params == intent.params)
+        else {
+            return false;
+        };
+        job.intent.transition_key.clone_from(&intent.transition_key);
+        let job = job.clone();
+        self.remember_job(cx, &job);
+        true
+    }
+
+    /// Whether a monitor with `on-fail=block` has failed, and the DC has planned without knowing it.
+    fn is_newly_blocked(&self, cx: &Reads, resource: &str) -> bool {
+        let failure = |state: &NodeState| {
+            let record = state.resources.get(resource)?.ops.get("last_failure_0")?;
+            Some((record.key.clone(), record.call_id))
+        };
+        let unknown =
+            failure(&self.state).filter(|own| cx.state_of(cx.me()).and_then(failure).as_ref() != Some(own));
+        let monitor = unknown.and_then(|(key, _)| self.recurring.get(&(resource.to_owned(), key)));
+        monitor
+            .and_then(|monitor| monitor.intent.params.get("CRM_meta_on_fail"))
+            .is_some_and(|on_fail| on_fail.eq_ignore_ascii_case("block"))
     }
 
     pub(super) fn busy(&self, key: &str) -> bool {
@@ -101,6 +143,12 @@ impl LocalOperations {
             cover!(MonitorRefusedWithoutQuorum);
             // The DC does not know what this node stops by itself.
             return Err("quorum was lost".to_owned());
+        }
+        let changes =
+            job.purpose == Purpose::Ordered && job.intent.recorded && job.intent.task != Task::Monitor;
+        if changes && matches!(self.mode, Mode::Managed) && self.is_newly_blocked(cx, &job.intent.resource.id)
+        {
+            return Err("a monitor with on-fail=block has failed meanwhile".to_owned());
         }
         let activates =
             matches!(job.intent.task, Task::Start | Task::Promote | Task::MigrateFrom | Task::MigrateTo);

@@ -17,20 +17,20 @@ const RECHECK_MS: u64 = 2000;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Recurring {
     pub intent: Intent,
-    /// When it runs next; `None` while it runs or waits in the queue.
+    /// When its next regular run is; `None` while it runs or waits in the queue.
     pub due: Option<u64>,
     /// (status, rc) that the cluster knows; `None` before the first result.
     pub last: Option<(ExecStatus, OcfCode)>,
     #[serde(skip)]
     pub trigger: Option<Trigger>,
-    /// The event that has caused the current run.
+    /// During an early run: its event, and when the regular run is due.
     #[serde(skip)]
-    cause: Option<String>,
+    cause: Option<(String, u64)>,
 }
 
 impl Recurring {
-    fn schedule(&mut self, at: u64) {
-        self.due = Some(self.trigger.as_ref().map_or(at, |trigger| trigger.at.min(at)));
+    fn next_run(&self) -> Option<u64> {
+        self.due.map(|at| self.trigger.as_ref().map_or(at, |trigger| trigger.at.min(at)))
     }
 }
 
@@ -64,9 +64,11 @@ impl LocalOperations {
         let key = (intent.resource.id.clone(), intent.key.clone());
         if let Some(recurring) = self.recurring.get_mut(&key) {
             recurring.last = Some((outcome.record.status, outcome.record.rc));
-            let soon = if intent.resource.class == "systemd" { RECHECK_MS } else { u64::MAX };
+            let is_provisional = self.preempted.get(&key.0).is_some_and(|at| now < *at);
+            let soon =
+                if intent.resource.class == "systemd" && !is_provisional { RECHECK_MS } else { u64::MAX };
             let wait = Some(intent.delay_ms()).filter(|ms| *ms > 0).unwrap_or(intent.interval_ms.min(soon));
-            recurring.schedule(now.saturating_add(wait));
+            recurring.due = Some(now.saturating_add(wait));
             self.remember_recurring(cx, &key);
         }
     }
@@ -92,31 +94,56 @@ impl LocalOperations {
             return;
         }
         let Some(recurring) = self.recurring.get_mut(&key) else { return };
-        recurring.schedule(now + job.intent.interval_ms);
+        let (last, cause) = (recurring.last, recurring.cause.take());
+        recurring.due =
+            Some(cause.as_ref().map_or(now + job.intent.interval_ms, |(_, regular_at)| *regular_at));
         if matches!(executed.status, OpStatus::NotExecuted | OpStatus::Lost | OpStatus::Cancelled) {
             return;
         }
-        let (last, cause) = (recurring.last, recurring.cause.take());
         let outcome = self.outcome_of(cx, job, executed, false);
         let seen = Some((outcome.record.status, outcome.record.rc));
         if seen == last {
             return;
         }
-        if let Some(recurring) = self.recurring.get_mut(&key) {
-            recurring.last = seen;
-        }
+        let regular_at = cause.as_ref().map(|(_, at)| *at).filter(|_| outcome.failed);
+        let waits = regular_at.is_some() && !self.only_restarts(cx, &outcome);
         // Events without an effect, such as the exit of an agent's helper process, are not logged.
-        if let Some(reason) = cause {
+        if let Some((reason, _)) = cause {
             let fields = json!({"node": cx.name(cx.me()), "resource": key.0, "reason": reason});
+            let rest = if waits { "; its failure counts only if the regular monitor agrees" } else { "" };
             cx.event(
                 EventKind::EarlyMonitor,
-                format!("the monitor of {} ran early: {reason}", key.0),
+                format!("the monitor of {} ran early: {reason}{rest}", key.0),
                 fields,
             );
+        }
+        if waits {
+            return;
+        }
+        if let Some(recurring) = self.recurring.get_mut(&key) {
+            recurring.last = seen;
         }
         // In this order, a crash between the two reports the result twice rather than never.
         self.publish_outcome(cx, outcome);
         self.remember_recurring(cx, &key);
+        if let Some(at) = regular_at {
+            self.begin_provisional(cx, &key.0, at);
+        }
+    }
+
+    /// Erases the history entries of monitors that no longer run.
+    pub(super) fn forget_monitors(&mut self, cx: &mut Context, resource: &str) {
+        let ops = self.state.resources.get(resource).into_iter().flat_map(|history| &history.ops);
+        let monitors = ops.filter(|(slot, op)| op.interval_ms > 0 && *slot != "last_failure_0");
+        for slot in monitors.map(|(slot, _)| Some(slot.clone())).collect::<Vec<_>>() {
+            self.forget_history(cx, resource, slot.as_deref());
+            cx.submit(Entry::Forget {
+                node: cx.me(),
+                resource: resource.to_owned(),
+                slot,
+                transition_key: None,
+            });
+        }
     }
 
     /// Ends a monitor and erases its history entry.
@@ -145,13 +172,13 @@ impl LocalOperations {
         let due: Vec<_> = self
             .recurring
             .iter()
-            .filter(|(_, r)| r.due.is_some_and(|at| now >= at))
+            .filter(|(_, r)| r.next_run().is_some_and(|at| now >= at))
             .map(|(key, _)| key.clone())
             .collect();
         for key in due {
             let Some(recurring) = self.recurring.get_mut(&key) else { continue };
-            recurring.due = None;
-            recurring.cause = recurring.trigger.take().map(|trigger| trigger.reason);
+            let regular_at = recurring.due.take().filter(|at| now < *at);
+            recurring.cause = recurring.trigger.take().map(|trigger| trigger.reason).zip(regular_at);
             let intent = recurring.intent.clone();
             let job = self.new_job(cx, intent, Purpose::Repeat, None);
             self.enqueue(cx, job);
@@ -159,11 +186,20 @@ impl LocalOperations {
         let over: Vec<String> =
             self.delays().filter(|(_, at)| now >= *at).map(|(id, _)| id.clone()).collect();
         over.into_iter().for_each(|id| self.run_queue(cx, id));
+        self.expire_provisional(cx);
+        self.tick_strays(cx);
         self.tick_local_stop(cx);
     }
 
     pub fn deadline(&self, cx: &Reads) -> Option<u64> {
-        let delays = self.delays().map(|(_, at)| at).filter(|at| *at > cx.now.mono_ms);
-        self.recurring.values().filter_map(|r| r.due).chain(delays).chain(self.self_fence_deadline()).min()
+        let delays = self.delays().map(|(_, at)| at).chain(self.state.provisional().map(|(_, end)| end));
+        let delays =
+            delays.chain(self.strays.values().map(|stray| stray.at)).filter(|at| *at > cx.now.mono_ms);
+        self.recurring
+            .values()
+            .filter_map(Recurring::next_run)
+            .chain(delays)
+            .chain(self.self_fence_deadline())
+            .min()
     }
 }

@@ -25,7 +25,9 @@ impl LocalOperations {
             cover!(BlindProbeErrorIgnored);
             executed.exit_reason = "it cannot be probed before this node is unfenced".to_owned();
         }
-        let goes_on = self.probes_instead(cx, &mut job, &executed);
+        let goes_on =
+            self.probes_instead(cx, &mut job, &executed) || self.awaits_agent(cx, &job, &mut executed);
+        self.soften(cx, &job, &mut executed);
         match job.purpose {
             _ if goes_on => {}
             Purpose::Ordered if executed.status == OpStatus::Lost => self.verify_by_probe(cx, job),

@@ -7,9 +7,9 @@ use super::{Context, Job, LocalOperations, Purpose, Reads};
 use crate::bugs::planted;
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::replica::entry::{Intent, Outcome, digest_of};
+use crate::resources::settings::Unmanaged;
 use crate::resources::{has_instance, is_configured};
 use crate::{Executed, OpStatus, Output};
-use rhapsody_cib::{boolean, nvpair};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -28,6 +28,9 @@ pub(crate) struct Started {
     /// The last operation was a successful start.
     #[serde(skip)]
     is_fresh: bool,
+    /// The agent has reported it as running. A failed stop clears that, so that a cleanup can end the block.
+    #[serde(default, skip_serializing_if = "crate::format::is_default")]
+    pub was_seen: bool,
 }
 
 /// The result of a probe with the start parameters.
@@ -41,7 +44,7 @@ pub(crate) struct Refused {
 pub(crate) const KEY: &str = "kept/started/";
 /// A pseudo slot of the history. Erasing it releases the resource from the cluster.
 pub(crate) const SLOT: &str = "started";
-/// For a resource that is no longer configured.
+/// For a probe that no transition has planned.
 const PROBE_TIMEOUT_MS: u64 = 20_000;
 /// After this many errors, a failed probe is repeated with the configured parameters. Otherwise parameters that the
 /// agent rejects could never be corrected.
@@ -71,7 +74,12 @@ impl Started {
             params: own.map(|(name, value)| (name.clone(), value.clone())).collect(),
             errors: 0,
             is_fresh: false,
+            was_seen: false,
         }
+    }
+
+    pub fn all_params(&self) -> BTreeMap<String, String> {
+        self.params.clone().into_iter().chain(self.instance.clone()).collect()
     }
 
     /// Puts these parameters in the place of those that the configuration has now.
@@ -217,21 +225,7 @@ impl LocalOperations {
         });
         let unknown: Vec<ActionResource> = unknown.map(|(_, started)| started.resource.clone()).collect();
         for resource in unknown {
-            let id = &resource.id;
-            let intent = Intent {
-                node: cx.me(),
-                incarnation: cx.config.incarnation,
-                key: format!("{id}_monitor_0"),
-                task: Task::Monitor,
-                interval_ms: 0,
-                timeout_ms: PROBE_TIMEOUT_MS,
-                params: BTreeMap::new(),
-                transition_key: format!("0:0:7:{}", cx.transition_uuid()),
-                digest: String::new(),
-                recorded: true,
-                ordered_at: cx.wall_s(),
-                resource,
-            };
+            let intent = cx.own_intent(Task::Monitor, resource);
             self.begin_intent(cx, &intent);
         }
     }
@@ -264,6 +258,14 @@ impl LocalOperations {
             }
             _ => {}
         }
+        let was_seen = match record.task {
+            Task::Stop => false,
+            _ if record.task.is_recorded() && record.rc.is_active() => true,
+            _ => return,
+        };
+        if let Some(started) = self.started.get(id).filter(|started| started.was_seen != was_seen) {
+            self.remember_started(cx, id, Some(Started { was_seen, ..started.clone() }));
+        }
     }
 
     /// Drops the start parameters. The cluster may still manage the service under another name.
@@ -290,23 +292,27 @@ impl LocalOperations {
 
 impl Reads<'_> {
     /// Whether the cluster, this node or the resource is in maintenance, or the resource has `is-managed=false`.
-    fn is_unmanaged(&self, history: &str) -> bool {
-        let cib = self.cib();
-        let flag = |owner, kind, name| nvpair::value(cib, owner, kind, name).and_then(boolean::parse);
-        let (id, me) = (history.split(':').next(), self.name(self.me()));
-        let mut nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
-        let node = nodes.find(|node| cib.attr(*node, "uname") == Some(me.as_str()));
-        let mut resources = cib.resources().into_iter().flat_map(|all| cib.descendants(all));
-        let primitive = resources.find(|e| cib.name(*e) == "primitive" && cib.attr(*e, "id") == id);
-        // The innermost setting counts, then the defaults.
-        let meta = |name| {
-            let owners = std::iter::successors(primitive, |e| cib.parent(*e));
-            owners.chain(cib.section("rsc_defaults")).find_map(|owner| flag(owner, "meta_attributes", name))
-        };
-        self.options().maintenance_mode()
-            || node.and_then(|node| flag(node, "instance_attributes", "maintenance")) == Some(true)
-            || meta("maintenance") == Some(true)
-            || meta("is-managed") == Some(false)
+    pub(super) fn is_unmanaged(&self, history: &str) -> bool {
+        Unmanaged::of(self.cib(), self.wall_s()).has(&self.name(self.me()), history)
+    }
+
+    /// A probe or stop that no transition has planned.
+    pub(super) fn own_intent(&self, task: Task, resource: ActionResource) -> Intent {
+        let expected = if task == Task::Monitor { OcfCode::NotRunning } else { OcfCode::Success };
+        Intent {
+            node: self.me(),
+            incarnation: self.config.incarnation,
+            key: format!("{}_{task}_0", resource.id),
+            task,
+            interval_ms: 0,
+            timeout_ms: PROBE_TIMEOUT_MS,
+            params: BTreeMap::new(),
+            transition_key: format!("0:0:{expected}:{}", self.transition_uuid()),
+            digest: String::new(),
+            recorded: true,
+            ordered_at: self.wall_s(),
+            resource,
+        }
     }
 }
 

@@ -72,6 +72,11 @@ impl Node {
         self.replica.status().nodes.values().any(|state| state.resources.contains_key(resource))
     }
 
+    /// The resources that are known to be stopped on this node.
+    pub fn stopped(&self) -> impl Iterator<Item = rhapsody_transition::ActionResource> {
+        self.local.stopped()
+    }
+
     /// The resource and parameters of each recurring monitor on this node that has no start-delay.
     pub fn monitored(
         &self,

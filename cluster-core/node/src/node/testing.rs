@@ -178,7 +178,7 @@ impl SingleNode {
         }
     }
 
-    fn answer(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
+    pub fn answer(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
         let (request, ..) = self.asked.take().expect("it asks for a plan");
         let transition = Transition { actions, recheck_at, ..Transition::default() };
         self.give(Input::Scheduled {

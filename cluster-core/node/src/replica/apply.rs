@@ -5,6 +5,7 @@ use super::config::{Configuration, Stamp};
 use super::entry::{Change, Entry, Intent, Outcome};
 use super::facts::Mark;
 use super::migration::ARRIVING;
+use super::provisional::PROVISIONAL;
 use super::status::{NodeState, OpRecord};
 use super::{Context, Effect, Replica, Replicated, tickets};
 use crate::coverage::cover;
@@ -50,7 +51,9 @@ impl Replica {
                 let is_news = state.attributes.get(name) != value.as_ref();
                 state.change(touched, |state| state.set_attribute(name, value.as_deref()));
                 if is_news
-                    && ![ARRIVING, DAMPENED, REPORT_FAILURE].iter().any(|prefix| name.starts_with(prefix))
+                    && ![ARRIVING, DAMPENED, PROVISIONAL, REPORT_FAILURE]
+                        .iter()
+                        .any(|prefix| name.starts_with(prefix))
                 {
                     let node = cx.name(*node);
                     let text = format!("{name} of {node} is {} now", value.as_deref().unwrap_or("not set"));
@@ -145,8 +148,7 @@ impl Replica {
 
     fn commit(&mut self, cx: &mut Context, stamp: &Stamp) {
         let Some(staged) = self.staged.take_if(|s| s.stamp == *stamp) else { return };
-        self.note_stop_timeouts();
-        self.committed = staged;
+        self.replace_committed(cx, staged);
         self.updates = 0;
         self.save_unstored(cx);
         cx.emit(Effect::Committed);

@@ -72,6 +72,10 @@ impl Replicated<'_> {
             cover!(FailedMigrationNotCounted, outcome.failed && record.task.is_migration());
             return Vec::new();
         }
+        // A stop whose failure is recorded is never retried.
+        if outcome.answers && record.task != Task::Stop && self.is_provisional(&outcome.resource.id) {
+            return Vec::new();
+        }
         let what = format!("{}#{}_{}", outcome.resource.id, record.task, record.interval_ms);
         let name = format!("fail-count-{what}");
         let start_is_fatal =

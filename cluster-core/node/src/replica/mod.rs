@@ -10,16 +10,17 @@ pub mod disk;
 pub mod entry;
 pub mod facts;
 pub mod fencings;
+pub(crate) mod former;
 pub(crate) mod log;
 pub mod merge;
 pub(crate) mod migration;
 pub(crate) mod node_removal;
+pub(crate) mod provisional;
 pub mod render;
 pub mod shared;
 pub mod snapshot;
 mod spent;
 pub mod status;
-mod stop_timeouts;
 pub mod tickets;
 pub mod unconfirmed;
 mod view_change;
@@ -36,7 +37,7 @@ use config::{Configuration, Stamp};
 use disk::Disk;
 use rhapsody_cib::ClusterOptions;
 use status::{NodeState, Status};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 pub(crate) struct Replica {
     committed: Configuration,
@@ -50,8 +51,7 @@ pub(crate) struct Replica {
     /// The last change that this node prepared as DC, if it rolled it back. A node that missed that may join many views
     /// later.
     rolled_back: Option<config::Stamp>,
-    /// Milliseconds by resource, as earlier configurations had them.
-    stop_timeouts: BTreeMap<String, u64>,
+    former: former::Former,
     /// Detached nodes whose state is saved for the next process.
     detached: BTreeSet<NodeId>,
 }
@@ -94,7 +94,7 @@ impl Replica {
             updates: 0,
             disk: Disk::default(),
             rolled_back: None,
-            stop_timeouts: BTreeMap::new(),
+            former: former::Former::default(),
             detached: BTreeSet::new(),
         }
     }
@@ -104,6 +104,7 @@ impl Replica {
         let promised = self.load_stored(cx, start);
         self.load_rollbacks(start);
         self.load_unstored(start);
+        self.restore_deleted(start);
         self.status.fencings.import(&start.fence_history);
         self.restore_tickets(&start.remembered);
         self.restore_peer_down(cx, &start.remembered);

@@ -195,6 +195,23 @@ impl History {
         recurring || self.ops.get("last_0").is_some_and(OpRecord::shows_active)
     }
 
+    /// The last operation has stopped the resource or found it stopped, and no monitor watches it.
+    pub(crate) fn shows_stopped(&self) -> bool {
+        let is_stopped = |op: &OpRecord| {
+            matches!((&op.task, op.rc), (Task::Stop, OcfCode::Success) | (Task::Monitor, OcfCode::NotRunning))
+        };
+        self.ops.get("last_0").is_some_and(is_stopped)
+            && self
+                .ops
+                .iter()
+                .all(|(slot, op)| slot == "last_failure_0" || (op.interval_ms == 0 && !op.is_pending()))
+    }
+
+    /// A probe would bring back all that it says.
+    pub(crate) fn is_dispensable(&self) -> bool {
+        self.shutdown_lock.is_none() && !self.ops.values().any(OpRecord::has_failed)
+    }
+
     /// The lock that an operation leaves: a stop brings it, a probe does not touch it, and whatever
     /// else is done with the resource ends it.
     fn lock_after(&self, record: &OpRecord) -> Option<i64> {

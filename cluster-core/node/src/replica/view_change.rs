@@ -64,8 +64,9 @@ impl Replica {
             }
         };
         (self.staged, self.disk.persistent) = (None, persistent);
-        if let Some(next) = next {
-            self.committed = next;
+        match next {
+            Some(next) => self.replace_committed(cx, next),
+            None => self.former.unmanaged = Default::default(),
         }
         if let Some(dropped) = dropped {
             cover!(DroppedChangeRemembered);

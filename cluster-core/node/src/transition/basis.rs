@@ -1,15 +1,17 @@
 //! Prepares a transition on the scheduler's thread, because tens of thousands of actions would stall the event loop.
 
 use super::runner::Runner;
-use super::{instance_names, op_key, ordering};
+use super::{deleted, instance_names, op_key, ordering};
 use crate::NodeId;
 use crate::ocf::{OcfCode, Task};
 use crate::replica::Replicated;
-use crate::replica::status::{NodeState, OpRecord};
+use crate::replica::former::Deleted;
+use crate::replica::status::{History, NodeState, OpRecord};
 use crate::resources::base;
 use rhapsody_cib::{Element, boolean, nvpair};
 use rhapsody_transition::{Action, Transition};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// What a node knew beside the CIB when it asked for a transition. A transition is dropped if any of it has changed since.
 #[derive(Debug, Clone)]
@@ -17,6 +19,7 @@ pub struct Basis {
     nodes: BTreeMap<String, (NodeId, NodeState)>,
     in_flight: BTreeSet<(NodeId, String)>,
     in_maintenance: BTreeSet<NodeId>,
+    deleted: Arc<Deleted>,
 }
 
 impl Basis {
@@ -28,10 +31,24 @@ impl Basis {
         ordering::shutdowns(&mut transition);
         ordering::migrations(&mut transition);
         ordering::stops(&mut transition, |action| self.is_under_way(action));
+        if !self.deleted.is_empty() {
+            let active = self.resources(|history| history.shows_active() && !history.shows_stopped());
+            let stuck = self.resources(|history| {
+                history.ops.get("last_0").is_some_and(|op| op.task == Task::Stop && op.has_failed())
+            });
+            deleted::order(&mut transition, &self.deleted, &active, &stuck);
+        }
         if !self.in_flight.is_empty() {
             ordering::announce_once(&mut transition, |action| self.is_under_way(action));
         }
         Box::new(Runner::new(transition))
+    }
+
+    /// The primitives that have such a history on a member.
+    fn resources(&self, is_such: impl Fn(&History) -> bool) -> BTreeSet<&str> {
+        let histories =
+            self.nodes.values().filter(|(_, state)| state.member).flat_map(|(_, state)| &state.resources);
+        histories.filter(|(_, history)| is_such(history)).map(|(id, _)| base(id)).collect()
     }
 
     /// Resources whose probe has failed on a node in maintenance, where nobody stops them for that.
@@ -67,6 +84,11 @@ impl Basis {
                 == Some(true)
         };
         let in_maintenance = listed.filter(is_in_maintenance).filter_map(|e| cib.attr(e, "id")?.parse().ok());
-        Box::new(Basis { nodes: nodes.collect(), in_flight, in_maintenance: in_maintenance.collect() })
+        Box::new(Basis {
+            nodes: nodes.collect(),
+            in_flight,
+            in_maintenance: in_maintenance.collect(),
+            deleted: cx.replica.deleted().clone(),
+        })
     }
 }

@@ -1,6 +1,7 @@
 //! Prepares the scheduler's graph for execution, and tracks its progress.
 
 pub(crate) mod basis;
+mod deleted;
 mod instance_names;
 pub(crate) mod ordering;
 pub(crate) mod runner;

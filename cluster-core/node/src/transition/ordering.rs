@@ -143,7 +143,7 @@ pub(super) fn announce_once(transition: &mut Transition, is_under_way: impl Fn(&
     }
 }
 
-fn followers(actions: &[Action]) -> BTreeMap<ActionId, Vec<ActionId>> {
+pub(super) fn followers(actions: &[Action]) -> BTreeMap<ActionId, Vec<ActionId>> {
     let mut followers: BTreeMap<ActionId, Vec<ActionId>> = BTreeMap::new();
     for action in actions {
         action.inputs.iter().for_each(|input| followers.entry(*input).or_default().push(action.id));
@@ -152,7 +152,7 @@ fn followers(actions: &[Action]) -> BTreeMap<ActionId, Vec<ActionId>> {
 }
 
 /// All that can be reached from some actions, without these.
-fn reached(
+pub(super) fn reached(
     edges: &BTreeMap<ActionId, Vec<ActionId>>,
     from: impl IntoIterator<Item = ActionId>,
 ) -> BTreeSet<ActionId> {

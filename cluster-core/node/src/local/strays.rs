@@ -1,0 +1,126 @@
+//! Finds services that run where the history says "stopped": a socket, a timer or a person has started them.
+
+use super::early_monitor::Trigger;
+use super::{Context, LocalOperations, Reads};
+use crate::journal::EventKind;
+use crate::ocf::Task;
+use crate::replica::entry::{Intent, digest_of};
+use crate::resources::primitive;
+use crate::resources::settings::{parents, stop_timeout_ms};
+use rhapsody_transition::ActionResource;
+use serde_json::json;
+
+/// Longer than the 90 s after which systemd kills a unit.
+const STOP_TIMEOUT_MS: u64 = 100_000;
+
+impl LocalOperations {
+    pub fn stopped(&self) -> impl Iterator<Item = ActionResource> {
+        let stopped = self.state.resources.iter().filter(|(_, history)| history.shows_stopped());
+        stopped.map(|(id, history)| history.resource(id))
+    }
+
+    /// The only event of a stopped unit is that it has become active.
+    pub(super) fn suspect_stray(&mut self, cx: &Reads, resource: &str, reason: &str) {
+        if self.stopped_unit(resource).is_some()
+            && !self.strays.contains_key(resource)
+            && let Some(at) = self.early_monitors.take(resource, cx.now.mono_ms, None)
+        {
+            self.strays.insert(resource.to_owned(), Trigger { at, reason: reason.to_owned() });
+        }
+    }
+
+    fn stopped_unit(&self, id: &str) -> Option<ActionResource> {
+        let history = self.state.resources.get(id)?;
+        (matches!(history.class.as_str(), "systemd" | "service") && history.shows_stopped())
+            .then(|| history.resource(id))
+    }
+
+    /// A unit is left alone while it is the only copy, so that one can test a disabled resource.
+    pub(super) fn tick_strays(&mut self, cx: &mut Context) {
+        for (id, stray) in std::mem::take(&mut self.strays) {
+            let Some(resource) = self.stopped_unit(&id) else { continue };
+            let others = cx.status().nodes.iter().filter(|(node, _)| **node != cx.me());
+            let mut histories = others.filter_map(|(_, state)| state.resources.get(&id));
+            if cx.now.mono_ms >= stray.at
+                && histories.any(|history| history.shows_active() && !history.shows_stopped())
+            {
+                self.end_stray(cx, resource, &stray.reason);
+            } else {
+                self.strays.insert(id, stray);
+            }
+        }
+    }
+
+    fn end_stray(&mut self, cx: &mut Context, resource: ActionResource, reason: &str) {
+        let (cib, id) = (cx.cib(), resource.id.clone());
+        let Some(element) = primitive(cib, &id) else { return };
+        let is_cloned = parents(cib, element).any(|parent| cib.name(parent) != "group");
+        let unit = |r: &ActionResource| r.agent.trim_end_matches(".service").to_owned();
+        let is_of_another = self.started.values().any(|other| unit(&other.resource) == unit(&resource));
+        if is_cloned || is_of_another || cx.is_unmanaged(&id) {
+            return;
+        }
+        let node = cx.name(cx.me());
+        let text = format!("a second copy of {id} was started on {node} outside the cluster: {reason}");
+        cx.event(EventKind::EarlyMonitor, text, json!({"node": node, "resource": id, "reason": reason}));
+        // The scheduler cannot tell which copy is the cluster's, and would restart both.
+        if cx.meta(&id, "multiple-active").is_none_or(|policy| policy == "stop_unexpected") {
+            let timeout_ms = stop_timeout_ms(cib, element).unwrap_or(STOP_TIMEOUT_MS);
+            let stop = Intent { recorded: false, timeout_ms, ..cx.own_intent(Task::Stop, resource.clone()) };
+            self.begin_intent(cx, &stop);
+        }
+        self.probe_stopped(cx, resource);
+    }
+
+    /// For the histories that the DC does not erase, because they have a failure or a lock.
+    pub(super) fn probe_after_maintenance(&mut self, cx: &mut Context) {
+        for (node, id, history) in cx.unverified_after_maintenance() {
+            let is_stopped = self.state.resources.get(id).is_some_and(|own| own.shows_stopped());
+            if node == cx.me() && !history.is_dispensable() && is_stopped && self.stopped.contains_key(id) {
+                self.probe_stopped(cx, history.resource(id));
+            }
+        }
+    }
+
+    /// With the parameters that it last ran with here.
+    fn probe_stopped(&mut self, cx: &mut Context, resource: ActionResource) {
+        let params = self.stopped.get(&resource.id).map(|last| last.all_params()).unwrap_or_default();
+        let probe =
+            Intent { digest: digest_of(&params, 0), params, ..cx.own_intent(Task::Monitor, resource) };
+        self.begin_intent(cx, &probe);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Input;
+    use crate::testing::{SingleNode, action};
+
+    #[test]
+    fn a_unit_is_stopped_once_it_is_a_second_copy() {
+        for (setting, expected) in [
+            ("name='priority' value='1'", &["stop", "monitor"][..]),
+            ("name='multiple-active' value='block'", &["monitor"]),
+            ("name='is-managed' value='false'", &[]),
+            ("name='early-monitor' value='false'", &[]),
+        ] {
+            let mut one = SingleNode::new(&format!(
+                "<resources><primitive id='a'><meta_attributes id='m'><nvpair id='n' {setting}/></meta_attributes>\
+                 </primitive></resources>"
+            ));
+            let [started, _] = ["start", "stop"].map(|task| {
+                let mut action = action(1, task, "a", "");
+                action.resource.as_mut().unwrap().class = "systemd".into();
+                one.plan(vec![action]);
+                one.ends(0);
+                one.status_mut().nodes[&1].clone()
+            });
+            one.give(Input::ServiceEvent { resource: "a".into(), reason: "a.service is active".into() });
+            assert!(one.executes.is_empty());
+            one.status_mut().nodes.entry(2).or_default().facts = started.facts;
+            one.pass(1);
+            expected.iter().for_each(|task| assert_eq!(one.ends(0).task, *task));
+            assert!(one.executes.is_empty(), "{setting}");
+        }
+    }
+}

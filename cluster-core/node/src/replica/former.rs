@@ -1,0 +1,119 @@
+//! What still matters of earlier configurations: how deleted resources are stopped, and which maintenance has just ended.
+//!
+//! Every member keeps it, because any may become the DC or have to stop its resources alone.
+
+use super::config::Configuration;
+use super::status::{History, NodeState};
+use super::{Context, Replica, Replicated};
+use crate::resources::relations::{StopOrder, stop_order};
+use crate::resources::settings::{Unmanaged, stop_timeout_ms};
+use crate::resources::{base, primitives};
+use crate::{NodeId, Start, kept};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+const KEY: &str = "deleted";
+
+#[derive(Default)]
+pub(super) struct Former {
+    deleted: Arc<Deleted>,
+    /// Before the last change. A view that brings no change clears it.
+    pub unmanaged: Unmanaged,
+}
+
+/// The scheduler gives a deleted resource no order and the default timeout.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Deleted {
+    /// For each deleted primitive; 0 if it had none.
+    stop_timeouts_ms: BTreeMap<String, u64>,
+    /// Of the configurations that had them.
+    pub order: StopOrder,
+}
+
+impl Deleted {
+    pub fn is_empty(&self) -> bool {
+        self.stop_timeouts_ms.is_empty()
+    }
+
+    pub fn has(&self, history: &str) -> bool {
+        self.stop_timeouts_ms.contains_key(base(history))
+    }
+
+    pub fn stop_timeout_ms(&self, history: &str) -> u64 {
+        self.stop_timeouts_ms.get(base(history)).copied().unwrap_or(0)
+    }
+}
+
+impl Replica {
+    pub(super) fn replace_committed(&mut self, cx: &mut Context, next: Configuration) {
+        let old = std::mem::replace(&mut self.committed, next).cib;
+        self.former.unmanaged = Unmanaged::of(&old, cx.wall_s());
+
+        let configured: BTreeSet<&str> = primitives(&self.committed.cib).map(|(id, _)| id).collect();
+        let has_history = |id: &str| {
+            // ';' follows the ':' of an instance.
+            let on = |state: &NodeState| {
+                state.resources.range(id.to_owned()..format!("{id};")).any(|(name, _)| base(name) == id)
+            };
+            self.status.nodes.values().any(on)
+        };
+        let mut deleted = Deleted::clone(&self.former.deleted);
+        deleted.stop_timeouts_ms.retain(|id, _| !configured.contains(id.as_str()) && has_history(id));
+        if deleted.is_empty() {
+            deleted.order.clear();
+        }
+        let mut gone = primitives(&old).filter(|(id, _)| !configured.contains(id)).peekable();
+        if gone.peek().is_some() {
+            deleted
+                .stop_timeouts_ms
+                .extend(gone.map(|(id, e)| (id.to_owned(), stop_timeout_ms(&old, e).unwrap_or(0))));
+            for (id, earlier) in stop_order(&old) {
+                deleted.order.entry(id).or_default().extend(earlier);
+            }
+        }
+        if deleted != *self.former.deleted {
+            cx.remember(KEY, (!deleted.is_empty()).then(|| kept::write(&deleted)));
+            self.former.deleted = Arc::new(deleted);
+        }
+    }
+
+    pub(super) fn restore_deleted(&mut self, start: &Start) {
+        self.former.deleted =
+            Arc::new(start.remembered.get(KEY).and_then(|bytes| kept::read(bytes)).unwrap_or_default());
+    }
+
+    pub fn deleted(&self) -> &Arc<Deleted> {
+        &self.former.deleted
+    }
+}
+
+impl<'a> Replicated<'a> {
+    /// The histories that say "stopped" and whose maintenance the last change has ended. Someone may have started the
+    /// service there, and no monitor would find it.
+    pub fn unverified_after_maintenance(&self) -> Vec<(NodeId, &'a String, &'a History)> {
+        let (before, mut found) = (&self.replica.former.unmanaged, Vec::new());
+        if *before == Unmanaged::default() {
+            return found;
+        }
+        let (now, nodes) = (Unmanaged::of(self.cib(), self.wall_s()), &self.status().nodes);
+        let migrates = |id: &str| {
+            nodes
+                .iter()
+                .any(|(node, state)| state.arrives_from(id).is_some() || self.is_between_halves(*node, id))
+        };
+        for (node, state) in
+            nodes.iter().filter(|(_, state)| state.member && state.expected && !state.detached)
+        {
+            let name = self.name(*node);
+            for (id, history) in
+                state.resources.iter().filter(|(id, _)| before.has(&name, id) && !now.has(&name, id))
+            {
+                if history.class != "stonith" && history.shows_stopped() && !migrates(id) {
+                    found.push((*node, id, &**history));
+                }
+            }
+        }
+        found
+    }
+}

@@ -1,0 +1,33 @@
+//! A recovery is provisional if an early monitor has caused it, until it is complete or the regular monitor was due.
+//!
+//! Without early monitors its operations would not have run yet. So their failures are retried, and neither ban nor fence.
+
+use super::Replicated;
+use super::status::NodeState;
+use crate::resources::base;
+use crate::resources::relations::families;
+use std::ops::Bound;
+
+/// With the failed resource, the name of a node attribute. Its value is the end, by that node's monotonic clock.
+pub(crate) const PROVISIONAL: &str = "#provisional-";
+
+impl NodeState {
+    /// The resources, each with the end.
+    pub(crate) fn provisional(&self) -> impl Iterator<Item = (&str, u64)> {
+        let from = self.attributes.range::<str, _>((Bound::Included(PROVISIONAL), Bound::Unbounded));
+        from.map_while(|(name, end)| Some((name.strip_prefix(PROVISIONAL)?, end.parse().unwrap_or(0))))
+    }
+}
+
+impl Replicated<'_> {
+    /// Also for the resources that are ordered with the failed one, because they are restarted with it.
+    pub fn is_provisional(&self, resource: &str) -> bool {
+        let members = self.status().nodes.values().filter(|state| state.member);
+        let mut failed = members.flat_map(NodeState::provisional).peekable();
+        if failed.peek().is_none() {
+            return false;
+        }
+        let families = families(self.cib());
+        failed.any(|(id, _)| families.get(base(id)) == families.get(base(resource)))
+    }
+}

@@ -1,0 +1,69 @@
+//! The few settings of a resource that a node reads without the scheduler.
+
+use super::{base, primitives};
+use crate::Cib;
+use crate::fencing::devices;
+use rhapsody_cib::rules::RuleContext;
+use rhapsody_cib::{ClusterOptions, Element, boolean, duration, nvpair};
+use std::collections::BTreeSet;
+
+/// A meta attribute. The innermost setting counts, then the defaults.
+pub(crate) fn meta(cib: &Cib, primitive: Element, name: &str, now: i64) -> Option<String> {
+    let template = devices::kind(cib, primitive);
+    let part = |name| cib.attr(template, name).unwrap_or_default();
+    let context =
+        RuleContext { agent: Some((part("class"), part("provider"), part("type"))), ..RuleContext::at(now) };
+    let mut owners =
+        [primitive, template].into_iter().chain(parents(cib, primitive)).chain(cib.section("rsc_defaults"));
+    owners.find_map(|owner| {
+        Some(nvpair::resolve(cib, owner, "meta_attributes", &context).get(name)?.to_string())
+    })
+}
+
+/// The group, clone or bundle around it, innermost first.
+pub(crate) fn parents(cib: &Cib, primitive: Element) -> impl Iterator<Item = Element> {
+    std::iter::successors(cib.parent(primitive), |e| cib.parent(*e))
+        .take_while(|e| cib.name(*e) != "resources")
+}
+
+pub(crate) fn stop_timeout_ms(cib: &Cib, primitive: Element) -> Option<u64> {
+    let all = [primitive, devices::kind(cib, primitive)].into_iter().flat_map(|e| cib.descendants(e));
+    let mut stops = all.filter(|e| cib.name(*e) == "op" && cib.attr(*e, "name") == Some("stop"));
+    stops.find_map(|op| duration::parse_ms(cib.attr(op, "timeout")?))
+}
+
+/// What is in maintenance, or has `is-managed=false`.
+#[derive(Default, PartialEq)]
+pub(crate) struct Unmanaged {
+    everything: bool,
+    nodes: BTreeSet<String>,
+    primitives: BTreeSet<String>,
+}
+
+impl Unmanaged {
+    pub fn of(cib: &Cib, now: i64) -> Unmanaged {
+        let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes)).filter(|node| {
+            nvpair::value(cib, *node, "instance_attributes", "maintenance").and_then(boolean::parse)
+                == Some(true)
+        });
+        // Most configurations have neither attribute, and this runs at each change.
+        let mut all = [cib.resources(), cib.section("rsc_defaults")]
+            .into_iter()
+            .flatten()
+            .flat_map(|e| cib.descendants(e));
+        let is_used = all.any(|e| matches!(cib.attr(e, "name"), Some("maintenance" | "is-managed")));
+        let flag = |e, name| boolean::parse(&meta(cib, e, name, now)?);
+        let primitives = primitives(cib)
+            .take_while(|_| is_used)
+            .filter(|(_, e)| flag(*e, "maintenance") == Some(true) || flag(*e, "is-managed") == Some(false));
+        Unmanaged {
+            everything: ClusterOptions::at(cib, now).maintenance_mode(),
+            nodes: nodes.filter_map(|node| cib.attr(node, "uname")).map(str::to_owned).collect(),
+            primitives: primitives.map(|(id, _)| id.to_owned()).collect(),
+        }
+    }
+
+    pub fn has(&self, node: &str, history: &str) -> bool {
+        self.everything || self.nodes.contains(node) || self.primitives.contains(base(history))
+    }
+}
