@@ -140,6 +140,9 @@ fn newest(world: &World) -> &CorosyncConf {
 fn publish(world: &mut World, edit: impl FnOnce(&mut CorosyncConf)) {
     let mut corosync = newest(world).clone();
     edit(&mut corosync);
+    if let Some(device) = &mut corosync.quorum.device {
+        device.votes = crate::world::witness::device(device.algorithm, corosync.nodes.len()).votes;
+    }
     corosync.version += 1;
     corosync.text = format!("corosync.conf {}", corosync.version);
     world.checks.reconfigured(world.now, corosync.token_ms);

@@ -7,7 +7,7 @@ use crate::world::witness::device;
 use crate::world::{Event, World};
 use rhapsody_witness::{Algorithm, Heuristics, TieBreaker};
 
-const FAULTS: [&str; 7] = [
+const FAULTS: [&str; 8] = [
     "the witness restarts",
     "a node cannot reach the witness",
     "the witness is slow",
@@ -15,28 +15,22 @@ const FAULTS: [&str; 7] = [
     "the witness sends garbage",
     "heuristics fail",
     "the sides of a split fail in turn",
+    "the disk of the witness is full",
 ];
 
 pub const TOPIC: Topic = Topic { acts: &FAULTS, draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     let has_rules = plan.quorum.last_man_standing || plan.quorum.auto_tie_breaker || plan.policy == "ignore";
-    // These topics write corosync.conf themselves, and would not adjust the votes of the device.
-    let rewrites = [super::by_hand::TOPIC.acts, super::nodes::TOPIC.acts].concat();
-    if plan.faults.is_empty()
-        || has_rules
-        || plan.acts.iter().any(|act| rewrites.contains(&act.name))
-        || !rng.percent(20)
-    {
+    let is_edited = plan.acts.iter().any(|act| super::by_hand::TOPIC.acts.contains(&act.name));
+    if (plan.faults.is_empty() && !is_edited) || has_rules || !rng.percent(20) {
         return;
     }
-    if plan.nodes == 3 && rng.percent(50) {
+    if plan.nodes == 3 && !is_edited && rng.percent(50) {
         plan.nodes = 4;
         plan.power_on.push(0);
     }
     let is_lms = plan.nodes % 2 == 1 || rng.percent(25);
-    // A lone node has the only copy of its changes, which no protocol can restore.
-    plan.acts.retain(|act| !(is_lms && act.name == "a crash tears a file"));
     let mut device =
         device(if is_lms { Algorithm::LastManStanding } else { Algorithm::FiftyFiftySplit }, plan.nodes);
     device.tie_breaker = *rng.pick(&[TieBreaker::Lowest, TieBreaker::Highest, TieBreaker::Node(2)]);
@@ -46,6 +40,10 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     device.heuristics = rng.percent(30).then_some(heuristics);
     (plan.quorum.two_node, plan.quorum.device) = (false, Some(device));
     plan.witness_forgets = rng.percent(30);
+    // That topic checks that the edit alone does no harm.
+    if is_edited {
+        return;
+    }
     for _ in 0..rng.between(1, 4) {
         let near = rng.pick(&plan.faults).at + rng.below(2500);
         let at = if rng.percent(60) { near } else { rng.between(FIRST_MS, LAST_MS - 4000) };
@@ -53,6 +51,11 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     }
     if rng.percent(50) {
         draw_split(plan, rng);
+    }
+    if rng.percent(30) {
+        let at = rng.between(FIRST_MS, 15_000);
+        let until = rng.between(at, LAST_MS);
+        plan.act(at, FAULTS[7], move |world| world.witness.disk_full_until = until);
     }
 }
 
