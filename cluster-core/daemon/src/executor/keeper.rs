@@ -1,6 +1,6 @@
 //! The executor as the keeper of the node process: it starts one, and another when that one has crashed or hangs.
 
-use super::{CONNECT_PATIENCE, Executor, GRACE, NodeProcess, readable};
+use super::{Executor, GRACE, NodeProcess, readable};
 use crate::log;
 use crate::node_process::EXIT_CANNOT_START;
 use anyhow::Context;
@@ -13,6 +13,10 @@ use std::time::{Duration, Instant};
 
 /// A node process that crashes again at once is started again after so long, at most.
 const RESTART_DELAY_MAX: Duration = Duration::from_secs(2);
+
+/// A new node process reads its files and arms the watchdog before it connects. On a slow machine, another would be
+/// no faster.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Executor {
     pub(super) fn start_node(&mut self) -> anyhow::Result<()> {
@@ -29,7 +33,7 @@ impl Executor {
         match process {
             Ok((process, watch)) => {
                 self.node = Some(NodeProcess { process, watch, since: Instant::now() });
-                self.connect_by = Some(Instant::now() + CONNECT_PATIENCE);
+                self.connect_by = Some(Instant::now() + START_TIMEOUT);
             }
             Err(error) if !self.greeted_once => {
                 return Err(error.context(format!("cannot start {} node", self.program.display())));
