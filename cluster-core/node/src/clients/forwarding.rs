@@ -4,6 +4,7 @@ use super::{Clients, Context, Effect, Reads};
 use crate::coverage::cover;
 use crate::membership::view::ViewId;
 use crate::replica::config::Stamp;
+use crate::replica::disk::STALL_MS;
 use crate::replica::entry::Origin;
 use crate::wire::{Message, Submission};
 use crate::{Incarnation, NodeId, Output};
@@ -38,6 +39,8 @@ impl Clients {
         let longer = match &request {
             Request::Wait { timeout_ms } => *timeout_ms,
             Request::Fence { .. } => 600_000,
+            // The DC names the stalled disks just before this ends.
+            Request::Apply { .. } if cx.last_view().is_some() => STALL_MS + 5_000 - TIMEOUT_MS,
             _ => 0,
         };
         let deadline = cx.now.mono_ms + TIMEOUT_MS + longer;
@@ -162,7 +165,7 @@ impl Clients {
         }
     }
 
-    /// Retries once a change that was lost with a view. It names its base version, so it cannot apply twice. If the
+    /// Retries a change whenever it is lost with a view. It names its base version, so it cannot apply twice. If the
     /// next view may have adopted it, that view's DC confirms it.
     fn conclude(&mut self, cx: &mut Context, id: u64, response: Response) {
         let held = cx.replica.committed().stamp.version();
@@ -173,7 +176,7 @@ impl Clients {
             Request::Apply { base, force: false, .. } if is_adopted || (base.admin_epoch, base.epoch) == held);
         match response {
             Response::Error(error @ (CoreError::NotReady { .. } | CoreError::Uncertain { .. }))
-                if is_open && pending.doubt.is_none() =>
+                if is_open && (pending.doubt.is_none() || matches!(error, CoreError::Uncertain { .. })) =>
             {
                 cover!(LostChangeRetried);
                 cover!(AdoptedChangeRetried, is_adopted);

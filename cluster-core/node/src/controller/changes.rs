@@ -7,7 +7,7 @@ use crate::invariant::{Checked, ensure};
 use crate::journal::EventKind;
 use crate::membership::view::ViewId;
 use crate::replica::config::{Configuration, Stamp};
-use crate::replica::disk::SLOW_MS;
+use crate::replica::disk::{SLOW_MS, STALL_MS};
 use crate::replica::entry::{Change, Entry, Origin};
 use crate::{Cib, NodeId};
 use rhapsody_cib::{Version, patch, time, unsupported};
@@ -79,7 +79,13 @@ impl Controller {
         }
         let race_until = cx.fence_race_until();
         let due = changes.preparing().filter(|_| cx.counts_by_the_view());
-        let due = due.map(|p| race_until.max(p.recording_until.unwrap_or(p.since + cx.disk_timeout_ms())));
+        let next = |p: &Preparing| match cx.slow_disks_at(p) {
+            at if at > cx.now.mono_ms => at,
+            at => at.max(p.since + STALL_MS),
+        };
+        let due = due.map(|p| {
+            if race_until > cx.now.mono_ms { race_until } else { p.recording_until.unwrap_or(next(p)) }
+        });
         due.or(Some(race_until.max(cx.durability_deadline())).filter(|at| *at > cx.now.mono_ms))
     }
 
@@ -224,7 +230,12 @@ impl Controller {
     pub fn tick_changes(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let due = self.changes_deadline(cx).is_some_and(|at| now >= at);
-        if due || self.changes.preparing().is_some_and(|p| p.recording_until.is_some()) {
+        if due
+            || self
+                .changes
+                .preparing()
+                .is_some_and(|p| p.recording_until.is_some() || now >= cx.slow_disks_at(p))
+        {
             self.decide_change(cx);
         }
     }
@@ -243,7 +254,8 @@ impl Controller {
 impl Reads<'_> {
     /// Until when changes wait for a quorum of disks to have the view's number.
     fn durability_deadline(&self) -> u64 {
-        if self.awaits_disks() { self.installed_at() + SLOW_MS } else { 0 }
+        let wait_ms = if self.replica.disk_refuses() { SLOW_MS } else { STALL_MS };
+        if self.awaits_disks() { self.installed_at() + wait_ms } else { 0 }
     }
 
     /// False after a new corosync.conf was adopted: the next view determines which votes are a quorum.
@@ -251,9 +263,16 @@ impl Reads<'_> {
         self.view().is_some_and(|view| view.corosync == self.config.corosync.version)
     }
 
-    /// A silent peer of a two-node cluster must be detected as lost before it is taken for a slow disk.
-    pub(super) fn disk_timeout_ms(&self) -> u64 {
-        SLOW_MS + if self.has_both_nodes() { self.token_ms() } else { 0 }
+    /// From when the change is committed with the fewest disks that are safe. The peer of a two-node cluster must have it
+    /// at least in memory, and reports a slow disk itself. If it is silent, it is lost or still receiving the change.
+    pub(super) fn slow_disks_at(&self, change: &Preparing) -> u64 {
+        let lost_ms = SLOW_MS + self.token_ms() + self.net().consensus_ms;
+        change.since
+            + match self.has_both_nodes() {
+                false => SLOW_MS,
+                true if change.committed => lost_ms,
+                true => lost_ms.max(STALL_MS),
+            }
     }
 
     /// An absent node may hold a prepared change that was never acknowledged, which would win when it returns. So even

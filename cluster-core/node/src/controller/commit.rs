@@ -8,10 +8,13 @@ use crate::coverage::cover;
 use crate::membership::ViewInstalled;
 use crate::membership::view::ViewId;
 use crate::replica::config::Stamp;
-use crate::replica::disk::SLOW_MS;
+use crate::replica::disk::STALL_MS;
 use crate::replica::entry::Entry;
 use rhapsody_protocol::{CoreError, Response};
 use std::collections::BTreeSet;
+
+/// How long the witness may take to store a change, which is put in force afterwards in any case.
+const RECORD_MS: u64 = 15_000;
 
 impl Controller {
     pub fn handle_stored(&mut self, cx: &mut Context, from: NodeId, view: ViewId, stamp: &Stamp, ok: bool) {
@@ -27,6 +30,7 @@ impl Controller {
             // A disk that has the change keeps it, even if a later write fails.
             if p.stamp == *stamp && !p.stored.contains(&from) {
                 if ok {
+                    p.refused.remove(&from);
                     p.stored.insert(from)
                 } else {
                     p.refused.insert(from)
@@ -45,11 +49,11 @@ impl Controller {
             return;
         }
         let Some(view) = cx.view() else { return };
-        let (timeout, pair) = (cx.disk_timeout_ms(), cx.has_both_nodes());
+        let pair = cx.has_both_nodes();
         let votes = crate::quorum::votes(&cx.config);
         let sum = |nodes: &BTreeSet<NodeId>| -> u32 { nodes.iter().filter_map(|n| votes.get(n)).sum() };
         let Some(p) = self.changes.preparing() else { return };
-        let late = now >= p.since + timeout;
+        let late = now >= cx.slow_disks_at(p);
         // Disks that are still worth waiting for.
         let awaited: BTreeSet<NodeId> = view
             .ids()
@@ -66,7 +70,8 @@ impl Controller {
         let all_that_can = awaited.is_empty() || late;
         let least = if p.force { 1 } else { view.quorum.quorum };
         // A DC whose own disk fails rolls the change back before it hands over.
-        let hopeless = p.refused.contains(&view.dc);
+        let hopeless = p.refused.contains(&view.dc)
+            || (all_that_can && sum(&(&view.ids() - &p.refused)) + cx.device_votes() < least);
         let disks = sum(&p.stored);
         if enough
             || p.recording_until.is_some()
@@ -91,7 +96,7 @@ impl Controller {
                 }
             }
             cx.emit(Effect::ChangeDecided);
-        } else if all_that_can || hopeless {
+        } else if hopeless || (late && now >= p.since + STALL_MS) {
             let Stage::Preparing(p) = std::mem::take(&mut self.changes.stage) else { return };
             if !p.committed {
                 cx.emit(Effect::RolledBack(p.stamp.clone()));
@@ -135,7 +140,7 @@ impl Controller {
             cover!(ChangeAwaitsWitness);
             cx.emit(Effect::RecordAtWitness(p.stamp.revision()));
         }
-        (cx.now.mono_ms >= *p.recording_until.get_or_insert(cx.now.mono_ms + SLOW_MS)).then_some(false)
+        (cx.now.mono_ms >= *p.recording_until.get_or_insert(cx.now.mono_ms + RECORD_MS)).then_some(false)
     }
 
     /// Continues with a change that an earlier view prepared, if the new view has adopted it.

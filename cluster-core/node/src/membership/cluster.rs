@@ -123,6 +123,14 @@ impl<'a> Cluster<'a> {
         self.config.corosync.nodes.len() == 2 && self.last_view().is_some_and(|v| v.members.len() == 2)
     }
 
+    /// Whether the other of two nodes is the DC, and can commit a change without this node's disk.
+    pub fn peer_commits_alone(&self) -> bool {
+        let view = self.last_view().filter(|_| self.has_both_nodes() && !self.is_dc());
+        view.is_some_and(|View { dc, quorum, .. }| {
+            !quorum.quorate || self.config.peer(*dc).map_or(0, |dc| dc.votes) + quorum.device >= quorum.quorum
+        })
+    }
+
     /// Until when a node that was never seen may still be booting, and is not fenced (`dc-deadtime`); 0 if it was seen.
     pub fn awaited_until(&self, id: NodeId) -> u64 {
         // A restarted process has lost the status, but remembers the members.

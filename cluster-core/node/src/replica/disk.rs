@@ -9,8 +9,10 @@ use crate::membership::view::ViewId;
 use crate::{Document, Output, Start, kept};
 use serde_json::json;
 
-/// A disk that takes longer counts as failing, and is not waited for.
+/// A disk that takes longer counts as failing, and is not waited for if the others are enough.
 pub const SLOW_MS: u64 = 2000;
+/// How long a change waits for disks that it cannot do without. Clients wait a minute for their answer.
+pub(crate) const STALL_MS: u64 = 50_000;
 /// How many view numbers each write reserves. After a power cut they count as promised.
 const VIEWS_AHEAD: u64 = 20;
 /// An attribute: the node cannot persist changes.
@@ -296,6 +298,11 @@ impl Replica {
 
     pub fn disk_is_failing(&self) -> bool {
         self.disk.broken
+    }
+
+    /// The last write ended with an error.
+    pub fn disk_refuses(&self) -> bool {
+        self.disk.retry_at.is_some()
     }
 
     pub fn persistent(&self) -> &PersistentState {
