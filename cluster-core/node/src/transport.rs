@@ -23,7 +23,10 @@ impl Transport {
                 channel.reset();
                 self.channels.insert(peer.id, channel);
             }
-            self.channels.entry(peer.id).or_insert_with(|| Channel::new(config.incarnation));
+            self.channels
+                .entry(peer.id)
+                .or_insert_with(|| Channel::new(config.incarnation))
+                .set_token(config.corosync.token_ms);
         }
     }
 
@@ -46,6 +49,21 @@ impl Transport {
         channel.send(bytes).inspect_err(|_| channel.reset())
     }
 
+    /// See [`Channel::overtake`].
+    pub fn overtake(&mut self, to: NodeId, bytes: &[u8]) -> bool {
+        self.channels.get_mut(&to).is_some_and(|channel| channel.overtake(bytes))
+    }
+
+    /// See [`Channel::progress_at`].
+    pub fn progress_at(&self, peer: NodeId) -> u64 {
+        self.channels.get(&peer).map_or(0, Channel::progress_at)
+    }
+
+    /// What the peer has not acknowledged.
+    pub fn backlog_bytes(&self, peer: NodeId) -> usize {
+        self.channels.get(&peer).map_or(0, Channel::backlog_bytes)
+    }
+
     pub fn receive(&mut self, now: u64, from: NodeId, bytes: &[u8]) -> Vec<Vec<u8>> {
         self.channels.get_mut(&from).map(|channel| channel.receive(now, bytes)).unwrap_or_default()
     }
@@ -53,6 +71,13 @@ impl Transport {
     pub fn poll(&mut self, now: u64, outputs: &mut VecDeque<Output>) {
         for (&to, channel) in &mut self.channels {
             outputs.extend(channel.poll(now).into_iter().map(|bytes| Output::Datagram { to, bytes }));
+        }
+    }
+
+    /// See [`Channel::flush`].
+    pub fn flush(&mut self, now: u64, outputs: &mut VecDeque<Output>) {
+        for (&to, channel) in &mut self.channels {
+            outputs.extend(channel.flush(now).into_iter().map(|bytes| Output::Datagram { to, bytes }));
         }
     }
 

@@ -3,6 +3,7 @@
 use crate::capacity::Capacity;
 use crate::config::CorosyncConf;
 use crate::fencing::wire::{Call, End};
+use crate::membership::catch_up::{Step, TransferId};
 use crate::membership::exchange::Known;
 use crate::membership::view::{View, ViewId};
 use crate::quorum::Memory;
@@ -23,6 +24,10 @@ pub enum Message {
     Flush { view: ViewId, state: Box<FlushState> },
     /// The agreed view, with its configuration and status.
     Install(Box<Install>),
+    /// Between a proposer and a joining node.
+    CatchUp { id: TransferId, step: Box<Step> },
+    /// The sender's view change, or the catching up before it, is still under way.
+    ViewPending,
     /// To the DC.
     Submit { view: ViewId, submission: Submission },
     /// From the DC: a sequenced entry.
@@ -65,6 +70,15 @@ pub enum Message {
 impl Message {
     pub fn read(bytes: &[u8]) -> Option<Message> {
         crate::format::read(bytes)
+    }
+
+    /// Whether it is repeated and needs no order, and something times out if it waits behind a long message.
+    pub(crate) fn may_overtake(&self, view: Option<&View>) -> bool {
+        match self {
+            Message::ViewPending => true,
+            Message::Confirm { .. } | Message::Confirmed { .. } => view.is_some_and(|view| view.version >= 3),
+            _ => false,
+        }
     }
 
     /// For people and tests; nothing where JSON has no words for it.

@@ -4,20 +4,25 @@
 //! data from an earlier one is dropped. A session number lets the sender discard its queue when the peer is lost. A
 //! node that resets a session has lost messages of its view, and must leave that view.
 
+mod congestion;
+mod rtt;
+mod sender;
+
 use crate::{DATAGRAM_MAX, Incarnation, format};
+use sender::Sender;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 /// Segments on the way at most.
-const WINDOW: usize = 256;
+const WINDOW: u64 = 256;
+/// How many segments after a gap an acknowledgement can name.
+const SACK_BITS: u64 = 64;
 /// Bytes of payload in a datagram: what is left after the longest header.
 const PAYLOAD: usize = DATAGRAM_MAX - 96;
 /// A peer with a longer backlog is treated as not receiving.
 const QUEUE_BYTES_MAX: usize = 128 << 20;
 /// No message is longer.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
-const RTO_MIN_MS: u64 = 20;
-const RTO_MAX_MS: u64 = 200;
 const ACK_DELAY_MS: u64 = 4;
 
 /// The queue to this peer is full.
@@ -54,6 +59,12 @@ struct Packet {
     sack: u64,
     #[serde(rename = "d", default, skip_serializing_if = "Option::is_none")]
     data: Option<Segment>,
+    /// The sender has more than its window admits.
+    #[serde(rename = "q", default, skip_serializing_if = "format::is_default")]
+    queued: bool,
+    /// A whole message outside of the stream.
+    #[serde(rename = "u", default, skip_serializing_if = "Vec::is_empty", with = "serde_bytes")]
+    urgent: Vec<u8>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -67,25 +78,14 @@ struct Segment {
     bytes: Vec<u8>,
 }
 
-struct InFlight {
-    segment: Segment,
-    sent_at: u64,
-    tries: u32,
-}
-
 #[derive(Default)]
 pub struct Channel {
     mine: Incarnation,
     peer: Incarnation,
     // Sending.
     session: u64,
-    next_number: u64,
-    queue: VecDeque<Segment>,
-    queued_bytes: usize,
-    in_flight: BTreeMap<u64, InFlight>,
-    /// The earliest time for a retransmission.
-    resend_at: u64,
-    rtt_ms: u64,
+    sender: Sender,
+    urgent: Vec<Vec<u8>>,
     // Receiving.
     peer_session: u64,
     expected: u64,
@@ -93,6 +93,7 @@ pub struct Channel {
     partial: Vec<u8>,
     unacked: u32,
     ack_at: Option<u64>,
+    progress_at: u64,
     pub counters: Counters,
 }
 
@@ -118,10 +119,22 @@ impl Channel {
     /// Drops everything that the peer has not acknowledged.
     pub fn reset(&mut self) {
         self.session += 1;
-        self.next_number = 0;
-        self.queue.clear();
-        self.in_flight.clear();
-        self.queued_bytes = 0;
+        self.sender.reset();
+        self.urgent.clear();
+    }
+
+    pub(crate) fn set_token(&mut self, token_ms: u64) {
+        self.sender.rtt.timeout_max_ms = (token_ms / 4).clamp(50, 1000);
+    }
+
+    /// When a long message or a queue last advanced, in either direction. Single short messages do not count, so
+    /// periodic ones cannot keep a timeout from ending.
+    pub(crate) fn progress_at(&self) -> u64 {
+        self.progress_at
+    }
+
+    pub(crate) fn backlog_bytes(&self) -> usize {
+        self.sender.backlog_bytes
     }
 
     fn restart_receiving(&mut self) {
@@ -133,17 +146,19 @@ impl Channel {
     }
 
     pub fn send(&mut self, message: &[u8]) -> Result<(), Full> {
-        if self.queued_bytes + message.len() > QUEUE_BYTES_MAX || message.len() > MESSAGE_BYTES_MAX {
+        if self.sender.backlog_bytes + message.len() > QUEUE_BYTES_MAX || message.len() > MESSAGE_BYTES_MAX {
             return Err(Full);
         }
-        let mut chunks = message.chunks(PAYLOAD).peekable();
-        while let Some(chunk) = chunks.next() {
-            let last = chunks.peek().is_none();
-            self.queue.push_back(Segment { number: self.next_number, last, bytes: chunk.to_vec() });
-            self.next_number += 1;
-        }
-        self.queued_bytes += message.len();
+        self.sender.push(message);
         Ok(())
+    }
+
+    /// Lets a short message overtake a backlog. It may then be lost or reordered, so it must be one that is repeated.
+    /// Returns false if it should be sent as usual.
+    pub(crate) fn overtake(&mut self, message: &[u8]) -> bool {
+        let overtakes = self.peer != 0 && self.sender.backlog_bytes > PAYLOAD && message.len() <= PAYLOAD;
+        self.urgent.extend(overtakes.then(|| message.to_vec()));
+        overtakes
     }
 
     /// Takes a datagram; returns the messages that are complete now.
@@ -161,45 +176,31 @@ impl Channel {
             self.peer_session = packet.session;
             self.restart_receiving();
         }
-        if packet.ack_session == self.session {
-            self.acknowledged(now, packet.ack, packet.sack);
+        if packet.ack_session == self.session && self.sender.acknowledge(now, packet.ack, packet.sack) {
+            self.progress_at = now;
         }
         match packet.data {
-            Some(segment) => self.take(now, segment),
-            None => Vec::new(),
+            Some(segment) => self.take(now, segment, packet.queued),
+            None if packet.urgent.is_empty() => Vec::new(),
+            None => vec![packet.urgent],
         }
     }
 
-    fn acknowledged(&mut self, now: u64, ack: u64, sack: u64) {
-        let done: Vec<u64> = self
-            .in_flight
-            .keys()
-            .copied()
-            .take_while(|n| *n <= ack.saturating_add(64))
-            .filter(|n| *n < ack || (*n > ack && *n - ack <= 64 && sack >> (*n - ack - 1) & 1 == 1))
-            .collect();
-        for number in done {
-            if let Some(sent) = self.in_flight.remove(&number) {
-                self.queued_bytes = self.queued_bytes.saturating_sub(sent.segment.bytes.len());
-                if sent.tries == 1 {
-                    let sample = now.saturating_sub(sent.sent_at);
-                    self.rtt_ms = if self.rtt_ms == 0 { sample } else { (7 * self.rtt_ms + sample) / 8 };
-                }
-            }
-        }
-    }
-
-    fn take(&mut self, now: u64, segment: Segment) -> Vec<Vec<u8>> {
+    fn take(&mut self, now: u64, segment: Segment, more_is_queued: bool) -> Vec<Vec<u8>> {
         let number = segment.number;
-        let in_window = number >= self.expected && number < self.expected + 2 * WINDOW as u64;
+        let in_window = number >= self.expected && number < self.expected + 2 * WINDOW;
         if !in_window || self.early.contains_key(&number) {
             // Sent again: our acknowledgement was lost.
             self.counters.duplicates += 1;
             self.ack_at = Some(now);
             return Vec::new();
         }
+        if more_is_queued || !segment.last {
+            self.progress_at = now;
+        }
         self.unacked += 1;
-        let urgent = segment.last || number != self.expected || self.unacked >= 8;
+        let has_gap = number != self.expected || !self.early.is_empty();
+        let urgent = segment.last || has_gap || self.unacked >= 3;
         let at = if urgent { now } else { now + ACK_DELAY_MS };
         self.ack_at = Some(self.ack_at.map_or(at, |old| old.min(at)));
         self.early.insert(number, segment);
@@ -220,18 +221,27 @@ impl Channel {
 
     /// Datagrams to send now.
     pub fn poll(&mut self, now: u64) -> Vec<Vec<u8>> {
+        self.datagrams(now, false)
+    }
+
+    /// The last datagrams of a process, which cannot wait for the congestion window.
+    pub(crate) fn flush(&mut self, now: u64) -> Vec<Vec<u8>> {
+        self.datagrams(now, true)
+    }
+
+    fn datagrams(&mut self, now: u64, ignores_window: bool) -> Vec<Vec<u8>> {
         if self.peer == 0 {
             return Vec::new();
         }
-        let mut packets = self.resend(now);
-        while self.in_flight.len() < WINDOW {
-            let Some(segment) = self.queue.pop_front() else { break };
-            packets.push(self.packet(Some(segment.clone())));
-            self.resend_at = self.resend_at.min(now + self.rto());
-            self.in_flight.insert(segment.number, InFlight { segment, sent_at: now, tries: 1 });
+        let segments: Vec<_> = std::iter::from_fn(|| self.sender.next_segment(now, ignores_window)).collect();
+        let urgent = std::mem::take(&mut self.urgent);
+        let mut packets: Vec<_> = urgent.into_iter().map(|message| self.packet(None, message)).collect();
+        for (segment, repeated) in segments {
+            self.counters.resent += u64::from(repeated);
+            packets.push(self.packet(Some(segment), Vec::new()));
         }
         if packets.is_empty() && self.ack_at.is_some_and(|at| now >= at) {
-            packets.push(self.packet(None));
+            packets.push(self.packet(None, Vec::new()));
         }
         if !packets.is_empty() {
             self.ack_at = None;
@@ -241,42 +251,18 @@ impl Channel {
         packets
     }
 
-    fn resend(&mut self, now: u64) -> Vec<Vec<u8>> {
-        if now < self.resend_at && !self.in_flight.is_empty() {
-            return Vec::new();
-        }
-        let rto = self.rto();
-        let mut again = Vec::new();
-        self.resend_at = u64::MAX;
-        for sent in self.in_flight.values_mut() {
-            if now >= sent.sent_at + backoff(rto, sent.tries) {
-                sent.sent_at = now;
-                sent.tries += 1;
-                again.push(sent.segment.clone());
-            }
-            self.resend_at = self.resend_at.min(sent.sent_at + backoff(rto, sent.tries));
-        }
-        self.counters.resent += again.len() as u64;
-        again.into_iter().map(|segment| self.packet(Some(segment))).collect()
-    }
-
     pub fn deadline(&self) -> Option<u64> {
         if self.peer == 0 {
             return None;
         }
-        let resend = (!self.in_flight.is_empty()).then_some(self.resend_at);
-        [resend, self.ack_at].into_iter().flatten().min()
+        [self.sender.deadline(), self.ack_at].into_iter().flatten().min()
     }
 
-    fn rto(&self) -> u64 {
-        (2 * self.rtt_ms + ACK_DELAY_MS).clamp(RTO_MIN_MS, RTO_MAX_MS)
-    }
-
-    fn packet(&self, data: Option<Segment>) -> Vec<u8> {
+    fn packet(&self, data: Option<Segment>, urgent: Vec<u8>) -> Vec<u8> {
         let mut sack = 0;
         for number in self.early.keys() {
             let ahead = number.saturating_sub(self.expected + 1);
-            if *number > self.expected && ahead < 64 {
+            if *number > self.expected && ahead < SACK_BITS {
                 sack |= 1 << ahead;
             }
         }
@@ -288,12 +274,10 @@ impl Channel {
             ack: self.expected,
             sack,
             data,
+            queued: self.sender.has_queue(),
+            urgent,
         })
     }
-}
-
-fn backoff(rto: u64, tries: u32) -> u64 {
-    (rto << (tries.saturating_sub(1)).min(4)).min(RTO_MAX_MS)
 }
 
 #[cfg(test)]

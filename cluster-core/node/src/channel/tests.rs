@@ -47,9 +47,8 @@ fn messages_arrive_once_in_order_whatever_the_net_does() {
         for m in &sent {
             a.send(m).unwrap();
         }
-        assert_eq!(carry(&mut a, &mut b, 30, seed, 8000), sent, "seed {seed}");
-        assert!(a.in_flight.is_empty());
-        assert_eq!(a.queued_bytes, 0);
+        assert_eq!(carry(&mut a, &mut b, 30, seed, 30_000), sent, "seed {seed}");
+        assert_eq!((a.backlog_bytes(), a.deadline()), (0, None));
     }
 }
 
@@ -94,4 +93,55 @@ fn a_queue_has_an_end() {
     a.send(&big).unwrap();
     a.send(&big).unwrap();
     assert_eq!(a.send(&big), Err(Full));
+}
+
+#[test]
+fn a_narrow_link_is_filled_but_not_flooded() {
+    const BYTES_PER_MS: u64 = 64;
+    for queue_ms in [60, 200, 10_000] {
+        let (mut a, mut b) = pair();
+        a.send(&vec![7; 300_000]).unwrap();
+        let mut queue: Vec<(u64, Vec<u8>)> = Vec::new();
+        let (mut dropped, mut longest_wait) = (0, 0);
+        // The link alone needs about 5 s.
+        for now in 0..6500 {
+            for bytes in a.poll(now) {
+                let free_at = queue.last().map_or(now, |(at, _)| *at);
+                longest_wait = longest_wait.max(free_at - now);
+                if free_at - now > queue_ms {
+                    dropped += 1;
+                } else {
+                    queue.push((free_at + bytes.len() as u64 / BYTES_PER_MS, bytes));
+                }
+            }
+            queue.extract_if(.., |(at, _)| *at <= now).for_each(|(_, bytes)| drop(b.receive(now, &bytes)));
+            b.poll(now).iter().for_each(|bytes| drop(a.receive(now, bytes)));
+        }
+        assert_eq!(a.backlog_bytes(), 0, "{queue_ms}");
+        assert!(dropped < a.counters.sent / 5 && longest_wait < 400, "{queue_ms}: {dropped} {longest_wait}");
+    }
+}
+
+#[test]
+fn a_stalled_receiver_gets_only_probes() {
+    let (mut a, mut b) = pair();
+    (0..500).for_each(|_| a.send(&[1; 100]).unwrap());
+    let mut waiting: Vec<_> = (0..1000).flat_map(|now| a.poll(now)).collect();
+    for now in 1000..1100 {
+        for bytes in std::mem::take(&mut waiting) {
+            b.receive(now, &bytes);
+            b.poll(now).iter().for_each(|bytes| drop(a.receive(now, bytes)));
+            waiting.extend(a.poll(now));
+        }
+    }
+    assert!(a.backlog_bytes() == 0 && a.counters.resent <= 6, "{:?}", a.counters);
+}
+
+#[test]
+fn a_short_message_overtakes_only_a_backlog() {
+    let (mut a, mut b) = pair();
+    assert!(!a.overtake(b"first"));
+    a.send(&vec![0; 100_000]).unwrap();
+    assert!(a.overtake(b"first"));
+    assert_eq!(b.receive(0, &a.poll(0)[0]), [b"first"]);
 }

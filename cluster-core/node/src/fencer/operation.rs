@@ -341,7 +341,7 @@ fn spread(mut x: u64) -> u64 {
 
 impl Reads<'_> {
     /// When a partition heals, the first quorate view may form before all nodes are connected. Lost nodes get one
-    /// `token` to join, and more if their heartbeats already arrive.
+    /// `token` to join, and more if their heartbeats already arrive or they are catching up.
     fn may_be_joining(&self, op: &FenceOperation) -> bool {
         let (now, token_ms) = (self.now.mono_ms, self.token_ms());
         let Some(id) = self.id_of(&op.target).filter(|_| op.lost && op.only_planned()) else {
@@ -351,6 +351,6 @@ impl Reads<'_> {
         cover!(JoiningNodeAwaited, heals);
         let is_heard = self.membership.connected_peers(self).contains(&id)
             && !self.membership.is_declared_fenced(self, id);
-        heals || (is_heard && now < op.since + 2 * token_ms)
+        heals || (is_heard && (now < op.since + 2 * token_ms || self.is_catching_up(id)))
     }
 }

@@ -3,7 +3,7 @@
 use super::Reads;
 use super::view::ViewId;
 use crate::NodeId;
-use crate::replica::facts::Mark;
+use crate::replica::facts::{Facts, Mark};
 use crate::replica::status::{Freshness, NodeState, Status};
 use crate::wire::FlushState;
 use serde::{Deserialize, Serialize};
@@ -43,6 +43,21 @@ impl Status {
 }
 
 impl Reads<'_> {
+    /// What a view change would send in full to a node that has these versions. A proposer sends all that differ, and a
+    /// joining node only its own and newer ones.
+    pub(super) fn facts_lacking_in(&self, known: &Known, is_joining: bool) -> Vec<&Facts> {
+        let is_lacking = |(id, state): &(&NodeId, &NodeState)| {
+            let differs = |seen: &Seen| match is_joining {
+                true => state.freshness() > seen.freshness,
+                // That of a member may change before the view does.
+                false => state.member || state.mark != seen.mark,
+            };
+            **id != self.me() && known.get(id).is_none_or(differs)
+        };
+        let others = self.status().nodes.iter().filter(is_lacking).map(|(_, state)| state);
+        others.chain([self.own_state]).map(|state| &*state.facts).collect()
+    }
+
     /// This node's own state and its copy of the whole status, each with a mark.
     pub(super) fn shown(&self, view: ViewId) -> (NodeState, Status) {
         let me = self.me();

@@ -111,7 +111,7 @@ impl Membership {
             let xml = xml.clone().filter(|_| flush.stamp != install.stamp);
             let status = status.told_to(|state| flush.mark_of(state, *id));
             let message = Message::Install(Box::new(Install { xml, status, ..install.clone() }));
-            cx.send(*id, message);
+            self.send_encoded(cx, me, *id, message);
         }
         cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), Some(Box::new(won.held))));
     }

@@ -4,17 +4,20 @@
 //! member asks for a new view, one node proposes it. Each member that promises leaves its old view and flushes its
 //! state to the proposer, which installs the view with one configuration, one status and one DC.
 
+pub(crate) mod catch_up;
 pub mod clique;
 mod cluster;
 mod conf_at_start;
 mod conf_conflicts;
 mod connectivity;
 pub mod corosync_conf;
+mod delta;
 mod durability;
 pub mod exchange;
 mod incarnations;
 pub mod install;
 mod loss;
+mod progress;
 mod proposal;
 mod target;
 mod versions;
@@ -65,6 +68,8 @@ pub(crate) struct Membership {
     peers: Peers,
     target: Target,
     demand: Demand,
+    catch_up: catch_up::CatchUp,
+    pending: progress::Pending,
     conf: ConfState,
     witness: witness::Witness,
     /// When this process started.
@@ -156,6 +161,10 @@ struct Target {
 struct Demand {
     needed_since: Option<u64>,
     attempts: u32,
+    /// Those that a member did not answer.
+    timeouts: u32,
+    /// It is this node's turn, but joining nodes are catching up.
+    awaits_joiners: bool,
     /// The last proposal's number was too low. This node proposes again, because the others wait for it.
     insists: bool,
 }
@@ -307,6 +316,7 @@ impl Membership {
     pub fn stay_out(&mut self, cx: &mut Context) {
         self.leave_view(cx);
         self.demand.needed_since = None;
+        (self.catch_up, self.pending) = (self.catch_up.cleared(), progress::Pending::default());
     }
 
     fn leave_view(&mut self, cx: &mut Context) {
@@ -348,7 +358,12 @@ impl Membership {
                 self.witness.force();
                 self.break_view();
             }
-            Entry::Persisting { node, ok: true } => _ = view.cannot_persist.remove(node),
+            Entry::Persisting { node, ok: true } => {
+                view.cannot_persist.remove(node);
+                if cx.replica.disk_is_failing() {
+                    self.resign_as_dc(cx);
+                }
+            }
             Entry::Persisting { node, ok: false } => _ = view.cannot_persist.insert(*node),
             _ => {}
         }

@@ -26,15 +26,21 @@ impl Membership {
             known: mine.others.known(),
         }));
         for id in members.keys().filter(|id| **id != me) {
-            cx.send(*id, message.clone());
+            self.catch_up.forget_unfinished(me, *id);
+            self.send_encoded(cx, me, *id, message.clone());
         }
-        let deadline = now + cx.token_ms() / 2;
+        let deadline = now + self.flush_timeout_ms(cx, &members);
         self.target.next_try = now + 20;
         self.phase = Phase::Proposing { view, members, flushes: BTreeMap::from([(me, mine)]), deadline };
         self.try_install(cx);
     }
 
     pub fn handle_propose(&mut self, cx: &mut Context, from: NodeId, proposal: Proposal) {
+        self.catch_up.forget(from, cx.me());
+        self.consider_proposal(cx, from, proposal);
+    }
+
+    pub(super) fn consider_proposal(&mut self, cx: &mut Context, from: NodeId, proposal: Proposal) {
         let Proposal { view, members, config, corosync, known } = proposal;
         if members.get(&cx.me()) != Some(&cx.config.incarnation)
             || cx.declared_fenced
@@ -61,7 +67,7 @@ impl Membership {
             self.quorum = next;
             self.remember_boot(cx);
         }
-        cx.send(from, Message::Flush { view, state });
+        self.send_encoded(cx, from, from, Message::Flush { view, state });
         let deadline = cx.now.mono_ms + cx.token_ms();
         self.phase = Phase::Flushed { view, proposer: from, deadline, shown, early: Early::default() };
     }
@@ -121,24 +127,30 @@ impl Membership {
         if now >= self.target.valid_until {
             self.retarget(cx);
         }
+        self.tick_catch_up(cx);
+        self.extend_deadline(cx);
+        self.seek_view(cx);
+        self.announce_pending(cx);
+    }
+
+    fn seek_view(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        self.demand.awaits_joiners = false;
         match &self.phase {
             Phase::Proposing { members, deadline, flushes, .. } => {
-                if *members != self.target.members {
+                if members.iter().ne(self
+                    .target
+                    .members
+                    .iter()
+                    .filter(|(id, _)| !self.catch_up.left_out.contains(id)))
+                {
                     self.phase = Phase::Out;
                     self.target.next_try = now;
                 } else if now >= *deadline {
                     let silent: Vec<NodeId> =
                         members.keys().copied().filter(|id| !flushes.contains_key(id)).collect();
-                    self.demand.attempts += 1;
-                    let waited_ms = now - self.demand.needed_since.unwrap_or(now);
-                    if self.demand.attempts >= 3 && waited_ms >= self.lost_after_ms(cx) {
-                        for id in silent {
-                            let incarnation = self.incarnation_of(cx, id);
-                            self.peers.excluded.insert(id, (now + 2 * cx.token_ms(), incarnation));
-                            self.peers.unresponsive.insert(id);
-                            self.invalidate_target();
-                        }
-                    }
+                    self.handle_silent(cx, &silent);
+                    self.retarget(cx);
                     self.phase = Phase::Out;
                 } else {
                     return;
@@ -165,12 +177,21 @@ impl Membership {
         if now < hold || now < self.target.settle_until || now < self.target.next_try {
             return;
         }
-        if self.preferred_proposer(cx, &target) == cx.me()
-            || self.demand.insists
-            || now >= since + self.proposal_delay_ms(cx, &target)
-        {
-            self.propose(cx, target);
+        if self.demand.insists || now >= self.turn_at(cx, since) {
+            match self.admit_joiners(cx, target) {
+                Some(members) => self.propose(cx, members),
+                None => self.demand.awaits_joiners = true,
+            }
         }
+    }
+
+    /// When this node proposes a view that has been needed `since` then.
+    fn turn_at(&self, cx: &Reads, since: u64) -> u64 {
+        let target = &self.target.members;
+        if self.catch_up.is_led_by(cx.me()) || self.preferred_proposer(cx, target) == cx.me() {
+            return 0;
+        }
+        (since + self.proposal_delay_ms(cx, target)).max(self.pending_until(cx))
     }
 
     pub fn deadline(&self, cx: &Reads) -> Option<u64> {
@@ -178,20 +199,17 @@ impl Membership {
             Phase::Proposing { deadline, .. } | Phase::Flushed { deadline, .. } => Some(*deadline),
             _ => None,
         };
-        let needed = self.demand.needed_since.map(|since| {
-            let is_preferred = self.preferred_proposer(cx, &self.target.members) == cx.me();
-            let turn =
-                if is_preferred { 0 } else { since + self.proposal_delay_ms(cx, &self.target.members) };
+        let needed = self.demand.needed_since.filter(|_| !self.demand.awaits_joiners).map(|since| {
+            let turn = self.turn_at(cx, since);
             turn.max(self.target.settle_until).max(self.target.hold_until).max(self.target.next_try)
         });
         // A view that a member did not reach is noticed after the grace.
-        let grace = matches!(self.phase, Phase::Installed { .. })
-            .then_some(self.tenure.installed_at + cx.token_ms() / 2);
+        let grace = matches!(self.phase, Phase::Installed { .. }).then(|| self.install_deadline(cx));
         let grace = grace.filter(|at| *at > cx.now.mono_ms);
         let excluded = self.peers.excluded.values().map(|e| e.0).filter(|at| *at > cx.now.mono_ms).min();
         if matches!(self.phase, Phase::Proposing { .. } | Phase::Flushed { .. }) {
-            return phase;
+            return phase.into_iter().chain(self.pending.announce_at).min();
         }
-        [needed, grace, excluded].into_iter().flatten().min()
+        [needed, grace, excluded, self.pending.announce_at].into_iter().flatten().min()
     }
 }

@@ -135,22 +135,28 @@ impl Membership {
             return true;
         }
         let mine = (view.id.counter, view.id.proposer);
-        let grace = cx.now.mono_ms < self.tenure.installed_at + cx.token_ms() / 2;
+        let grace = || cx.now.mono_ms < self.install_deadline(cx);
         target.keys().filter(|id| **id != cx.me()).any(|id| {
             self.net.rows.get(id).is_some_and(|row| {
                 let b = &row.beacon;
-                (b.view == mine && b.broken) || b.view > mine || (b.view != mine && !grace)
+                (b.view == mine && b.broken) || b.view > mine || (b.view != mine && !grace())
             })
         })
     }
 
-    /// A quorate DC first, then any DC, then the lowest number.
+    /// A quorate DC first, then any DC, then a node that has had quorum and so has the status, then the lowest number.
     pub(super) fn preferred_proposer(&self, cx: &Reads, target: &Members) -> NodeId {
         let own = self.own_beacon(cx);
+        let catches_up = self.version_of(cx, target) >= super::catch_up::VERSION;
         let rank = |id: &NodeId| {
             let beacon = if *id == cx.me() { Some(&own) } else { self.net.rows.get(id).map(|r| &r.beacon) };
             let dc = beacon.is_some_and(|b| b.dc == *id);
-            (!(dc && beacon.is_some_and(|b| b.quorate)), !dc, *id)
+            (
+                !(dc && beacon.is_some_and(|b| b.quorate)),
+                !dc,
+                catches_up && !beacon.is_some_and(|b| b.counted),
+                *id,
+            )
         };
         target.keys().copied().min_by_key(rank).unwrap_or(cx.me())
     }

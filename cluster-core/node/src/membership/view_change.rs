@@ -35,7 +35,8 @@ impl Membership {
                 _ => Early::default(),
             };
         self.tenure = Tenure { installed_at: now, ..Tenure::default() };
-        self.demand = Demand::default();
+        (self.demand, self.pending) = (Demand::default(), Default::default());
+        self.catch_up.on_view(&members);
         for id in &members {
             self.peers.suspected.remove(id);
             if self.peers.unresponsive.remove(id) {

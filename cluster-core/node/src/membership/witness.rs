@@ -20,6 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The first protocol version that counts a quorum device.
 const VERSION: u16 = 2;
+/// corosync-qdevice's heartbeat where corosync.conf has no `timeout`, and ours.
+const DEFAULT_HEARTBEAT_MS: (u64, u64) = (8000, 1000);
 
 #[derive(Default)]
 pub(super) struct Witness {
@@ -28,6 +30,8 @@ pub(super) struct Witness {
     hold_until: Option<u64>,
     /// Since its last quorate view, this node has done nothing but wait for the vote.
     was_quorate: bool,
+    /// Its last quorate view needed the vote.
+    relied_on_vote: bool,
     /// The vote that this node brought into the last view change.
     offered: Option<Grant>,
     /// Nodes that this process saw go down, or that were down in a quorate view of its own.
@@ -102,6 +106,10 @@ impl Membership {
             Answer::Stale => {
                 "the witness refuses its vote, because this partition lacks the latest configuration"
             }
+            Answer::Unreachable if cx.now.mono_ms < until && self.is_unopposed(cx) => {
+                cover!(SilentWitnessAwaited);
+                return;
+            }
             Answer::Unreachable => "the witness is unreachable",
             _ if cx.now.mono_ms >= until => "the witness has not voted in time",
             _ => return,
@@ -151,9 +159,44 @@ impl Membership {
     /// Begins to hold the resources, if the vote would give these nodes their quorum back.
     pub(super) fn await_vote(&mut self, cx: &mut Context, nodes: &BTreeSet<NodeId>) -> bool {
         let helps = quorum::judge_with(&cx.config, &self.quorum, nodes, DeviceVote::Cast).quorate;
-        self.hold(cx, if helps { cx.vote_wait_ms() } else { 0 });
+        self.hold(cx, if helps { self.hold_ms(cx) } else { 0 });
         cover!(ResourcesHeldForVote, self.witness.hold_until.is_some());
         self.witness.hold_until.is_some()
+    }
+
+    /// Whether these members had the vote, and all other nodes are down. One that starts has to fence them before it
+    /// runs anything, so they can hold their resources without the witness.
+    fn is_unopposed(&self, cx: &Reads) -> bool {
+        let Some(view) =
+            self.view.as_ref().filter(|_| self.witness.was_quorate && self.witness.relied_on_vote)
+        else {
+            return false;
+        };
+        let connected = self.connected_peers(cx);
+        let is_no_candidate = |id: NodeId| match view.members.contains_key(&id) {
+            true => id == cx.me() || connected.contains(&id),
+            false => {
+                self.witness.seen_down.contains(&id) && cx.state_of(id).is_some_and(|state| !state.detached)
+            }
+        };
+        cx.config.corosync.nodes.iter().all(|peer| is_no_candidate(peer.id))
+            && cx.options().fencing_enabled()
+            && cx.options().flag("startup-fencing")
+    }
+
+    /// Unopposed members outlast as much silence as corosync-qdevice: two of its heartbeats. With a watchdog, the wait
+    /// ends before another node can have counted them as fenced.
+    fn hold_ms(&self, cx: &Reads) -> u64 {
+        let usual_ms = cx.vote_wait_ms();
+        let device = cx.config.corosync.quorum.device.as_ref();
+        let Some(device) = device.filter(|_| usual_ms > 0 && self.is_unopposed(cx)) else { return usual_ms };
+        let (theirs, ours) = DEFAULT_HEARTBEAT_MS;
+        let silence_ms = 2 * if device.heartbeat_ms == ours { theirs } else { device.heartbeat_ms };
+        let watchdogs = cx.replica.watchdogs().values().filter_map(|record| record.armed.as_ref());
+        watchdogs
+            .map(|armed| u64::from(armed.timeout_s) * 1000)
+            .fold(silence_ms + usual_ms, u64::min)
+            .max(usual_ms)
     }
 
     fn hold(&mut self, cx: &mut Context, for_ms: u64) {
@@ -172,7 +215,7 @@ impl Membership {
             (_, Some(until)) => until.saturating_sub(cx.now.mono_ms),
             (Some(view), None) if !view.quorum.quorate || self.tenure.quorum_lost => 0,
             // Without any view yet, this may be a restarted process whose resources are running.
-            _ => cx.vote_wait_ms(),
+            _ => self.hold_ms(cx),
         };
         let (partition, seen_down) =
             (self.witness.client.partition().cloned(), self.witness.seen_down.clone());
@@ -183,6 +226,7 @@ impl Membership {
         let (view, corosync) = (&install.view, &cx.env.config.corosync);
         if view.quorum.quorate {
             let down = install.status.nodes.iter().filter(|(_, state)| !state.expected);
+            self.witness.relied_on_vote = view.needs_vote();
             self.witness.seen_down = down.map(|(id, _)| *id).collect();
         }
         self.witness.seen_down.retain(|id| !view.members.contains_key(id));

@@ -186,7 +186,7 @@ impl Node {
                 let last = self.watchdog.last_outputs(&self.watchdog_reads(), exit);
                 self.outputs.extend(last);
                 self.send_batches(u64::MAX);
-                self.transport.poll(self.env.now.mono_ms, &mut self.outputs);
+                self.transport.flush(self.env.now.mono_ms, &mut self.outputs);
                 self.lifecycle = Lifecycle::Exited;
             }
             _ => {}
@@ -224,10 +224,14 @@ impl Node {
     }
 
     pub(super) fn send(&mut self, to: NodeId, message: &Message) {
+        let bytes = format::write(message);
+        if message.may_overtake(self.membership.view()) && self.transport.overtake(to, &bytes) {
+            return;
+        }
         self.messages_sent += 1;
-        // No message overtakes an entry.
+        // No other message overtakes an entry.
         self.send_batch(to);
-        self.send_bytes(to, &format::write(message));
+        self.send_bytes(to, &bytes);
     }
 
     pub(super) fn send_batches(&mut self, due_by: u64) {

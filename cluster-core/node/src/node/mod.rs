@@ -380,6 +380,8 @@ impl Node {
             }
             Message::Flush { view, state } => self.membership(|m, cx| m.handle_flush(cx, from, view, *state)),
             Message::Install(install) => self.membership(|m, cx| m.handle_install(cx, from, *install)),
+            Message::CatchUp { id, step } => self.membership(|m, cx| m.handle_catch_up(cx, from, id, *step)),
+            Message::ViewPending => self.membership(|m, cx| m.handle_view_pending(cx, from)),
             Message::CorosyncConf(conf) => {
                 self.membership(|m, cx| m.handle_corosync_conf_of(cx, from, &conf))
             }

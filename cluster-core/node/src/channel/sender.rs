@@ -1,0 +1,161 @@
+//! The sending half of a channel: which segments go out, and when.
+//!
+//! As in RFC 9002, only the acknowledgement of a later transmission shows that a segment is lost. A timeout sends a
+//! single probe, so a peer that is merely slow is not sent everything twice.
+
+use super::congestion::{OVERHEAD, Window};
+use super::rtt::Rtt;
+use super::{PAYLOAD, SACK_BITS, Segment, WINDOW};
+use std::collections::{BTreeMap, VecDeque};
+
+struct InFlight {
+    segment: Segment,
+    /// Counts all transmissions except probes.
+    transmission: u64,
+    sent_at: u64,
+    /// An acknowledgement may be for either copy, so it gives no round-trip time.
+    repeated: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Sender {
+    next_number: u64,
+    queue: VecDeque<Segment>,
+    in_flight: BTreeMap<u64, InFlight>,
+    lost: BTreeMap<u64, Segment>,
+    /// The payload of these three.
+    pub backlog_bytes: usize,
+    /// With headers.
+    in_flight_bytes: usize,
+    /// The peer has all segments below this one.
+    acknowledged: u64,
+    transmissions: u64,
+    /// The latest transmission that has arrived.
+    delivered: u64,
+    probe_at: u64,
+    loss_at: Option<u64>,
+    pub rtt: Rtt,
+    window: Window,
+}
+
+impl Sender {
+    pub fn reset(&mut self) {
+        let timeout_max_ms = self.rtt.timeout_max_ms;
+        *self = Sender::default();
+        self.rtt.timeout_max_ms = timeout_max_ms;
+    }
+
+    pub fn push(&mut self, message: &[u8]) {
+        let mut chunks = message.chunks(PAYLOAD).peekable();
+        while let Some(chunk) = chunks.next() {
+            let last = chunks.peek().is_none();
+            self.queue.push_back(Segment { number: self.next_number, last, bytes: chunk.to_vec() });
+            self.next_number += 1;
+        }
+        self.backlog_bytes += message.len();
+    }
+
+    /// Segments wait for the window, or will when they are polled.
+    pub fn has_queue(&self) -> bool {
+        !self.queue.is_empty() || !self.lost.is_empty()
+    }
+
+    /// Returns true if a long message or a queue has advanced.
+    pub fn acknowledge(&mut self, now: u64, ack: u64, sack: u64) -> bool {
+        if ack > self.next_number {
+            return false;
+        }
+        self.acknowledged = self.acknowledged.max(ack);
+        let has = |n: &u64| *n < ack || (*n > ack && sack >> (*n - ack - 1) & 1 == 1);
+        let reported = ..=ack + SACK_BITS;
+        let flying = self.in_flight.range(reported).map(|(n, _)| *n);
+        let done: Vec<u64> = flying.chain(self.lost.range(reported).map(|(n, _)| *n)).filter(has).collect();
+        let newest = done.iter().filter_map(|n| self.in_flight.get(n)).max_by_key(|sent| sent.transmission);
+        if let Some(sent) = newest {
+            let rtt_ms = now.saturating_sub(sent.sent_at);
+            if !sent.repeated {
+                self.rtt.sample(rtt_ms);
+                self.window.on_rtt(rtt_ms, sent.transmission, self.transmissions);
+            }
+            // An answer this early is for the first copy, which was only late.
+            if !sent.repeated || rtt_ms >= self.rtt.smoothed_ms() / 2 {
+                self.delivered = self.delivered.max(sent.transmission);
+            }
+            self.probe_at = now + self.rtt.timeout_ms();
+        }
+        let mut has_advanced = false;
+        for number in done {
+            let flying = self.in_flight.remove(&number).map(|sent| {
+                self.in_flight_bytes -= cost(&sent.segment);
+                self.window.on_acknowledged(sent.transmission, cost(&sent.segment));
+                sent.segment
+            });
+            if let Some(segment) = flying.or_else(|| self.lost.remove(&number)) {
+                self.backlog_bytes -= segment.bytes.len();
+                has_advanced |= !segment.last || self.has_queue();
+            }
+        }
+        self.detect_losses(now);
+        has_advanced
+    }
+
+    fn detect_losses(&mut self, now: u64) {
+        let delay = self.rtt.loss_delay_ms();
+        // The peer cannot report segments that are further ahead.
+        let reported = self.in_flight.range(..=self.acknowledged + SACK_BITS);
+        let overtaken = reported.filter(|(_, sent)| sent.transmission < self.delivered);
+        let due: Vec<(u64, u64)> = overtaken.map(|(number, sent)| (*number, sent.sent_at + delay)).collect();
+        self.loss_at = due.iter().map(|(_, at)| *at).filter(|at| *at > now).min();
+        for (number, _) in due.into_iter().filter(|(_, at)| *at <= now) {
+            let Some(sent) = self.in_flight.remove(&number) else { continue };
+            self.in_flight_bytes -= cost(&sent.segment);
+            self.window.on_congestion(sent.transmission, self.transmissions);
+            self.lost.insert(number, sent.segment);
+        }
+    }
+
+    /// The next segment to send now, and whether it was sent before.
+    pub fn next_segment(&mut self, now: u64, ignores_window: bool) -> Option<(Segment, bool)> {
+        if self.loss_at.is_some_and(|at| now >= at) {
+            self.detect_losses(now);
+        }
+        let repeated = !self.lost.is_empty();
+        let fits = self.queue.front().is_some_and(|next| next.number < self.acknowledged + WINDOW);
+        // The first gap holds up the acknowledgements that would open the window.
+        let is_exempt = ignores_window || self.lost.contains_key(&self.acknowledged);
+        if !((repeated || fits)
+            && (is_exempt || self.window.admits(now, self.in_flight_bytes, self.transmissions)))
+        {
+            return self.probe(now).map(|segment| (segment, true));
+        }
+        let segment = self.lost.pop_first().map(|(_, segment)| segment).or_else(|| self.queue.pop_front())?;
+        self.transmissions += 1;
+        self.in_flight_bytes += cost(&segment);
+        self.probe_at = now + self.rtt.timeout_ms();
+        let sent =
+            InFlight { segment: segment.clone(), transmission: self.transmissions, sent_at: now, repeated };
+        self.in_flight.insert(segment.number, sent);
+        Some((segment, repeated))
+    }
+
+    /// Repeats the latest transmission. Whichever copy is acknowledged, the earlier ones are then overtaken.
+    fn probe(&mut self, now: u64) -> Option<Segment> {
+        if now < self.probe_at || self.in_flight.is_empty() {
+            return None;
+        }
+        self.rtt.back_off();
+        self.probe_at = now + self.rtt.timeout_ms();
+        let reported = self.in_flight.range_mut(..=self.acknowledged + SACK_BITS);
+        let (_, sent) = reported.max_by_key(|(_, sent)| sent.transmission)?;
+        sent.repeated = true;
+        Some(sent.segment.clone())
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        (!self.in_flight.is_empty()).then(|| self.probe_at.min(self.loss_at.unwrap_or(u64::MAX)))
+    }
+}
+
+fn cost(segment: &Segment) -> usize {
+    segment.bytes.len() + OVERHEAD
+}
