@@ -21,6 +21,9 @@ pub struct Machine {
     pub paused_until: u64,
     /// Only the node process stalls until then.
     pub process_paused_until: u64,
+    /// What the node takes for each input, and when it is done with those that wait.
+    pub step_ms: u64,
+    pub busy_until: Option<u64>,
     /// Until then its heartbeats say what they did when the process began.
     pub advertises_from: u64,
     pub wall_skew: i64,
@@ -95,6 +98,8 @@ pub struct Disk {
     /// Node process and number of the newest write that is done.
     written: (u64, u64),
     pub slow_until: u64,
+    /// No write ends before this.
+    pub stalled_until: u64,
     pub refuses_until: u64,
     /// So many more writes have room on it.
     pub room: Option<u32>,
@@ -156,6 +161,8 @@ impl Machine {
             booted_at: 0,
             paused_until: 0,
             process_paused_until: 0,
+            step_ms: 0,
+            busy_until: None,
             advertises_from: 0,
             wall_skew: 0,
             process: None,

@@ -14,8 +14,36 @@ pub struct Link {
     pub jitter_ms: u64,
 }
 
+/// Limits what a machine sends to all its peers together.
+#[derive(Debug)]
+pub struct Uplink {
+    kbit_per_s: u64,
+    /// A packet that would wait longer is dropped.
+    queue_ms: u64,
+    free_at_us: u64,
+}
+
+impl Uplink {
+    /// Of Ethernet, IP, UDP and the encryption.
+    const HEADER_BYTES: u64 = 114;
+
+    pub fn new(kbit_per_s: u64, queue_ms: u64) -> Uplink {
+        Uplink { kbit_per_s, queue_ms, free_at_us: 0 }
+    }
+
+    /// After how many milliseconds the packet has left; `None` if it is dropped.
+    pub fn enqueue(&mut self, now: u64, bytes: usize) -> Option<u64> {
+        let sent_us =
+            self.free_at_us.max(now * 1000) + (bytes as u64 + Self::HEADER_BYTES) * 8000 / self.kbit_per_s;
+        let wait_ms = Some(sent_us / 1000 - now).filter(|ms| *ms <= self.queue_ms)?;
+        self.free_at_us = sent_us;
+        Some(wait_ms)
+    }
+}
+
 #[derive(Debug, Default)]
 pub struct Network {
+    pub uplinks: BTreeMap<usize, Uplink>,
     links: BTreeMap<(usize, usize), Link>,
     /// There is a second network, slower by so many milliseconds. What [`Link`] says is true of both.
     pub second_ms: Option<u64>,

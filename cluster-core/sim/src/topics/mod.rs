@@ -24,6 +24,7 @@ mod racks;
 pub mod resources;
 mod slow_agents;
 mod slow_devices;
+pub mod slowness;
 mod ties;
 mod upgrades;
 mod votes;
@@ -73,6 +74,8 @@ const ALL: &[(&str, Topic)] = &[
     ("witness", witness::TOPIC),
     ("watchdogs", watchdogs::TOPIC),
     ("power checks", power_checks::TOPIC),
+    ("consensus", slowness::CONSENSUS),
+    ("slowness", slowness::TOPIC),
 ];
 
 /// The first so many.

@@ -98,9 +98,15 @@ impl World {
     }
 
     fn send(&mut self, from: usize, to: usize, packet: Packet) {
+        let bytes = || match &packet {
+            Packet::Beat(beat) => beat.write().len(),
+            Packet::Datagram(bytes) => bytes.len(),
+        };
+        let uplink = self.network.uplinks.get_mut(&from);
+        let Some(queued) = uplink.map_or(Some(0), |uplink| uplink.enqueue(self.now, bytes())) else { return };
         for detour in self.network.ways(from, to, matches!(packet, Packet::Beat(_))).into_iter().flatten() {
             for delay in self.network.carry(&mut self.rng, &mut self.tally, from, to).into_iter().flatten() {
-                self.after(detour + delay, Event::Packet { m: to, from, packet: packet.clone() });
+                self.after(queued + detour + delay, Event::Packet { m: to, from, packet: packet.clone() });
             }
         }
     }
@@ -120,7 +126,30 @@ impl World {
         }
     }
 
+    /// On a slow processor inputs queue up, while the heartbeats keep their priority.
     pub fn drive(&mut self, m: usize, input: Input) {
+        let machine = &mut self.machines[m];
+        let is_free = machine.step_ms == 0 && machine.busy_until.is_none_or(|until| self.now > until);
+        if is_free || matches!(input, Input::Start(_)) {
+            return self.step_node(m, input);
+        }
+        let (life, until) = (machine.life, machine.busy_until.unwrap_or(0).max(self.now) + machine.step_ms);
+        if let (Input::Timer, Some(process)) = (&input, &mut machine.process) {
+            process.deadline = u64::MAX;
+            // Every step runs the timers.
+            if machine.busy_until > Some(self.now) {
+                return;
+            }
+        }
+        machine.busy_until = Some(until);
+        self.later(until - self.now, move |world| {
+            if world.machines[m].life == life {
+                world.step_node(m, input);
+            }
+        });
+    }
+
+    fn step_node(&mut self, m: usize, input: Input) {
         // Who asks a node that stalls has to wait.
         let awake = self.machines[m].paused_until.max(self.machines[m].process_paused_until);
         if self.now < awake && matches!(input, Input::Request { .. } | Input::Reload { .. }) {
@@ -210,6 +239,7 @@ impl World {
                 let (slow, refuses) =
                     (self.now < disk.slow_until, self.now < disk.refuses_until || !disk.takes_room());
                 let delay = if slow { self.rng.between(2500, 5000) } else { self.rng.between(1, 15) };
+                let delay = delay + disk.stalled_until.saturating_sub(self.now);
                 if slow {
                     self.tally.count(Fault::DiskSlow);
                 }

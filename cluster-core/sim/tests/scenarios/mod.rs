@@ -8,6 +8,7 @@ mod migrations;
 mod power_checks;
 mod requests;
 mod restarts;
+mod slowness;
 mod two_node;
 mod unconfirmed;
 mod unfencing;

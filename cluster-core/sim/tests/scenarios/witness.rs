@@ -268,3 +268,23 @@ fn a_lone_node_does_not_stake_its_quorum_on_a_new_device() {
         no_violation(&run(seed, plan, true))
     });
 }
+
+#[test]
+fn the_last_node_outlasts_a_silent_witness_only_with_fencing() {
+    check_briefly(Cover::SilentWitnessAwaited, |seed| {
+        let mut plan = Plan { fencing: seed > 2, ..witnessed(seed, 2) };
+        plan.act(6000, "n2 stops", |world| _ = world.request(1, Request::Stop));
+        plan.act(10_000, "the witness is silent", move |world| {
+            world.witness.cut.extend([0]);
+            world.later(2000 + 1000 * seed, |world| world.witness.cut.clear());
+        });
+        if plan.fencing {
+            keeps_running(&mut plan);
+        } else {
+            expect(&mut plan, 12_500, "mine is stopped", |world| !world.machines[0].active.contains("mine"));
+        }
+        expect(&mut plan, 29_000, "n1 has quorum again", |world| is_quorate(world, 0));
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).is_empty(), "no node is fenced")
+    });
+}

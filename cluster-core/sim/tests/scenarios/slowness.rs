@@ -1,0 +1,92 @@
+//! Slowness costs time and nothing else. The plans of `healthy` check that themselves.
+
+use super::*;
+use rhapsody_sim::topics::slowness::{change, healthy, narrow, rejoin, stall_disks};
+use rhapsody_sim::topics::watchdogs::arm;
+
+fn reaches(mark: Cover, plan: Plan) -> Report {
+    let mut report = None;
+    let is_hit = mark.is_hit_by(|| report = Some(passes(plan)));
+    assert!(is_hit || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
+    report.unwrap()
+}
+
+fn passes(plan: Plan) -> Report {
+    let report = run(1, plan, true);
+    no_violation(&report).unwrap_or_else(|why| panic!("{why}"));
+    report
+}
+
+fn armed(nodes: usize) -> Plan {
+    let mut plan = healthy(nodes);
+    arm(&mut plan, 3, 0);
+    plan
+}
+
+#[test]
+fn a_pause_or_a_cut_of_two_seconds_stops_nothing() {
+    for (nodes, m) in [(2, 0), (2, 1), (3, 0), (3, 2)] {
+        let mut plan = healthy(nodes);
+        plan.act(8000, "pause", move |world| world.pause(m, 2150, false));
+        change(&mut plan, 8010, usize::from(m == 0), 10);
+        cut_off(&mut plan, 16_000, 2050);
+        assert!(after(&passes(plan), 7.0, "EXEC stop").is_empty());
+    }
+}
+
+#[test]
+fn members_stay_in_their_view_while_a_node_catches_up() {
+    for queue_ms in [200, 5000] {
+        let mut plan = armed(3);
+        rejoin(&mut plan, 8000, 400_000);
+        narrow(&mut plan, 7000, 512, queue_ms);
+        change(&mut plan, 10_000, 1, 10);
+        let report = reaches(Cover::ViewAwaitsCatchUp, plan);
+        let views = after(&report, 8.0, "view_installed");
+        assert!(views.len() == 3 && views[2] < views[0] + 0.5, "{views:?}");
+        assert!(after(&report, 10.0, "ACKNOWLEDGED")[0] < 11.0);
+    }
+}
+
+#[test]
+fn a_join_that_stalls_is_logged_and_holds_up_no_view() {
+    let mut plan = healthy(3);
+    rejoin(&mut plan, 8000, 10);
+    plan.act(7900, "the loop of n3 hangs", |world| world.machines[2].busy_until = Some(20_000));
+    plan.act(14_000, "the core of n2 crashes", |world| restart(world, 1));
+    let report = reaches(Cover::LaggingJoinerLeftOut, plan);
+    assert_eq!(seen(&report, "n3 has not joined").len(), 1);
+    assert!((14.0..14.5).contains(&after(&report, 8.0, "view_installed")[0]));
+}
+
+#[test]
+fn a_view_change_without_quorum_lasts_as_long_as_its_transfer() {
+    let mut plan = healthy(2);
+    change(&mut plan, 2000, 0, 200_000);
+    rejoin(&mut plan, 9000, 10);
+    plan.act(6000, "n1 stops", |world| _ = world.request(0, Request::Stop));
+    plan.act(9000, "n1 starts", |world| rhapsody_sim::faults::start_again(world, 0));
+    narrow(&mut plan, 8000, 512, 200);
+    reaches(Cover::ProgressExtendsViewChange, plan);
+}
+
+#[test]
+fn a_long_change_does_not_starve_the_watchdogs() {
+    let mut plan = armed(3);
+    narrow(&mut plan, 6000, 512, 200);
+    change(&mut plan, 7000, 0, 250_000);
+    passes(plan);
+}
+
+#[test]
+fn a_change_waits_for_stalled_disks() {
+    for (nodes, two_node) in [(2, true), (2, false), (3, false)] {
+        for (stalled, asked) in (1..1 << nodes).flat_map(|stalled| [(stalled, 0), (stalled, 1)]) {
+            let mut plan = healthy(nodes);
+            plan.quorum.two_node = two_node;
+            stall_disks(&mut plan, 6000, stalled, 20_000);
+            change(&mut plan, 7000, asked, 10);
+            passes(plan);
+        }
+    }
+}
