@@ -50,7 +50,7 @@ impl Controller {
             Entry::Attribute { name, .. } => {
                 self.abort_transition(cx, &format!("attribute {name} was changed"));
             }
-            Entry::Ticket { ticket, .. } => {
+            Entry::Ticket { ticket, .. } | Entry::TicketRestricted { ticket, .. } => {
                 self.abort_transition(cx, &format!("ticket {ticket} was changed"));
             }
             Entry::Fenced { node, incarnation } => self.fencing_confirmed(cx, *node, *incarnation),

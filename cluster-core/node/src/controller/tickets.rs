@@ -4,6 +4,7 @@
 use super::{Awaiting, Context, Controller, Effect, Reads};
 use crate::coverage::cover;
 use crate::replica::entry::{Entry, Origin};
+use crate::replica::tickets::is_restriction;
 use rhapsody_protocol::{CoreError, Response};
 
 pub(super) struct PendingTicket {
@@ -17,12 +18,25 @@ pub(super) struct PendingTicket {
 impl Controller {
     pub(super) fn set_ticket(&mut self, cx: &mut Context, origin: Origin, entry: Entry) {
         // A minority must not grant a ticket that the majority revokes.
-        if cx.view().is_none() || !cx.may_decide() {
-            return cx.answer(origin, Response::Error(CoreError::NoQuorum));
-        }
-        if let Some(text) = cx.fence_race_refusal(cx.cib()) {
-            return cx.answer(origin, Response::Error(CoreError::Refused { text }));
-        }
+        let refusal = match cx.view().is_some() && cx.may_decide() {
+            true => cx.fence_race_refusal(cx.cib()).map(|text| CoreError::Refused { text }),
+            false => Some(CoreError::NoQuorum),
+        };
+        let entry = match entry {
+            Entry::TicketRestricted { ticket, values } => Entry::Ticket { ticket, values: Some(values) },
+            entry => entry,
+        };
+        let can_restrict = cx.view().is_some_and(|view| view.version >= 3);
+        let entry = match (refusal, entry) {
+            (None, entry) => entry,
+            // The other site takes the ticket whether or not its revocation succeeds here.
+            (_, Entry::Ticket { ticket, values: Some(values) })
+                if can_restrict && is_restriction(&values) =>
+            {
+                Entry::TicketRestricted { ticket, values }
+            }
+            (Some(error), _) => return cx.answer(origin, Response::Error(error)),
+        };
         cx.emit(Effect::SequenceConfirmed(entry, Awaiting::Ticket(origin)));
     }
 

@@ -7,7 +7,7 @@ use super::facts::Mark;
 use super::migration::ARRIVING;
 use super::provisional::PROVISIONAL;
 use super::status::{NodeState, OpRecord};
-use super::{Context, Effect, Replica, Replicated, tickets};
+use super::{Context, Effect, Replica, Replicated};
 use crate::coverage::cover;
 use crate::journal::EventKind;
 use crate::ocf::{ExecStatus, OcfCode, Task};
@@ -66,15 +66,14 @@ impl Replica {
                 }
             }
             Entry::Ticket { ticket, values } => {
+                self.log_ticket(cx, dc, ticket, values.as_ref());
                 self.status.tickets.set(ticket, values.as_ref(), touched);
                 self.save_tickets(cx);
-                let text = format!("ticket {ticket} {}", tickets::told(values.as_ref()));
-                cx.output(cx.event_of(
-                    dc,
-                    EventKind::Ticket,
-                    text,
-                    json!({"ticket": ticket, "values": values}),
-                ));
+            }
+            Entry::TicketRestricted { ticket, values } => {
+                self.log_ticket(cx, dc, ticket, Some(values));
+                self.status.tickets.restrict(ticket, values, touched);
+                self.save_tickets(cx);
             }
             Entry::Fenced { node, incarnation } => self.apply_fenced(cx, *node, *incarnation, touched),
             Entry::FenceEvent { key, event } => self.status.fencings.set(*key, event.as_deref()),

@@ -37,6 +37,11 @@ pub enum Entry {
         ticket: String,
         values: Option<BTreeMap<String, Option<String>>>,
     },
+    /// A revocation or standby by a partition that may not decide for the cluster. Since version 3.
+    TicketRestricted {
+        ticket: String,
+        values: BTreeMap<String, Option<String>>,
+    },
     /// The fencing of this incarnation is confirmed.
     Fenced {
         node: NodeId,

@@ -326,9 +326,7 @@ impl Status {
                 self.nodes.insert(*id, state.clone());
             }
         }
-        if other.tickets.touched > self.tickets.touched {
-            self.tickets = other.tickets.clone();
-        }
+        self.tickets.merge(&other.tickets);
         self.fencings.merge(&other.fencings);
     }
 

@@ -2,9 +2,10 @@
 
 use super::{Context, Replica};
 use crate::coverage::cover;
+use crate::journal::EventKind;
 use crate::membership::view::ViewId;
-use crate::{Cib, kept};
-use rhapsody_cib::Element;
+use crate::{Cib, NodeId, kept};
+use rhapsody_cib::{Element, boolean};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -14,9 +15,66 @@ pub struct Tickets {
     pub touched: (ViewId, u64),
     /// Attributes by ticket.
     states: BTreeMap<String, BTreeMap<String, String>>,
+    /// The restrictions that `states` has taken into account: the latest of each ticket, kind and proposer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    restrictions: Vec<Restriction>,
+}
+
+type Values = BTreeMap<String, Option<String>>;
+
+/// A revocation or standby without quorum. In a merge it overrides every grant that did not know of it, because another
+/// site may hold the ticket by then.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Restriction {
+    ticket: String,
+    values: Values,
+    made: (ViewId, u64),
+}
+
+impl Restriction {
+    fn supersedes(&self, other: &Restriction) -> bool {
+        let kind = |one: &Restriction| (one.made.0.proposer, flags(&one.values));
+        self.ticket == other.ticket && kind(self) == kind(other) && self.made >= other.made
+    }
+}
+
+/// What a change makes of `granted` and `standby`.
+fn flags(values: &Values) -> [Option<bool>; 2] {
+    ["granted", "standby"].map(|name| Some(values.get(name)?.as_deref().is_some_and(boolean::is_true)))
+}
+
+/// Whether a change can stop resources, and can start none.
+pub(crate) fn is_restriction(values: &Values) -> bool {
+    matches!(flags(values), [Some(false), None | Some(true)] | [None, Some(true)])
 }
 
 impl Tickets {
+    /// `touched` stays, because the rest of a minority's table may be out of date.
+    pub(super) fn restrict(&mut self, ticket: &str, values: &Values, made: (ViewId, u64)) {
+        let new = Restriction { ticket: ticket.to_owned(), values: values.clone(), made };
+        self.set(ticket, Some(values), self.touched);
+        self.restrictions.retain(|old| !new.supersedes(old));
+        self.restrictions.push(new);
+    }
+
+    pub(super) fn merge(&mut self, other: &Tickets) {
+        let mut older = other.clone();
+        if older.touched > self.touched {
+            std::mem::swap(self, &mut older);
+        }
+        for missed in older.restrictions {
+            if !self.restrictions.iter().any(|known| known.supersedes(&missed)) {
+                self.restrict(&missed.ticket, &missed.values, missed.made);
+            }
+        }
+    }
+
+    /// booth grants a ticket again whenever it extends the lease.
+    fn is_renewal(&self, ticket: &str, values: &Values) -> bool {
+        let granted = self.states.get(ticket).and_then(|state| state.get("granted"));
+        granted.is_some_and(|granted| flags(values) == [Some(boolean::is_true(granted)), None])
+    }
+
     /// Changes a ticket; without `values` it is forgotten.
     pub fn set(
         &mut self,
@@ -57,6 +115,19 @@ impl Tickets {
 const KEY: &str = "tickets";
 
 impl Replica {
+    /// Call it before the change is applied.
+    pub(super) fn log_ticket(&self, cx: &mut Context, dc: NodeId, ticket: &str, values: Option<&Values>) {
+        if !values.is_some_and(|values| self.status.tickets.is_renewal(ticket, values)) {
+            let fields = serde_json::json!({"ticket": ticket, "values": values});
+            cx.output(cx.event_of(
+                dc,
+                EventKind::Ticket,
+                format!("ticket {ticket} {}", told(values)),
+                fields,
+            ));
+        }
+    }
+
     /// Saved in case the processes of all members restart at once.
     pub(super) fn save_tickets(&mut self, cx: &mut Context) {
         let tickets = &self.status.tickets;
@@ -101,6 +172,32 @@ mod tests {
         let text = one.node.cib().to_xml();
         let at = text.find("<ticket_state").unwrap_or(text.len());
         text[at..].split("/>").next().unwrap_or_default().to_owned()
+    }
+
+    #[test]
+    fn a_revocation_without_quorum_beats_only_the_grants_that_missed_it() {
+        let granted = |value: &str| BTreeMap::from([("granted".to_owned(), Some(value.to_owned()))]);
+        let view = |counter| (super::ViewId { counter, proposer: 1 }, 0);
+        let merged = |a: &super::Tickets, b: &super::Tickets| {
+            let (mut ab, mut ba) = (a.clone(), b.clone());
+            ab.merge(b);
+            ba.merge(a);
+            assert_eq!(ab, ba);
+            ab
+        };
+        let mut majority = super::Tickets::default();
+        for ticket in ["T", "U"] {
+            majority.set(ticket, Some(&granted("true")), view(1));
+        }
+        let mut minority = majority.clone();
+        minority.restrict("T", &granted("false"), view(9));
+        majority.set("T", Some(&granted("true")), view(2));
+        majority.set("U", Some(&granted("false")), view(3));
+        let mut all = merged(&majority, &minority);
+        assert!(all.states.values().all(|state| state["granted"] == "false"));
+        all.set("T", Some(&granted("true")), view(10));
+        assert_eq!(merged(&all, &minority).states["T"]["granted"], "true");
+        assert!(super::is_restriction(&granted("no")) && !super::is_restriction(&granted("yes")));
     }
 
     #[test]
