@@ -55,7 +55,7 @@ pub fn run(words: &[String]) -> Outcome {
     if args.has("constraints") {
         return constraints(&cib, ticket, words);
     }
-    let changes = changes(&args)?;
+    let mut changes = changes(&args)?;
     let asks = ["query-xml", "get-attr", "cleanup"].iter().any(|name| args.has(name));
     if !asks && changes.is_empty() {
         return Err(Problem::usage("Must supply a command"));
@@ -115,6 +115,9 @@ pub fn run(words: &[String]) -> Outcome {
     };
     if let Some(text) = warning {
         return Err(Problem::new(Exit::Unsafe, text));
+    }
+    if grants == Some(true) && !granted {
+        changes.entry("last-granted".to_owned()).or_insert_with(|| Some(super::now().to_string()));
     }
     let only_deletes = changes.values().all(Option::is_none);
     if is_double || (state.is_none() && only_deletes) {
@@ -199,20 +202,14 @@ fn changes(args: &Args) -> Result<BTreeMap<String, Option<String>>, Problem> {
             set(name, value);
         }
     }
-    if let Some(name) = args.value("set-attr") {
-        let Some(value) = args.value("attr-value") else {
-            return Err(Problem::usage(format!("Must supply value with -v for -S {name}")));
-        };
-        set(name, value);
+    let mut values = args.values("attr-value").into_iter();
+    for name in args.values("set-attr") {
+        let value = values
+            .next()
+            .ok_or_else(|| Problem::usage(format!("Must supply value with -v for -S {name}")))?;
+        set(&name, &value);
     }
-    if let Some(name) = args.value("delete-attr") {
-        changes.insert(name.to_owned(), None);
-    }
-    let grants = changes.get("granted").and_then(Option::as_deref).and_then(boolean::parse) == Some(true);
-    if grants && !changes.contains_key("last-granted") {
-        let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-        changes.insert("last-granted".to_owned(), Some(now.as_secs().to_string()));
-    }
+    changes.extend(args.values("delete-attr").into_iter().map(|name| (name, None)));
     Ok(changes)
 }
 
@@ -321,3 +318,12 @@ fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome
 
 /// What every ticket is told with.
 const COMMON: [&str; 4] = ["id", "status", "standby", "granted"];
+
+#[test]
+fn every_attribute_of_a_call_is_changed() {
+    let words: Vec<String> =
+        "-t T -r -S owner -v-1 -S term -v3 -D a -D b".split(' ').map(str::to_owned).collect();
+    let changes = changes(&Args::parse(OPTIONS, &words).unwrap()).unwrap();
+    let expected = serde_json::json!({"a": null, "b": null, "granted": "false", "owner": "-1", "term": "3"});
+    assert_eq!(serde_json::json!(changes), expected);
+}

@@ -7,22 +7,6 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-/// Names by which agents call the cluster; each is a link to our `rhapsody`.
-const TOOLS: [&str; 12] = [
-    "attrd_updater",
-    "cibadmin",
-    "corosync-quorumtool",
-    "crm_attribute",
-    "crm_failcount",
-    "crm_master",
-    "crm_mon",
-    "crm_node",
-    "crm_resource",
-    "crm_standby",
-    "crm_verify",
-    "stonith_admin",
-];
-
 #[derive(Debug, Clone)]
 pub struct Surroundings {
     /// First in the PATH of agents.
@@ -136,14 +120,13 @@ fn tools(run: &Path, beside: Option<&Path>, cli: Option<PathBuf>) -> PathBuf {
         return installed;
     };
     let folder = run.join("tools");
-    let _ = std::fs::create_dir_all(&folder);
-    for name in TOOLS {
-        let link = folder.join(name);
-        if std::fs::read_link(&link).ok().as_deref() != Some(&cli) {
-            let _ = std::fs::remove_file(&link);
-            let _ = std::os::unix::fs::symlink(&cli, &link);
-        }
-    }
+    // The program knows which tools it is.
+    let _ = std::process::Command::new(&cli)
+        .args(["tools", "--install"])
+        .arg(&folder)
+        .arg("--program")
+        .arg(&cli)
+        .output();
     folder
 }
 

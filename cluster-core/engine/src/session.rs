@@ -28,7 +28,7 @@ struct Driver {
 }
 
 impl Session {
-    /// Only root may. Other users get [`ClientError::Connect`], and have to go through pcsd.
+    /// Only root may, and `hacluster` on the embedded engine. Other users get [`ClientError::Connect`], and have to go through pcsd.
     pub fn connect(program: &str) -> Result<Session> {
         let paths = Paths::from_env();
         match Client::connect(program) {

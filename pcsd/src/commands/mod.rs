@@ -37,7 +37,7 @@ mod setup;
 mod start_progress;
 mod stored_cib;
 pub mod sync_options;
-mod tickets;
+pub mod tickets;
 mod tokens;
 mod transitions;
 pub mod versions;

@@ -49,3 +49,18 @@ async fn in_cib(ctx: &Ctx) -> Done<BTreeSet<String>> {
     let states = tickets.into_iter().flat_map(|tickets| cib.children(tickets));
     Ok(states.filter_map(|state| cib.attr(state, "id")).map(str::to_owned).collect())
 }
+
+/// For the status: tickets that booth should have revoked.
+pub fn expired(
+    tickets: &[rhapsody_status::Ticket],
+    now: i64,
+) -> impl Iterator<Item = rhapsody_status::Warning> {
+    let expires = |ticket: &rhapsody_status::Ticket| ticket.attributes.get("expires")?.parse::<i64>().ok();
+    let late = tickets
+        .iter()
+        .filter(move |ticket| ticket.granted && expires(ticket).is_some_and(|at| (1..now).contains(&at)));
+    late.map(|ticket| rhapsody_status::Warning {
+        code: "TICKET_EXPIRED",
+        text: format!("Ticket '{}' is still granted after its lease has ended, and another site may hold it; see 'rhapsody booth status'", ticket.id),
+    })
+}

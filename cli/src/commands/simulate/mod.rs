@@ -139,6 +139,12 @@ fn perform(asked: Asked, (name, xml): (String, String), line: &str) -> Result<bo
 fn read(source: &Source) -> Result<(String, String), Failure> {
     match source {
         Source::Live => {
+            // Handlers of booth run as hacluster, without a token and perhaps without pcsd.
+            if let Ok(text) =
+                crate::compat::store::Store::open("crm_simulate").and_then(|mut store| store.text())
+            {
+                return Ok(("the live CIB".to_owned(), text));
+            }
             let (options, _) = Options::parse(Vec::new()).map_err(Failure::Message)?;
             Ok(("the live CIB".to_owned(), model::live_text(&mut Context::new(options))?))
         }

@@ -1,4 +1,4 @@
-//! The core socket: /run/rhapsody/core.sock, uid 0 only.
+//! The core socket: /run/rhapsody/core.sock, for root and `hacluster`.
 //!
 //! Two small threads for each client: one reads requests and hands them to the node's loop, one
 //! writes what there is for that client. A client that does not read is cut off, never waited for.
@@ -111,6 +111,7 @@ impl Clients {
 /// What the threads of clients share.
 #[derive(Clone)]
 struct Shared {
+    hacluster: Option<u32>,
     hello: Hello,
     clients: Clients,
     recent: Arc<Recent>,
@@ -129,8 +130,10 @@ pub fn listen(
     let listener =
         UnixListener::bind(path).with_context(|| format!("cannot listen at {}", path.display()))?;
     fs::set_permissions(path, fs::Permissions::from_mode(0o600))?;
+    // boothd runs as hacluster, and must be able to revoke a ticket while pcsd is down.
+    let hacluster = hacluster_uid().filter(|uid| std::os::unix::fs::chown(path, Some(*uid), None).is_ok());
     let clients = Clients::default();
-    let shared = Shared { hello, clients: clients.clone(), recent, to_loop };
+    let shared = Shared { hacluster, hello, clients: clients.clone(), recent, to_loop };
     thread::Builder::new().name("clients".to_owned()).stack_size(STACK_BYTES).spawn(move || {
         let mut next: ClientId = 0;
         for stream in listener.incoming() {
@@ -148,9 +151,20 @@ pub fn listen(
     Ok(clients)
 }
 
+/// From the local file, because a directory service could delay the start of the node.
+fn hacluster_uid() -> Option<u32> {
+    let accounts = fs::read("/etc/passwd").ok()?;
+    String::from_utf8_lossy(&accounts)
+        .lines()
+        .find_map(|line| line.strip_prefix("hacluster:")?.split(':').nth(1)?.parse().ok())
+}
+
 fn admit(stream: UnixStream, client: ClientId, shared: &Shared) -> anyhow::Result<()> {
     let peer = rustix::net::sockopt::socket_peercred(&stream)?;
-    if !peer.uid.is_root() && peer.uid != rustix::process::geteuid() {
+    if !peer.uid.is_root()
+        && peer.uid != rustix::process::geteuid()
+        && Some(peer.uid.as_raw()) != shared.hacluster
+    {
         anyhow::bail!("uid {} is not allowed to speak to the core", peer.uid.as_raw());
     }
     stream.set_read_timeout(Some(HELLO_TIMEOUT))?;
