@@ -8,6 +8,7 @@ use crate::cluster_files::{Over, Target};
 use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
+use rhapsody_rest::secrets::SecretName;
 use std::collections::BTreeMap;
 use std::io::Read;
 
@@ -16,6 +17,7 @@ const VERSION: u64 = 1;
 /// All files together; a tarball that unpacks to more is no backup.
 const BYTES_MAX: u64 = 256 << 20;
 const UIDGID: &str = "uidgid.d/";
+const SECRETS: &str = "secrets/";
 /// Names in the tarball.
 const CIB: &str = "cib.xml";
 const CONF: &str = "corosync.conf";
@@ -41,6 +43,7 @@ pub struct Backup {
     files: BTreeMap<&'static str, Vec<u8>>,
     /// Files of uidgid.d by their name there.
     uidgid: BTreeMap<String, Vec<u8>>,
+    secrets: BTreeMap<SecretName, String>,
 }
 
 /// This host's files.
@@ -64,6 +67,14 @@ pub fn make(app: &App) -> anyhow::Result<Vec<u8>> {
     }
     for (name, bytes) in uidgid_files(&app.paths)? {
         tar.add(&format!("{UIDGID}{name}"), &bytes, 0o644)?;
+    }
+    let secrets = app.secrets.store();
+    for name in secrets.names() {
+        tar.add(
+            &format!("{SECRETS}{}/{}", name.resource, name.parameter),
+            secrets.value(&name)?.as_bytes(),
+            0o600,
+        )?;
     }
     tar.finish()
 }
@@ -111,6 +122,14 @@ impl Backup {
                 version = Some(number.map_err(|_| anyhow!("version.txt does not contain a number"))?);
             } else if let Some(item) = ITEMS.iter().find(|item| item.name == name) {
                 backup.files.insert(item.name, content);
+            } else if let Some((resource, parameter)) =
+                name.strip_prefix(SECRETS).and_then(|rest| rest.split_once('/'))
+            {
+                let secret = SecretName { resource: resource.to_owned(), parameter: parameter.to_owned() };
+                crate::secrets::store::check_name(&secret)?;
+                backup
+                    .secrets
+                    .insert(secret, String::from_utf8(content).map_err(|_| anyhow!("{name} is not text"))?);
             } else if let Some(name) = name.strip_prefix(UIDGID)
                 && !name.contains('/')
                 && !matches!(name, "" | "." | "..")
@@ -158,6 +177,9 @@ impl Backup {
             bail!("the cluster is running on this node, stop it in order to restore the configuration");
         }
         app.engine().store_cib(&self.cib())?;
+        for (name, value) in &self.secrets {
+            app.secrets.store().put(name, Some(value.clone()))?;
+        }
         for (name, bytes) in &self.uidgid {
             let path = app.paths.corosync_uidgid().join(name);
             files::write_whole(&path, bytes, 0o644)

@@ -198,6 +198,7 @@ pub async fn remove_all(app: &App) -> anyhow::Result<()> {
     let engine = app.engine();
     engine.set_enabled(false).await?;
     engine.erase()?;
+    app.secrets.store().remove_distributed()?;
     crate::mirror::cib::remove(&app.paths)?;
     for path in [app.paths.corosync_conf(), app.paths.corosync_authkey(), app.paths.pacemaker_authkey()] {
         files::remove(&path).with_context(|| format!("cannot remove {}", path.display()))?;

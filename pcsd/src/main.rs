@@ -32,6 +32,7 @@ mod report;
 mod request_cost;
 mod router;
 mod routes;
+mod secrets;
 mod serve;
 mod settings;
 mod status;
@@ -150,6 +151,7 @@ fn serve() -> anyhow::Result<()> {
         tokio::spawn(daemons::witness::supervise(app.paths.clone()));
         tokio::spawn(renewal::run(app.clone()));
         tokio::spawn(commands::api_tokens::keep_synchronized(app.clone()));
+        tokio::spawn(secrets::keep_synchronized(app.clone()));
         commands::resource::undo_log::recover(&app);
         tokio::spawn(commands::permissions::keep_up(app.clone()));
         let (stop, stopped) = tokio::sync::watch::channel(false);

@@ -116,6 +116,7 @@ pub async fn get(
         let mut status = Status { fencing, ..Status::new(&cib, second) };
         status.warnings.retain(|warning| !(all_settings && warning.code == "SETTING_NOT_SUPPORTED"));
         warnings.extend(crate::commands::tickets::expired(&status.tickets, second));
+        warnings.extend(crate::secrets::warnings(&of_maker, &cib));
         status.warnings.splice(..0, warnings);
         if acl_filter::elements(&cib) < elements {
             status.seen_in_part();

@@ -11,6 +11,7 @@ mod attrd_updater;
 mod attributes;
 mod cib_file;
 mod cibadmin;
+mod cibsecret;
 mod corosync;
 mod crm_attribute;
 mod crm_diff;
@@ -49,6 +50,7 @@ type Tool = fn(&[String]) -> Outcome;
 const TOOLS: &[(&str, Tool)] = &[
     ("attrd_updater", attrd_updater::run),
     ("cibadmin", cibadmin::run),
+    ("cibsecret", cibsecret::run),
     ("corosync", daemons::corosync),
     ("corosync-cfgtool", corosync::cfgtool::run),
     ("corosync-cmapctl", corosync::cmapctl::run),

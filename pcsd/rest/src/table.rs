@@ -2,7 +2,8 @@
 
 use crate::cluster::engine;
 use crate::{
-    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, resource, state, tokens, wait,
+    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, resource, secrets, state,
+    tokens, wait,
 };
 use indexmap::IndexMap;
 use rhapsody_api::core::{Event, FenceEvent, Response};
@@ -52,6 +53,16 @@ commands! {
     TOKEN_REVOKE "rhapsody.token.revoke" Full: tokens::Revoke => ();
     // Between nodes. Its handler admits only the superuser; `Read` keeps it out of the audit log.
     TOKEN_SYNC "rhapsody.token.sync" Read: tokens::Records => tokens::Records;
+
+    SECRET_SET "rhapsody.secret.set" Full alone: secrets::SetSecret => ();
+    SECRET_GET "rhapsody.secret.get" Full: secrets::SecretName => String;
+    SECRET_CHECK "rhapsody.secret.check" Read: secrets::SecretName => ();
+    SECRET_STASH "rhapsody.secret.stash" Full alone: secrets::SecretName => ();
+    SECRET_UNSTASH "rhapsody.secret.unstash" Full alone: secrets::SecretName => ();
+    SECRET_DELETE "rhapsody.secret.delete" Full alone: secrets::DeleteSecret => ();
+    SECRET_SYNC "rhapsody.secret.sync" Full alone: Nothing => ();
+    // Between nodes, like TOKEN_SYNC.
+    SECRET_EXCHANGE "rhapsody.secret.exchange" Read: secrets::SecretRecords => secrets::SecretRecords;
 
     PCSD_DEAUTH "rhapsody.pcsd.deauth" Superuser: hosts::DropTokens => ();
     PCSD_ACCEPT_TOKEN "rhapsody.pcsd.accept_token" Superuser: hosts::AcceptToken => ();

@@ -4,7 +4,8 @@
 use super::{
     Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, engine,
     fence_test, history, hosts, lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd,
-    scsi, services, setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions, wait,
+    scsi, secrets, services, setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions,
+    wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -64,6 +65,15 @@ handlers! {
     TOKEN_LIST => api_tokens::list;
     TOKEN_REVOKE => api_tokens::revoke;
     TOKEN_SYNC => api_tokens::sync;
+
+    SECRET_SET => secrets::set;
+    SECRET_GET => secrets::get;
+    SECRET_CHECK => secrets::check;
+    SECRET_STASH => secrets::stash;
+    SECRET_UNSTASH => secrets::unstash;
+    SECRET_DELETE => secrets::delete;
+    SECRET_SYNC => secrets::sync;
+    SECRET_EXCHANGE => secrets::exchange;
 
     PCSD_DEAUTH => tokens::deauth;
     PCSD_ACCEPT_TOKEN => tokens::accept_token;

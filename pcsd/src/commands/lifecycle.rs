@@ -23,6 +23,13 @@ const START_GROUP: usize = 8;
 
 /// What may follow once nodes have joined a cluster; told, not taken back.
 pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: bool, wait: Wait) -> Done {
+    // A new node needs them for its first probes.
+    if ctx.app.secrets.are_used()
+        && let Err(error) =
+            crate::secrets::exchange(&ctx.app, ctx.at_least(crate::secrets::EXCHANGE_TIME)).await
+    {
+        ctx.warning(messages::secret_error(&format!("{error:#}")));
+    }
     let mut well = true;
     if enable {
         ctx.info(messages::cluster_enable_started(nodes));

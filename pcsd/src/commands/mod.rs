@@ -32,6 +32,7 @@ pub mod request_limits;
 pub mod resource;
 pub mod sbd;
 mod scsi;
+mod secrets;
 pub mod services;
 mod setup;
 mod start_progress;
@@ -277,7 +278,7 @@ pub fn without_secrets(command: &Command) -> Command {
                 for (name, value) in map.iter_mut() {
                     if matches!(
                         name.as_str(),
-                        "password" | "token" | "tokens" | "key" | "tarball" | "certificate"
+                        "password" | "value" | "token" | "tokens" | "key" | "tarball" | "certificate"
                     ) {
                         *value = Value::from("***");
                     } else {
@@ -289,7 +290,8 @@ pub fn without_secrets(command: &Command) -> Command {
             _ => {}
         }
     }
-    const SECRET: &[&str] = &["auth.", "qdevice.", "rhapsody.config.", "rhapsody.host.", "rhapsody.pcsd."];
+    const SECRET: &[&str] =
+        &["auth.", "qdevice.", "rhapsody.config.", "rhapsody.host.", "rhapsody.pcsd.", "rhapsody.secret."];
     if SECRET.iter().any(|begin| command.command_name.starts_with(begin)) {
         hide(&mut command.params);
     }

@@ -82,10 +82,10 @@ static COMMANDS: [Command; 26] = [
     ),
     command(
         "secret",
-        (2, 4),
+        (3, 4),
         "<rsc> {set|stash|unstash|delete|show|check} <name> [<value>]",
         "values kept out of the configuration",
-        crate::elsewhere::missing,
+        secret,
     ),
     command(
         "failcount",
@@ -107,6 +107,15 @@ static COMMANDS: [Command; 26] = [
     command("untrace", (1, 3), "<rsc> [<operation> [<interval>]]", "stop that", trace::untrace),
     command("why", (1, 2), "<rsc> [<node>]", "where the scores of a resource come from", why),
 ];
+
+fn secret(shell: &mut Shell, words: &[String]) -> Done {
+    let [_, id, verb, rest @ ..] = words else {
+        return Err("resource.secret: Expected <rsc> <command> <name>".into());
+    };
+    let mut words = vec![if verb == "show" { "get" } else { verb }, id];
+    words.extend(rest.iter().map(String::as_str));
+    code(shell.host.tool("cibsecret", &words))
+}
 
 fn status(shell: &mut Shell, words: &[String]) -> Done {
     if words.len() == 1 {

@@ -4,7 +4,9 @@ use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{cmd, json, resources_cmd, resources_text};
+use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_ops::dto::resources::Resources;
+use rhapsody_rest::secrets::SecretName;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
@@ -88,6 +90,22 @@ fn add(all: &Resources, id: &str, wanted: &mut Vec<String>) {
     }
 }
 
+fn with_secrets(context: &mut Context, format: &str, resources: &Resources) -> Result<Resources, Failure> {
+    // Importing the other formats would put the values into the CIB.
+    if format != "text" || context.options.has("-f") {
+        return Err(Failure::message("--show-secrets needs a live cluster and the text format"));
+    }
+    let mut resources = resources.clone();
+    for primitive in &mut resources.primitives {
+        let pairs = primitive.instance_attributes.iter_mut().flat_map(|set| &mut set.nvpairs);
+        for pair in pairs.filter(|pair| pair.value == PLACEHOLDER) {
+            let name = SecretName { resource: primitive.id.clone(), parameter: pair.name.clone() };
+            pair.value = context.run(rhapsody_rest::SECRET_GET, &name)?;
+        }
+    }
+    Ok(resources)
+}
+
 /// Prints a selection; `words` are the ids asked for, which stand at the top even when inside.
 pub fn print(
     context: &mut Context,
@@ -96,6 +114,9 @@ pub fn print(
     all: &Resources,
     words: &[String],
 ) -> Done {
+    let revealed =
+        context.options.has("--show-secrets").then(|| with_secrets(context, format, selected)).transpose()?;
+    let selected = revealed.as_ref().unwrap_or(selected);
     match format {
         "json" => context.line(json::line(selected)),
         "cmd" => {

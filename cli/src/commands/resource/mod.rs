@@ -49,7 +49,7 @@ pub const NOUN: Noun = Noun {
             ],
             run: create::run,
         },
-        Verb { words: "config", options: &["-f", "--output-format"], run: config::run },
+        Verb { words: "config", options: &["-f", "--output-format", "--show-secrets"], run: config::run },
         Verb {
             words: "delete|remove",
             options: &["-f", "--force", "--dry-run", "--no-stop", "--wait"],

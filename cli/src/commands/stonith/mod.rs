@@ -35,7 +35,7 @@ pub const NOUN: Noun = Noun {
             ],
             run: create::run,
         },
-        Verb { words: "config", options: &["-f", "--output-format"], run: config::run },
+        Verb { words: "config", options: &["-f", "--output-format", "--show-secrets"], run: config::run },
         Verb {
             words: "update",
             options: &["-f", "--agent-validation", "--dry-run", "--force", "--wait"],

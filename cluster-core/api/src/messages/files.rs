@@ -173,3 +173,19 @@ pub fn file_distribution_success_dr_removed() -> Message {
 pub fn file_distribution_error_dr(reason: &str) -> Message {
     because("FILE_DISTRIBUTION_ERROR", "", reason)
 }
+
+pub fn secret_error(reason: &str) -> Message {
+    Message::new("SECRET_ERROR", reason).with("reason", reason)
+}
+
+pub fn secret_in_checkpoints() -> Message {
+    let text = "Earlier checkpoints, scheduler inputs and backups still have the value that was in the CIB";
+    Message::new("SECRET_IN_CHECKPOINTS", text)
+}
+
+pub fn secrets_not_sent() -> Message {
+    Message::new(
+        "SECRETS_NOT_SENT",
+        "The node is offline, and gets the secrets when its rhapsody-pcsd is back",
+    )
+}

@@ -1,0 +1,171 @@
+//! The commands behind `cibsecret`. The CIB refers to a secret only while every online node has its files.
+
+use super::{Ctx, Done, Stop, cib, cluster, live, resource};
+use crate::secrets::{self, store};
+use rhapsody_agents_run::local_secrets::PLACEHOLDER;
+use rhapsody_api::{Report, messages};
+use rhapsody_cib::{Cib, Element, nvpair};
+use rhapsody_ops::resource::tree;
+use rhapsody_rest::secrets::{DeleteSecret, SecretName, SecretRecords, SetSecret};
+use rhapsody_rest::wait::Wait;
+use rhapsody_rest::{Nothing, SECRET_EXCHANGE};
+
+const PARAMETERS: &str = "instance_attributes";
+
+fn checked<T>(ctx: &Ctx, result: anyhow::Result<T>) -> Done<T> {
+    result.map_err(|error| ctx.stop(messages::secret_error(&format!("{error:#}"))))
+}
+
+fn refuse(ctx: &Ctx, name: &SecretName, problem: &str) -> Stop {
+    ctx.stop(messages::secret_error(&format!(
+        "parameter '{}' of '{}' {problem}",
+        name.parameter, name.resource
+    )))
+}
+
+pub async fn set(ctx: &Ctx, request: SetSecret) -> Done {
+    let SetSecret { resource, parameter, value, files_only } = request;
+    let name = SecretName { resource, parameter };
+    checked(ctx, store::check_name(&name).and(store::check_value(&value)))?;
+    if files_only {
+        return put(ctx, &name, Some(value)).await;
+    }
+    let old = cib::current(ctx).await?;
+    let was_in_cib = configured(ctx, &old, &name)?.is_some_and(|value| value != PLACEHOLDER);
+    resource::check_change(ctx, &old, &with_value(ctx, &old, &name, PLACEHOLDER)?).await?;
+    put(ctx, &name, Some(value)).await?;
+    configure(ctx, &name, PLACEHOLDER).await?;
+    if was_in_cib {
+        ctx.warning(messages::secret_in_checkpoints());
+    }
+    Ok(())
+}
+
+pub async fn get(ctx: &Ctx, name: SecretName) -> Done<String> {
+    cluster::check_acls(ctx).await?;
+    checked(ctx, ctx.app.secrets.store().value(&name))
+}
+
+pub async fn check(ctx: &Ctx, name: SecretName) -> Done {
+    checked(ctx, ctx.app.secrets.store().verified(&name)).map(drop)
+}
+
+pub async fn stash(ctx: &Ctx, name: SecretName) -> Done {
+    let value = match configured(ctx, &cib::current(ctx).await?, &name)? {
+        None => return Err(refuse(ctx, &name, "is not set")),
+        Some(value) if value == PLACEHOLDER => return Err(refuse(ctx, &name, "is a secret already")),
+        Some(value) => value,
+    };
+    set(ctx, SetSecret { resource: name.resource, parameter: name.parameter, value, files_only: false }).await
+}
+
+pub async fn unstash(ctx: &Ctx, name: SecretName) -> Done {
+    distribute(ctx).await?;
+    let value = get(ctx, name.clone()).await?;
+    replace_placeholder(ctx, &name, &value).await?;
+    put(ctx, &name, None).await
+}
+
+pub async fn delete(ctx: &Ctx, request: DeleteSecret) -> Done {
+    let name = SecretName { resource: request.resource, parameter: request.parameter };
+    checked(ctx, store::check_name(&name))?;
+    cluster::check_acls(ctx).await?;
+    if !request.files_only {
+        replace_placeholder(ctx, &name, "").await?;
+    }
+    put(ctx, &name, None).await
+}
+
+/// Makes this node's files those of all nodes, including files that were written by other means.
+pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
+    cluster::check_acls(ctx).await?;
+    distribute(ctx).await?;
+    let adopt = || {
+        let mut store = ctx.app.secrets.store();
+        store
+            .names()
+            .iter()
+            .try_for_each(|name| store.value(name).and_then(|value| store.put(name, Some(value))))
+    };
+    checked(ctx, adopt())?;
+    distribute(ctx).await.map(|absent| absent.into_iter().for_each(|report| ctx.report(report)))
+}
+
+pub async fn exchange(ctx: &Ctx, theirs: SecretRecords) -> Done<SecretRecords> {
+    if !ctx.user.is_superuser() {
+        return Err(ctx.stop(messages::not_authorized(&ctx.user.name, SECRET_EXCHANGE.name)));
+    }
+    // A host that has left the cluster must not get them back.
+    ctx.nodes()?;
+    checked(ctx, ctx.app.secrets.receive(theirs).and_then(|()| ctx.app.secrets.offer()))
+}
+
+async fn put(ctx: &Ctx, name: &SecretName, value: Option<String>) -> Done {
+    cluster::check_acls(ctx).await?;
+    // This finds the highest version, and an unreachable member before anything has changed.
+    distribute(ctx).await?;
+    checked(ctx, ctx.app.secrets.store().put(name, value))?;
+    distribute(ctx).await.map(|absent| absent.into_iter().for_each(|report| ctx.report(report)))
+}
+
+/// Fails if an online node is not reached. Returns a warning for each other one.
+async fn distribute(ctx: &Ctx) -> Done<Vec<Report>> {
+    let missed = checked(ctx, secrets::exchange(&ctx.app, ctx.request_time(secrets::EXCHANGE_TIME)).await)?;
+    let members = ctx.app.engine().members().await.map(|all| all.members).unwrap_or_default();
+    let mut absent = Vec::new();
+    for (node, error) in missed {
+        if members.iter().any(|member| member.online && member.name == node) {
+            return Err(ctx.fail(super::hosts::unreachable_report(&node, SECRET_EXCHANGE.name, &error)));
+        }
+        absent.push(Report::warning(messages::secrets_not_sent()).on_node(node));
+    }
+    Ok(absent)
+}
+
+async fn replace_placeholder(ctx: &Ctx, name: &SecretName, value: &str) -> Done {
+    if configured(ctx, &cib::current(ctx).await?, name)?.as_deref() != Some(PLACEHOLDER) {
+        return Err(refuse(ctx, name, "is not a secret"));
+    }
+    configure(ctx, name, value).await?;
+    // The resource is stopped with the parameters of its start, which needs the files.
+    super::wait::quietly(ctx, Wait::AsLongAsUsual).await
+}
+
+/// The primitive, and its set of parameters that has this one.
+fn locate(ctx: &Ctx, cib: &Cib, name: &SecretName) -> Done<(Element, Option<Element>)> {
+    let primitive = tree::find(cib, &name.resource).filter(|found| cib.name(*found) == "primitive");
+    let primitive =
+        primitive.ok_or_else(|| ctx.stop(messages::id_not_found(&name.resource, &["primitive"])))?;
+    let mut sets = cib
+        .children_named(primitive, PARAMETERS)
+        .filter(|set| nvpair::find(cib, *set, &name.parameter).is_some());
+    match (sets.next(), sets.next()) {
+        (set, None) => Ok((primitive, set)),
+        _ => Err(refuse(ctx, name, "has several values, and a secret has only one")),
+    }
+}
+
+fn configured(ctx: &Ctx, cib: &Cib, name: &SecretName) -> Done<Option<String>> {
+    Ok(locate(ctx, cib, name)?.1.and_then(|set| nvpair::get(cib, set, &name.parameter)).map(str::to_owned))
+}
+
+/// An empty value removes the parameter.
+fn with_value(ctx: &Ctx, old: &Cib, name: &SecretName, value: &str) -> Done<Cib> {
+    let mut new = old.clone();
+    let (primitive, set) = locate(ctx, &new, name)?;
+    let set = set.unwrap_or_else(|| nvpair::block_mut(&mut new, primitive, PARAMETERS));
+    nvpair::set_or_remove(&mut new, set, &name.parameter, value);
+    Ok(new)
+}
+
+async fn configure(ctx: &Ctx, name: &SecretName, value: &str) -> Done {
+    for attempt in 1..=live::ATTEMPTS_MAX {
+        let old = cib::current(ctx).await?;
+        if live::apply(ctx, &old, with_value(ctx, &old, name, value)?, false, attempt < live::ATTEMPTS_MAX)
+            .await?
+        {
+            return Ok(());
+        }
+    }
+    Err(Stop)
+}

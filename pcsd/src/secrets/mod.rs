@@ -1,0 +1,131 @@
+//! Keeps the secrets of all nodes equal. Nodes merge their records, so one that was off or is new catches up by itself.
+
+pub mod store;
+
+use crate::app::App;
+use crate::auth::User;
+use crate::cluster_files;
+use crate::peers::{self, PeerError};
+use rhapsody_agents_run::local_secrets::PLACEHOLDER;
+use rhapsody_cib::Cib;
+use rhapsody_host::Paths;
+use rhapsody_ops::resource::tree;
+use rhapsody_rest::SECRET_EXCHANGE;
+use rhapsody_rest::secrets::{SecretName, SecretRecords};
+use rhapsody_status::Warning;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use store::Store;
+
+pub const EXCHANGE_TIME: Duration = Duration::from_secs(10);
+const INTERVAL: Duration = Duration::from_secs(10);
+
+pub struct Secrets {
+    store: Mutex<Store>,
+    /// The secrets that each other node had at the last exchange with it.
+    of_peers: Mutex<BTreeMap<String, Vec<SecretName>>>,
+}
+
+impl Secrets {
+    pub fn new(paths: &Paths) -> Secrets {
+        Secrets { store: Mutex::new(Store::new(paths)), of_peers: Mutex::default() }
+    }
+
+    pub fn store(&self) -> MutexGuard<'_, Store> {
+        self.store.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn offer(&self) -> anyhow::Result<SecretRecords> {
+        let store = self.store();
+        Ok(SecretRecords { records: store.records()?, present: store.names() })
+    }
+
+    pub fn are_used(&self) -> bool {
+        self.offer().is_ok_and(|own| !own.records.is_empty() || !own.present.is_empty())
+    }
+
+    /// Merges what a peer has sent. What is new here is probably new on the other nodes too.
+    pub fn receive(&self, theirs: SecretRecords) -> anyhow::Result<()> {
+        let mut store = self.store();
+        let before = store.names();
+        store.merge(theirs.records)?;
+        if store.names() != before {
+            self.of_peers().clear();
+        }
+        Ok(())
+    }
+
+    fn of_peers(&self) -> MutexGuard<'_, BTreeMap<String, Vec<SecretName>>> {
+        self.of_peers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Exchanges records with all other nodes, and returns those that were not reached.
+pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
+    let (own, nodes, mut missed) = (app.secrets.offer()?, cluster_files::other_names(app), Vec::new());
+    for (node, answer) in
+        peers::call_all(app, &nodes, SECRET_EXCHANGE, &own, &User::superuser(), timeout).await
+    {
+        match answer {
+            // This host may have left the cluster while it waited.
+            Ok(_) if !app.paths.corosync_conf().exists() => {}
+            Ok(theirs) => {
+                app.secrets.store().merge(theirs.records)?;
+                app.secrets.of_peers().insert(node, theirs.present);
+            }
+            Err(error) => missed.push((node, error)),
+        }
+    }
+    app.secrets.of_peers().retain(|node, _| nodes.contains(node));
+    Ok(missed)
+}
+
+/// After the first exchange, a cluster without secrets has no such traffic.
+pub async fn keep_synchronized(app: Arc<App>) {
+    let mut is_first = true;
+    loop {
+        if (std::mem::take(&mut is_first) || app.secrets.are_used())
+            && let Err(error) = exchange(&app, EXCHANGE_TIME).await
+        {
+            tracing::error!("cannot synchronize the secrets: {error:#}");
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+/// The secrets that a configuration refers to.
+pub fn needed(cib: &Cib) -> Vec<SecretName> {
+    let of_primitive = |primitive| {
+        let pairs = cib.children_named(primitive, "instance_attributes").flat_map(|set| cib.children(set));
+        pairs.filter(|pair| cib.attr(*pair, "value") == Some(PLACEHOLDER)).filter_map(move |pair| {
+            Some(SecretName {
+                resource: tree::id(cib, primitive),
+                parameter: cib.attr(pair, "name")?.to_owned(),
+            })
+        })
+    };
+    tree::primitives(cib).into_iter().flat_map(of_primitive).collect()
+}
+
+/// For the status: the nodes that lack a secret.
+pub fn warnings(app: &App, cib: &Cib) -> Vec<Warning> {
+    let needed = needed(cib);
+    if needed.is_empty() {
+        return Vec::new();
+    }
+    let mut present = app.secrets.of_peers().clone();
+    present.insert(cluster_files::own_name(app), app.secrets.store().names());
+    let warning = |name: SecretName| {
+        let lacking: Vec<&str> =
+            present.iter().filter(|(_, has)| !has.contains(&name)).map(|(node, _)| &**node).collect();
+        let text = format!(
+            "The secret '{}' of '{}' is missing on {}; run 'cibsecret sync' on a node that has it, or 'cibsecret set'",
+            name.parameter,
+            name.resource,
+            lacking.join(", ")
+        );
+        (!lacking.is_empty()).then_some(Warning { code: "SECRET_MISSING", text })
+    };
+    needed.into_iter().filter_map(warning).collect()
+}

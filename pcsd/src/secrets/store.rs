@@ -1,0 +1,212 @@
+//! This node's secrets, in Pacemaker's files, and the version of each that pcsd distributes.
+
+use anyhow::{Context, Result, ensure};
+use rhapsody_cib::digest::md5_hex;
+use rhapsody_engine::files::names_in;
+use rhapsody_host::{Paths, files, format};
+use rhapsody_rest::secrets::{SecretName, SecretRecord};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+const CHECKSUM: &str = ".sign";
+/// Pacemaker hands an agent no more of a value.
+const VALUE_BYTES_MAX: usize = 254;
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+struct Version {
+    number: u64,
+    /// Kept, because a node that was off would bring the secret back.
+    deleted: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Index {
+    format_version: u32,
+    versions: Vec<(SecretName, Version)>,
+}
+
+pub struct Store {
+    directory: PathBuf,
+    index: PathBuf,
+}
+
+pub fn check_name(name: &SecretName) -> Result<()> {
+    for part in [&name.resource, &name.parameter] {
+        let is_plain = part.chars().all(|c| c.is_alphanumeric() || "._-".contains(c));
+        ensure!(
+            is_plain && (1..=200).contains(&part.len()) && !part.starts_with('.'),
+            "'{}' cannot name a secret; use letters, digits, '.', '_' and '-'",
+            part.escape_default()
+        );
+    }
+    ensure!(!name.parameter.ends_with(CHECKSUM), "the name of a secret parameter cannot end with {CHECKSUM}");
+    Ok(())
+}
+
+/// Refuses what would not reach the agent unchanged.
+pub fn check_value(value: &str) -> Result<()> {
+    ensure!((1..=VALUE_BYTES_MAX).contains(&value.len()), "a secret must have 1 to {VALUE_BYTES_MAX} bytes");
+    ensure!(
+        !value.contains(['\n', '\r', '\0']) && value == value.trim_end(),
+        "a secret must be one line that does not end with white space"
+    );
+    Ok(())
+}
+
+impl Store {
+    pub fn new(paths: &Paths) -> Store {
+        Store { directory: paths.local_secrets(), index: paths.state().join("secrets.json") }
+    }
+
+    /// Of the value and of its checksum.
+    fn paths(&self, name: &SecretName) -> Result<[PathBuf; 2]> {
+        check_name(name)?;
+        Ok(["", CHECKSUM]
+            .map(|suffix| self.directory.join(&name.resource).join(name.parameter.clone() + suffix)))
+    }
+
+    pub fn names(&self) -> Vec<SecretName> {
+        let of_resource = |resource: String| {
+            let parameters = names_in(&self.directory.join(&resource)).into_iter();
+            parameters.map(move |parameter| SecretName { resource: resource.clone(), parameter })
+        };
+        names_in(&self.directory)
+            .into_iter()
+            .flat_map(of_resource)
+            .filter(|name| check_name(name).is_ok())
+            .collect()
+    }
+
+    pub fn value(&self, name: &SecretName) -> Result<String> {
+        first_line(&self.paths(name)?[0])
+    }
+
+    /// The value, if it matches its checksum.
+    pub fn verified(&self, name: &SecretName) -> Result<String> {
+        let [file, checksum] = self.paths(name)?;
+        let value = first_line(&file)?;
+        ensure!(
+            first_line(&checksum)? == md5_hex(value.as_bytes()),
+            "{} does not match its checksum",
+            file.display()
+        );
+        Ok(value)
+    }
+
+    /// What this node offers to the others. Files that pcsd did not write may differ between nodes on purpose.
+    pub fn records(&self) -> Result<Vec<SecretRecord>> {
+        let record = |(name, version): (SecretName, Version)| {
+            let value = if version.deleted { None } else { Some(self.verified(&name).ok()?) };
+            Some(SecretRecord { name, version: version.number, value })
+        };
+        Ok(self.versions()?.into_iter().filter_map(record).collect())
+    }
+
+    /// Sets or deletes a secret. The clock orders changes on nodes that have not seen each other's.
+    pub fn put(&mut self, name: &SecretName, value: Option<String>) -> Result<()> {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_micros() as u64);
+        let version = self.versions()?.get(name).map_or(now, |old| now.max(old.number.saturating_add(1)));
+        self.merge(vec![SecretRecord { name: name.clone(), version, value }])
+    }
+
+    /// Takes the newer records, and those whose files were lost.
+    pub fn merge(&mut self, records: Vec<SecretRecord>) -> Result<()> {
+        let mut versions = self.versions()?;
+        for SecretRecord { name, version, value } in records {
+            let is_lost = value.is_some() && !self.paths(&name)?.iter().all(|path| path.exists());
+            if versions
+                .get(&name)
+                .is_none_or(|own| version > own.number || (version == own.number && is_lost))
+            {
+                self.write(&name, value.as_deref())?;
+                versions.insert(name, Version { number: version, deleted: value.is_none() });
+                let index = Index {
+                    format_version: format::CURRENT,
+                    versions: versions.clone().into_iter().collect(),
+                };
+                files::write_whole(&self.index, &serde_json::to_vec(&index)?, 0o600)
+                    .with_context(|| format!("cannot write {}", self.index.display()))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// For a node that leaves the cluster.
+    pub fn remove_distributed(&mut self) -> Result<()> {
+        self.versions()?.keys().try_for_each(|name| self.write(name, None))
+    }
+
+    fn write(&self, name: &SecretName, value: Option<&str>) -> Result<()> {
+        let [file, checksum] = self.paths(name)?;
+        let write = || {
+            let Some(value) = value else {
+                return files::remove(&file).and(files::remove(&checksum)).map(drop);
+            };
+            files::write_whole(&file, format!("{value}\n").as_bytes(), 0o600)?;
+            files::write_whole(&checksum, format!("{}\n", md5_hex(value.as_bytes())).as_bytes(), 0o600)?;
+            std::fs::set_permissions(&self.directory, PermissionsExt::from_mode(0o700))
+        };
+        write().with_context(|| format!("cannot write {}", file.display()))
+    }
+
+    fn versions(&self) -> Result<BTreeMap<SecretName, Version>> {
+        let what = || format!("cannot read {}", self.index.display());
+        let Some(bytes) = files::read_optional(&self.index).with_context(what)? else {
+            return Ok(BTreeMap::new());
+        };
+        format::check_json(&bytes, format::CURRENT).with_context(what)?;
+        Ok(serde_json::from_slice(&bytes)
+            .map(|index: Index| index.versions.into_iter().collect())
+            .unwrap_or_else(|error| {
+                let aside = files::set_aside(&self.index);
+                tracing::error!(
+                    "{}: {error}; it is kept as {}, and other nodes will restore it",
+                    what(),
+                    aside.display()
+                );
+                BTreeMap::new()
+            }))
+    }
+}
+
+fn first_line(path: &Path) -> Result<String> {
+    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(text.lines().next().unwrap_or_default().trim_end().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn name(resource: &str, parameter: &str) -> SecretName {
+        SecretName { resource: resource.into(), parameter: parameter.into() }
+    }
+
+    #[test]
+    fn a_stale_node_restores_a_lost_file_but_not_a_deleted_secret() {
+        let mut store = Store::new(&Paths::below(crate::testing::folder("secrets")));
+        let password = name("db", "password");
+        store.put(&password, Some("pä ss".into())).unwrap();
+        let stale = store.records().unwrap();
+        files::remove(&store.paths(&password).unwrap()[0]).unwrap();
+        assert!(store.records().unwrap().is_empty());
+        store.merge(stale.clone()).unwrap();
+        assert_eq!(store.verified(&password).unwrap(), "pä ss");
+        store.put(&password, None).unwrap();
+        store.merge(stale).unwrap();
+        assert!(store.names().is_empty());
+    }
+
+    #[test]
+    fn names_stay_in_their_directory_and_values_stay_whole() {
+        for bad in [name("..", "a"), name("a", "../b"), name("", "a"), name("a", "b.sign")] {
+            assert!(check_name(&bad).is_err(), "{bad:?}");
+        }
+        for bad in ["", "a\nb", "a ", &"a".repeat(255)] {
+            assert!(check_value(bad).is_err(), "{bad}");
+        }
+    }
+}
