@@ -22,7 +22,7 @@ impl Feature {
             Feature::QuorumDevice => "quorum devices",
             Feature::WatchdogFencing => "watchdog fencing (sbd)",
             Feature::RemoteNodes => "remote and guest nodes",
-            Feature::Bundles => "bundles",
+            Feature::Bundles => "bundles with a primitive",
             Feature::CorosyncApi => "DLM and cluster file systems",
             Feature::LegacyAgents => "nagios and upstart resources",
             Feature::NodeDiscovery => "clusters without a nodelist",

@@ -1,6 +1,8 @@
 //! What a move from one engine to another has to check and to carry over. These are functions of the CIB and
 //! corosync.conf; pcsd takes the steps.
 
+pub mod pending;
+
 use crate::{AttributeUpdate, Capabilities, Feature, TicketValues, node_state};
 use rhapsody_cib::{Cib, Element, Version, nvpair, unsupported};
 use rhapsody_conf::Conf;
@@ -50,6 +52,9 @@ pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
     found.obstacles.extend(blocked(cib).iter().map(|id| {
 format!("resource '{id}' is blocked by a failure that the new engine would not know of; repair it and run 'rhapsody resource cleanup'")
 }));
+    found.obstacles.extend(implicitly_unique(cib).map(|id| {
+        format!("clone '{id}' has a clone-node-max above 1, for which the engines differ; set globally-unique on it")
+    }));
     if !target.keeps_whitespace {
         found.obstacles.extend(with_line_breaks(cib).map(|id| {
             format!(
@@ -77,6 +82,25 @@ format!("resource '{id}' is blocked by a failure that the new engine would not k
     found
 }
 
+/// The resources that an engine cannot run, with the feature that each needs.
+pub fn unsupported_resources(engine: &Capabilities, cib: &Cib) -> Vec<(String, Feature)> {
+    let resources =
+        resource_elements(cib).filter(|element| matches!(cib.name(*element), "primitive" | "bundle"));
+    resources
+        .filter_map(|element| feature_of(cib, element))
+        .filter(|(_, feature)| !engine.has(*feature))
+        .collect()
+}
+
+/// Pacemaker 2 runs one instance of these clones on a node; Pacemaker 3 and the embedded core run several.
+fn implicitly_unique(cib: &Cib) -> impl Iterator<Item = &str> {
+    let meta = |clone, name| nvpair::value(cib, clone, "meta_attributes", name);
+    resource_elements(cib)
+        .filter(move |clone| meta(*clone, "clone-node-max").and_then(|max| max.parse::<u32>().ok()) > Some(1))
+        .filter(move |clone| meta(*clone, "globally-unique").is_none())
+        .filter_map(|clone| cib.attr(clone, "id"))
+}
+
 fn blocked(cib: &Cib) -> BTreeSet<String> {
     let status = Status::new(cib, rhapsody_host::unix_seconds() as i64);
     let all = status.resources.iter().flat_map(|entry| entry.primitives());
@@ -100,7 +124,7 @@ fn resource_elements(cib: &Cib) -> impl Iterator<Item = Element> {
 fn feature_of(cib: &Cib, element: Element) -> Option<(String, Feature)> {
     let attribute = |name| cib.attr(element, name).unwrap_or_default();
     let feature = match (attribute("class"), attribute("provider"), attribute("type")) {
-        _ if cib.name(element) == "bundle" => Feature::Bundles,
+        _ if cib.name(element) == "bundle" && cib.child(element, "primitive").is_some() => Feature::Bundles,
         _ if nvpair::value(cib, element, "meta_attributes", "remote-node").is_some() => Feature::RemoteNodes,
         ("ocf", "pacemaker", "remote") => Feature::RemoteNodes,
         ("ocf", "pacemaker", "controld")
@@ -172,6 +196,42 @@ pub fn set_attribute(cib: &mut Cib, node: &str, name: &str, value: &str) {
     let transient = nvpair::block_mut(cib, state, "transient_attributes");
     let set = nvpair::block_mut(cib, transient, "instance_attributes");
     nvpair::set(cib, set, name, value);
+}
+
+/// Removes a node's transient attributes and the tickets from a saved CIB.
+pub fn forget_status(cib: &mut Cib, node: &str) {
+    let attributes = cib.node_state(node).and_then(|state| cib.child(state, "transient_attributes"));
+    let tickets = cib.status().and_then(|status| cib.child(status, "tickets"));
+    attributes.into_iter().chain(tickets).for_each(|element| cib.remove(element));
+}
+
+/// Replaces the configuration of a saved CIB, and keeps its status.
+pub fn adopt_if_newer(saved: &mut Cib, mut stored: Cib) {
+    if stored.version().base() <= saved.version().base() {
+        return;
+    }
+    let (root, empty) = (stored.root(), stored.status_mut());
+    if let Some(status) = saved.status() {
+        stored.remove(empty);
+        stored.copy_from(root, usize::MAX, saved, status);
+    }
+    set_maintenance(&mut stored, Some("true"));
+    *saved = stored;
+}
+
+/// A value that was set under the new engine is newer, unless it is one that the first probes leave.
+pub fn attributes_to_restore(saved: &Cib, current: &Cib) -> Vec<AttributeUpdate> {
+    let is_from_probe =
+        |name: &str| ["master-", "fail-count-", "#"].iter().any(|prefix| name.starts_with(prefix));
+    let newer: BTreeSet<_> = attributes(current)
+        .into_iter()
+        .filter(|set| !is_from_probe(&set.name))
+        .map(|set| (set.node, set.name))
+        .collect();
+    attributes(saved)
+        .into_iter()
+        .filter(|old| !newer.contains(&(old.node.clone(), old.name.clone())))
+        .collect()
 }
 
 /// Fail counts and promotion scores are among them.
@@ -271,7 +331,7 @@ mod tests {
     #[test]
     fn what_the_target_cannot_run_is_named() {
         for resource in [
-            "<bundle id='x'/>",
+            "<bundle id='x'><primitive id='p'/></bundle>",
             "<primitive id='x' class='ocf' provider='pacemaker' type='remote'/>",
             "<clone id='c'><primitive id='x' class='ocf' provider='pacemaker' type='controld'/></clone>",
             "<primitive id='x'><meta_attributes><nvpair name='remote-node' value='g'/></meta_attributes></primitive>",

@@ -152,7 +152,12 @@ pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Arc<status::Rendered>> 
         true => answering(ctx).await,
         false => Vec::new(),
     };
-    status::get(&ctx.app, &ctx.user, options, pcsd).await.map_err(|error| refused(ctx, &error))
+    status::get(&ctx.app, &ctx.user, options, pcsd).await.map_err(|error| {
+        if let Some(message) = super::engine::unfinished(&ctx.app) {
+            ctx.warning(message);
+        }
+        refused(ctx, &error)
+    })
 }
 
 async fn answering(ctx: &Ctx) -> Vec<(String, String)> {

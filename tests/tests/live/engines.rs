@@ -21,7 +21,8 @@ fn a_pacemaker_cluster_fails_over_and_switches_there_and_back() {
     c.shows(&survivor, "rhapsody stonith history", &[&format!("reboot of {holder} successful")]);
     c.shows(&survivor, "rhapsody log", &["is lost", "was fenced", "Resource web started"]);
 
-    c.ok("n1", "rhapsody resource bundle create box container podman image=none --disabled");
+    c.ok("n1", "rhapsody resource bundle create box container podman image=none network control-port=3121 --disabled");
+    c.ok("n1", "rhapsody resource create inside ocf:heartbeat:Dummy bundle box");
     c.refused("n1", "rhapsody cluster engine switch embedded", &["'box'", "bundles"]);
     c.ok("n1", "rhapsody resource delete box");
     round_trips(&c, 1);

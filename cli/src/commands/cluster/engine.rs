@@ -27,16 +27,19 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
 /// Step by step, so that each one's reports are shown as it is taken.
 pub fn switch(context: &mut Context, words: &[String]) -> Done {
     let [engine] = words else { return Err(usage()) };
-    let request = EngineSwitch {
+    let mut request = EngineSwitch {
         engine: engine.parse().map_err(Failure::Message)?,
         dry_run: context.options.has("--dry-run"),
         one_step: true,
         force_flags: context.force_flags(),
     };
+    // A node that is lost while the command runs is fenced only when the administrator repeats it.
+    request.force_flags.0.push("SKIP_OFFLINE_NODES".to_owned());
     for _ in 0..STEPS_MAX {
         if context.run(rest::ENGINE_SWITCH, &request)?.finished {
             return Ok(());
         }
+        request.force_flags = context.force_flags();
     }
     Err(Failure::message("the switch makes no progress; is somebody switching in the other direction?"))
 }

@@ -1,5 +1,8 @@
 //! `cluster engine` and `cluster engine switch`. These alone deal with both engines.
 
+mod absent;
+mod booth;
+mod last_status;
 pub mod node;
 mod preflight;
 mod state;
@@ -7,12 +10,13 @@ mod steps;
 
 use super::{Ctx, Done};
 use crate::app::App;
-use node::{Facts, Task};
+use absent::Census;
+use node::Task;
 use rhapsody_api::messages;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::cluster::engine::{EngineInfo, EngineSwitch, SwitchProgress};
 use rhapsody_status::Warning;
-use state::{State, Step};
+use state::{Finished, State, Step};
 
 pub async fn show(ctx: &Ctx, _: Nothing) -> Done<EngineInfo> {
     let state =
@@ -24,41 +28,45 @@ pub async fn show(ctx: &Ctx, _: Nothing) -> Done<EngineInfo> {
 }
 
 /// For the status, while a switch is not finished.
+pub fn unfinished(app: &App) -> Option<rhapsody_api::Message> {
+    state::load(&app.paths).ok()?.map(|state| messages::engine_switch_unfinished(state.to, state.from))
+}
+
 pub fn warning(app: &App) -> Option<Warning> {
-    let state = state::load(&app.paths).ok()??;
-    Some(Warning {
-        code: "ENGINE_SWITCH_UNFINISHED",
-        text: messages::engine_switch_unfinished(state.to, state.from).message,
-    })
+    Some(Warning { code: "ENGINE_SWITCH_UNFINISHED", text: unfinished(app)?.message })
 }
 
 pub async fn switch(ctx: &Ctx, request: EngineSwitch) -> Done<SwitchProgress> {
     let (to, forced) = (request.engine, request.force_flags.force());
-    let mut facts = node::on::<Facts>(ctx, &ctx.nodes()?, Task::Describe).await.map_err(|_| {
-        ctx.stop(messages::engine_switch_refused(
-            to,
-            "every node must run rhapsody-pcsd and be authenticated with 'rhapsody host auth'",
-        ))
-    })?;
-    let recorded =
-        facts.iter_mut().filter_map(|(_, facts)| facts.state.take()).max_by_key(|state| state.serial);
+    let census = Census::take(ctx).await?;
+    let recorded = census.unfinished();
     let continues = recorded.as_ref().is_some_and(|state| state.to == to);
     let mut state = match recorded {
         Some(state) if continues => state,
         Some(state) => state.reversed(),
-        None if facts.iter().all(|(_, facts)| facts.engine == to) => {
-            ctx.info(messages::engine_in_use(to));
-            return Ok(SwitchProgress { finished: true });
+        None => {
+            let has_caught_up = census.catch_up(ctx, &request).await?;
+            if !has_caught_up {
+                census.require_all(ctx, to)?;
+            }
+            if has_caught_up || census.facts.iter().all(|(_, facts)| facts.engine == to) {
+                ctx.info(messages::engine_in_use(to));
+                return Ok(SwitchProgress { finished: true });
+            }
+            State {
+                serial: census.last_finished().serial,
+                ..preflight::check(ctx, to, &census.facts, forced).await?
+            }
         }
-        None => preflight::check(ctx, to, &facts, forced).await?,
     };
+    let is_recorded = !census.leave_out(ctx, &mut state, &request).await? && continues;
     if request.dry_run {
         ctx.info(messages::engine_switch_possible(to));
         Step::ALL.into_iter().filter(|step| *step >= state.step).for_each(|step| ctx.info(step.message(to)));
         return Ok(SwitchProgress { finished: true });
     }
     let from = state.from;
-    let finished = advance(ctx, &mut state, continues, &request).await;
+    let finished = advance(ctx, &mut state, is_recorded, &request).await;
     Ok(SwitchProgress {
         finished: finished.map_err(|_| ctx.stop(messages::engine_switch_unfinished(to, from)))?,
     })
@@ -80,12 +88,17 @@ async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &
             return Ok(false);
         }
     }
-    node::everywhere(ctx, Task::Record(None)).await?;
+    let finished = Finished { serial: state.serial, enabled: state.enabled.clone() };
+    node::everywhere(ctx, state, Task::Finish(finished)).await?;
+    for node in &state.left_out {
+        let text = format!("When node '{node}' is back, repeat the command to bring it in");
+        ctx.warning(messages::engine_switch_caveat(state.to, text));
+    }
     ctx.info(messages::engine_in_use(state.to));
     Ok(true)
 }
 
 async fn record(ctx: &Ctx, state: &mut State) -> Done {
     state.serial += 1;
-    node::everywhere(ctx, Task::Record(Some(state.clone()))).await
+    node::everywhere(ctx, state, Task::Record(Some(state.clone()))).await
 }

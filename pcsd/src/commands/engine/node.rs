@@ -1,6 +1,7 @@
 //! One node's part of a switch.
 
-use super::state::{self, State};
+use super::last_status::{self, LastStatus};
+use super::state::{self, Finished, State};
 use crate::app::App;
 use crate::cluster_files;
 use crate::commands::hosts::unreachable_report;
@@ -9,25 +10,15 @@ use crate::peers;
 use anyhow::{Context, ensure};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
-use rhapsody_engine::{EngineError, EngineKind, TicketValues, migration, node_state};
+use rhapsody_engine::{EngineError, EngineKind, migration};
 use rhapsody_rest::ENGINE_SWITCH_PART;
 use rhapsody_rest::cluster::engine::SwitchPart;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 const TASK_TIME: Duration = Duration::from_secs(300);
-const STATUS_POLL: Duration = Duration::from_millis(50);
-
-/// What a node saw last of the status that is carried over.
-#[derive(Default, Serialize, Deserialize)]
-pub struct LastStatus {
-    /// Its own transient attributes.
-    pub attributes: BTreeMap<String, String>,
-    pub tickets: BTreeMap<String, TicketValues>,
-}
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -40,9 +31,14 @@ pub enum Task {
     /// Returns [`LastStatus`].
     Stop,
     StopMembership,
+    /// Returns the stored configurations of both engines, except those from before the switch.
+    Stored,
     Install,
     Start,
     Enable,
+    Finish(Finished),
+    /// On a node that missed the end of a switch to this engine.
+    CatchUp(EngineKind, Finished),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -52,19 +48,26 @@ pub struct Facts {
     pub has_rebooted: bool,
     pub corosync_conf: String,
     pub state: Option<State>,
+    pub finished: Finished,
+    /// The digest of what the other engine has stored.
+    pub leftover: Option<String>,
+}
+
+pub async fn ask<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) -> peers::Answers<T> {
+    let timeout =
+        ctx.request_time(if matches!(task, Task::Describe) { peers::REQUEST_TIME } else { TASK_TIME });
+    let request = SwitchPart { task: json!(task) };
+    let answers = peers::call_all(&ctx.app, nodes, ENGINE_SWITCH_PART, &request, &ctx.user, timeout).await;
+    let read =
+        |value| serde_json::from_value(value).map_err(|error| peers::PeerError::Refused(error.to_string()));
+    answers.into_iter().map(|(node, answer)| (node, answer.and_then(read))).collect()
 }
 
 /// Runs a task on all these nodes at once. It fails, naming them, if any of them does.
 pub async fn on<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) -> Done<Vec<(String, T)>> {
-    let timeout =
-        ctx.request_time(if matches!(task, Task::Describe) { peers::REQUEST_TIME } else { TASK_TIME });
-    let request = SwitchPart { task: json!(task) };
     let (mut results, mut outcome) = (Vec::new(), Ok(()));
-    for (node, answer) in
-        peers::call_all(&ctx.app, nodes, ENGINE_SWITCH_PART, &request, &ctx.user, timeout).await
-    {
-        let unreadable = |error: serde_json::Error| peers::PeerError::Refused(error.to_string());
-        match answer.and_then(|value| serde_json::from_value(value).map_err(unreadable)) {
+    for (node, answer) in ask(ctx, nodes, task).await {
+        match answer {
             Ok(result) => results.push((node, result)),
             Err(error) => outcome = Err(ctx.fail(unreachable_report(&node, ENGINE_SWITCH_PART.name, &error))),
         }
@@ -72,8 +75,13 @@ pub async fn on<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) ->
     outcome.map(|()| results)
 }
 
-pub async fn everywhere(ctx: &Ctx, task: Task) -> Done {
-    on::<()>(ctx, &ctx.nodes()?, task).await.map(drop)
+/// The nodes that take part in a switch.
+pub fn participants(ctx: &Ctx, state: &State) -> Done<Vec<String>> {
+    Ok(ctx.nodes()?.into_iter().filter(|node| !state.left_out.contains(node)).collect())
+}
+
+pub async fn everywhere(ctx: &Ctx, state: &State, task: Task) -> Done {
+    on::<()>(ctx, &participants(ctx, state)?, task).await.map(drop)
 }
 
 pub async fn part(ctx: &Ctx, request: SwitchPart) -> Done<Value> {
@@ -94,6 +102,8 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
                 has_rebooted: state::has_rebooted(&app.paths),
                 corosync_conf: conf,
                 state: state::load(&app.paths)?,
+                finished: state::finished(&app.paths)?,
+                leftover: stored_by_other_engine(app).as_deref().map(digest),
             }));
         }
         Task::Check(target, cib) => {
@@ -101,7 +111,15 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
             if let Err(error) = target.check_installed() {
                 return Ok(json!([error.to_string()]));
             }
-            let mut obstacles = target.obstacles(Cib::parse(&cib)?, cluster_files::own_name(app)).await?;
+            let cib = Cib::parse(&cib)?;
+            let secrets = crate::secrets::needed(&cib);
+            let mut obstacles = target.obstacles(cib, cluster_files::own_name(app)).await?;
+            let store = app.secrets.store();
+            let unusable = secrets
+                .iter()
+                .filter(|name| store.value(name).is_ok())
+                .filter_map(|name| store.verified(name).err());
+            obstacles.extend(unusable.map(|error| format!("{error:#}; run 'cibsecret sync'")));
             obstacles.extend(crate::commands::quorum_device::switch_obstacle(app, target.capabilities()));
             return Ok(json!(obstacles));
         }
@@ -112,6 +130,14 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
         }
         Task::Stop => return Ok(json!(stop(app).await?)),
         Task::StopMembership => engine.stop_membership().await?,
+        Task::Stored => {
+            let leftovers = state::load(&app.paths)?.and_then(|state| state.leftovers);
+            let is_new = |xml: &String| leftovers.is_some_and(|known| !known.contains(&digest(xml)));
+            let stored = [engine.stored_cib()?, stored_by_other_engine(app).filter(is_new)];
+            return Ok(json!(stored.into_iter().flatten().collect::<Vec<_>>()));
+        }
+        Task::Finish(finished) => state::finish(&app.paths, &finished)?,
+        Task::CatchUp(to, finished) => catch_up(app, to, &finished).await?,
         Task::Install => install(app).await?,
         Task::Start => engine.start().await?,
         Task::Enable => engine.set_enabled(true).await?,
@@ -131,32 +157,46 @@ async fn stop(app: &App) -> anyhow::Result<LastStatus> {
     }
     // A node that reboots from here on must not come back with this engine.
     engine.set_enabled(false).await?;
-    let mut last = LastStatus::default();
-    read_status(app, &mut last).await;
-    // The engine accepts attributes while it stops, and erases them when the node has left.
-    let follow = async {
-        loop {
-            tokio::time::sleep(STATUS_POLL).await;
-            read_status(app, &mut last).await;
-        }
-    };
-    tokio::select! {
-        stopped = engine.stop() => stopped?,
-        () = follow => {}
-    }
-    Ok(last)
+    last_status::stop_engine(app).await
 }
 
-async fn read_status(app: &App, last: &mut LastStatus) {
-    let Some(cib) = app.engine().snapshot().await.ok().and_then(|now| Cib::parse(&now.cib).ok()) else {
-        return;
+fn stored_by_other_engine(app: &App) -> Option<String> {
+    let other = match app.engine().capabilities().engine {
+        EngineKind::Embedded => EngineKind::Pacemaker,
+        EngineKind::Pacemaker => EngineKind::Embedded,
     };
-    last.tickets.extend(migration::tickets(&cib));
-    if let Some(state) = cib.node_state(&cluster_files::own_name(app)) {
-        last.attributes.extend(
-            node_state::attributes(&cib, state).map(|(name, value)| (name.to_owned(), value.to_owned())),
-        );
+    app.engines.get(other).stored_cib().ok()?
+}
+
+fn digest(xml: &str) -> String {
+    rhapsody_tls::fingerprint(xml.as_bytes())
+}
+
+/// Erases an engine's files, but keeps a copy of its last configuration.
+fn erase(app: &App, engine: EngineKind) -> anyhow::Result<()> {
+    if let Ok(Some(xml)) = app.engines.get(engine).stored_cib() {
+        let path = app.paths.state().join(format!("engine-switch-replaced-{engine}.xml"));
+        rhapsody_host::files::write_whole(&path, xml.as_bytes(), 0o600)
+            .with_context(|| format!("cannot write {}", path.display()))?;
     }
+    app.engines.get(engine).erase()
+}
+
+/// The node joins without a configuration, and gets the cluster's.
+async fn catch_up(app: &App, to: EngineKind, finished: &Finished) -> anyhow::Result<()> {
+    let old = app.engine();
+    if old.capabilities().engine != to {
+        old.set_enabled(false).await?;
+        old.stop().await?;
+        old.stop_membership().await?;
+        old.release_units().await?;
+        erase(app, to)?;
+        crate::local_node::note_added(app).map_err(anyhow::Error::msg)?;
+        app.engines.record(to)?;
+    }
+    app.engine().set_enabled(finished.enabled.contains(&cluster_files::own_name(app))).await?;
+    app.engine().start().await?;
+    state::finish(&app.paths, finished)
 }
 
 async fn install(app: &App) -> anyhow::Result<()> {
@@ -164,7 +204,10 @@ async fn install(app: &App) -> anyhow::Result<()> {
     ensure!(!app.engine().is_running(), "the cluster was started again on this node");
     let cib = migration::without_status(Cib::parse(&state.cib)?);
     let target = app.engines.get(state.to);
-    target.erase()?;
+    // A node that was left out may return with this engine's history, and would win against a cluster without one.
+    if !state.is_reversed || state.left_out.is_empty() {
+        erase(app, state.to)?;
+    }
     target.store_cib(&cib.to_xml())?;
     target.adopt_units(migration::units(&cib)).await?;
     app.engines.get(state.from).release_units().await?;

@@ -7,6 +7,7 @@ use crate::commands::{Ctx, Done, cib, wait};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
+use rhapsody_engine::migration::pending;
 use rhapsody_engine::{Capabilities, EngineKind, migration};
 use rhapsody_rest::wait::Wait;
 use std::time::Duration;
@@ -38,8 +39,10 @@ pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced:
     wait::quietly(ctx, Wait::For(IDLE_TIME)).await?;
     let cib = cib::whole(ctx).await?;
     check_maintenance(ctx, to, cib.clone()).await?;
+    check_pending_changes(ctx, to, cib.clone()).await?;
     let planned = steps::planned(ctx, to, migration::without_failures(cib.clone())).await?;
     steps::refuse_plan(ctx, to, &planned, forced)?;
+    super::booth::check(ctx, to, &cib, forced)?;
     Ok(State {
         serial: 0,
         from,
@@ -48,6 +51,10 @@ pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced:
         maintenance: cib.property(migration::MAINTENANCE).map(str::to_owned),
         enabled: facts.iter().filter(|(_, facts)| facts.enabled).map(|(node, _)| node.clone()).collect(),
         cib: String::new(),
+        leftovers: Some(facts.iter().filter_map(|(_, facts)| facts.leftover.clone()).collect()),
+        left_out: Default::default(),
+        to_fence: Default::default(),
+        is_reversed: false,
     })
 }
 
@@ -58,6 +65,18 @@ async fn check_maintenance(ctx: &Ctx, to: EngineKind, mut cib: Cib) -> Done {
         steps::planned(ctx, ctx.app.engine().capabilities().engine, migration::shutting_down(cib)).await?;
     let touched = planned.iter().filter(|action| !action.starts_with("Shutdown"));
     refuse(ctx, to, touched.map(|action| format!("maintenance mode would not prevent: {action}")).collect())
+}
+
+/// Only the running engine knows the parameters that a resource was started with, and needs them to stop it.
+pub async fn check_pending_changes(ctx: &Ctx, to: EngineKind, cib: Cib) -> Done {
+    let planned =
+        steps::planned(ctx, ctx.app.engine().capabilities().engine, pending::isolate(cib.clone())).await?;
+    let reason = |id| {
+        format!(
+            "resource '{id}' still runs as it was configured before; let the cluster apply the change, or undo it"
+        )
+    };
+    refuse(ctx, to, pending::resources(&cib, &planned).into_iter().map(reason).collect())
 }
 
 fn refuse(ctx: &Ctx, to: EngineKind, obstacles: Vec<String>) -> Done {

@@ -5,7 +5,9 @@ use rhapsody_api::{Message, messages};
 use rhapsody_engine::EngineKind;
 use rhapsody_host::{Paths, files};
 use serde::{Deserialize, Serialize};
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// Each can be repeated after an interruption.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -57,6 +59,24 @@ pub struct State {
     pub enabled: Vec<String>,
     /// With its status; empty before the first step.
     pub cib: String,
+    /// The digests of the configurations that the new engine had from an earlier use. `None`: they are unknown.
+    #[serde(default)]
+    pub leftovers: Option<BTreeSet<String>>,
+    /// The nodes that the switch continues without.
+    #[serde(default)]
+    pub left_out: BTreeSet<String>,
+    /// Those of them that must still be fenced, with the time when they were left out.
+    #[serde(default)]
+    pub to_fence: BTreeMap<String, i64>,
+    #[serde(default)]
+    pub is_reversed: bool,
+}
+
+/// The last switch that this node has finished. A node that missed its end still has an older [`State`].
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Finished {
+    pub serial: u64,
+    pub enabled: Vec<String>,
 }
 
 impl State {
@@ -68,7 +88,7 @@ impl State {
             // The saved state is still the only complete one.
             _ => Step::Stop,
         };
-        State { from: self.to, to: self.from, step, ..self }
+        State { from: self.to, to: self.from, step, is_reversed: true, ..self }
     }
 }
 
@@ -85,15 +105,40 @@ pub fn has_rebooted(paths: &Paths) -> bool {
     !boot_marker(paths).exists()
 }
 
+/// The time since this switch began, unless the machine has booted since.
+pub fn age(paths: &Paths) -> Option<Duration> {
+    boot_marker(paths).metadata().ok()?.modified().ok()?.elapsed().ok()
+}
+
+fn finished_path(paths: &Paths) -> PathBuf {
+    paths.state().join("engine-switch-finished.json")
+}
+
 pub fn load(paths: &Paths) -> anyhow::Result<Option<State>> {
-    let what = || format!("cannot read {}", path(paths).display());
-    let bytes = files::read_optional(&path(paths)).with_context(what)?;
+    read(&path(paths))
+}
+
+pub fn finished(paths: &Paths) -> anyhow::Result<Finished> {
+    read(&finished_path(paths)).map(Option::unwrap_or_default)
+}
+
+pub fn read<T: serde::de::DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
+    let what = || format!("cannot read {}", path.display());
+    let bytes = files::read_optional(path).with_context(what)?;
     bytes.map(|bytes| serde_json::from_slice(&bytes).with_context(what)).transpose()
+}
+
+pub fn finish(paths: &Paths, finished: &Finished) -> anyhow::Result<()> {
+    let path = finished_path(paths);
+    files::write_whole(&path, &serde_json::to_vec(finished)?, 0o600)
+        .with_context(|| format!("cannot write {}", path.display()))?;
+    store(paths, None)
 }
 
 /// `None`: the switch is finished.
 pub fn store(paths: &Paths, state: Option<&State>) -> anyhow::Result<()> {
     if state.is_some_and(|state| state.step == Step::Freeze) {
+        files::remove(&super::last_status::path(paths))?;
         let marker = boot_marker(paths);
         files::write_volatile(&marker, b"", 0o600)
             .with_context(|| format!("cannot write {}", marker.display()))?;

@@ -1,6 +1,7 @@
 //! The steps of a switch, on the node that coordinates it.
 
-use super::node::{self, Task, everywhere};
+use super::last_status::LastStatus;
+use super::node::{self, Task, everywhere, participants};
 use super::state::{State, Step};
 use crate::commands::cluster::refused;
 use crate::commands::{Ctx, Done, Stop, cib, live, wait};
@@ -30,11 +31,20 @@ pub async fn take(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
             // Somebody may have started the cluster since an interruption.
             stop(ctx, state).await?;
             super::record(ctx, state).await?;
-            everywhere(ctx, Task::Install).await
+            everywhere(ctx, state, Task::Install).await
         }
-        Step::Start => start(ctx).await,
-        Step::Restore => restore(ctx, state).await,
-        Step::Resume => resume(ctx, state, forced).await,
+        Step::Start => start(ctx, state).await,
+        // A node may have rebooted or been left out since the start.
+        Step::Restore => {
+            start(ctx, state).await?;
+            restore(ctx, state).await
+        }
+        Step::Resume => {
+            start(ctx, state).await?;
+            // The resources of a node that was left out are recovered now.
+            resume(ctx, state, forced || !state.left_out.is_empty()).await?;
+            super::booth::restart(ctx).await
+        }
     }
 }
 
@@ -55,30 +65,28 @@ fn parse(ctx: &Ctx, xml: &str) -> Done<Cib> {
 }
 
 async fn stop(ctx: &Ctx, state: &mut State) -> Done {
-    let mut saved = parse(ctx, &state.cib)?;
-    let mut tickets = Vec::new();
-    for (node, last) in node::on::<node::LastStatus>(ctx, &ctx.nodes()?, Task::Stop).await? {
+    if let Ok(running) = ctx.app.engine().snapshot().await {
+        super::preflight::check_pending_changes(ctx, state.to, parse(ctx, &running.cib)?).await?;
+    }
+    let (nodes, mut saved) = (participants(ctx, state)?, parse(ctx, &state.cib)?);
+    let statuses = node::on::<LastStatus>(ctx, &nodes, Task::Stop).await?;
+    for (node, last) in &statuses {
+        if last.is_complete {
+            migration::forget_status(&mut saved, node);
+        }
         last.attributes
             .iter()
-            .for_each(|(name, value)| migration::set_attribute(&mut saved, &node, name, value));
-        tickets.extend(last.tickets);
+            .for_each(|(name, value)| migration::set_attribute(&mut saved, node, name, value));
     }
-    migration::update_tickets(&mut saved, tickets);
-    state.cib = saved.to_xml();
-    everywhere(ctx, Task::StopMembership).await?;
-    // Another administrator may have changed the configuration after it was saved.
-    let stored = ctx.app.engine().stored_cib().map_err(|error| refused(ctx, &error.into()))?;
-    let Some(stored) = stored else { return Ok(()) };
-    let mut stored = parse(ctx, &stored)?;
-    if stored.version().base() > saved.version().base() {
-        let (root, empty) = (stored.root(), stored.status_mut());
-        if let Some(status) = saved.status() {
-            stored.remove(empty);
-            stored.copy_from(root, usize::MAX, &saved, status);
+    migration::update_tickets(&mut saved, statuses.into_iter().flat_map(|(_, last)| last.tickets).collect());
+    everywhere(ctx, state, Task::StopMembership).await?;
+    // The configuration may have changed since it was saved, on any node and under either engine.
+    for (_, stored) in node::on::<Vec<String>>(ctx, &nodes, Task::Stored).await? {
+        for xml in stored {
+            migration::adopt_if_newer(&mut saved, parse(ctx, &xml)?);
         }
-        migration::set_maintenance(&mut stored, Some("true"));
-        state.cib = stored.to_xml();
     }
+    state.cib = saved.to_xml();
     Ok(())
 }
 
@@ -88,12 +96,13 @@ pub fn absent(cib: &Cib, nodes: &[String]) -> Vec<String> {
     nodes.iter().filter(|node| !cib.node_state(node).is_some_and(has_joined)).cloned().collect()
 }
 
-async fn start(ctx: &Ctx) -> Done {
-    everywhere(ctx, Task::Start).await?;
-    let (nodes, deadline) = (ctx.nodes()?, Instant::now() + JOIN_TIME);
+async fn start(ctx: &Ctx, state: &mut State) -> Done {
+    everywhere(ctx, state, Task::Start).await?;
+    let (nodes, deadline) = (participants(ctx, state)?, Instant::now() + ctx.at_least(JOIN_TIME));
     loop {
         let absent = absent(&cib::whole(ctx).await?, &nodes);
         if absent.is_empty() {
+            super::absent::fence(ctx, state).await?;
             return wait::quietly(ctx, IDLE).await;
         }
         if Instant::now() >= deadline {
@@ -106,10 +115,12 @@ async fn start(ctx: &Ctx) -> Done {
 async fn restore(ctx: &Ctx, state: &State) -> Done {
     let (engine, mut saved) = (ctx.app.engine(), parse(ctx, &state.cib)?);
     // A node's transient attributes end with its boot. An old promotion score would promote stale data.
-    let mut updates = migration::attributes(&saved);
-    for (node, facts) in node::on::<node::Facts>(ctx, &ctx.nodes()?, Task::Describe).await? {
-        updates.retain(|update| !(facts.has_rebooted && update.node.as_ref() == Some(&node)));
-    }
+    let mut nodes = participants(ctx, state)?;
+    let facts = node::on::<node::Facts>(ctx, &nodes, Task::Describe).await?;
+    let mut updates = migration::attributes_to_restore(&saved, &cib::whole(ctx).await?);
+    updates.retain(|update| {
+        facts.iter().any(|(node, facts)| update.node.as_ref() == Some(node) && !facts.has_rebooted)
+    });
     for update in updates {
         engine.set_attribute(update).await.map_err(|error| refused(ctx, &error))?;
     }
@@ -118,7 +129,8 @@ async fn restore(ctx: &Ctx, state: &State) -> Done {
     for (ticket, values) in migration::tickets(&saved) {
         engine.set_ticket(ticket, Some(values)).await.map_err(|error| refused(ctx, &error))?;
     }
-    node::on::<()>(ctx, &state.enabled, Task::Enable).await.map(drop)
+    nodes.retain(|node| state.enabled.contains(node));
+    node::on::<()>(ctx, &nodes, Task::Enable).await.map(drop)
 }
 
 async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
@@ -128,7 +140,7 @@ async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
         let mut cib = cib::whole(ctx).await?;
         migration::set_maintenance(&mut cib, maintenance);
         let actions = planned(ctx, state.to, cib).await?;
-        if actions.is_empty() || Instant::now() >= deadline {
+        if actions.is_empty() || !state.left_out.is_empty() || Instant::now() >= deadline {
             break actions;
         }
         sleep(4 * POLL).await;

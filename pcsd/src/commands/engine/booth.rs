@@ -1,0 +1,55 @@
+//! A boothd keeps calling the tools of the engine that started it, and no ticket can be revoked during a switch.
+
+use crate::commands::{Ctx, Done, cib, resource};
+use rhapsody_api::{Report, messages};
+use rhapsody_cib::{Cib, duration};
+use rhapsody_engine::EngineKind;
+use rhapsody_host::unix_seconds;
+use rhapsody_rest::resource::Restart;
+use rhapsody_status::{Resource, Status};
+
+/// The least that a switch takes, beside Pacemaker's wait for a DC.
+const SWITCH_S: u64 = 5;
+const DC_DEADTIME_S: u64 = 20;
+
+fn daemons(status: &Status) -> impl Iterator<Item = &Resource> {
+    let all = status.resources.iter().flat_map(|entry| entry.primitives());
+    all.filter(|resource| resource.active && resource.agent.ends_with(":booth-site"))
+}
+
+pub fn check(ctx: &Ctx, to: EngineKind, cib: &Cib, forced: bool) -> Done {
+    let status = Status::new(cib, unix_seconds() as i64);
+    if let Some(daemon) = daemons(&status).find(|daemon| !daemon.managed) {
+        let reason = format!("'{}' must be restarted after the switch, but is not managed", daemon.id);
+        return Err(ctx.stop(messages::engine_switch_refused(to, &reason)));
+    }
+    let election_s =
+        cib.property("dc-deadtime").and_then(duration::parse_ms).map_or(DC_DEADTIME_S, |ms| ms / 1000);
+    let needed_s = SWITCH_S + if to == EngineKind::Pacemaker { election_s + SWITCH_S } else { 0 };
+    for ticket in status.tickets.iter().filter(|ticket| ticket.granted) {
+        let expires =
+            ticket.attributes.get("expires").and_then(|at| at.parse::<u64>().ok()).filter(|at| *at > 0);
+        if expires.is_some_and(|at| at < unix_seconds() + needed_s) {
+            let reason = format!(
+                "the lease of ticket '{}' could end during the switch; wait for its renewal, or raise its 'expire'",
+                ticket.id
+            );
+            if !forced {
+                return Err(
+                    ctx.fail(Report::error(messages::engine_switch_refused(to, &reason)).forceable("FORCE"))
+                );
+            }
+            ctx.warning(messages::engine_switch_caveat(to, reason));
+        }
+    }
+    Ok(())
+}
+
+/// A restarted boothd finds its lease in the CIB.
+pub async fn restart(ctx: &Ctx) -> Done {
+    let status = Status::new(&cib::whole(ctx).await?, unix_seconds() as i64);
+    for resource_id in daemons(&status).map(|daemon| daemon.id.clone()).collect::<Vec<_>>() {
+        resource::restart::run(ctx, Restart { resource_id, ..Restart::default() }).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,100 @@
+//! Follows the attributes and tickets that the old engine accepts until it has stopped.
+
+use super::state;
+use crate::app::App;
+use crate::cluster_files;
+use anyhow::Context;
+use rhapsody_api::core::Event;
+use rhapsody_cib::Cib;
+use rhapsody_engine::{TicketValues, migration, node_state};
+use rhapsody_host::{Paths, files};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+const POLL: Duration = Duration::from_millis(50);
+
+#[derive(Default, Serialize, Deserialize)]
+pub struct LastStatus {
+    /// This node's transient attributes.
+    pub attributes: BTreeMap<String, String>,
+    pub tickets: BTreeMap<String, TicketValues>,
+    /// The engine has run since the switch began, so whatever is missing here was deleted.
+    pub is_complete: bool,
+}
+
+/// Saved, because the command may be killed after the engine has stopped.
+pub fn path(paths: &Paths) -> PathBuf {
+    paths.run().join("engine-switch-status.json")
+}
+
+/// Stops the engine, if it runs.
+pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
+    let (engine, node) = (app.engine(), cluster_files::own_name(app));
+    let mut last: LastStatus = state::read(&path(&app.paths))?.unwrap_or_default();
+    let mut events = engine.subscribe(0).await.ok();
+    let is_unbroken = engine.uptime().zip(state::age(&app.paths)).is_some_and(|(up, age)| up > age);
+    last.read(app, &node, is_unbroken).await?;
+    let follow = async {
+        loop {
+            tokio::time::sleep(POLL).await;
+            while let Some(event) = events.as_mut().and_then(|events| events.try_recv().ok()) {
+                last.apply(&event, &node);
+            }
+            // Nothing counts as deleted any more, because the engine erases the attributes of a node that leaves.
+            last.read(app, &node, false).await?;
+        }
+    };
+    tokio::select! {
+        stopped = engine.stop() => stopped?,
+        failed = follow => return failed,
+    }
+    // What was accepted after the last read.
+    while let Some(events) = &mut events
+        && let Ok(Some(event)) = tokio::time::timeout(POLL, events.recv()).await
+    {
+        last.apply(&event, &node);
+    }
+    last.save(&app.paths)?;
+    Ok(last)
+}
+
+impl LastStatus {
+    async fn read(&mut self, app: &App, node: &str, is_unbroken: bool) -> anyhow::Result<()> {
+        let Some(cib) = app.engine().snapshot().await.ok().and_then(|now| Cib::parse(&now.cib).ok()) else {
+            return Ok(());
+        };
+        let state = cib.node_state(node);
+        if is_unbroken
+            && !path(&app.paths).exists()
+            && state.is_some_and(|state| node_state::is_online(&cib, state))
+        {
+            self.is_complete = true;
+        }
+        self.tickets.extend(migration::tickets(&cib));
+        let attributes = state.into_iter().flat_map(|state| node_state::attributes(&cib, state));
+        self.attributes.extend(attributes.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        self.save(&app.paths)
+    }
+
+    fn apply(&mut self, event: &Event, node: &str) {
+        let field = |name: &str| event.fields[name].as_str().map(str::to_owned);
+        if event.code == "attribute" && event.fields["node"] == node {
+            // Events hide the values of secrets.
+            self.attributes
+                .extend(field("name").zip(field("value")).filter(|(_, value)| !value.contains("****")));
+        } else if let Some(ticket) = field("ticket") {
+            let revoked = || [("granted".to_owned(), Some("false".to_owned()))].into();
+            let values: TicketValues =
+                serde_json::from_value(event.fields["values"].clone()).unwrap_or_else(|_| revoked());
+            self.tickets.entry(ticket).or_default().extend(values);
+        }
+    }
+
+    fn save(&self, paths: &Paths) -> anyhow::Result<()> {
+        let path = path(paths);
+        files::write_volatile(&path, &serde_json::to_vec(self)?, 0o600)
+            .with_context(|| format!("cannot write {}", path.display()))
+    }
+}
