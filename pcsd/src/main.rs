@@ -144,6 +144,7 @@ fn serve() -> anyhow::Result<()> {
         let app = app::App::new(paths, settings)?;
         let listeners = serve::Listeners::bind(&app)?;
         mirror::start(app.clone(), pcs_files);
+        let _ = rhapsody_host::files::remove(&app.paths.pcsd(tls::NEVER_SERVED));
         for address in listeners.addresses() {
             tracing::info!("listening on {address}");
         }

@@ -8,6 +8,9 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::path::PathBuf;
 use std::sync::{Arc, RwLock};
 
+/// Marks a generated pair that no client has seen, as after a command that ran without the daemon.
+pub const NEVER_SERVED: &str = "pcsd.crt.unused";
+
 /// The pair that this host shows; it may be replaced while we serve.
 pub struct Tls {
     paths: Paths,
@@ -28,6 +31,7 @@ impl Tls {
             (Some(key), Some(certificate)) => (key, certificate),
             (None, None) => {
                 let (key, certificate) = generate(host)?;
+                files::write_whole(&paths.pcsd(NEVER_SERVED), b"", 0o600)?;
                 write(paths, &certificate, &key)?;
                 tracing::info!("generated a new key and certificate for {host}");
                 (key, certificate)
@@ -58,6 +62,7 @@ impl Tls {
     pub fn replace(&self, certificate: &[u8], key: &[u8]) -> anyhow::Result<()> {
         let config = config_of(certificate, key)?;
         write(&self.paths, certificate, key)?;
+        files::remove(&self.paths.pcsd(NEVER_SERVED))?;
         *self.config.write().unwrap_or_else(|poisoned| poisoned.into_inner()) = Arc::new(config);
         Ok(())
     }

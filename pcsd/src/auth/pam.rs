@@ -64,8 +64,28 @@ pub fn available() -> bool {
     PAM.is_some()
 }
 
-/// Password and account of `user` by the service `rhapsody`. Blocks.
+/// Checks the password and account of `user`. Blocks.
 pub fn check(user: &str, password: &str) -> bool {
+    let rules = |service: &CStr| std::fs::read(format!("/etc/pam.d/{}", service.to_string_lossy())).ok();
+    services(rules).into_iter().all(|service| check_by(service, user, password))
+}
+
+/// A site's rules for pcs's pcsd apply too. A service that only includes the system's rules is then left out, because
+/// a one-time password can be checked only once.
+fn services(rules: impl Fn(&CStr) -> Option<Vec<u8>>) -> Vec<&'static CStr> {
+    let is_custom = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        ["@include", file] | [_, "include", file] => !file.starts_with("common-") && file != "system-auth",
+        [first, ..] => !first.starts_with('#'),
+        [] => false,
+    };
+    let mut custom = vec![c"rhapsody", c"pcsd"];
+    custom.retain(|service| {
+        rules(service).is_some_and(|text| String::from_utf8_lossy(&text).lines().any(is_custom))
+    });
+    if custom.is_empty() { vec![c"rhapsody"] } else { custom }
+}
+
+fn check_by(service: &CStr, user: &str, password: &str) -> bool {
     let Some(pam) = &*PAM else { return false };
     let (Ok(user), Ok(password)) = (CString::new(user), CString::new(password)) else {
         return false;
@@ -74,7 +94,7 @@ pub fn check(user: &str, password: &str) -> bool {
     let mut handle = std::ptr::null_mut();
     // SAFETY: all pointers outlive the handle, which ends below; each handle is used by one thread.
     unsafe {
-        let mut status = (pam.start)(c"rhapsody".as_ptr(), user.as_ptr(), &conversation, &mut handle);
+        let mut status = (pam.start)(service.as_ptr(), user.as_ptr(), &conversation, &mut handle);
         if status != PAM_SUCCESS {
             return false;
         }
@@ -122,4 +142,17 @@ extern "C" fn converse(
         *responses = answers;
     }
     PAM_SUCCESS
+}
+
+#[test]
+fn every_service_with_rules_of_its_own_is_asked() {
+    let stock = include_str!("../../../packaging/pam.d/rhapsody");
+    let custom = format!("auth requisite pam_succeed_if.so user != former\n{stock}");
+    let asked = |ours: &str, theirs: Option<&str>| {
+        services(|name| if name == c"pcsd" { theirs } else { Some(ours) }.map(Vec::from))
+    };
+    assert_eq!(asked(stock, None), [c"rhapsody"]);
+    assert_eq!(asked(stock, Some(stock)), [c"rhapsody"]);
+    assert_eq!(asked(stock, Some(&custom)), [c"pcsd"]);
+    assert_eq!(asked(&custom, Some(&custom)), [c"rhapsody", c"pcsd"]);
 }

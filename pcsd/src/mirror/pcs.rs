@@ -48,7 +48,7 @@ struct Digests {
 pub struct PcsFiles {
     /// By the first name of each group.
     seen: BTreeMap<String, Digests>,
-    /// A certificate that is generated at this start gives way to one that pcs has left.
+    /// A certificate that was generated and never served gives way to one that pcs has left.
     had_certificate: bool,
     /// The original pcsd may be serving on another port, and then the directory is its own.
     is_foreign: bool,
@@ -62,7 +62,8 @@ impl PcsFiles {
         let pcs_port = || PcsDefaults::load(paths).ok()?.port().ok()?;
         PcsFiles {
             seen: serde_json::from_slice(&state).unwrap_or_default(),
-            had_certificate: paths.pcsd(CERTIFICATE).exists(),
+            had_certificate: paths.pcsd(CERTIFICATE).exists()
+                && !paths.pcsd(crate::tls::NEVER_SERVED).exists(),
             is_foreign: super::has_original_pcs(paths) && pcs_port().unwrap_or(DEFAULT_PORT) != port,
         }
     }
