@@ -54,6 +54,10 @@ pub trait Engine: Service + Storage + Send + Sync {
     fn version(&self) -> Pending<'_, Option<VersionKey>>;
     /// Applies a change exactly once, or refuses it as `Stale` if the configuration is no longer its base.
     fn apply(&self, change: Change) -> Pending<'_, ConfigVersion>;
+    /// Upgrades the CIB to the engine's newest schema. False: it has no schemas of its own, and nothing was done.
+    fn upgrade_schema(&self, _user: String) -> Pending<'_, bool> {
+        Box::pin(async { Ok(false) })
+    }
     /// Events numbered above `since` (0: from now on), as they happen.
     fn subscribe(&self, since: u64) -> Pending<'_, Subscription>;
     /// Returns when the cluster has nothing left to do, or fails with `CoreError::Timeout`.

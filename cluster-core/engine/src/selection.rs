@@ -60,6 +60,7 @@ pub fn detect(paths: &Paths) -> EngineKind {
     let is_pacemaker = match recorded(paths).ok().flatten() {
         // Installing a package starts its daemons, also on a host where our core has the cluster.
         _ if pacemaker::is_running() && is_installed() => !crate::embedded::is_running(paths),
+        _ if pacemaker::is_remote_node(paths) && !paths.corosync_conf().exists() => true,
         // Our replacement packages are a decision for the embedded core.
         Some(engine) => engine == EngineKind::Pacemaker && !pacemaker::is_replaced(),
         None => has_foreign_cluster(paths) && is_installed(),

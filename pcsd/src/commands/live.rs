@@ -13,9 +13,9 @@ use rhapsody_agents_run::installed::Installed;
 use rhapsody_api::core::{ConfigVersion, CoreError};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
-use rhapsody_engine::{Change, EngineError};
+use rhapsody_engine::{Change, EngineError, migration};
 use rhapsody_host::unix_seconds;
-use rhapsody_ops::table::{CIB_REMOVE_ELEMENTS, CLUSTER_NODE_FORGET, CONFIGURATION_GET};
+use rhapsody_ops::table::{CIB_REMOVE_ELEMENTS, CLUSTER_CIB_UPGRADE, CLUSTER_NODE_FORGET, CONFIGURATION_GET};
 use rhapsody_ops::work::NodeNames;
 use rhapsody_ops::{Env, Outcome};
 use rhapsody_rest::wait::Wait;
@@ -41,6 +41,13 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
         params["force_flags"].as_array().is_some_and(|flags| flags.iter().any(|flag| flag == "FORCE"));
     if name == CIB_REMOVE_ELEMENTS.name && !dry_run && !force {
         remove::stop_first(ctx, &Step { command: name.to_owned(), params: params.clone() }).await?;
+    }
+    if name == CLUSTER_CIB_UPGRADE.name && !dry_run {
+        let upgraded = ctx.app.engine().upgrade_schema(ctx.user.name.clone()).await;
+        if upgraded.map_err(|error| cluster::refused(ctx, &error))? {
+            ctx.info(messages::cluster_cib_upgrade_successful());
+            return Ok(Value::Null);
+        }
     }
     for attempt in 1..=ATTEMPTS_MAX {
         let old = if name == CONFIGURATION_GET.name { cib::copy(ctx).await? } else { current(ctx).await? };
@@ -109,6 +116,16 @@ fn patch(old: &Cib, mut new: Cib) -> String {
     rhapsody_cib::patch::diff(old, &new).unwrap_or_default()
 }
 
+/// A warning for each added resource that this engine will not run.
+fn newly_unsupported(ctx: &Ctx, old: &Cib, new: &Cib) -> Vec<rhapsody_api::Message> {
+    let unsupported = |cib| migration::unsupported_resources(ctx.app.engine().capabilities(), cib);
+    let before = std::cell::LazyCell::new(|| unsupported(old));
+    let added = unsupported(new).into_iter().filter(|found| !before.contains(found));
+    added
+        .map(|(subject, feature)| messages::needs_pacemaker_engine(&subject, feature.description()))
+        .collect()
+}
+
 /// Gives `new` to the cluster. False: the CIB has moved on since `old`, and `may_retry`.
 ///
 /// Also when they are the same: that is known only from this node's copy, which a change under way or the part of
@@ -116,6 +133,7 @@ fn patch(old: &Cib, mut new: Cib) -> String {
 pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool) -> Result<bool, Stop> {
     super::sbd::safety::check_timeout(ctx, old, &new).await?;
     ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
+    let unsupported = newly_unsupported(ctx, old, &new);
     let (from, patch) = (old.version(), patch(old, new));
     let is_empty = patch.is_empty();
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
@@ -144,6 +162,7 @@ pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool)
         return Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")));
     }
     let version = answer.map_err(|error| cluster::refused(ctx, &error))?;
+    unsupported.into_iter().for_each(|message| ctx.warning(message));
     ctx.reports.versions().record(version, !is_empty);
     Ok(true)
 }

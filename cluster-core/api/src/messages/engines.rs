@@ -44,3 +44,10 @@ pub fn engine_switch_unfinished(engine: impl Display + Copy, previous: impl Disp
 pub fn engine_in_use(engine: impl Display + Copy) -> Message {
     about("ENGINE_IN_USE", engine, format!("The cluster runs on the {engine} engine"))
 }
+
+pub fn needs_pacemaker_engine(subject: &str, feature: &str) -> Message {
+    let text = format!(
+        "{subject} will not run: {feature} need the Pacemaker engine; see 'rhapsody cluster engine --help'"
+    );
+    Message::new("NEEDS_PACEMAKER_ENGINE", text).with("feature", feature)
+}

@@ -104,6 +104,14 @@ impl CibClient {
 
     pub async fn apply(&self, change: &Change) -> Result<ConfigVersion> {
         let invalid = |text| EngineError::Core(CoreError::Invalid { text });
+        // Pacemaker would ignore an unknown `fencing-enabled`, while our status and simulations would follow it.
+        for (name, former) in patch::renamed_properties(&change.patch) {
+            if !tools::knows_property(&name).await? {
+                return Err(invalid(format!(
+                    "this Pacemaker does not know the property '{name}'; use '{former}'"
+                )));
+            }
+        }
         for _ in 0..ATTEMPTS_MAX {
             // Pacemaker reports success for a patch from a version that it has not reached, and applies nothing.
             let header = self.header().await?;

@@ -18,7 +18,7 @@ mod service;
 mod storage;
 mod tools;
 
-pub use service::{check_installed, is_running};
+pub use service::{check_installed, is_remote_node, is_running};
 pub use storage::cib_path;
 pub use tools::is_replaced;
 
@@ -162,6 +162,12 @@ impl Engine for Pacemaker {
 
     fn apply(&self, change: Change) -> Pending<'_, ConfigVersion> {
         Box::pin(async move { self.client.apply(&change).await })
+    }
+
+    fn upgrade_schema(&self, user: String) -> Pending<'_, bool> {
+        Box::pin(async move {
+            Tool::new("cibadmin", &["--upgrade", "--force"]).user(&user).run().await.map(|()| true)
+        })
     }
 
     fn subscribe(&self, since: u64) -> Pending<'_, Subscription> {

@@ -25,9 +25,6 @@ pub fn adapt(
     let mut target = ConfigVersion { epoch: source.epoch + 1, ..source };
     for change in ours.children_named(ours.root(), "change") {
         let path = ours.attr(change, "path").unwrap_or_default();
-        if is_version_2 && path.starts_with("/cib/configuration") {
-            check_property_names(&ours, change, path)?;
-        }
         if (ours.attr(change, "operation"), path) != (Some("modify"), "/cib") {
             patch.copy_from(root, usize::MAX, &ours, change);
         } else if let Some(result) = changed_header(&ours, change, header) {
@@ -73,17 +70,20 @@ fn changed_header(patch: &Document, change: Element, header: &Header) -> Option<
     result.map(|root| Header { root, ..*header })
 }
 
-/// Pacemaker 2 would ignore `fencing-enabled`, while our status and simulations would follow it.
-fn check_property_names(patch: &Document, change: Element, path: &str) -> Result<(), String> {
-    for pair in patch.descendants(change).filter(|element| patch.name(*element) == "nvpair") {
-        let is_property = path.contains("/crm_config")
-            || patch.parent(pair).is_some_and(|set| patch.name(set) == "cluster_property_set");
-        let name = patch.attr(pair, "name").unwrap_or_default();
-        if let Some(former) = former_name(name).filter(|_| is_property) {
-            return Err(format!("Pacemaker 2 does not know the property '{name}'; use '{former}'"));
+/// The properties that a patch sets by a name that older Pacemakers lack, each with its former name.
+pub fn renamed_properties(text: &str) -> Vec<(String, &'static str)> {
+    let Ok(patch) = Document::parse(text) else { return Vec::new() };
+    let mut found = Vec::new();
+    for change in patch.children_named(patch.root(), "change") {
+        let path = patch.attr(change, "path").unwrap_or_default();
+        for pair in patch.descendants(change).filter(|element| patch.name(*element) == "nvpair") {
+            let is_property = path.contains("/crm_config")
+                || patch.parent(pair).is_some_and(|set| patch.name(set) == "cluster_property_set");
+            let name = patch.attr(pair, "name").unwrap_or_default();
+            found.extend(former_name(name).filter(|_| is_property).map(|former| (name.to_owned(), former)));
         }
     }
-    Ok(())
+    found
 }
 
 /// Pacemaker 2's name of a property, if it is not this one.
@@ -128,9 +128,9 @@ mod tests {
     }
 
     #[test]
-    fn property_names_of_pacemaker_3_are_refused_for_2() {
+    fn newer_property_names_are_found() {
         let set = "<crm_config><cluster_property_set><nvpair name='fencing-enabled'/></cluster_property_set></crm_config>";
-        assert!(adapted("", set, true).unwrap_err().contains("use 'stonith-enabled'"));
-        assert!(adapted("", set, false).is_ok());
+        let patch = adapted("", set, false).unwrap().unwrap();
+        assert_eq!(renamed_properties(&patch), [("fencing-enabled".to_owned(), "stonith-enabled")]);
     }
 }

@@ -44,6 +44,11 @@ pub fn is_running() -> bool {
     systemd::is_active(COROSYNC) || systemd::is_active(PACEMAKER)
 }
 
+/// Its daemon passes requests on to the cluster, so the CIB is reached without Corosync.
+pub fn is_remote_node(paths: &Paths) -> bool {
+    paths.is_system() && systemd::is_active("pacemaker_remote.service") && tools::is_installed("cibadmin")
+}
+
 impl Service for Pacemaker {
     fn check_installed(&self) -> Result<()> {
         check_installed(&self.paths)

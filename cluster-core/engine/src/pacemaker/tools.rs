@@ -31,11 +31,18 @@ pub fn is_version_2() -> bool {
     has_schema("pacemaker-3.0") && !has_schema("pacemaker-4.0")
 }
 
+/// False also for a Pacemaker that is too old to list its properties.
+pub async fn knows_property(name: &str) -> Result<bool> {
+    let list =
+        Tool::new("crm_attribute", &["--list-options=cluster", "--all", "--output-as=xml"]).output().await?;
+    Ok(list.stdout.contains(&format!("<parameter name=\"{name}\"")))
+}
+
 /// The layout of IPC messages changes within Pacemaker 3 without a new version number, so its tools are used.
 pub fn use_ipc() -> bool {
     static ALLOWED: LazyLock<bool> =
         LazyLock::new(|| !std::env::var("RHAPSODY_PACEMAKER_IPC").is_ok_and(|value| value == "no"));
-    *ALLOWED && is_version_2() && super::qb::is_available()
+    *ALLOWED && is_version_2() && super::qb::is_available() && !super::is_remote_node(&Default::default())
 }
 
 /// One call of a tool on the live cluster.
