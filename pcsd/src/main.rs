@@ -19,6 +19,7 @@ mod host_info;
 mod host_names;
 mod http;
 mod known_hosts;
+mod link_silence;
 mod local_node;
 mod log_line;
 mod mirror;

@@ -3,7 +3,7 @@
 
 use crate::app::App;
 use crate::auth::User;
-use crate::{acl_filter, cluster_files};
+use crate::{acl_filter, cluster_files, link_silence};
 use rhapsody_api::core::{CoreError, Quorum};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_engine::{EngineError, VersionKey};
@@ -90,6 +90,7 @@ pub async fn get(
     let all_settings = app.engine().capabilities().all_settings;
     let (snapshot, fencing) = tokio::try_join!(app.engine().snapshot(), app.engine().fence_history())?;
     let quorum = if options.full { app.engine().quorum().await.ok() } else { None };
+    let mut silences = if options.full { link_silence::all(app).await } else { Vec::new() };
     let mut around = Surroundings {
         cluster_name: cluster_files::cluster_name(app),
         local_node: app.engine().local_node().await.ok(),
@@ -124,8 +125,11 @@ pub async fn get(
         if options.full {
             around.agent_stderr = rhapsody_status::AgentStderr::all(&cib);
         }
-        let text =
+        let mut text =
             status.pcs_text(&around, PcsOptions { full: options.full, hide_inactive: options.hide_inactive });
+        // ACLs may hide nodes.
+        silences.retain(|silence| status.nodes.iter().any(|node| node.name == silence.node));
+        link_silence::add_to_status(&mut text, &silences);
         let shown = Shown { text, status };
         let json = serde_json::to_string(&shown)
             .map_err(|error| EngineError::Failed(format!("the status cannot be written: {error}")))?;

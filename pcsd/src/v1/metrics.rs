@@ -5,6 +5,7 @@ use super::events::Hub;
 use super::route::Route;
 use super::view::{self, View};
 use crate::admission::header_text;
+use crate::link_silence::{self, Silence};
 use axum::http::header;
 use indexmap::IndexMap;
 use prometheus_client::encoding::text::encode;
@@ -82,6 +83,7 @@ pub async fn scrape(call: Call) -> Answer {
         if let Ok(statistics) = app.engine().link_statistics().await {
             scrape.links(view, &statistics.links);
         }
+        scrape.silences(&link_silence::all(app).await);
     }
     scrape.events(Hub::of(app).await);
     let (mut registry, requests, mut text) = (scrape.0, &app.v1.requests, String::new());
@@ -251,6 +253,16 @@ impl Scrape {
                 ],
                 member.votes,
             );
+        }
+    }
+
+    fn silences(&mut self, silences: &[Silence]) {
+        let series = self.series(
+            "rhapsody_link_longest_silence_seconds",
+            "The longest gap on a link in the last ten minutes",
+        );
+        for Silence { node, link, ms } in silences {
+            series.add(&[("link", &link.to_string()), ("node", node)], *ms as f64 / 1000.0);
         }
     }
 

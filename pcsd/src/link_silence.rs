@@ -1,0 +1,44 @@
+//! The longest recent silence of each link, which shows how close a node came to being lost.
+
+use crate::app::App;
+use std::fmt::Write;
+
+pub struct Silence {
+    pub node: String,
+    pub link: u8,
+    pub ms: u64,
+}
+
+/// Empty if the engine does not measure it.
+pub async fn all(app: &App) -> Vec<Silence> {
+    if app.engine().capabilities().token_ring {
+        return Vec::new();
+    }
+    let Ok((known, values)) = tokio::try_join!(app.engine().members(), app.engine().statistics()) else {
+        return Vec::new();
+    };
+    let mut found = Vec::new();
+    for peer in known.members {
+        let times = &values["links"]["peers"][&peer.name]["longest_silence_ms"];
+        for (index, link) in peer.link_numbers.iter().enumerate() {
+            found.extend(times[index].as_u64().map(|ms| Silence {
+                node: peer.name.clone(),
+                link: *link,
+                ms,
+            }));
+        }
+    }
+    found
+}
+
+/// Adds a section to a full status, before those that scripts read to the end of the text.
+pub fn add_to_status(status: &mut String, silences: &[Silence]) {
+    if silences.is_empty() {
+        return;
+    }
+    let mut section = String::from("\nLongest Silence (last 10 minutes):\n");
+    for Silence { node, link, ms } in silences {
+        let _ = writeln!(section, "  {node} link {link}: {ms} ms");
+    }
+    status.insert_str(status.rfind("\nTickets:\n").unwrap_or(status.len()), &section);
+}
