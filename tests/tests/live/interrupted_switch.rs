@@ -1,0 +1,95 @@
+//! Kills the command, and a node, at each step of an engine switch.
+
+use rhapsody_tests::{Cluster, can_run_live, has};
+
+const SWITCH: &str = "rhapsody cluster engine switch";
+
+fn cluster(name: &str, nodes: usize) -> Option<Cluster> {
+    if !(can_run_live() && has("pacemakerd")) {
+        return None;
+    }
+    let c = Cluster::boot_with(name, nodes, &["--systemd"]);
+    c.on_each(|node| drop(c.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
+    c.authenticate();
+    c.set_up("site", &["totem token=5000 --enable --start --wait=180"]);
+    c.ok("n1", "rhapsody property set dc-deadtime=5s");
+    c.ok(
+        "n1",
+        &format!("rhapsody stonith create fence fence_rhapsody_lab pcmk_host_list={}", c.nodes().join(",")),
+    );
+    c.ok("n1", "rhapsody resource create app ocf:heartbeat:Dummy state=/run/app --disabled");
+    c.ok("n1", "rhapsody constraint location app prefers n2 && rhapsody resource enable app --wait=60");
+    c.ok(
+        "n1",
+        "rhapsody tools attrd_updater -n storage -U ready && rhapsody tools crm_ticket --force -g -t site",
+    );
+    Some(c)
+}
+
+/// Kills the command and its pcsd while it takes this step.
+fn interrupt(c: &Cluster, engine: &str, step: usize) {
+    let script = format!(
+        "{SWITCH} {engine} > /tmp/switch 2>&1 & until grep -qF '[{step}/6]' /tmp/switch; do kill -0 $! || exit 1; sleep 0.02; done
+         kill -KILL $!; systemctl kill --signal KILL --kill-whom main rhapsody-pcsd"
+    );
+    c.ok("n1", &format!("rhapsody status wait 120; : > /tmp/switch; ({script}) || ! cat /tmp/switch"));
+    c.shows("n1", "rhapsody pcsd status", &["n1: Online"]);
+}
+
+fn nothing_is_lost(c: &Cluster, engine: &str) {
+    c.see("n1", "all are online", 180, |v| v.all_online(c.nodes().len()) && v.running("app") == ["n2"]);
+    for node in c.nodes() {
+        assert_eq!(c.ok(node, "rhapsody cluster engine 2>&1").trim(), engine);
+        assert_eq!(c.on(node, "test -e /run/app").code == 0, node == "n2");
+    }
+    assert!(!c.ok("n1", "rhapsody cluster cib").contains("maintenance-mode"));
+    c.shows("n1", "rhapsody status --full", &["storage", "ready", "site", "granted"]);
+}
+
+fn steps() -> impl Iterator<Item = (usize, &'static str)> {
+    (1..=6).zip(["pacemaker", "embedded"].into_iter().cycle())
+}
+
+#[test]
+#[ignore = "takes several minutes: make engines"]
+fn a_killed_command_is_finished_on_another_node() {
+    let Some(c) = cluster("killed", 2) else { return };
+    let started = c.ok("n2", "stat -c %y /run/app");
+    for (step, engine) in steps() {
+        interrupt(&c, engine, step);
+        c.ok("n2", &format!("{SWITCH} {engine}"));
+        nothing_is_lost(&c, engine);
+        assert_eq!(c.ok("n2", "stat -c %y /run/app"), started, "step {step}");
+    }
+}
+
+/// The switch to `engine` loses n2, and the others go on to `finally`.
+fn lose_a_node(c: &Cluster, step: usize, engine: &str, finally: &str) {
+    interrupt(c, engine, step);
+    c.must(&["crash", "n2"]);
+    // Until the node has left the membership, it does not count as dead.
+    c.shows("n1", &format!("{SWITCH} {finally} --dry-run 2>&1"), &["will be fenced"]);
+    c.ok("n1", &format!("{SWITCH} {finally}"));
+    c.see("n1", "the service is back", 120, |v| v.running("app").len() == 1);
+    c.ok("n1", &format!("rhapsody resource meta app after={step}-{finally}"));
+    // Only its fencing has powered it on.
+    c.shows("n1", "rhapsody pcsd status", &["n2: Online"]);
+    c.ok("n2", &format!("{SWITCH} {finally}"));
+    nothing_is_lost(c, finally);
+    c.shows("n2", "rhapsody resource config app", &[&format!("after={step}-{finally}")]);
+}
+
+#[test]
+#[ignore = "takes several minutes: make engines"]
+fn a_quorum_finishes_without_a_dead_node() {
+    let Some(c) = cluster("dead", 3) else { return };
+    steps().for_each(|(step, engine)| lose_a_node(&c, step, engine, engine));
+}
+
+#[test]
+#[ignore = "takes several minutes: make engines"]
+fn one_of_two_nodes_goes_back_or_on() {
+    let Some(c) = cluster("pair", 2) else { return };
+    lose_a_node(&c, 2, "pacemaker", "embedded");
+    lose_a_node(&c, 3, "pacemaker", "pacemaker");
+}
