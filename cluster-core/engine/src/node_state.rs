@@ -27,3 +27,9 @@ pub fn attributes(cib: &Cib, state: Element) -> impl Iterator<Item = (&str, &str
     let pairs = cib.children_named(state, "transient_attributes").flat_map(|all| cib.descendants(all));
     pairs.filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))
 }
+
+/// Whether the partition lacks a quorum that it needs.
+pub fn lacks_quorum(cib: &Cib) -> bool {
+    cib.attr(cib.root(), "have-quorum").and_then(rhapsody_cib::boolean::parse) == Some(false)
+        && cib.property("no-quorum-policy") != Some("ignore")
+}

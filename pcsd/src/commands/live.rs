@@ -141,6 +141,9 @@ pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool)
     let mut change = Change { patch, base, force: false, user: ctx.user.name.clone(), groups };
     let mut answer = ctx.app.engine().apply(change.clone()).await;
     let lacks_quorum = answer == Err(EngineError::Core(CoreError::NoQuorum));
+    if answer.is_ok() && !is_empty && rhapsody_engine::node_state::lacks_quorum(old) {
+        ctx.warning(messages::changed_before_quorum());
+    }
     if force && lacks_quorum {
         change.force = true;
         answer = ctx.app.engine().apply(change).await;

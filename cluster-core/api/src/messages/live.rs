@@ -223,3 +223,9 @@ mod tests {
         assert_eq!(message.payload["roles_with_nodes"]["Unpromoted"][0], "n2");
     }
 }
+
+pub fn changed_before_quorum() -> Message {
+    let text = "the cluster has no quorum yet, so the change is only on the disk of each node that is online. It reaches \
+                the others when they join, unless they were configured too";
+    Message::new("CHANGED_WITHOUT_QUORUM", text)
+}

@@ -99,7 +99,7 @@ impl Shell {
         })
     }
 
-    pub fn ask_machine(&mut self, client: ClientId, id: u64, request: Request) -> Option<i32> {
+    pub fn ask_machine(&mut self, client: ClientId, id: u64, mut request: Request) -> Option<i32> {
         if self.requests.open.values().filter(|open| open.client == client).count() >= OPEN_MAX {
             let text = "too many requests at once".to_owned();
             self.answer(client, id, Response::Error(CoreError::NotReady { text }));
@@ -107,8 +107,10 @@ impl Shell {
         }
         self.requests.last += 1;
         let statistics = request == Request::Statistics;
-        let change = match &request {
-            Request::Apply { patch, user, .. } => {
+        let change = match &mut request {
+            Request::Apply { patch, user, force, .. } => {
+                // Sites configure their first node alone. No acknowledged change exists that this could override.
+                *force |= self.machine.awaits_first_quorum();
                 Some((user.clone().unwrap_or_else(|| "root".to_owned()), changes::told(patch)))
             }
             _ => None,

@@ -162,6 +162,9 @@ impl Controller {
         }
         let mut cib = held.cib.clone();
         if !is_made && !wanted.patch.is_empty() {
+            if wanted.origin.is_some() {
+                cx.list_first_nodes(&mut cib);
+            }
             patch::apply(&mut cib, &wanted.patch).map_err(|e| CoreError::Invalid { text: e.to_string() })?;
         }
         cx.keep_members(&mut cib);

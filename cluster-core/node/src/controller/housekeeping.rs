@@ -28,6 +28,13 @@ impl Reads<'_> {
         }
     }
 
+    /// A new cluster lists its nodes only when it has quorum. Clients see them earlier, and their changes build on that.
+    pub(crate) fn list_first_nodes(&self, cib: &mut Cib) {
+        if is_without_nodes(cib) {
+            self.list(cib, |_| true);
+        }
+    }
+
     /// Restores members that a change removes from the node list, because their resources would run twice.
     pub(super) fn keep_members(&self, cib: &mut Cib) {
         if !is_without_nodes(self.cib()) {

@@ -101,7 +101,16 @@ impl Node {
 
     /// The CIB as tools see it, not rendered yet.
     pub fn picture(&self) -> CibSnapshot {
-        self.cluster().snapshot_for(Reader::Tools)
+        let mut snapshot = self.cluster().snapshot_for(Reader::Tools);
+        self.controller_reads().list_first_nodes(&mut snapshot.configuration);
+        snapshot
+    }
+
+    /// Whether this node is in a view, and knows of no quorum that its cluster has ever had.
+    pub fn awaits_first_quorum(&self) -> bool {
+        let disk = self.replica.persistent();
+        let is_new = disk.since == ViewId::default() && disk.holders.is_empty() && !disk.lost && !disk.added;
+        is_new && self.membership.view().is_some() && !self.membership.quorate()
     }
 
     /// As long as this stays, [`Node::picture`] does: the version, and what counts the changes that
