@@ -95,8 +95,8 @@ recipes: programs ## docs/recipes.md in labs, with a switchover, a power cut and
 clients: programs ## Debian's pcs, crmsh and exporter, and Ansible, against a lab; installs them (root; ONLY='pcs ansible')
 	@tests/clients/run $(BIN) $(ONLY)
 
-engines: setup programs ## ten switches to the embedded core and back under an address, nginx and Redis (root)
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live engines:: -- --ignored
+engines: setup programs ## engine switches under load and interrupted, and booth (root; SUITE=trixie: on Pacemaker 3)
+	@tests/engines "$$($(CARGO) test -p rhapsody-tests --test live --no-run 2>&1 | sed -n 's/.*Executable.*(\(.*\))/\1/p')" $(SUITE)
 
 .PHONY: api-fuzz api-example openapi
 api-fuzz: programs ## schemathesis over the OpenAPI document, against a lab (root; EXAMPLES=20 SEED=1)

@@ -1,4 +1,4 @@
-//! The manual: its links, and the command blocks of two pages run as printed.
+//! The manual: its links, and the command blocks of some pages run as printed.
 //!
 //! Each `sh` block of those pages follows a comment that says where it runs: `<!-- on n1 n2 -->`, or
 //! `<!-- on n1, against a file -->` for devices that a lab does not have. `<!-- status shows: A | B -->`
@@ -27,6 +27,28 @@ fn first_cluster_and_operations_work_as_printed() {
     for (page, blocks) in [("first-cluster.md", 6), ("operations.md", 14)] {
         assert!(run_page(&c, &read(&tree().join("docs").join(page))) >= blocks, "{page} has lost blocks");
     }
+}
+
+#[test]
+#[ignore = "waits for a lease: make engines"]
+fn two_sites_fail_over_without_pcsd() {
+    if !can_run_live() || !has("boothd") {
+        return;
+    }
+    let c = Cluster::boot_with("sites", 3, &["--systemd"]);
+    c.on_each(|node| {
+        c.ok(node, "mkdir /root/1 && rm -f /etc/booth/booth.* && sysctl -q net.ipv6.conf.all.disable_ipv6=1");
+        c.ok(node, "rhapsody host auth n1 n2 -u hacluster -p rhapsody");
+    });
+    for node in ["n1", "n2"] {
+        c.ok(node, &format!("rhapsody cluster setup {node}-site {node} --start --wait=60"));
+        c.ok(node, "rhapsody property set stonith-enabled=false");
+    }
+    assert_eq!(run_page(&c, &read(&tree().join("docs/multi-site.md"))), 5);
+    c.ok("n1", "systemctl stop rhapsody-pcsd");
+    c.must(&["partition", "n1", "/", "n2,n3"]);
+    c.see("n2", "the other site serves", 120, |v| v.running("app") == ["n2"]);
+    assert!(c.ok("n1", "rhapsody tools crm_resource --locate -r app 2>&1").contains("NOT running"));
 }
 
 /// Returns the number of blocks.
