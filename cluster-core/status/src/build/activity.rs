@@ -1,6 +1,5 @@
-//! What counts as active in a status, and how the instances of a clone are listed.
+//! What counts as active in a status, and where a clone could be and is not.
 
-use crate::types::Told;
 use crate::words;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx, Role};
@@ -19,36 +18,6 @@ pub fn is_active(cluster: &Cluster, rsc: ResourceIdx, all: bool) -> bool {
     };
     let mut units = config.units_of(rsc);
     if all { units.all(runs) } else { units.any(runs) }
-}
-
-/// Only an instance that simply runs on a sound node is listed by the name of that node.
-pub fn told(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Told {
-    let Cluster { config, observed, .. } = cluster;
-    let parts = || config.subtree(instance);
-    let is_partly_active = is_active(cluster, instance, false);
-    let is_in_flight = config[instance].is_unit() && observed[instance].pending.is_some();
-    if config[clone].unique && (is_partly_active || !config[clone].is_removed()) || is_in_flight {
-        return Told::InFull;
-    }
-    if !is_partly_active {
-        return Told::Not;
-    }
-    let is_remarkable = |part: ResourceIdx| {
-        let state = &observed[part];
-        config[part].is_removed() || !state.managed || state.failed
-    };
-    match observed[instance].active.as_slice() {
-        &[node] if is_active(cluster, instance, true) && !parts().any(is_remarkable) => {
-            if !observed[node].online && observed[node].is_unclean() {
-                return Told::InFull;
-            }
-            Told::On {
-                node: config[node].name.to_string(),
-                promoted: observed[instance].role == Role::Promoted,
-            }
-        }
-        _ => Told::InFull,
-    }
 }
 
 fn candidates(cluster: &Cluster, clone: ResourceIdx) -> impl Iterator<Item = NodeIdx> {

@@ -1,6 +1,7 @@
 //! From a CIB to [`Status`].
 
 mod activity;
+mod clone_summary;
 mod extras;
 mod history;
 mod nodes;

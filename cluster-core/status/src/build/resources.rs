@@ -1,6 +1,7 @@
 //! The resource tree as status shows it.
 
-use super::activity::{allowed_on, failed_probe, is_active, stopped_on, told};
+use super::activity::{allowed_on, failed_probe, is_active, stopped_on};
+use super::clone_summary;
 use crate::types::{Bundle, Clone_, Entry, Group, Instance, Place, Replica, Resource, Told};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{self, Config, Kind, NodeIdx, Origin, ResourceIdx, Role, Task};
@@ -127,7 +128,7 @@ impl Build<'_> {
     fn clone(&self, at: ResourceIdx) -> Clone_ {
         let (rsc, state) = (&self.config[at], &self.observed[at]);
         let instance = |child: ResourceIdx| {
-            let told = told(self.cluster, at, child);
+            let told = clone_summary::listing(self.cluster, at, child);
             match self.config[child].kind {
                 Kind::Group(_) => Instance::Group(Group { told, ..self.group(child) }),
                 _ => Instance::Resource(Box::new(Resource { told, ..self.resource(child) })),

@@ -1,0 +1,39 @@
+//! How a clone's status lists its instances. `docs/scheduler.md` has the rules, under "Clones in the status".
+
+use super::activity::is_active;
+use crate::types::Told;
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{NodeIdx, ResourceIdx, Role};
+
+/// As much of a primitive's state as a list of node names can express.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Condition {
+    Inactive,
+    HealthyOn(NodeIdx),
+    Other,
+}
+
+fn condition(cluster: &Cluster, unit: ResourceIdx) -> Condition {
+    let state = &cluster.observed[unit];
+    let is_healthy = state.managed && !state.failed && !cluster.config[unit].is_removed();
+    match state.active[..] {
+        [node] if is_healthy && cluster.observed[node].online => Condition::HealthyOn(node),
+        _ if is_active(cluster, unit, false) => Condition::Other,
+        _ => Condition::Inactive,
+    }
+}
+
+/// An instance is folded into the lists only if that hides nothing.
+pub fn listing(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Told {
+    let state = &cluster.observed[instance];
+    let members = cluster.config.units_of(instance).map(|unit| condition(cluster, unit));
+    let common = members.reduce(|one, other| if one == other { one } else { Condition::Other });
+    match common.unwrap_or(Condition::Inactive) {
+        _ if cluster.config[clone].unique || state.pending.is_some() => Told::InFull,
+        Condition::Inactive => Told::Not,
+        Condition::HealthyOn(node) if state.managed => {
+            Told::On { node: cluster.config[node].name.to_string(), promoted: state.role == Role::Promoted }
+        }
+        Condition::HealthyOn(_) | Condition::Other => Told::InFull,
+    }
+}
