@@ -148,7 +148,8 @@ impl<'a> Reader<'a> {
             interleave: flag(&all, "interleave", false),
         };
         clone.max = self.bounded(id, clone.max);
-        let mut unique = flag(&all, "globally-unique", clone.node_max > 1);
+        let mut unique =
+            flag(&all, "globally-unique", clone.node_max > 1 && !self.settings.predates_pacemaker_3());
         if unique && !self.can_tell_instances_apart(child) {
             let text = format!("Clone '{id}' is anonymous: only OCF and fence agents can be globally unique");
             self.issues.push(Issue::warning(id, text));

@@ -79,6 +79,12 @@ impl Settings {
         self.properties.get(name).map(|value| value.as_str())
     }
 
+    /// Is the DC a Pacemaker 1 or 2, whose defaults the history reflects?
+    pub(crate) fn predates_pacemaker_3(&self) -> bool {
+        let version = self.property("dc-version").filter(|version| !version.ends_with("-rhapsody"));
+        version.is_some_and(|version| version.starts_with("1.") || version.starts_with("2."))
+    }
+
     /// A score as it may be written anywhere: a number, an infinity or a colour of node health.
     pub fn score(&self, text: &str) -> Option<i32> {
         let colours = [("red", self.red), ("yellow", self.yellow), ("green", self.green)];
@@ -152,8 +158,8 @@ impl Settings {
     }
 }
 
-/// Properties whose text goes into node attributes or into the graph.
-const AS_WRITTEN: [&str; 3] = ["cluster-name", "cluster-delay", "fencing-timeout"];
+/// Properties whose text goes into node attributes or into the graph, or selects a default.
+const AS_WRITTEN: [&str; 4] = ["cluster-name", "cluster-delay", "dc-version", "fencing-timeout"];
 
 const HEALTH_STRATEGIES: &[(&str, HealthStrategy)] = &[
     ("none", HealthStrategy::None),
