@@ -55,9 +55,11 @@ pub fn failures(input: &Input, cluster: &Cluster) -> Vec<Preference> {
         let threshold = resource.migration_threshold;
         // The instances of an anonymous clone are interchangeable, so a node is closed to all of them.
         let whole = config.clone_of(unit).filter(|_| !resource.unique).map_or(unit, |(clone, _)| clone);
-        for count in state.fail_counts.iter().filter(|_| threshold > 0 && !state.failure_ignored) {
+        for count in
+            state.fail_counts.iter().filter(|_| threshold > 0 && resource.managed && !state.failure_ignored)
+        {
             if count.effective >= threshold
-                && !is_forgiven(input, cluster, whole, count.node)
+                && !is_forgiven(input, cluster, unit, count.node)
                 && reached.insert((whole, count.node))
             {
                 ban(whole, banned([count.node]), Source::Threshold { count: count.effective, threshold });
@@ -74,13 +76,11 @@ pub fn failures(input: &Input, cluster: &Cluster) -> Vec<Preference> {
 }
 
 /// The fail count is about to be cleared, because the parameters have changed since the failure.
-fn is_forgiven(input: &Input, cluster: &Cluster, rsc: ResourceIdx, node: NodeIdx) -> bool {
+fn is_forgiven(input: &Input, cluster: &Cluster, unit: ResourceIdx, node: NodeIdx) -> bool {
     let context = digest::Context::before_placement(input, cluster);
-    cluster.config.units_of(rsc).any(|unit| {
-        let mut records =
-            cluster.observed[unit].history(node).into_iter().flat_map(|h| cluster.observed.records(h));
-        records.any(|record| digest::failure_is_obsolete(context, unit, node, record))
-    })
+    let mut records =
+        cluster.observed[unit].history(node).into_iter().flat_map(|h| cluster.observed.records(h));
+    records.any(|record| digest::failure_is_obsolete(context, unit, node, record))
 }
 
 /// Pacemaker Explained, "Cluster Options": `shutdown-lock`.

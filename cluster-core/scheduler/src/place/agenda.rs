@@ -8,15 +8,18 @@ use crate::lower::{AffinityIdx, Facts, Shape};
 pub enum Task {
     /// Report the scores that a collection starts with.
     Show(ResourceIdx),
-    Follow(ResourceIdx, AffinityIdx),
-    Weigh {
-        unit: ResourceIdx,
-        mandatory: bool,
-    },
+    Score(ResourceIdx, Term),
     Choose(ResourceIdx),
     /// Place all instances.
     Spread(ResourceIdx),
     Promote(ResourceIdx),
+}
+
+/// What a unit adds to its scores.
+#[derive(Debug, Clone, Copy)]
+pub enum Term {
+    Primary(AffinityIdx),
+    Dependents { mandatory: bool },
 }
 
 enum Entry {
@@ -53,7 +56,7 @@ pub fn of_cluster(config: &Config, facts: &Facts, queue: &[ResourceIdx]) -> Vec<
 
 /// The tasks of one instance, all of whose outside primaries are placed.
 pub fn of_instance(config: &Config, facts: &Facts, seat: ResourceIdx) -> Vec<Task> {
-    let entries = config.subtree(seat).flat_map(|part| entries(config, facts, part));
+    let entries = config.units_of(seat).flat_map(|unit| entries(config, facts, unit));
     entries.filter_map(|entry| if let Entry::Task(task) = entry { Some(task) } else { None }).collect()
 }
 
@@ -68,10 +71,10 @@ fn entries(config: &Config, facts: &Facts, rsc: ResourceIdx) -> Vec<Entry> {
                     item.primaries.iter().filter(|&&i| facts.affinity(i).is_mandatory() == mandatory)
                 {
                     entries.push(Entry::Need(facts.affinity(index).primary));
-                    entries.push(Entry::Task(Task::Follow(rsc, index)));
+                    entries.push(Entry::Task(Task::Score(rsc, Term::Primary(index))));
                 }
                 if !item.dependents.is_empty() {
-                    entries.push(Entry::Task(Task::Weigh { unit: rsc, mandatory }));
+                    entries.push(Entry::Task(Task::Score(rsc, Term::Dependents { mandatory })));
                 }
             }
             entries.push(Entry::Task(Task::Choose(rsc)));

@@ -49,20 +49,12 @@ impl Capacities {
     }
 
     pub fn take(&mut self, unit: ResourceIdx, node: NodeIdx) {
-        self.change(unit, node, i64::saturating_sub);
-    }
-
-    pub fn give_back(&mut self, unit: ResourceIdx, node: NodeIdx) {
-        self.change(unit, node, i64::saturating_add);
-    }
-
-    fn change(&mut self, unit: ResourceIdx, node: NodeIdx, by: fn(i64, i64) -> i64) {
         let (Some(needs), Some(free)) = (self.needs.get(unit.index()), self.free.get_mut(node.index()))
         else {
             return;
         };
         for (name, left) in free {
-            *left = by(*left, amount(needs, *name));
+            *left = left.saturating_sub(amount(needs, *name));
         }
     }
 
@@ -105,11 +97,16 @@ fn amount(quantities: &Quantities, name: usize) -> i64 {
     quantities.iter().find(|&&(known, _)| known == name).map_or(0, |&(_, amount)| amount)
 }
 
+/// The nodes on which a unit may run and has room.
+pub struct Shortlist {
+    pub nodes: Vec<NodeIdx>,
+    too_small: Vec<NodeIdx>,
+    /// If no node has room for all that must run with the unit, the one where most of it will fit.
+    roomiest: Option<NodeIdx>,
+}
+
 impl Board<'_> {
     /// Bans the nodes that are too small, and returns the node to prefer.
-    ///
-    /// If some node has room for all that must run together with the unit, only such nodes remain.
-    /// Otherwise the unit needs room for itself, and prefers the node where most of the others will fit.
     pub(super) fn keep_to_capacity(
         &mut self,
         unit: ResourceIdx,
@@ -118,9 +115,19 @@ impl Board<'_> {
         if self.config.settings.placement == PlacementStrategy::Default {
             return favourite;
         }
-        let row = &self.rows[unit];
+        let Shortlist { too_small, roomiest, .. } = self.shortlist(unit, &self.rows[unit]);
+        self.ban_where(unit, &Source::Utilization, |node| too_small.binary_search(&node).is_ok());
+        favourite.or(roomiest)
+    }
+
+    /// If some node has room for all that must run together with the unit, only such nodes remain.
+    /// Otherwise the unit needs room for itself.
+    pub(super) fn shortlist(&self, unit: ResourceIdx, row: &[i32]) -> Shortlist {
         let is_candidate = |node: &NodeIdx| self.usable[node.index()] && row[node.index()] >= 0;
         let candidates: Vec<NodeIdx> = self.config.node_indices().filter(is_candidate).collect();
+        if self.config.settings.placement == PlacementStrategy::Default {
+            return Shortlist { nodes: candidates, too_small: Vec::new(), roomiest: None };
+        }
         // With one node left, the company cannot change the outcome.
         let company = if candidates.len() > 1 { self.company(unit) } else { vec![unit] };
         let mut needs = self.capacities.total(&company);
@@ -129,14 +136,13 @@ impl Board<'_> {
             needs = self.capacities.total(&[unit]);
             roomiest = candidates.iter().copied().min_by(|&a, &b| self.capacities.compare(b, a));
         }
-        let too_small: Vec<NodeIdx> =
-            candidates.into_iter().filter(|&n| !self.capacities.fits(&needs, n)).collect();
-        self.ban_where(unit, &Source::Utilization, |node| too_small.binary_search(&node).is_ok());
-        favourite.or(roomiest)
+        let (nodes, too_small) = candidates.into_iter().partition(|&node| self.capacities.fits(&needs, node));
+        Shortlist { nodes, too_small, roomiest }
     }
 
     /// The undecided units that mandatory colocations tie to this one, itself included. Of a clone one
-    /// instance counts, and what else is with that clone may be with another instance.
+    /// instance counts, and what else is with that clone may be with another instance. Roles are not
+    /// decided yet, so colocations with one do not count.
     fn company(&self, unit: ResourceIdx) -> Vec<ResourceIdx> {
         let mut company = Vec::new();
         let mut seen = FxHashSet::from_iter([unit]);
@@ -148,7 +154,10 @@ impl Board<'_> {
             }
             company.push(at);
             let item = self.facts.item(at);
-            let binding = |&index| Some(self.facts.affinity(index)).filter(|affinity| affinity.binds());
+            let binding = |&index| {
+                Some(self.facts.affinity(index))
+                    .filter(|link| link.binds() && link.dependent_role.or(link.primary_role).is_none())
+            };
             let primaries = item.primaries.iter().filter_map(binding).map(|affinity| affinity.primary);
             let dependents = item.dependents.iter().filter_map(binding).map(|affinity| affinity.dependent);
             for other in primaries.chain(dependents) {

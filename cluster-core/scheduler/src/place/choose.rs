@@ -11,7 +11,7 @@ impl Board<'_> {
         let state = &self.cluster.observed[unit];
         let stopped_by = self.facts.item(unit).ceiling.as_ref().filter(|(role, _)| *role == Role::Stopped);
         if let Some((_, source @ (Source::TargetRole | Source::OnFail | Source::Shutdown))) = stopped_by {
-            self.ban_everywhere(unit, source);
+            self.revise(unit, |_, draft| draft.ban_everywhere(source));
         }
         self.follow_remote_host(unit);
         if !self.config[unit].is_removed() {
@@ -101,16 +101,6 @@ impl Board<'_> {
             let stays = self.config[remote].reserved_for.is_some();
             self.usable[remote.index()] =
                 (node.is_some() || stays) && self.cluster.can_host_once_online(remote);
-        }
-    }
-
-    pub(super) fn unassign(&mut self, unit: ResourceIdx) {
-        if let Some(node) = self.placed[unit.index()].take().and_then(|placed| placed.node) {
-            if let Some(at) = self.order.iter().rposition(|&other| other == unit) {
-                self.order.remove(at);
-            }
-            self.load[node.index()] -= 1;
-            self.capacities.give_back(unit, node);
         }
     }
 }

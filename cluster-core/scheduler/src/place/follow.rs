@@ -2,6 +2,7 @@
 //! "Advisory Placement", "Clone Constraints", "Promotable Clone Constraints").
 
 use super::Board;
+use super::draft::Draft;
 use super::rows::{ABSENT, add, ban};
 use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
 use crate::lower::{Affinity, Copies, Instance, Shape};
@@ -16,7 +17,8 @@ pub struct Anchor {
 }
 
 impl Board<'_> {
-    pub(super) fn follow(&mut self, unit: ResourceIdx, affinity: &Affinity) {
+    pub(super) fn follow(&self, draft: &mut Draft, affinity: &Affinity) {
+        let unit = draft.unit;
         let copies = self.facts.copies(affinity.primary);
         let primary_role = self.primary_role(affinity);
         let anchors = match copies {
@@ -26,7 +28,7 @@ impl Board<'_> {
                     && self.is_interleaved(affinity)
                     && affinity.score > -INFINITY =>
             {
-                self.partner(unit, affinity, copies)
+                self.partner(draft, affinity, copies)
             }
             _ => self.anchors(affinity),
         };
@@ -44,7 +46,7 @@ impl Board<'_> {
             && self.is_interleaved(affinity)
             && primary_role.is_none()
         {
-            return self.ban_everywhere(unit, &affinity.source);
+            return draft.ban_everywhere(&affinity.source);
         }
 
         if affinity.dependent_role.is_some() {
@@ -55,13 +57,13 @@ impl Board<'_> {
                 (Some(_), None) => affinity.binds() && !self.is_interleaved(affinity),
             };
             if leans && self.config.is_promotable(unit) {
-                self.apply(unit, affinity, &anchors, false);
+                self.apply(draft, affinity, &anchors, false);
             }
             if self.config.is_promotable(unit) || copies.is_none() || self.is_promoted_inside(affinity) {
                 return;
             }
         }
-        self.apply(unit, affinity, &anchors, affinity.is_mandatory());
+        self.apply(draft, affinity, &anchors, affinity.is_mandatory());
     }
 
     fn is_promoted_inside(&self, affinity: &Affinity) -> bool {
@@ -69,10 +71,10 @@ impl Board<'_> {
     }
 
     /// Unless `enforced`, a change that would leave the unit no node is not made.
-    fn apply(&mut self, unit: ResourceIdx, affinity: &Affinity, anchors: &[Anchor], enforced: bool) {
+    fn apply(&self, draft: &mut Draft, affinity: &Affinity, anchors: &[Anchor], enforced: bool) {
         let is_at =
             |anchor: &Anchor, node| anchor.node.map(|at| affinity.site(at)) == Some(affinity.site(node));
-        let mut row = self.rows[unit].to_vec();
+        let mut row = draft.row().to_vec();
         if affinity.binds() {
             // Among instances in a role, the dependent takes the one that is best placed.
             let inherits =
@@ -85,12 +87,12 @@ impl Board<'_> {
                 };
             }
             if enforced || self.has_candidate(&row) {
-                self.set_row(unit, &row, &affinity.source);
+                draft.change(&affinity.source, |scores| scores.copy_from_slice(&row));
             }
             return;
         }
         for anchor in anchors {
-            for (node, (cell, &old)) in self.config.node_indices().zip(row.iter_mut().zip(&self.rows[unit])) {
+            for (node, (cell, &old)) in self.config.node_indices().zip(row.iter_mut().zip(draft.row())) {
                 *cell = match anchor.node {
                     // The wish to be with something that does not run is unmet everywhere.
                     None if affinity.score > 0 => add(old, -affinity.score),
@@ -99,7 +101,7 @@ impl Board<'_> {
                 };
             }
             if enforced || self.has_candidate(&row) {
-                self.set_row(unit, &row, &affinity.source);
+                draft.change(&affinity.source, |scores| scores.copy_from_slice(&row));
             }
         }
     }
@@ -128,6 +130,9 @@ impl Board<'_> {
         for instance in self.rankings.get(&affinity.primary)? {
             let placed = self.placed[self.head(instance.actor).index()];
             if role.is_some() && Some(placed?.role) != role {
+                continue;
+            }
+            if self.config[instance.seat].is_removed() && self.node_of_any(instance.seat).is_none() {
                 continue;
             }
             if affinity.binds() && self.is_blocked(instance) {
@@ -161,8 +166,8 @@ impl Board<'_> {
 
     /// The one instance of the primary that an interleaved instance follows: that on its current node,
     /// else that on the best node for it.
-    fn partner(&self, unit: ResourceIdx, affinity: &Affinity, copies: &Copies) -> Option<Vec<Anchor>> {
-        let row = &self.rows[unit];
+    fn partner(&self, draft: &Draft, affinity: &Affinity, copies: &Copies) -> Option<Vec<Anchor>> {
+        let row = draft.row();
         let mut on_node = vec![None; row.len()];
         for instance in copies.instances.iter().rev() {
             let node = self.placed[self.head(instance.seat).index()]?.node;
@@ -170,7 +175,7 @@ impl Board<'_> {
                 on_node[node.index()] = Some(instance.seat);
             }
         }
-        let partner = match self.current_node(unit).filter(|node| on_node[node.index()].is_some()) {
+        let partner = match self.current_node(draft.unit).filter(|node| on_node[node.index()].is_some()) {
             Some(current) if row[current.index()] >= 0 => Some(current),
             _ => self
                 .best_node(row, None, |node| on_node[node.index()].is_some() && row[node.index()] != ABSENT),

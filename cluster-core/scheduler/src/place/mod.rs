@@ -2,17 +2,18 @@
 //!
 //! [`agenda`] puts the work into an order in which primaries come before their dependents. Each unit then
 //! follows its primaries ([`follow`]), weighs what its dependents want ([`influence`]) and takes the best
-//! node that is left ([`choose`]). A decision is final, except while [`spread`] tries whether an instance
-//! can stay where it is.
+//! node that is left ([`choose`]). A decision is final.
 
 mod agenda;
 mod capacity;
 mod choose;
+mod draft;
 mod follow;
 mod influence;
 mod placement;
 mod promote;
 mod queue;
+mod relatives;
 mod report;
 mod rows;
 mod spread;
@@ -20,11 +21,12 @@ mod spread;
 pub use placement::{Adjustment, Placed, Placement};
 pub use report::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
 
-use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx};
-use crate::lower::{Facts, Instance, Source};
+use crate::config::{Config, NodeIdx, ResourceIdx};
+use crate::lower::{Facts, Instance};
 use crate::{Cluster, Input, Options};
-use agenda::Task;
+use agenda::{Task, Term};
 use capacity::Capacities;
+use draft::Draft;
 use report::Report;
 use rows::Rows;
 use rustc_hash::FxHashMap;
@@ -94,11 +96,17 @@ impl Board<'_> {
     fn perform(&mut self, task: Task, favourite: Option<NodeIdx>) {
         match task {
             Task::Show(collection) => self.report_collection(collection),
-            Task::Follow(unit, affinity) => self.follow(unit, self.facts.affinity(affinity)),
-            Task::Weigh { unit, mandatory } => self.weigh_dependents(unit, mandatory),
+            Task::Score(unit, term) => self.revise(unit, |board, draft| board.score(draft, term)),
             Task::Choose(unit) => self.choose(unit, favourite),
             Task::Spread(owner) => self.spread(owner),
             Task::Promote(owner) => self.promote(owner),
+        }
+    }
+
+    fn score(&self, draft: &mut Draft, term: Term) {
+        match term {
+            Term::Primary(affinity) => self.follow(draft, self.facts.affinity(affinity)),
+            Term::Dependents { mandatory } => self.weigh_dependents(draft, mandatory),
         }
     }
 
@@ -122,24 +130,6 @@ impl Board<'_> {
 
     fn has_candidate(&self, row: &[i32]) -> bool {
         row.iter().zip(&self.usable).any(|(&score, &usable)| usable && score >= 0)
-    }
-
-    /// The only way in which a row changes, so that every change can be explained.
-    fn set_row(&mut self, rsc: ResourceIdx, row: &[i32], source: &Source) {
-        self.report.changed(rsc, &self.rows[rsc], row, source);
-        self.rows[rsc].copy_from_slice(row);
-    }
-
-    /// Unlike other bans, this one shows on nodes that never were candidates.
-    fn ban_everywhere(&mut self, rsc: ResourceIdx, source: &Source) {
-        self.set_row(rsc, &vec![-INFINITY; self.config.nodes.len()], source);
-    }
-
-    fn ban_where(&mut self, rsc: ResourceIdx, source: &Source, is_banned: impl Fn(NodeIdx) -> bool) {
-        let cells = self.config.node_indices().zip(&self.rows[rsc]);
-        let row: Vec<i32> =
-            cells.map(|(node, &cell)| if is_banned(node) { rows::ban(cell) } else { cell }).collect();
-        self.set_row(rsc, &row, source);
     }
 }
 

@@ -2,7 +2,8 @@
 //! Clone Constraints").
 
 use super::Board;
-use super::influence::{Budget, Floor};
+use super::influence::Count;
+use super::relatives::{Relatives, Side};
 use super::rows::{ABSENT, add};
 use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
 use crate::lower::{Affinity, Effect, Instance, Preference, Promotion, Source};
@@ -164,11 +165,9 @@ impl Board<'_> {
         places().for_each(|(node, host)| by_host[host] = by_host[host].max(row[node]));
         let before = by_host.clone();
 
-        let mut budget = Budget::full();
-        for affinity in self.facts.item(owner).dependents.iter().map(|&index| self.facts.affinity(index)) {
-            if affinity.primary_role == Some(Role::Promoted) && self.has_say(affinity) {
-                self.weigh(&mut by_host, affinity, Floor::EveryNode, &mut budget);
-            }
+        let mut dependents = Relatives::all(self, Side::Dependents);
+        for link in dependents.links(owner).filter(|link| link.primary_role == Some(Role::Promoted)) {
+            dependents.poll(link, Count::Rank, &mut by_host);
         }
         if !in_containers {
             row.copy_from_slice(&by_host);

@@ -1,7 +1,9 @@
 //! Which resource chooses first (Pacemaker Explained, "Which resource is preferred to be assigned first?").
 
 use super::Board;
-use super::influence::{Budget, Floor};
+use super::influence::Count;
+use super::relatives::{Relatives, Side};
+use super::rows::ABSENT;
 use crate::config::{INFINITY, NodeIdx, PlacementStrategy, ResourceIdx};
 use crate::lower::Source;
 use std::cmp::Ordering;
@@ -20,8 +22,7 @@ impl Board<'_> {
     pub(super) fn queue(&self) -> Vec<ResourceIdx> {
         let mut queue = self.config.top.clone();
         if self.config.settings.placement != PlacementStrategy::Default {
-            let mut nodes: Vec<NodeIdx> = self.config.node_indices().collect();
-            nodes.sort_by_key(|&node| (!self.usable[node.index()], &self.config[node].name));
+            let nodes = self.nodes_by_preference();
             let mut claims: Vec<Claim> = queue.iter().map(|&resource| self.claim(resource, &nodes)).collect();
             claims.sort_by(stronger_first);
             queue = claims.into_iter().map(|claim| claim.resource).collect();
@@ -30,15 +31,20 @@ impl Board<'_> {
         queue
     }
 
+    /// By repeated choice, since capacities of several kinds have no total order that a sort could rely on.
+    fn nodes_by_preference(&self) -> Vec<NodeIdx> {
+        let mut row = vec![0; self.config.nodes.len()];
+        let next = || self.best_node(&row, None, |_| true).inspect(|node| row[node.index()] = ABSENT);
+        std::iter::from_fn(next).collect()
+    }
+
     fn claim(&self, resource: ResourceIdx, nodes: &[NodeIdx]) -> Claim {
         let head = self.head(resource);
         let mut row = self.rows[head].to_vec();
-        self.weigh_primaries(&mut row, head, Floor::OneNode, &mut Budget::direct());
-        let mut budget = Budget::shallow();
-        for affinity in self.facts.item(head).dependents.iter().map(|&index| self.facts.affinity(index)) {
-            if matches!(affinity.source, Source::Group(_)) && self.has_say(affinity) {
-                self.weigh(&mut row, affinity, Floor::OneNode, &mut budget);
-            }
+        Relatives::near(self, Side::Primaries).poll_all(head, Count::Narrow, &mut row);
+        let mut members = Relatives::near(self, Side::Dependents);
+        for link in members.links(head).filter(|link| matches!(link.source, Source::Group(_))) {
+            members.poll(link, Count::Narrow, &mut row);
         }
         let score = |node: NodeIdx| row[node.index()].max(-INFINITY);
         Claim {

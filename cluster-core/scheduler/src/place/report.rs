@@ -4,8 +4,7 @@
 use super::rows::ABSENT;
 use super::{Adjustment, Board};
 use crate::Options;
-use crate::config::{INFINITY, Kind, NodeIdx, ResourceIdx};
-use crate::lower::Source;
+use crate::config::{Kind, NodeIdx, ResourceIdx};
 use smol_str::SmolStr;
 
 /// The labels are part of `crm_simulate`'s output, which programs read.
@@ -44,16 +43,8 @@ impl<'a> Report<'a> {
         Report { show_scores, show_utilization, watched, lines: Vec::new(), adjustments: Vec::new() }
     }
 
-    pub fn changed(&mut self, unit: ResourceIdx, before: &[i32], after: &[i32], source: &Source) {
-        if !self.watched.contains(&unit) {
-            return;
-        }
-        for (node, (&old, &new)) in (0..).map(NodeIdx).zip(before.iter().zip(after)) {
-            if old != new {
-                let score = if new.abs() >= INFINITY || old == ABSENT { new } else { new - old };
-                self.adjustments.push(Adjustment { unit, node, score, source: source.clone() });
-            }
-        }
+    pub fn watches(&self, unit: ResourceIdx) -> bool {
+        self.watched.contains(&unit)
     }
 }
 

@@ -1,126 +1,151 @@
-//! The instances of a clone, and the containers of a bundle (Pacemaker Explained, "Clone Options", "Clone
-//! Stickiness").
+//! The instances of a clone, and the containers of a bundle. `docs/scheduler.md` has the rules, under "Instances".
 //!
-//! First every active instance that can stay where it is does so; then the others take what is left.
+//! Nodes offer slots. An instance makes a [`Bid`] for them, which changes nothing until it is accepted.
 
-use super::influence::{Budget, Floor};
-use super::rows::ABSENT;
-use super::{Board, Placed, agenda};
+use super::agenda::{self, Task};
+use super::draft::Draft;
+use super::influence::Count;
+use super::relatives::{Relatives, Side};
+use super::rows::{ABSENT, ban};
+use super::{Board, Placed};
 use crate::config::{NodeIdx, ResourceIdx};
 use crate::lower::{Copies, Instance, Source};
 use std::cmp::Reverse;
 
-/// How many instances each node has got.
-struct Tally<'a> {
-    owner: ResourceIdx,
-    copies: &'a Copies,
+/// How many more instances each node, and the whole cluster, may get.
+#[derive(Clone)]
+struct Slots {
     on_node: Vec<u32>,
     total: u32,
 }
 
-impl Tally<'_> {
-    fn count(&mut self, node: NodeIdx) {
-        self.on_node[node.index()] += 1;
-        self.total += 1;
+impl Slots {
+    fn take(&mut self, node: NodeIdx, count: u32) {
+        self.on_node[node.index()] = self.on_node[node.index()].saturating_sub(count);
+        self.total = self.total.saturating_sub(count);
     }
+
+    fn is_full(&self, node: NodeIdx) -> bool {
+        self.on_node[node.index()] == 0
+    }
+}
+
+/// How an instance scores the nodes that have a slot for it.
+struct Bid {
+    seat: ResourceIdx,
+    slots: Slots,
+    /// Of a group, those of its first member.
+    scores: Draft,
+    /// What remains to be done to place it.
+    tasks: Vec<Task>,
+}
+
+/// How good an instance's title to its node is, from the best to the worst.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Standing {
+    /// With the votes of colocated resources for the node.
+    Healthy(Reverse<i32>),
+    Failed(Reverse<i32>),
+    NodeUnusable,
+    Inactive,
 }
 
 impl Board<'_> {
     pub(super) fn spread(&mut self, owner: ResourceIdx) {
         let Some(copies) = self.facts.copies(owner) else { return };
         let mut row = self.rows[owner].to_vec();
-        self.weigh_all(&mut row, owner, Floor::EveryNode);
+        Relatives::all(self, Side::Dependents).poll_all(owner, Count::Rank, &mut row);
         self.rows[owner].copy_from_slice(&row);
         self.report_collection(owner);
 
-        let ranking = self.rank(owner, copies);
-        let seats: Vec<ResourceIdx> = ranking.iter().map(|instance| instance.seat).collect();
-        let mut tally = Tally { owner, copies, on_node: vec![0; row.len()], total: 0 };
-        let open_nodes =
-            self.config.node_indices().filter(|&n| self.usable[n.index()] && row[n.index()] != ABSENT);
-        let fair_share = (copies.max / (open_nodes.count() as u32).max(1)).max(1);
-        for &seat in &seats {
-            let stays = self.current_node(seat).filter(|&node| {
-                tally.total < copies.max
-                    && tally.on_node[node.index()] < fair_share
-                    && self.usable[node.index()]
-                    && !(self.config[seat].is_unit() && self.has_failed(seat))
-            });
-            if let Some(node) = stays.filter(|&node| self.try_to_stay(seat, node, &tally)) {
-                tally.count(node);
+        let scores =
+            row.iter().zip(&self.usable).map(|(&score, &usable)| if usable { score } else { ABSENT });
+        let on_node = scores.clone().map(|score| if score >= 0 { copies.node_max } else { 0 }).collect();
+        let mut slots = Slots { on_node, total: copies.max };
+        let even_share =
+            (copies.max / (scores.filter(|&score| score != ABSENT).count() as u32).max(1)).max(1);
+        let mut may_stay = vec![even_share; row.len()];
+
+        let ranking = self.by_seniority(owner, copies);
+        let mut movers = Vec::new();
+        for &Instance { seat, .. } in &ranking {
+            let home = self.home(seat).filter(|node| may_stay[node.index()] > 0);
+            match home.and_then(|node| Some((node, self.bid_to_stay(seat, node, slots.clone())?))) {
+                Some((node, bid)) => {
+                    may_stay[node.index()] -= 1;
+                    self.accept(bid, Some(node), &mut slots);
+                }
+                None => movers.push(seat),
             }
         }
-        for &seat in &seats {
-            if self.placed[self.head(seat).index()].is_some() {
-                continue;
-            }
-            if tally.total >= copies.max {
-                self.leave_out(seat);
-            } else if let Some(node) = self.place_instance(seat, None, &tally, &[]) {
-                tally.count(node);
+        for seat in movers {
+            match slots.total {
+                0 => self.leave_out(seat),
+                _ => self.accept(self.bid(seat, slots.clone()), None, &mut slots),
             }
         }
         self.rankings.insert(owner, ranking);
     }
 
-    fn weigh_all(&self, row: &mut [i32], owner: ResourceIdx, floor: Floor) {
-        let mut budget = Budget::full();
-        for affinity in self.facts.item(owner).dependents.iter().map(|&index| self.facts.affinity(index)) {
-            if self.has_say(affinity) {
-                self.weigh(row, affinity, floor, &mut budget);
-            }
-        }
+    /// The node that an instance may ask to keep. A failed primitive restarts anyway.
+    fn home(&self, seat: ResourceIdx) -> Option<NodeIdx> {
+        self.current_node(seat)
+            .filter(|node| self.usable[node.index()] && !self.cluster.observed[seat].failed)
     }
 
-    /// An instance that would rather be on another node stays all the same if another instance can go there.
-    /// So each better node is set aside for one of those, as long as there are enough of them.
-    fn try_to_stay(&mut self, seat: ResourceIdx, current: NodeIdx, tally: &Tally) -> bool {
-        let parts: Vec<ResourceIdx> = self.config.subtree(seat).collect();
-        let rows: Vec<Vec<i32>> = parts.iter().map(|&part| self.rows[part].to_vec()).collect();
-        let adjustments = self.report.adjustments.len();
-        let mut set_aside = Vec::new();
-        loop {
-            let chosen = self.place_instance(seat, Some(current), tally, &set_aside);
-            if chosen == Some(current) {
-                return true;
+    fn bid(&self, seat: ResourceIdx, slots: Slots) -> Bid {
+        let mut scores = self.draft(self.head(seat));
+        scores.ban_where(&Source::InstanceLimit, |node| slots.is_full(node));
+        let mut tasks = agenda::of_instance(self.config, self.facts, seat);
+        tasks.retain(|&task| match task {
+            Task::Score(unit, term) if unit == scores.unit => {
+                self.score(&mut scores, term);
+                false
             }
-            // A group that has no node now gets no second try; an idle instance takes what was set aside.
-            if chosen.is_none() && parts.len() > 1 {
-                return false;
-            }
-            for (&part, row) in parts.iter().zip(&rows) {
-                self.unassign(part);
-                self.rows[part].copy_from_slice(row);
-            }
-            self.report.adjustments.truncate(adjustments);
-            let Some(better) = chosen else { return false };
-            set_aside.push(better);
-            if tally.total + set_aside.len() as u32 >= tally.copies.max {
-                return false;
-            }
-        }
+            _ => true,
+        });
+        Bid { seat, slots, scores, tasks }
     }
 
-    fn place_instance(
-        &mut self,
-        seat: ResourceIdx,
-        favourite: Option<NodeIdx>,
-        tally: &Tally,
-        set_aside: &[NodeIdx],
-    ) -> Option<NodeIdx> {
-        let mut taken = tally.on_node.clone();
-        set_aside.iter().for_each(|node| taken[node.index()] += 1);
-        let is_closed = |node: usize| {
-            !self.usable[node] || self.rows[tally.owner][node] < 0 || taken[node] >= tally.copies.node_max
-        };
-        let closed: Vec<bool> = (0..taken.len()).map(is_closed).collect();
-        for part in self.config.subtree(seat) {
-            self.ban_where(part, &Source::InstanceLimit, |node| closed[node.index()]);
+    /// Instances are interchangeable, so one that stays leaves the better nodes to those after it. `None` if
+    /// there are too few of those, or if it cannot stay.
+    fn bid_to_stay(&self, seat: ResourceIdx, home: NodeIdx, mut slots: Slots) -> Option<Bid> {
+        // Each round fills a node, and with fewer nodes other votes are valid.
+        while slots.total > 0 {
+            let bid = self.bid(seat, slots);
+            let (unit, row) = (bid.scores.unit, bid.scores.row());
+            if !self.cluster.observed[unit].managed {
+                return Some(bid);
+            }
+            let mut better = self.shortlist(unit, row).nodes;
+            let can_stay = better.contains(&home);
+            better.retain(|node| !can_stay || row[node.index()] > row[home.index()]);
+            if better.is_empty() {
+                // A group that cannot stay is stopped, and an idle instance starts in its place.
+                return (can_stay || unit != seat).then_some(bid);
+            }
+            slots = bid.slots;
+            better.into_iter().for_each(|node| slots.take(node, slots.on_node[node.index()]));
         }
-        for task in agenda::of_instance(self.config, self.facts, seat) {
-            self.perform(task, favourite);
+        None
+    }
+
+    fn accept(&mut self, bid: Bid, favourite: Option<NodeIdx>, slots: &mut Slots) {
+        let Bid { seat, scores, .. } = bid;
+        if scores.unit != seat {
+            // The report shows a group before its members follow anything. The bid explains the first one's bans.
+            let cells = self.config.node_indices().zip(&mut self.rows[scores.unit]);
+            cells.filter(|(node, _)| bid.slots.is_full(*node)).for_each(|(_, cell)| *cell = ban(*cell));
+            for part in self.config.subtree(seat) {
+                self.ban_where(part, &Source::InstanceLimit, |node| bid.slots.is_full(node));
+            }
+            self.report_collection(seat);
         }
-        self.node_of_any(seat)
+        self.commit(scores);
+        bid.tasks.into_iter().for_each(|task| self.perform(task, favourite));
+        if let Some(node) = self.node_of_any(seat) {
+            slots.take(node, 1);
+        }
     }
 
     fn leave_out(&mut self, seat: ResourceIdx) {
@@ -134,36 +159,25 @@ impl Board<'_> {
         }
     }
 
-    fn has_failed(&self, seat: ResourceIdx) -> bool {
-        self.config.units_of(seat).any(|unit| self.cluster.observed[unit].failed)
-    }
-
-    /// Those with the best reason to keep their node come first.
-    fn rank(&self, owner: ResourceIdx, copies: &Copies) -> Vec<Instance> {
-        let attachment = self.attachment(owner);
+    fn by_seniority(&self, owner: ResourceIdx, copies: &Copies) -> Vec<Instance> {
+        let observed = &self.cluster.observed;
+        let mut votes = vec![0; self.config.nodes.len()];
+        for side in [Side::Primaries, Side::Dependents] {
+            Relatives::all(self, side).poll_all(owner, Count::Sum, &mut votes);
+        }
         let mut instances = copies.instances.clone();
         instances.sort_by_cached_key(|&Instance { seat, .. }| {
-            let current = self.current_node(seat);
-            let must_leave = current.is_some_and(|node| self.rows[seat][node.index()] < 0);
-            let usable = current.filter(|node| self.usable[node.index()]);
-            (
-                must_leave,
-                self.cluster.observed[seat].active.len() > 1,
-                Reverse(self.facts.item(seat).priority),
-                current.is_none(),
-                usable.is_none(),
-                usable.is_some() && self.has_failed(seat),
-                Reverse(usable.map(|node| attachment[node.index()])),
-            )
+            let node = self.current_node(seat).map(NodeIdx::index);
+            let has_failed = self.config.units_of(seat).any(|unit| observed[unit].failed);
+            let standing = match node {
+                None => Standing::Inactive,
+                Some(node) if !self.usable[node] => Standing::NodeUnusable,
+                Some(node) if has_failed => Standing::Failed(Reverse(votes[node])),
+                Some(node) => Standing::Healthy(Reverse(votes[node])),
+            };
+            let is_banned = node.is_some_and(|node| self.rows[seat][node] < 0);
+            (is_banned, observed[seat].active.len() > 1, Reverse(self.facts.item(seat).priority), standing)
         });
         instances
-    }
-
-    /// How much the resources that are colocated with the clone like each node.
-    fn attachment(&self, owner: ResourceIdx) -> Vec<i32> {
-        let mut row = vec![0; self.config.nodes.len()];
-        self.weigh_primaries(&mut row, owner, Floor::None, &mut Budget::full());
-        self.weigh_all(&mut row, owner, Floor::None);
-        row
     }
 }

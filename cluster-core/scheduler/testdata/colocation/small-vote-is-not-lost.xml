@@ -1,0 +1,63 @@
+<!-- A vote that would round to zero counts as 1, with the sign of the colocation. -->
+<cib validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0" have-quorum="1" dc-uuid="1">
+  <configuration>
+    <crm_config>
+      <cluster_property_set id="i6">
+        <nvpair id="i7" name="stonith-enabled" value="false" />
+      </cluster_property_set>
+    </crm_config>
+    <nodes>
+      <node id="1" uname="n1" />
+      <node id="2" uname="n2" />
+      <node id="3" uname="n3" />
+    </nodes>
+    <resources>
+      <primitive id="a" class="ocf" provider="pacemaker" type="Dummy" />
+      <primitive id="b" class="ocf" provider="pacemaker" type="Dummy" />
+    </resources>
+    <constraints>
+      <rsc_colocation id="i2" rsc="b" with-rsc="a" score="1000" />
+      <rsc_location id="i3" rsc="b" node="n1" score="-50" />
+      <rsc_location id="i4" rsc="b" node="n2" score="50" />
+      <rsc_location id="i5" rsc="b" node="n3" score="5000" />
+    </constraints>
+  </configuration>
+  <status>
+    <node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member">
+      <lrm id="1">
+        <lrm_resources>
+          <lrm_resource id="a" class="ocf" provider="pacemaker" type="Dummy">
+            <lrm_rsc_op id="a_last_0" operation="monitor" interval="0" call-id="1" rc-code="7" op-status="0" transition-key="1:1:7:x" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" />
+          </lrm_resource>
+          <lrm_resource id="b" class="ocf" provider="pacemaker" type="Dummy">
+            <lrm_rsc_op id="b_last_0" operation="monitor" interval="0" call-id="1" rc-code="7" op-status="0" transition-key="1:1:7:x" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" />
+          </lrm_resource>
+        </lrm_resources>
+      </lrm>
+    </node_state>
+    <node_state id="2" uname="n2" in_ccm="true" crmd="online" join="member" expected="member">
+      <lrm id="2">
+        <lrm_resources>
+          <lrm_resource id="a" class="ocf" provider="pacemaker" type="Dummy">
+            <lrm_rsc_op id="a_last_0" operation="monitor" interval="0" call-id="1" rc-code="7" op-status="0" transition-key="1:1:7:x" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" />
+          </lrm_resource>
+          <lrm_resource id="b" class="ocf" provider="pacemaker" type="Dummy">
+            <lrm_rsc_op id="b_last_0" operation="monitor" interval="0" call-id="1" rc-code="7" op-status="0" transition-key="1:1:7:x" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" />
+          </lrm_resource>
+        </lrm_resources>
+      </lrm>
+    </node_state>
+    <node_state id="3" uname="n3" in_ccm="true" crmd="online" join="member" expected="member">
+      <lrm id="3">
+        <lrm_resources>
+          <lrm_resource id="a" class="ocf" provider="pacemaker" type="Dummy">
+            <lrm_rsc_op id="a_last_0" operation="monitor" interval="0" call-id="1" rc-code="7" op-status="0" transition-key="1:1:7:x" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" />
+          </lrm_resource>
+          <lrm_resource id="b" class="ocf" provider="pacemaker" type="Dummy">
+            <lrm_rsc_op id="b_last_0" operation="monitor" interval="0" call-id="1" rc-code="7" op-status="0" transition-key="1:1:7:x" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" />
+          </lrm_resource>
+        </lrm_resources>
+      </lrm>
+    </node_state>
+  </status>
+</cib>
