@@ -44,13 +44,15 @@ fn only_with_primary(scene: Scene, steps: &Steps, affinity: &Affinity, out: &mut
     }
     let with = replicas.and(units.first().copied()).unwrap_or(affinity.primary);
     let verb = if affinity.dependent_role == Some(Role::Promoted) { Verb::Promote } else { Verb::Start };
-    let needed = config[affinity.primary].as_group().map(|_| 1);
+    // What a lost ticket has frozen counts as unable to start.
+    let is_frozen = |unit: &ResourceIdx| scene.observed[*unit].frozen;
+    let needed = config[affinity.primary].as_group().map(|_| u32::from(!units.iter().any(is_frozen)));
     for rsc in config.subtree(affinity.dependent) {
         let is_leading = config[rsc].instance.is_none()
             && config[rsc].parent.is_none_or(|group| config[group].children[0] == rsc);
         let prevails = if in_bundle { !config.is_promotable(rsc) } else { is_leading };
         for step in steps.begin(rsc, verb) {
-            let starts = units.iter().filter_map(|&unit| steps.start(unit));
+            let starts = units.iter().filter(|unit| !is_frozen(unit)).filter_map(|&unit| steps.start(unit));
             out.add(starts.map(Blocked), needed, Blocked(step), Some(Cause::Colocation { with, prevails }));
         }
     }

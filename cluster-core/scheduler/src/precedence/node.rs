@@ -4,7 +4,7 @@ use super::{Kind, Precedence, Precedences};
 use crate::config::{NodeIdx, Requires, ResourceIdx};
 use crate::observe::ChoreKind;
 use crate::plan::Scene;
-use crate::steps::{Need, StepIdx, Steps, Task, Verb, needs_unfencing};
+use crate::steps::{Need, Step, StepIdx, Steps, Task, Verb, needs_unfencing};
 
 pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
     let with =
@@ -69,6 +69,16 @@ fn after_fencing(scene: Scene, steps: &Steps, node: NodeIdx, fence: StepIdx, out
             }
             if !is_bundled {
                 out.link_all([fence], Kind::Sequence, there(Verb::Stop).chain(there(Verb::Demote)));
+            }
+            // Further copies stop after the first one is fenced (fencing/second-copy-waits).
+            if state.active.first() == Some(&node) {
+                let is_copy =
+                    |stop: &Step| !stop.implied && stop.node.is_some_and(|at| state.active.contains(&at));
+                out.link_all(
+                    [fence],
+                    Kind::Sequence,
+                    steps.stops(unit).filter(|&stop| is_copy(&steps[stop])),
+                );
             }
         }
     }

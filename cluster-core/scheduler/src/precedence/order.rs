@@ -139,8 +139,7 @@ fn trigger(scene: Scene, steps: &Steps, first: Change, end: StepIdx, then: Chang
         let (cause, effect) = (first.resource, then.resource);
         let is_next_member = config[effect].parent.is_some() && config[effect].parent == config[cause].parent;
         let is_interleaved = config[effect].as_clone().is_some_and(|clone| clone.interleave);
-        let matters = scene.target(effect).is_some() || scene.is_active(cause);
-        let reaches_members = is_next_member || (matters && !is_interleaved);
+        let reaches_members = is_next_member || (scene.target(effect).is_some() && !is_interleaved);
         out.ripples.push(Ripple { cause, effect, reaches_members });
     }
     // A single resource depends only on the instance beside it (ordering/instance-elsewhere-stops).
@@ -273,7 +272,18 @@ fn interleave(scene: Scene, steps: &Steps, order: &Order, out: &mut Precedences)
         let Some(node) = host(scene, instance, then.verb) else { continue };
         let then = Change { resource: instance, ..then };
         match partners[node.index()] {
-            Some(resource) => pair(scene, steps, Change { resource, ..first }, strength, then, out),
+            Some(resource) => {
+                let first = Change { resource, ..first };
+                pair(scene, steps, first, strength, then, out);
+                // An unmanaged instance does not go down, so the one below it has to stay.
+                let kept = inside(scene, steps, first).find(|&step| steps[step].need == Need::Never);
+                if let Some(kept) = kept.filter(|_| strength == Strength::Inverse && first.verb == Verb::Stop)
+                {
+                    for step in inside(scene, steps, then) {
+                        out.because(Cause::Step(kept), [Required(step)], Blocked(step));
+                    }
+                }
+            }
             None if is_forward && then.verb.raises() => {
                 for step in scene.config.units_of(instance).flat_map(|unit| steps.begin(unit, then.verb)) {
                     let is_due = (strength == Strength::OneWay).then_some(Required(step));

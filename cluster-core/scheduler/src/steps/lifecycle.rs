@@ -97,7 +97,7 @@ pub(super) fn steps(
     let raise = |verb, is_wanted: bool, need| {
         let obstacle = match () {
             () if !is_wanted => Some(Obstacle::Unwanted),
-            // What a lost ticket has frozen still serves those that depend on it.
+            // What a lost ticket has frozen still serves those that are ordered after it.
             () if state.blocked && (state.failed || !state.frozen) => Some(Obstacle::Frozen),
             () => obstacle(scene, unit),
         };

@@ -29,6 +29,12 @@ pub(super) fn steps(
         let runs_on = |node| is_running(scene, unit, node, operation);
         let rerun = Remedy::Rerun { interval_ms: operation.interval_ms as u32 };
         let is_outdated = |node| findings.contains(&Finding { node, remedy: rerun });
+        // A stop or a promote ends the unit's recurring operations too.
+        let ends_anyway = |node| {
+            let is_recovered =
+                state.must_stop && placed.role > state.role && has_failed(scene, unit, node, operation);
+            is_recovered || (is_outdated(node) && (placed.role >= state.role || is_redefined))
+        };
         let begin = |node| {
             let need = Need::required_if(!runs_on(node) || is_outdated(node));
             Step::of(unit, Task::Monitor(at as u32), Some(node), need)
@@ -39,7 +45,7 @@ pub(super) fn steps(
             if operation.role.map_or(placed.role != Role::Promoted, |role| role == placed.role) {
                 let is_lost = !state.managed && !scene.is_up(node);
                 steps.push(Step { obstacle: is_lost.then_some(Obstacle::Unreachable), ..begin(node) });
-            } else if runs_on(node) && !(is_outdated(node) && (state.role == placed.role || is_redefined)) {
+            } else if runs_on(node) && !ends_anyway(node) {
                 let cancel = Task::Cancel(Recurring::Configured(at as u32));
                 let is_gone = fencings[node.index()].is_some() || !can_act_on(scene, node);
                 steps.extend((!is_gone).then(|| Step::of(unit, cancel, Some(node), Need::Required)));
@@ -72,6 +78,13 @@ fn is_running(scene: Scene, unit: ResourceIdx, node: NodeIdx, operation: &Operat
         u64::from(record.interval_ms) == operation.interval_ms
             && !matches!(record.result, Verdict::Pending | Verdict::Cancelled)
             && scene.input.doc.attr(record.element, "operation") == Some(&operation.name)
+    })
+}
+
+fn has_failed(scene: Scene, unit: ResourceIdx, node: NodeIdx, operation: &Operation) -> bool {
+    let mut records = scene.observed[unit].history(node).into_iter().flat_map(|h| present_records(scene, h));
+    records.any(|record| {
+        u64::from(record.interval_ms) == operation.interval_ms && record.result == Verdict::Failed
     })
 }
 
