@@ -13,6 +13,8 @@ pub struct Decision {
     pub actions: Vec<String>,
     /// The second waits for the first, directly or by way of others.
     pub orders: BTreeSet<(String, String)>,
+    /// Actions that never run, because they wait in a cycle or for one that the graph lacks.
+    pub stuck: Vec<String>,
 }
 
 struct Vertex {
@@ -81,7 +83,6 @@ impl Decision {
         doc.children(doc.root()).map(vertex).collect::<Option<_>>().map(Decision::of)
     }
 
-    /// An action that waits in a cycle, or for one that the graph lacks, never runs and is left out.
     fn of(mut waiting: Vec<Vertex>) -> Decision {
         let mut decision = Decision::default();
         // For each vertex that has run, the positions of the actions that are done by then.
@@ -98,7 +99,12 @@ impl Decision {
             }
             done.insert(id, earlier);
         }
+        decision.stuck = waiting.into_iter().filter_map(|vertex| vertex.label).collect();
         decision
+    }
+
+    pub fn does(&self, resource: &str, task: &str, node: &str) -> bool {
+        self.actions.iter().any(|action| parts(action) == [resource, task, node])
     }
 
     /// Whether each primitive is promoted, on each node where it is active after the transition.

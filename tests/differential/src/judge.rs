@@ -27,32 +27,36 @@ impl Judge {
         Ok(Judge { program: program.to_owned(), version, cache })
     }
 
-    pub fn decide(&self, cib: &Cib) -> Result<Decision> {
+    /// `None` if the judge crashes.
+    pub fn decide(&self, cib: &Cib) -> Result<Option<Decision>> {
         // Validation would take two thirds of the time.
         let mut doc = cib.0.clone();
         doc.set_attr(doc.root(), "validate-with", "none");
         let input = doc.compact(doc.root());
         let answer = self.cache.join(md5_hex(input.as_bytes()));
-        if !answer.exists() {
-            self.ask(&input, &answer)?;
+        if !answer.exists() && !self.ask(&input, &answer)? {
+            return Ok(None);
         }
         let graph = Document::from_string(fs::read_to_string(&answer)?).ok();
         let decision = graph.as_ref().and_then(Decision::from_graph);
-        Ok(decision.ok_or(format!("{} is not a transition graph", answer.display()))?)
+        Ok(Some(decision.ok_or(format!("{} is not a transition graph", answer.display()))?))
     }
 
-    fn ask(&self, input: &str, answer: &Path) -> Result<()> {
+    fn ask(&self, input: &str, answer: &Path) -> Result<bool> {
         let [cib, graph] =
             ["cib", "graph"].map(|kind| answer.with_extension(format!("{}.{kind}", std::process::id())));
         fs::write(&cib, input)?;
         let mut command = Command::new(&self.program);
         command.arg("--quiet").arg("--xml-file").arg(&cib).arg("--save-graph").arg(&graph);
         let output = command.env("CIB_shadow_dir", &self.cache).output()?;
-        if !output.status.success() {
+        if output.status.code().is_some_and(|code| code != 0) {
             let reason = String::from_utf8_lossy(&output.stderr);
             return Err(format!("{} fails on {}: {reason}", self.version, cib.display()).into());
         }
         fs::remove_file(cib)?;
-        Ok(fs::rename(graph, answer)?)
+        if output.status.success() {
+            fs::rename(graph, answer)?;
+        }
+        Ok(output.status.success())
     }
 }

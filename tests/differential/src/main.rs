@@ -4,12 +4,15 @@
 mod arbitrary;
 mod cluster;
 mod decision;
+mod deviation;
 mod dice;
 mod edit;
 mod events;
 mod judge;
 mod layout;
 mod shrink;
+#[cfg(test)]
+mod tests;
 mod verdict;
 
 use clap::Parser;
@@ -38,6 +41,9 @@ struct Arguments {
     /// How many seeds to try
     #[arg(long, default_value_t = 300, value_parser = clap::value_parser!(u32).range(1..))]
     cases: u32,
+    /// Skip the seeds that lack this layout or event
+    #[arg(long)]
+    only: Option<String>,
     /// Print the actions and orders that differ, and the disputed seeds
     #[arg(long)]
     show: bool,
@@ -85,6 +91,9 @@ fn run(arguments: &Arguments) -> Result<bool> {
     let cases = if arguments.files.is_empty() { arguments.cases as usize } else { 0 };
     for seed in (arguments.seed..=u64::MAX).take(cases) {
         let case = if arguments.arbitrary { arbitrary::case(seed) } else { events::case(seed) };
+        if arguments.only.as_deref().is_some_and(|only| !case.features.contains(&only)) {
+            continue;
+        }
         let verdict = examine(arguments, &judges, &seed.to_string(), &case.cib)?;
         for feature in BTreeSet::from_iter(case.features) {
             by_feature.entry(feature).or_default().push(verdict);
@@ -99,13 +108,13 @@ fn run(arguments: &Arguments) -> Result<bool> {
     let harmful = verdicts.iter().filter(|verdict| verdict.is_harmful()).count();
     let versions: Vec<&str> = judges.iter().map(|judge| judge.version.as_str()).collect();
     println!("judges: {}; they disagree on {} cases", versions.join(", "), verdicts.len() - judged);
-    println!(
-        "differential: {same} of {judged} decided alike, {harmful} with a service down or an order lost"
-    );
-    Ok(harmful == 0 && (judged - same) * 1000 <= judged * TOLERATED_PER_THOUSAND)
+    let safer = verdicts.iter().filter(|verdict| matches!(verdict, Verdict::Safer(_))).count();
+    println!("differential: of {judged} cases {} are decided alike and {safer} more safely", same - safer);
+    println!("differences: {}, of which {harmful} leave a service down or lose an order", judged - same);
+    Ok(judged > 0 && harmful == 0 && (judged - same) * 1000 <= judged * TOLERATED_PER_THOUSAND)
 }
 
-/// How many cases we decide like the judges, and on how many those agree.
+/// How many cases we decide like the judges or more safely, and on how many those agree.
 fn agreement(verdicts: &[Verdict]) -> (usize, usize) {
     let judged = verdicts.iter().filter(|&&verdict| verdict != Verdict::Disputed);
     (judged.clone().filter(|verdict| !verdict.is_difference()).count(), judged.count())

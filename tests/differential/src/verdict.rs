@@ -2,6 +2,7 @@
 
 use crate::Result;
 use crate::decision::Decision;
+use crate::deviation::{self, Deviation};
 use crate::edit::Cib;
 use crate::judge::Judge;
 use std::collections::BTreeSet;
@@ -10,7 +11,9 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
     Same,
-    /// The judges plan different actions.
+    /// We differ on purpose.
+    Safer(Deviation),
+    /// The judges plan different actions, or one crashes.
     Disputed,
     /// We wait where no judge does.
     ExtraOrder,
@@ -43,7 +46,9 @@ pub fn try_case(cib: &Cib, judges: &[Judge], lazy: bool) -> Result<Finding> {
     let ours = Decision::ours(cib);
     let mut theirs = Vec::new();
     for judge in judges {
-        let decision = judge.decide(cib)?;
+        let Some(decision) = judge.decide(cib)? else {
+            return Ok(Finding { verdict: Verdict::Disputed, details: Vec::new() });
+        };
         let is_ours = actions(&decision) == actions(&ours) && decision.orders == ours.orders;
         theirs.push(decision);
         if lazy && is_ours {
@@ -86,10 +91,13 @@ pub fn compare(cib: &Cib, ours: &Decision, theirs: &[Decision]) -> Finding {
         };
     }
     let common = theirs.iter().map(|other| services(cib, other)).reduce(|a, b| &a & &b).unwrap_or_default();
-    let verdict = if !common.is_subset(&services(cib, ours)) {
-        Verdict::Down
-    } else if is_disputed {
+    let is_down = !common.is_subset(&services(cib, ours));
+    let verdict = if is_disputed && !is_down {
         Verdict::Disputed
+    } else if let Some(deviation) = deviation::find(cib, ours, first) {
+        Verdict::Safer(deviation)
+    } else if is_down {
+        Verdict::Down
     } else if ours.placement(cib) != first.placement(cib) {
         Verdict::Placement
     } else {

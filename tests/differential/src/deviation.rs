@@ -1,0 +1,141 @@
+//! Where we differ on purpose; `docs/compatibility.md` lists the same. Each deviation is recognised by a flaw in
+//! the judge's own transition, and excuses only the actions that follow from that flaw.
+
+use crate::decision::{Decision, parts};
+use crate::edit::Cib;
+use rhapsody_xml::Element;
+use std::collections::BTreeSet;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Deviation {
+    /// The judge stops or demotes a resource below one that is ordered after it and stays active.
+    KeepsOrder,
+    /// The judge starts a resource beside one that it must avoid.
+    KeepsApart,
+    /// The judge announces a change to a clone and does not make it.
+    NoFalseNotice,
+    /// The judge plans our actions, but some of them can never run.
+    NoDeadlock,
+    /// The judge stops and starts what we migrate between two promoted instances.
+    Migrates,
+}
+
+/// Two primitives, and whether it is the promoted role of the first that the second needs.
+type Link = (String, String, bool);
+
+pub fn find(cib: &Cib, ours: &Decision, theirs: &Decision) -> Option<Deviation> {
+    let (only_ours, only_theirs) = (surplus(ours, theirs), surplus(theirs, ours));
+    let differing = || only_ours.iter().chain(&only_theirs);
+    let orders = orders(cib);
+    let within = |resources: BTreeSet<&str>| {
+        let stack = connected(resources, &orders);
+        !stack.is_empty() && differing().all(|[resource, ..]| stack.contains(*resource))
+    };
+    if within(&undermined(cib, &orders, theirs) - &undermined(cib, &orders, ours)) {
+        return Some(Deviation::KeepsOrder);
+    }
+    let apart = anti_colocations(cib);
+    if only_ours.is_empty() && within(&together(cib, &apart, theirs) - &together(cib, &apart, ours)) {
+        return Some(Deviation::KeepsApart);
+    }
+    let planned = |decision: &Decision, resource: &str, task: &str| {
+        decision.actions.iter().any(|action| parts(action)[..2] == [resource, task])
+    };
+    let is_false_notice = |&[resource, task, _]: &[&str; 3]| {
+        let change = task.strip_prefix("pre-").or(task.strip_prefix("post-"));
+        change.is_some_and(|change| !planned(theirs, resource, change))
+    };
+    if only_ours.is_empty() && !only_theirs.is_empty() && only_theirs.iter().all(is_false_notice) {
+        return Some(Deviation::NoFalseNotice);
+    }
+    let is_migration = |&[resource, task, _]: &[&str; 3]| {
+        ["start", "migrate_to", "migrate_from"].contains(&task)
+            && planned(ours, resource, "migrate_from")
+            && orders.iter().any(|(first, then, promoted)| {
+                *promoted && then == resource && planned(ours, first, "demote")
+            })
+    };
+    if !only_ours.is_empty() && differing().all(is_migration) {
+        return Some(Deviation::Migrates);
+    }
+    let is_stuck = |[resource, ..]: &[&str; 3]| theirs.stuck.iter().any(|stuck| parts(stuck)[0] == *resource);
+    (only_theirs.is_empty()
+        && !only_ours.is_empty()
+        && undermined(cib, &orders, ours).is_empty()
+        && only_ours.iter().all(is_stuck))
+    .then_some(Deviation::NoDeadlock)
+}
+
+fn surplus<'a>(one: &'a Decision, other: &Decision) -> Vec<[&'a str; 3]> {
+    one.actions.iter().filter(|action| !other.actions.contains(action)).map(|action| parts(action)).collect()
+}
+
+/// The primitives that go down on a node while one that is ordered after them stays there.
+fn undermined<'a>(cib: &Cib, orders: &'a [Link], decision: &Decision) -> BTreeSet<&'a str> {
+    let before = Decision::default().placement(cib);
+    let is_broken = |(first, then, promoted): &&Link| {
+        let mut stays =
+            before.keys().filter(|(active, node)| active == then && !decision.does(then, "stop", node));
+        stays.any(|(_, node)| decision.does(first, if *promoted { "demote" } else { "stop" }, node))
+    };
+    orders.iter().filter(is_broken).map(|(first, ..)| first.as_str()).collect()
+}
+
+fn together<'a>(cib: &Cib, apart: &'a [Link], decision: &Decision) -> BTreeSet<&'a str> {
+    let after = decision.placement(cib);
+    let meet = |(one, other, _): &&Link| {
+        after.keys().any(|(active, node)| active == one && after.contains_key(&(other.clone(), node.clone())))
+    };
+    apart.iter().filter(meet).flat_map(|(one, other, _)| [one.as_str(), other]).collect()
+}
+
+fn connected(resources: BTreeSet<&str>, links: &[Link]) -> BTreeSet<String> {
+    let mut all: BTreeSet<String> = resources.into_iter().map(str::to_owned).collect();
+    while let Some((one, other, _)) = links.iter().find(|(a, b, _)| all.contains(a) != all.contains(b)) {
+        all.extend([one.clone(), other.clone()]);
+    }
+    all
+}
+
+fn links(cib: &Cib, one: &str, other: &str, promoted: bool) -> Vec<Link> {
+    let primitives =
+        |id| cib.0.by_id(id).into_iter().flat_map(|e| cib.below(e, "primitive")).map(|e| cib.id(e));
+    primitives(one)
+        .flat_map(|one| primitives(other).map(move |other| (one.clone(), other, promoted)))
+        .collect()
+}
+
+/// The mandatory, symmetrical orders before a start: those of constraints, between sets, and in groups.
+fn orders(cib: &Cib) -> Vec<Link> {
+    let mut all = Vec::new();
+    let is_binding = |&order: &Element| {
+        ["", "Mandatory"].contains(&cib.attr(order, "kind"))
+            && ["", "start"].contains(&cib.attr(order, "then-action"))
+            && cib.attr(order, "symmetrical") != "false"
+    };
+    for order in cib.all("rsc_order").into_iter().filter(is_binding) {
+        let promoted = cib.attr(order, "first-action") == "promote";
+        all.extend(links(cib, cib.attr(order, "first"), cib.attr(order, "then"), promoted));
+        for sets in cib.below(order, "resource_set").windows(2) {
+            let promoted = cib.attr(sets[0], "action") == "promote";
+            for first in cib.0.children(sets[0]) {
+                all.extend(
+                    cib.0
+                        .children(sets[1])
+                        .flat_map(|then| links(cib, &cib.id(first), &cib.id(then), promoted)),
+                );
+            }
+        }
+    }
+    for group in cib.all("group") {
+        all.extend(
+            cib.below(group, "primitive").windows(2).map(|two| (cib.id(two[0]), cib.id(two[1]), false)),
+        );
+    }
+    all
+}
+
+fn anti_colocations(cib: &Cib) -> Vec<Link> {
+    let apart = cib.all("rsc_colocation").into_iter().filter(|&e| cib.attr(e, "score") == "-INFINITY");
+    apart.flat_map(|e| links(cib, cib.attr(e, "rsc"), cib.attr(e, "with-rsc"), false)).collect()
+}
