@@ -2,6 +2,7 @@
 
 use super::crypto::Secret;
 use super::latency::Latency;
+use super::outlet::{Outlet, Route};
 use super::routing::Routing;
 use super::session::Sessions;
 use super::thread::Runner;
@@ -13,12 +14,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
-use std::sync::mpsc::{SyncSender, TrySendError, sync_channel};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
-
-/// What the node may have waiting to be sent.
-pub(super) const QUEUE_MAX: usize = 8192;
 
 /// Addresses of the nodes, by nodeid and link.
 pub type Addresses = BTreeMap<NodeId, Vec<Option<SocketAddr>>>;
@@ -52,7 +49,6 @@ pub enum Heard {
 }
 
 pub(super) enum Order {
-    Send { to: NodeId, bytes: Vec<u8> },
     Advertise(Beacon),
     Addresses(Addresses),
     CorosyncConf { corosync: Box<CorosyncConf>, consensus_ms: u64, addresses: Addresses, routing: Routing },
@@ -61,11 +57,23 @@ pub(super) enum Order {
     Stop,
 }
 
+/// The thread of the links only tries these locks, so that a preempted holder cannot delay a heartbeat.
+pub(super) struct Shared {
+    pub orders: Mutex<Vec<Order>>,
+    /// Written after an order was added.
+    pub wake: OwnedFd,
+    pub routes: Mutex<BTreeMap<NodeId, Arc<Route>>>,
+    pub state: Mutex<State>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// The node's side.
 pub struct Links {
-    orders: SyncSender<Order>,
-    wake: Arc<OwnedFd>,
-    state: Arc<Mutex<State>>,
+    shared: Arc<Shared>,
+    outlet: Outlet,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -76,6 +84,9 @@ pub struct State {
     pub up: BTreeMap<NodeId, Vec<bool>>,
     /// By peer and link.
     pub latency: BTreeMap<(NodeId, usize), Latency>,
+    pub longest_silence_ms: BTreeMap<(NodeId, usize), u64>,
+    /// These links are down because they lose long datagrams.
+    pub drop_long: Vec<(NodeId, usize)>,
     pub incarnations: BTreeMap<NodeId, u64>,
     pub dropped: BTreeMap<&'static str, u64>,
     pub received: u64,
@@ -98,9 +109,14 @@ impl State {
             .map(|(id, up)| {
                 let latency = |link| self.latency.get(&(*id, link)).copied().map(Latency::to_json);
                 let latency: Vec<_> = (0..up.len()).map(latency).collect();
+                let silences: Vec<_> =
+                    (0..up.len()).map(|link| self.longest_silence_ms.get(&(*id, link))).collect();
                 (
                     name_of(*id),
-                    json!({"up": up, "incarnation": self.incarnations.get(id), "latency": latency}),
+                    json!({
+                        "up": up, "incarnation": self.incarnations.get(id), "latency": latency,
+                        "longest_silence_ms": silences,
+                    }),
                 )
             })
             .collect();
@@ -121,19 +137,26 @@ impl Links {
         setup: Setup,
         to_node: impl Fn(Heard) -> Result<(), Heard> + Send + 'static,
     ) -> io::Result<Links> {
-        let wake = Arc::new(eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?);
-        let (orders, receiver) = sync_channel(QUEUE_MAX);
-        let state = Arc::new(Mutex::new(State::default()));
-        let runner = Runner::new(setup, receiver, wake.clone(), state.clone(), Box::new(to_node))?;
+        let wake = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
+        let shared = Arc::new(Shared {
+            orders: Mutex::default(),
+            wake,
+            routes: Mutex::default(),
+            state: Mutex::default(),
+        });
+        let runner = Runner::new(setup, shared.clone(), Box::new(to_node))?;
         let thread = std::thread::Builder::new()
             .name("links".to_owned())
             .stack_size(256 << 10)
             .spawn(move || runner.run())?;
-        Ok(Links { orders, wake, state, thread: Some(thread) })
+        Ok(Links { shared, outlet: Outlet::default(), thread: Some(thread) })
     }
 
-    pub fn send(&self, to: NodeId, bytes: Vec<u8>) {
-        self.order(Order::Send { to, bytes });
+    pub fn send(&mut self, to: NodeId, bytes: Vec<u8>) {
+        let route = lock(&self.shared.routes).get(&to).cloned();
+        if let Some(route) = route {
+            self.outlet.send(to, &route, &bytes);
+        }
     }
 
     pub fn advertise(&self, beacon: Beacon) {
@@ -166,21 +189,17 @@ impl Links {
     }
 
     pub fn state(&self) -> State {
-        self.state.lock().map_or_else(|_| State::default(), |state| state.clone())
+        let mut state = lock(&self.shared.state).clone();
+        state.sent += self.outlet.sent;
+        state.send_errors += self.outlet.errors;
+        state
     }
 
     fn order(&self, order: Order) {
-        match self.orders.try_send(order) {
-            // A full queue: datagrams are lost as on any network, the rest must arrive.
-            Err(TrySendError::Full(order)) if !matches!(order, Order::Send { .. }) => {
-                let _ = self.orders.send(order);
-            }
-            _ => {}
-        }
-        let _ = rustix::io::write(&*self.wake, &1_u64.to_ne_bytes());
+        lock(&self.shared.orders).push(order);
+        let _ = rustix::io::write(&self.shared.wake, &1_u64.to_ne_bytes());
     }
 
-    /// Sends what is queued, then ends.
     pub fn stop(&mut self) {
         self.order(Order::Stop);
         if let Some(thread) = self.thread.take() {

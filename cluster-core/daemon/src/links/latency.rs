@@ -1,4 +1,4 @@
-//! The round-trip time of each link, for monitoring only.
+//! The round-trip time of each link, and the pings that measure it.
 //!
 //! A ping carries its sender's clock, and the pong returns it over the same link. Both travel in a session as packets of
 //! the kind `Call`, which releases that do not measure ignore there.
@@ -16,9 +16,24 @@ pub enum Echo {
 }
 
 impl Echo {
+    /// A pong returns only the clock, so its lowest bit marks a ping that is padded to the longest datagram.
+    pub fn ping(now_us: u64, is_long: bool) -> Echo {
+        Echo::Ping { sent_us: (now_us & !1) | u64::from(is_long) }
+    }
+
+    pub fn is_long(self) -> bool {
+        let (Echo::Ping { sent_us } | Echo::Pong { sent_us }) = self;
+        sent_us & 1 == 1
+    }
+
     pub fn encode(self) -> Vec<u8> {
         let (Echo::Ping { sent_us } | Echo::Pong { sent_us }) = self;
-        [&[u8::from(matches!(self, Echo::Pong { .. }))], &sent_us.to_be_bytes()[..]].concat()
+        let is_pong = matches!(self, Echo::Pong { .. });
+        let mut body = [&[u8::from(is_pong)], &sent_us.to_be_bytes()[..]].concat();
+        if self.is_long() && !is_pong {
+            body.resize(rhapsody_node::DATAGRAM_MAX, 0);
+        }
+        body
     }
 
     pub fn decode(body: &[u8]) -> Option<Echo> {
@@ -60,7 +75,7 @@ mod tests {
 
     #[test]
     fn only_a_whole_echo_is_decoded() {
-        for echo in [Echo::Ping { sent_us: 7 }, Echo::Pong { sent_us: u64::MAX }] {
+        for echo in [Echo::Ping { sent_us: 6 }, Echo::Pong { sent_us: u64::MAX }] {
             let body = echo.encode();
             assert_eq!(Echo::decode(&body), Some(echo));
             assert!((0..body.len()).all(|length| Echo::decode(&body[..length]).is_none()));

@@ -25,6 +25,8 @@
 use super::crypto::{Key, Secret, cluster_hash};
 use super::packet::{Dropped, HEADER_BYTES, Header, Kind, TAG_BYTES};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A life that does not know us is greeted at most this often.
 const HELLO_INTERVAL_MS: u64 = 50;
@@ -50,8 +52,8 @@ pub struct Sessions {
     offered: Option<Secret>,
     probe_at_ms: u64,
     random: Random,
-    /// The next packet's; shared by all peers and kinds, so that no key sees one twice.
-    counter: u64,
+    /// The last packet's; shared by all peers, kinds and threads, so that no key sees one twice.
+    counter: Arc<AtomicU64>,
     peers: BTreeMap<u32, Peer>,
     dropped: BTreeMap<Dropped, u64>,
 }
@@ -78,14 +80,14 @@ struct Life {
 
 struct SessionKeys {
     secret: Secret,
-    to: Key,
+    to: Arc<Key>,
     from: Key,
 }
 
 impl SessionKeys {
     fn new(secret: &Secret, own: &Salt, peer: &Salt) -> SessionKeys {
         let (to, from) = (secret.key(&[own, peer], &[SESSION]), secret.key(&[peer, own], &[SESSION]));
-        SessionKeys { secret: secret.clone(), to, from }
+        SessionKeys { secret: secret.clone(), to: Arc::new(to), from }
     }
 }
 
@@ -134,7 +136,7 @@ impl Sessions {
             offered: None,
             probe_at_ms: 0,
             random,
-            counter: 0,
+            counter: Arc::default(),
             peers: BTreeMap::new(),
             dropped: BTreeMap::new(),
         };
@@ -218,6 +220,12 @@ impl Sessions {
         let header = self.next_header(to, kind);
         let life = self.peers.get(&to)?.life.as_ref()?;
         Some(life.keys.to.seal(&header.write(), header.counter, body))
+    }
+
+    /// `None` while no hands are shaken.
+    pub fn data_key(&self, to: u32) -> Option<DataKey> {
+        let key = self.peers.get(&to)?.life.as_ref()?.keys.to.clone();
+        Some(DataKey { key, header: self.header(to, Kind::Data), counter: self.counter.clone() })
     }
 
     /// Hellos that are due, for peers that do not know us or that we do not know.
@@ -368,7 +376,10 @@ impl Sessions {
     }
 
     fn next_header(&mut self, to: u32, kind: Kind) -> Header {
-        self.counter += 1;
+        Header { counter: next(&self.counter), ..self.header(to, kind) }
+    }
+
+    fn header(&self, to: u32, kind: Kind) -> Header {
         Header {
             kind,
             encrypted: self.secret.encrypted,
@@ -377,9 +388,27 @@ impl Sessions {
             receiver: to,
             incarnation: self.incarnation,
             salt: self.salt,
-            counter: self.counter,
+            counter: 0,
         }
     }
+}
+
+/// Seals data for one session, on any thread.
+pub struct DataKey {
+    key: Arc<Key>,
+    header: Header,
+    counter: Arc<AtomicU64>,
+}
+
+impl DataKey {
+    pub fn seal(&self, body: &[u8]) -> Vec<u8> {
+        let header = Header { counter: next(&self.counter), ..self.header };
+        self.key.seal(&header.write(), header.counter, body)
+    }
+}
+
+fn next(counter: &AtomicU64) -> u64 {
+    counter.fetch_add(1, Ordering::Relaxed) + 1
 }
 
 const HELLO: &[u8] = b"rhapsody link hello";

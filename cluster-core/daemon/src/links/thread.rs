@@ -1,11 +1,13 @@
 //! The thread that owns the links: sockets, sessions, heartbeat.
 //!
 //! It runs with real-time priority where that is allowed and touches neither disk nor XML. What it
-//! finds goes to the node's loop, what the node wants to send comes from there; both queues are
-//! bounded, and what does not fit is lost like any datagram.
+//! receives goes to the node's loop, and what does not fit into that queue is lost like any datagram. Peers send data
+//! only as fast as that loop acknowledges it, and the loop [sends](super::outlet) its own.
 
-use super::handle::{Addresses, Heard, Order, QUEUE_MAX, Setup, State};
-use super::latency::{Echo, PING_INTERVAL_MS};
+use super::handle::{Addresses, Heard, Order, Setup, Shared, State};
+use super::health::Health;
+use super::latency::Echo;
+use super::outlet::Route;
 use super::packet::{Dropped, Kind};
 use super::{Secret, buffers, interfaces};
 use crate::{clock, sys};
@@ -14,9 +16,8 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
-use std::os::fd::{AsFd, OwnedFd};
-use std::sync::mpsc::Receiver;
-use std::sync::{Arc, Mutex};
+use std::os::fd::AsFd;
+use std::sync::Arc;
 
 /// Packets read from one socket before the others and the beat get their turn.
 const ROUND_MAX: usize = 512;
@@ -24,6 +25,8 @@ const ROUND_MAX: usize = 512;
 const BIND_RETRY_MS: u64 = 500;
 /// After an error in sending, a link to a peer rests for so long at first, and at most.
 const REST_MS: (u64, u64) = (20, 200);
+/// The state and the routes are published no more often than this, unless a session or an address changes.
+const REPORT_MS: u64 = 20;
 const PACKET_BYTES_MAX: usize = 2048;
 /// Packets under an unknown authkey have the disk looked at no more often than this.
 const KEY_LOOKUP_MS: u64 = 100;
@@ -31,7 +34,7 @@ const KEY_LOOKUP_MS: u64 = 100;
 /// Refuses where another program has one of our addresses.
 pub fn check_free(id: NodeId, addresses: &Addresses) -> io::Result<()> {
     let own = addresses.get(&id).cloned().unwrap_or_default();
-    let mut sockets: Vec<Option<UdpSocket>> = own.iter().map(|_| None).collect();
+    let mut sockets: Vec<Option<Arc<UdpSocket>>> = own.iter().map(|_| None).collect();
     open_sockets(&own, &mut sockets, &mut State::default())
 }
 
@@ -39,7 +42,7 @@ pub fn check_free(id: NodeId, addresses: &Addresses) -> io::Result<()> {
 /// error, an absent one is not: it may come.
 fn open_sockets(
     own: &[Option<SocketAddr>],
-    sockets: &mut [Option<UdpSocket>],
+    sockets: &mut [Option<Arc<UdpSocket>>],
     state: &mut State,
 ) -> io::Result<()> {
     let mut taken = Ok(());
@@ -49,7 +52,7 @@ fn open_sockets(
             Ok(socket) => {
                 socket.set_nonblocking(true)?;
                 state.small_buffers |= !buffers::enlarge(&socket);
-                *slot = Some(socket);
+                *slot = Some(Arc::new(socket));
             }
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
                 let text = format!("{address} (udp) is in use by another program; is Corosync running?");
@@ -65,21 +68,17 @@ type ToNode = Box<dyn Fn(Heard) -> Result<(), Heard> + Send>;
 
 pub(super) struct Runner {
     setup: Setup,
-    sockets: Vec<Option<UdpSocket>>,
-    last_heard: BTreeMap<(NodeId, usize), u64>,
+    sockets: Vec<Option<Arc<UdpSocket>>>,
+    health: BTreeMap<(NodeId, usize), Health>,
     /// The links over which a peer heard us when it last said so (a bit for each), and when that was.
     hears_us: BTreeMap<NodeId, (u8, u64)>,
     /// Until when nothing is sent over a link that has just failed, and for how long next time.
     rest: BTreeMap<(NodeId, usize), (u64, u64)>,
     bind_at: u64,
-    ping_at: u64,
+    report_at: u64,
     changes: Option<netlink_sys::Socket>,
-    orders: Receiver<Order>,
-    wake: Arc<OwnedFd>,
-    shared: Arc<Mutex<State>>,
+    shared: Arc<Shared>,
     state: State,
-    /// Datagrams by peer, for `link_mode: rr`.
-    sent_to: BTreeMap<NodeId, usize>,
     /// The authkey that the loop believes to be in use.
     reported_secret: Secret,
     key_lookup_at: u64,
@@ -90,30 +89,21 @@ pub(super) struct Runner {
 }
 
 impl Runner {
-    pub fn new(
-        setup: Setup,
-        orders: Receiver<Order>,
-        wake: Arc<OwnedFd>,
-        shared: Arc<Mutex<State>>,
-        to_node: ToNode,
-    ) -> io::Result<Runner> {
+    pub fn new(setup: Setup, shared: Arc<Shared>, to_node: ToNode) -> io::Result<Runner> {
         let links = setup.addresses.values().map(Vec::len).max().unwrap_or(0);
         let mut sockets = (0..links).map(|_| None).collect::<Vec<_>>();
         let mut state = State::default();
         open_sockets(setup.own(), &mut sockets, &mut state)?;
         Ok(Runner {
             sockets,
-            last_heard: BTreeMap::new(),
+            health: BTreeMap::new(),
             hears_us: BTreeMap::new(),
             rest: BTreeMap::new(),
             bind_at: 0,
-            ping_at: 0,
+            report_at: 0,
             changes: interfaces::watch().ok(),
-            orders,
-            wake,
             shared,
             state,
-            sent_to: BTreeMap::new(),
             reported_secret: setup.sessions.secret().clone(),
             key_lookup_at: 0,
             unsent: None,
@@ -130,9 +120,13 @@ impl Runner {
             self.bind(now);
             self.read(now);
             self.obey();
-            self.beat();
-            self.ping(now);
-            self.report();
+            let now = clock::mono_ms();
+            self.beat(now);
+            if now >= self.report_at {
+                self.ping(now);
+                self.report();
+            }
+            self.report_connectivity(now);
             if !self.stop {
                 self.wait();
             }
@@ -182,11 +176,17 @@ impl Runner {
         let from = opened.from;
         if let Some(answer) = opened.answer {
             self.send_over(from, link, &answer);
+            self.report_at = 0;
         }
+        let is_down = self.drops_long(from, link);
         match opened.kind {
             Kind::Hello => {
                 if opened.new_life {
                     self.state.incarnations.insert(from, opened.incarnation);
+                    self.health
+                        .range_mut((from, 0)..=(from, usize::MAX))
+                        .for_each(|(_, it)| it.peer_restarted());
+                    self.report_at = 0;
                     // It waits for a first sign of ours.
                     self.setup.heartbeat.beat_now();
                 }
@@ -197,40 +197,44 @@ impl Runner {
                 // In front of the heartbeat: the links over which the peer hears us.
                 let Some((hears_us, beat)) = opened.body.split_first() else { return };
                 self.hears_us.insert(from, (*hears_us, now));
-                self.setup.heartbeat.receive(now, from, beat);
+                if !is_down {
+                    self.setup.heartbeat.receive(now, from, beat);
+                }
             }
             Kind::Data => {
-                self.setup.heartbeat.heard(now, from);
+                if !is_down {
+                    self.setup.heartbeat.heard(now, from);
+                }
                 if (self.to_node)(Heard::Datagram { from, bytes: opened.body }).is_err() {
                     self.state.lost_in_queue += 1;
                 }
             }
         }
-        self.last_heard.insert((from, link), now);
+        self.health.entry((from, link)).or_default().heard(now);
         self.rest.remove(&(from, link));
     }
 
     /// Needs no deadline of its own: the heartbeat wakes the thread.
     fn ping(&mut self, now: u64) {
-        if now < self.ping_at || self.last_heard.is_empty() {
-            return;
-        }
-        self.ping_at = now + PING_INTERVAL_MS;
-        let links = self.last_heard.keys().copied().filter(|(peer, link)| self.is_fresh(now, *peer, *link));
-        for (peer, link) in links.collect::<Vec<_>>() {
-            self.send_echo(peer, link, Echo::Ping { sent_us: clock::mono_us() });
+        let fresh_ms = self.fresh_ms();
+        let heard = self.health.iter_mut().filter(|(_, health)| health.is_heard_within(now, fresh_ms));
+        let due = heard.filter_map(|(link, health)| health.take_ping(now).then_some(*link));
+        for (peer, link) in due.collect::<Vec<_>>() {
+            for is_long in [false, true] {
+                self.send_echo(peer, link, Echo::ping(clock::mono_us(), is_long));
+            }
         }
     }
 
     fn take_echo(&mut self, from: NodeId, link: usize, body: &[u8]) {
         match Echo::decode(body) {
             Some(Echo::Ping { sent_us }) => self.send_echo(from, link, Echo::Pong { sent_us }),
-            Some(Echo::Pong { sent_us }) => {
-                self.state
-                    .latency
-                    .entry((from, link))
-                    .or_default()
-                    .record(clock::mono_us().saturating_sub(sent_us));
+            Some(pong @ Echo::Pong { sent_us }) => {
+                self.health.entry((from, link)).or_default().answered(pong.is_long());
+                if !pong.is_long() {
+                    let round_trip_us = clock::mono_us().saturating_sub(sent_us);
+                    self.state.latency.entry((from, link)).or_default().record(round_trip_us);
+                }
             }
             None => {}
         }
@@ -244,15 +248,17 @@ impl Runner {
 
     fn obey(&mut self) {
         let mut count = [0; 8];
-        let _ = rustix::io::read(&*self.wake, &mut count);
-        for _ in 0..QUEUE_MAX {
-            match self.orders.try_recv() {
-                Ok(Order::Send { to, bytes }) => self.send(to, &bytes),
-                Ok(Order::Advertise(beacon)) => self.setup.heartbeat.advertise(beacon),
-                Ok(Order::Addresses(addresses)) => self.set_addresses(addresses),
-                Ok(Order::SetSecret(secret)) => self.setup.sessions.set_secret(secret),
-                Ok(Order::OfferSecret(secret)) => self.setup.sessions.offer_secret(secret),
-                Ok(Order::CorosyncConf { corosync, consensus_ms, addresses, routing }) => {
+        let _ = rustix::io::read(&self.shared.wake, &mut count);
+        let Ok(orders) = self.shared.orders.try_lock().map(|mut orders| std::mem::take(&mut *orders)) else {
+            return;
+        };
+        for order in orders {
+            match order {
+                Order::Advertise(beacon) => self.setup.heartbeat.advertise(beacon),
+                Order::Addresses(addresses) => self.set_addresses(addresses),
+                Order::SetSecret(secret) => self.setup.sessions.set_secret(secret),
+                Order::OfferSecret(secret) => self.setup.sessions.offer_secret(secret),
+                Order::CorosyncConf { corosync, consensus_ms, addresses, routing } => {
                     self.setup.routing = routing;
                     self.setup.token_ms = corosync.token_ms;
                     self.setup.heartbeat.set_corosync_conf(&corosync);
@@ -263,8 +269,7 @@ impl Runner {
                     self.state.incarnations.retain(|id, _| listed(id));
                     self.set_addresses(addresses);
                 }
-                Ok(Order::Stop) => return self.stop = true,
-                Err(_) => return,
+                Order::Stop => return self.stop = true,
             }
         }
     }
@@ -279,20 +284,21 @@ impl Runner {
                 self.sockets[link] = None;
             }
         }
-        self.last_heard.retain(|(id, link), _| {
+        self.health.retain(|(id, link), _| {
             let here = addresses.get(id).and_then(|links| links.get(*link));
             here == self.setup.addresses.get(id).and_then(|links| links.get(*link))
         });
-        self.state.latency.retain(|link, _| self.last_heard.contains_key(link));
+        self.state.latency.retain(|link, _| self.health.contains_key(link));
         self.rest.clear();
         self.setup.addresses = addresses;
-        self.bind_at = 0;
+        // The published routes keep the former sockets open.
+        self.report();
+        (self.bind_at, self.report_at) = (0, 0);
         self.bind(clock::mono_ms());
         self.setup.sessions.greet_again();
     }
 
-    fn beat(&mut self) {
-        let now = clock::mono_ms();
+    fn beat(&mut self, now: u64) {
         let probes = self.setup.sessions.probes(now);
         for (to, packet) in self.setup.sessions.hellos(now).into_iter().chain(probes) {
             for link in 0..self.sockets.len() {
@@ -310,6 +316,9 @@ impl Runner {
                 }
             }
         }
+    }
+
+    fn report_connectivity(&mut self, now: u64) {
         if let Some(found) = self.setup.heartbeat.changed(now) {
             // A newer finding replaces one that had no room, but not its lateness.
             let late = self.unsent.take().map_or(0, |old| old.late_ms);
@@ -324,26 +333,23 @@ impl Runner {
 
     /// Over links that the peer hears us on (that we hear the peer does not say that: a
     /// link may be dead in one direction); over all when none is known to be good.
-    fn send(&mut self, to: NodeId, bytes: &[u8]) {
-        let now = clock::mono_ms();
+    fn route(&self, now: u64, to: NodeId) -> Option<Route> {
         let told = self.hears_us.get(&to).filter(|(_, at)| now.saturating_sub(*at) <= self.fresh_ms());
-        let mask = told.map_or(0, |(mask, _)| *mask);
-        let links = self.sockets.len().min(8);
-        let working =
-            (0..links).filter(|link| self.sockets[*link].is_some()).fold(0, |all, link| all | (1 << link));
-        let count = self.sent_to.entry(to).or_default();
-        *count = count.wrapping_add(1);
-        let chosen = self.setup.routing.choose(mask & working, *count);
-        for link in (0..links).filter(|link| chosen & (1 << link) != 0) {
-            if let Some(packet) = self.setup.sessions.seal(to, Kind::Data, bytes) {
-                self.send_over(to, link, &packet);
-            }
-        }
+        let ends = self.sockets.iter().zip(self.setup.addresses.get(&to)?).take(8).enumerate();
+        let links: Vec<_> =
+            ends.filter_map(|(link, (socket, address))| Some((link, socket.clone()?, (*address)?))).collect();
+        let usable = links.iter().map(|(link, ..)| *link).filter(|link| !self.drops_long(to, *link));
+        let working = usable.fold(0, |all, link| all | (1 << link)) & told.map_or(0, |(mask, _)| *mask);
+        Some(Route { key: self.setup.sessions.data_key(to)?, routing: self.setup.routing, working, links })
+    }
+
+    fn drops_long(&self, peer: NodeId, link: usize) -> bool {
+        self.health.get(&(peer, link)).is_some_and(Health::drops_long)
     }
 
     fn is_fresh(&self, now: u64, peer: NodeId, link: usize) -> bool {
-        let heard = self.last_heard.get(&(peer, link));
-        heard.is_some_and(|at| now.saturating_sub(*at) <= self.fresh_ms())
+        let health = self.health.get(&(peer, link));
+        health.is_some_and(|health| health.is_heard_within(now, self.fresh_ms()) && !health.drops_long())
     }
 
     /// Three beats: a link silent for longer is not the first choice.
@@ -376,10 +382,14 @@ impl Runner {
         }
     }
 
-    /// Makes the state known, unless somebody is just reading it (then in the next round).
+    /// Makes the routes and the state known, unless somebody is just reading it (then in the next round).
     fn report(&mut self) {
         let now = clock::mono_ms();
         let peers = self.setup.addresses.keys().copied().filter(|id| *id != self.setup.id);
+        if let Ok(mut routes) = self.shared.routes.try_lock() {
+            *routes = peers.clone().filter_map(|id| Some((id, Arc::new(self.route(now, id)?)))).collect();
+            self.report_at = now + REPORT_MS;
+        }
         let links = self.sockets.len();
         // Up is what carries in both directions.
         let heard = |id, link: usize| {
@@ -387,6 +397,10 @@ impl Runner {
             there && self.is_fresh(now, id, link)
         };
         self.state.up = peers.map(|id| (id, (0..links).map(|link| heard(id, link)).collect())).collect();
+        let health = || self.health.iter();
+        self.state.longest_silence_ms =
+            health().filter_map(|(link, it)| Some((*link, it.longest_silence_ms(now)?))).collect();
+        self.state.drop_long = health().filter(|(_, it)| it.drops_long()).map(|(link, _)| *link).collect();
         self.state.on_former_key = self.setup.sessions.on_former_key().collect();
         let secret = self.setup.sessions.secret();
         if *secret != self.reported_secret && (self.to_node)(Heard::NewKey(secret.authkey().to_vec())).is_ok()
@@ -395,13 +409,13 @@ impl Runner {
         }
         let dropped = self.setup.sessions.dropped();
         self.state.dropped = dropped.iter().map(|(reason, count)| (reason.name(), *count)).collect();
-        if let Ok(mut shared) = self.shared.try_lock() {
+        if let Ok(mut shared) = self.shared.state.try_lock() {
             shared.clone_from(&self.state);
         }
     }
 
     fn wait(&mut self) {
-        let mut waits = vec![PollFd::new(&*self.wake, PollFlags::IN)];
+        let mut waits = vec![PollFd::new(&self.shared.wake, PollFlags::IN)];
         if let Some(changes) = &self.changes {
             waits.push(PollFd::from_borrowed_fd(changes.as_fd(), PollFlags::IN));
         }

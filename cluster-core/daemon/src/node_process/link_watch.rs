@@ -26,6 +26,8 @@ pub struct LinkWatch {
     /// Until then that need not be told again.
     told_until: u64,
     silent: BTreeMap<(NodeId, usize), Silent>,
+    /// Links that are known to lose long datagrams.
+    drop_long: Vec<(NodeId, usize)>,
     /// Of our addresses; the kernel is asked once, for the loop must not wait for it.
     interfaces: BTreeMap<IpAddr, Option<String>>,
 }
@@ -116,6 +118,14 @@ impl Shell {
             let text = "another node does not have the authkey of this one, and they cannot connect: copy \
                         /etc/corosync/authkey from a node that works, and start the cluster there again";
             self.tell("refused", text.to_owned(), json!({"dropped": "wrong_key"}));
+        }
+        let known = std::mem::replace(&mut self.link_watch.drop_long, state.drop_long.clone());
+        for (peer, link) in state.drop_long.iter().filter(|link| !known.contains(link)) {
+            let node = self.setup.nodes.iter().find(|node| node.id == *peer).map_or("", |node| &node.name);
+            let text = format!(
+                "link {link} to {node} loses long datagrams and counts as down; check the MTU along its path"
+            );
+            self.tell("link", text, json!({"node": node, "link": link, "up": false}));
         }
         let mut up = state.up;
         let here = self.setup.written.get(&self.setup.id);

@@ -1,0 +1,43 @@
+//! Sends the node's data on the node's own thread.
+//!
+//! Encrypting and sending are most of the cost of a transfer. At real-time priority they would starve the rest of the
+//! node and delay its heartbeats, so the thread of the links only publishes where data should go.
+
+use super::routing::Routing;
+use super::session::DataKey;
+use rhapsody_node::NodeId;
+use std::collections::BTreeMap;
+use std::net::{SocketAddr, UdpSocket};
+use std::sync::Arc;
+
+/// How data reaches one peer.
+pub(super) struct Route {
+    pub key: DataKey,
+    pub routing: Routing,
+    /// The links that are known to reach the peer, a bit for each.
+    pub working: u8,
+    pub links: Vec<(usize, Arc<UdpSocket>, SocketAddr)>,
+}
+
+#[derive(Default)]
+pub(super) struct Outlet {
+    /// Datagrams by peer, for `link_mode: rr`.
+    sent_to: BTreeMap<NodeId, usize>,
+    pub sent: u64,
+    pub errors: u64,
+}
+
+impl Outlet {
+    /// What a socket does not take is lost like any datagram.
+    pub fn send(&mut self, to: NodeId, route: &Route, bytes: &[u8]) {
+        let count = self.sent_to.entry(to).or_default();
+        *count = count.wrapping_add(1);
+        let chosen = route.routing.choose(route.working, *count);
+        for (_, socket, address) in route.links.iter().filter(|(link, ..)| chosen & (1 << link) != 0) {
+            match socket.send_to(&route.key.seal(bytes), address) {
+                Ok(_) => self.sent += 1,
+                Err(_) => self.errors += 1,
+            }
+        }
+    }
+}
