@@ -38,8 +38,9 @@ impl Remembered {
             self.values.remove(&key);
             return;
         };
-        let kept = files::private_folder(&self.folder)
-            .and_then(|()| files::write_volatile(&path, (head + &value).as_bytes(), 0o600));
+        // Each operation sets several values, so the usual case makes no needless system calls.
+        let folder = if self.folder.is_dir() { Ok(()) } else { files::private_folder(&self.folder) };
+        let kept = folder.and_then(|()| files::write_volatile(&path, (head + &value).as_bytes(), 0o600));
         if let Err(error) = kept {
             log::warning(format!("cannot write {}: {error}", path.display()));
             self.unwritten.insert(key.clone());

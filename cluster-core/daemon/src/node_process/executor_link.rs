@@ -11,6 +11,7 @@ use rhapsody_client::frame;
 use rhapsody_host::Process;
 use rustix::process::Signal;
 use std::collections::BTreeMap;
+use std::io::{BufReader, BufWriter, Write};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -115,15 +116,19 @@ impl ExecutorLink {
         let (writer, waiting) = channel::<ToExecutor>();
         let out = stream.try_clone()?;
         thread::Builder::new().name("executor-out".to_owned()).stack_size(STACK_BYTES).spawn(move || {
-            for message in waiting {
-                if frame::write(&mut &out, &message).is_err() {
+            // An operation takes about eight messages, and each write wakes the executor.
+            let mut out = BufWriter::new(out);
+            for first in &waiting {
+                let mut queued = std::iter::once(first).chain(waiting.try_iter());
+                if queued.any(|message| frame::write(&mut out, &message).is_err()) || out.flush().is_err() {
                     break;
                 }
             }
         })?;
         let to_loop = self.to_loop.clone();
         thread::Builder::new().name("executor".to_owned()).stack_size(STACK_BYTES).spawn(move || {
-            while let Ok(message) = frame::read_bounded::<ToNode>(&mut &stream, FRAME_BYTES_MAX) {
+            let mut stream = BufReader::new(stream);
+            while let Ok(message) = frame::read_bounded::<ToNode>(&mut stream, FRAME_BYTES_MAX) {
                 if to_loop.send(Happened::Executor(message)).is_err() {
                     return;
                 }
