@@ -63,6 +63,8 @@ pub struct Failover {
     pub started_ms: u64,
     /// `None` while it is in progress.
     pub duration_ms: Option<u64>,
+    /// What ended the wait for a lost node, as the API names it.
+    pub detected_by: Option<String>,
     pub phases: Vec<Phase>,
     /// The new node of each resource.
     pub recovered: BTreeMap<String, String>,

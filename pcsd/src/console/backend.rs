@@ -84,17 +84,26 @@ impl Backend for Commands {
 
     fn failovers(&self) -> Result<Vec<Failover>, Error> {
         let phase = |failovers::Phase { name, start_ms, duration_ms }| Phase { name, start_ms, duration_ms };
-        let convert =
-            |failovers::Failover { node, resource, started_ms, duration_ms, phases, recovered, .. }| {
-                Failover {
-                    node,
-                    resource,
-                    started_ms,
-                    duration_ms,
-                    phases: phases.into_iter().map(phase).collect(),
-                    recovered,
-                }
-            };
+        let convert = |failovers::Failover {
+                           node,
+                           resource,
+                           started_ms,
+                           duration_ms,
+                           detected_by,
+                           phases,
+                           recovered,
+                           ..
+                       }| {
+            Failover {
+                node,
+                resource,
+                started_ms,
+                duration_ms,
+                detected_by,
+                phases: phases.into_iter().map(phase).collect(),
+                recovered,
+            }
+        };
         let all = self.runtime.block_on(events::failovers(&self.app, &self.user)).map_err(error)?;
         Ok(all.into_iter().map(convert).collect())
     }

@@ -45,6 +45,12 @@ pub fn timeline(failover: &Failover) -> Markup {
                 }
             }
         }
+        @match failover.detected_by.as_deref() {
+            Some("power_off") => { p.muted { "Its fence device reported it as off." } }
+            Some("new_boot") => { p.muted { "It was heard from a new boot." } }
+            Some("timeout") => { p.muted { "It was silent until the timeout." } }
+            _ => {}
+        }
         @if !failover.recovered.is_empty() {
             p.muted {
                 "Recovered " (commas(recovered.take(RECOVERED_SHOWN)))
