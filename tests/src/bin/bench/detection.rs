@@ -8,9 +8,8 @@ use std::time::{Duration, SystemTime};
 const TOKEN_MS: u64 = 3000;
 /// Dummy creates this file when it starts.
 const STATE: &str = "/run/service.state";
-/// The search for the longest pause begins a little below `token` plus the default `consensus`.
-const FIRST_PAUSE_MS: u64 = TOKEN_MS * 22 / 10 - 200;
-const STEP_MS: u64 = 100;
+/// The search for the longest pause halves four tokens this often, down to 188 ms.
+const BISECTIONS: usize = 6;
 
 pub fn measure_failovers(table: &mut Table, runs: usize) {
     let series = |lab: &Lab, fault| (0..runs).map(|_| lab.failover_ms(fault)).collect::<Vec<_>>();
@@ -93,10 +92,16 @@ impl Lab {
     }
 
     fn longest_pause_ms(&self) -> u64 {
-        let first = FIRST_PAUSE_MS / STEP_MS;
-        let survives = |steps: &u64| self.survives_pause(steps * STEP_MS);
-        let longer = (first..2 * first).take_while(survives).last();
-        STEP_MS * longer.or_else(|| (1..first).rev().find(survives)).unwrap_or(0)
+        let (mut survived, mut fenced) = (0, 4 * TOKEN_MS);
+        for _ in 0..BISECTIONS {
+            let ms = u64::midpoint(survived, fenced);
+            if self.survives_pause(ms) {
+                survived = ms;
+            } else {
+                fenced = ms;
+            }
+        }
+        survived
     }
 
     fn survives_pause(&self, ms: u64) -> bool {
