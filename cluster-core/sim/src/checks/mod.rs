@@ -6,6 +6,7 @@ mod crashes;
 mod fencings;
 mod idle;
 mod quorum;
+mod retries;
 mod settled;
 
 use crate::plan::Plan;
@@ -30,6 +31,8 @@ pub struct Checks {
     lied: BTreeMap<usize, u64>,
     /// There was such a machine.
     pub has_lied: bool,
+    /// The latest failures of each action on each machine.
+    failed_at: BTreeMap<String, Vec<u64>>,
     /// By each machine, since the last view with somebody new.
     known_fenced: Vec<BTreeSet<String>>,
     views: Vec<ViewId>,
@@ -93,6 +96,7 @@ impl Checks {
             gone: Vec::new(),
             lied: BTreeMap::new(),
             has_lied: false,
+            failed_at: BTreeMap::new(),
             known_fenced: vec![BTreeSet::new(); n],
             views: vec![ViewId::default(); n],
             has_waited: vec![false; n],

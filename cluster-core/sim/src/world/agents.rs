@@ -1,5 +1,6 @@
 //! The executor and its agents.
 
+use super::defects::{self, Defect};
 use super::{Event, World};
 use crate::checks::Checks;
 use crate::machine::Running;
@@ -78,6 +79,15 @@ impl World {
             if self.refuses_probe.take_if(|at| *at == m && is_probe).is_some() {
                 rc = Some(6);
             }
+            if let Some(defect) = defects::defect(self, m, &operation) {
+                match defect {
+                    Defect::Fails => rc = Some(1),
+                    Defect::Hangs => (delay, rc) = (operation.timeout_ms, Some(-1)),
+                    Defect::Slow => delay = delay.max(operation.timeout_ms.min(5000) * 4 / 5),
+                }
+                self.checks.fault_at(self.now, delay);
+                self.say(m, || format!("{defect:?}: {task} {rsc}"));
+            }
             if let Some(at) = wrong {
                 let (_, fault) = self.agent_faults.remove(at);
                 self.tally.count(fault);
@@ -115,6 +125,9 @@ impl World {
         let Some(running) = machine.running.remove(&id) else { return };
         let operation = &running.operation;
         let failure = running.rc.or_else(|| migration::ends(self, m, operation));
+        if failure.is_some_and(|rc| rc != 0) {
+            Checks::action_failed(self, m, operation);
+        }
         let machine = &mut self.machines[m];
         let rsc = &operation.resource.id;
         let stonith = operation.resource.class == "stonith";

@@ -2,6 +2,7 @@
 
 mod agents;
 mod clients;
+pub mod defects;
 mod document;
 mod fencing;
 mod power;
@@ -146,6 +147,7 @@ pub struct World {
     pub agent_faults: Vec<(usize, Fault)>,
     /// The next operation of that kind takes so long, wherever it is.
     pub slow_agents: Vec<(&'static str, u64)>,
+    pub broken_agents: Vec<defects::Broken>,
     /// Every document that lost a merge, as text.
     pub kept: Vec<String>,
     pub end_of_faults: bool,
@@ -186,6 +188,7 @@ impl World {
             refuses_probe: None,
             agent_faults: Vec::new(),
             slow_agents: Vec::new(),
+            broken_agents: Vec::new(),
             kept: Vec::new(),
             end_of_faults: false,
             sent_bytes: 0,

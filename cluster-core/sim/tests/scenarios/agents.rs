@@ -1,5 +1,7 @@
 //! What agents are asked to do, and when.
 
+mod failing;
+
 use super::*;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_sim::topics::{arrangements, attribute, migration, parameters};

@@ -1,0 +1,45 @@
+//! Lasting defects of agents, and crashes of their services.
+
+use super::World;
+use rhapsody_node::{Input, Operation};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Defect {
+    Fails,
+    Hangs,
+    Slow,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct Broken {
+    /// An agent's action, or `probe`.
+    pub action: &'static str,
+    /// `None`: on all.
+    pub machine: Option<usize>,
+    pub defect: Defect,
+    pub until: u64,
+}
+
+/// The service dies wherever it runs, and the node processes that are awake see it.
+pub fn crash(world: &mut World, resource: &str) {
+    for m in 0..world.plan.nodes {
+        let machine = &mut world.machines[m];
+        let is_awake = world.now > machine.paused_until.max(machine.process_paused_until);
+        if machine.is_up() && is_awake && machine.active.remove(resource) {
+            world.drive(
+                m,
+                Input::ServiceEvent { resource: resource.to_owned(), reason: "it crashed".to_owned() },
+            );
+        }
+    }
+}
+
+/// What is wrong with this call.
+pub fn defect(world: &World, m: usize, operation: &Operation) -> Option<Defect> {
+    let action =
+        if operation.task == "monitor" && operation.interval_ms == 0 { "probe" } else { &operation.task };
+    let applies = |broken: &&Broken| {
+        broken.action == action && broken.machine.is_none_or(|at| at == m) && world.now < broken.until
+    };
+    world.broken_agents.iter().find(applies).map(|broken| broken.defect)
+}
