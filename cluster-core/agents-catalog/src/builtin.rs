@@ -77,6 +77,7 @@ const META: &[Row] = &[
     ("requires", "select:nothing,quorum,fencing,unfencing", None, "What must hold before it may start"),
     ("migration-threshold", "score", Some("INFINITY"), "Failures on a node after which it leaves"),
     ("failure-timeout", "duration", Some("0"), "After how long a failure is forgotten; 0 is never"),
+    ("early-monitor", "boolean", Some("true"), "Watch it between its monitors (embedded engine only)"),
     (
         "multiple-active",
         "select:block,stop_only,stop_start,stop_unexpected",
