@@ -6,6 +6,7 @@
 //! little else goes wrong.
 
 pub mod arrangements;
+mod broken_agents;
 mod by_hand;
 mod cleanups;
 mod clocks;
@@ -76,6 +77,7 @@ const ALL: &[(&str, Topic)] = &[
     ("power checks", power_checks::TOPIC),
     ("consensus", slowness::CONSENSUS),
     ("slowness", slowness::TOPIC),
+    ("broken agents", broken_agents::TOPIC),
 ];
 
 /// The first so many.
