@@ -98,7 +98,7 @@ impl Node {
             env: &self.env,
             promised: self.membership.promised().counter,
             quorate: self.membership.quorate(),
-            peer_is_dc: self.cluster().peer_commits_alone(),
+            peer_commits_alone: self.cluster().peer_commits_alone(),
             peer_incarnation: self
                 .env
                 .two_node_peer()

@@ -238,7 +238,7 @@ impl Replica {
 
     /// In a two-node cluster the DC waits for its peer's report, so a slow disk is reported as failed.
     pub(super) fn report_slow_disk(&mut self, cx: &mut Context) {
-        let lags = self.disk.broken && cx.peer_is_dc;
+        let lags = self.disk.broken && cx.peer_commits_alone;
         if let Some(staged) = self.staged.as_ref().filter(|_| lags && self.is_disk_slow(cx)) {
             cx.emit(Effect::Stored { stamp: staged.stamp.clone(), ok: false });
         }

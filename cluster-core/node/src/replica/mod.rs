@@ -61,8 +61,8 @@ pub(crate) struct Reads<'a> {
     /// The counter of the highest view that this node has promised.
     pub promised: u64,
     pub quorate: bool,
-    /// The other node of a two-node cluster is the DC.
-    pub peer_is_dc: bool,
+    /// The other node of a two-node cluster is the DC, and needs only its own disk.
+    pub peer_commits_alone: bool,
     /// Of the other node of a two-node cluster; 0 if unknown.
     pub peer_incarnation: Incarnation,
 }

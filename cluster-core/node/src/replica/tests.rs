@@ -20,8 +20,13 @@ impl Replica {
 fn prepared_change_is_stored_and_takes_effect_only_on_commit() {
     for commits in [true, false] {
         let (fixture, mut replica) = (Fixture::new("", &[1]), Replica::empty());
-        let reads =
-            Reads { env: &fixture.env, promised: 1, quorate: true, peer_is_dc: false, peer_incarnation: 0 };
+        let reads = Reads {
+            env: &fixture.env,
+            promised: 1,
+            quorate: true,
+            peer_commits_alone: false,
+            peer_incarnation: 0,
+        };
         let cx = &mut fixture.context(reads);
         let xml = "<cib epoch='5'><configuration/></cib>";
         let stamp = Configuration::new(Cib::parse(xml).unwrap(), ViewId::default(), None).stamp;
