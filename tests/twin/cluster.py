@@ -1,5 +1,6 @@
 """One engine in one lab: starts nodes, runs commands, and waits until nothing more happens."""
 
+import re
 import shlex
 import subprocess
 import time
@@ -10,7 +11,7 @@ from pathlib import Path
 
 from . import site_files
 from .engines import Engine
-from .lab import COMMAND_LIMIT_S, Lab, LabError, checked, sleep
+from .lab import COMMAND_LIMIT_S, Lab, LabError, checked, sleep, wait_until
 from .scenario import SBD_DISK, WATCHDOG_S, Scenario
 from .services import Services
 from .shared_disk import SharedDisk
@@ -70,6 +71,12 @@ class Cluster:
             self.start(node)
         if not self.settle():
             raise LabError(f"the {self.engine.name} cluster does not form")
+        if scenario.quorum_device and not wait_until(self.has_all_votes, 60, 3):
+            raise LabError(f"the quorum device of the {self.engine.name} cluster does not vote")
+
+    def has_all_votes(self) -> bool:
+        total = rf"Total votes: +{len(self.scenario.nodes) + 1}"
+        return all(re.search(total, self.query(node, "corosync-quorumtool -s")) for node in self.scenario.nodes)
 
     def note(self, text: str) -> None:
         with (self.directory / "log").open("a") as log:

@@ -27,6 +27,7 @@ PACEMAKER = Engine(
     """,
     start="""
         corosync
+        timeout 60 sh -c 'until corosync-cmapctl -g totem.version; do sleep 0.5; done'
         if grep -q 'model: net' /etc/corosync/corosync.conf; then
             mkdir -p /run/corosync-qdevice
             setsid corosync-qdevice -f &
