@@ -35,7 +35,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--labs", type=int, default=4, help="how many seeds run at once")
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--show", action="store_true", help="print the scenarios, and run nothing")
-    mode.add_argument("--record", action="store_true", help="run only Pacemaker, and replace its recordings")
+    mode.add_argument("--record", action="store_true", help="run only Pacemaker, and add to its recordings")
     arguments = parser.parse_args()
     if arguments.labs < 1:
         parser.error("--labs must be at least 1")

@@ -20,10 +20,15 @@ QUIET_S = 3
 SETTLE_LIMIT_S = 120
 # More calls than that in one step are a loop.
 CALLS_MAX = 400
+EXIT_NO_QUORUM = 106
 
 
 class CommandFailed(Exception):
     pass
+
+
+class NeedsQuorum(Exception):
+    """A minority of the nodes has refused a change, as the embedded engine does on purpose."""
 
 
 class Cluster:
@@ -98,6 +103,9 @@ class Cluster:
             raise CommandFailed
         result = self.shell(node, script)
         self.note(f"{node}: {script}: exit {result.returncode} {result.stdout}{result.stderr}".strip())
+        votes = len(self.members()) + (self.scenario.quorum_device or len(self.scenario.nodes) == 2)
+        if result.returncode == EXIT_NO_QUORUM and 2 * votes <= len(self.scenario.nodes):
+            raise NeedsQuorum
         if result.returncode != 0:
             sleep(1)
             if self.lab.is_on(node):

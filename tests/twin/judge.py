@@ -3,6 +3,7 @@
 import os
 import shutil
 from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 from typing import Literal, NamedTuple
 
@@ -10,13 +11,16 @@ from .cluster import Cluster
 from .engines import EMBEDDED, PACEMAKER, Engine
 from .families import generate
 from .lab import Lab, LabError
-from .outcome import Outcome, worse
+from .outcome import Outcome, matches, worse
 from .play import Player
 from .recordings import Recordings
 
+# How often Pacemaker runs a scenario before ours counts as worse.
+PACEMAKER_RUNS = 3
+
 
 class Verdict(NamedTuple):
-    kind: Literal["same", "different", "worse", "recorded", "not run"]
+    kind: Literal["same", "different", "race", "worse", "recorded", "not run"]
     detail: str
 
 
@@ -42,26 +46,31 @@ class Judge:
                     raise LabError(f"Pacemaker does not run the layout; see {cluster.directory}")
                 if outcomes[-1].is_stuck():
                     break
-        self.recordings.store(cluster.scenario, outcomes)
+        self.recordings.add(cluster.scenario, outcomes)
         return outcomes
 
     def compare(self, seed: int) -> Verdict:
         """Ends at the first difference, since later steps would not meet the same situation."""
         cluster = self.cluster(seed, EMBEDDED)
         scenario, player = cluster.scenario, Player(cluster)
-        recording = self.recordings.load(scenario) or self.record(seed)
+        recording = next(iter(self.recordings.load(scenario)), None) or self.record(seed)
+        outcomes = []
         with cluster.running():
-            for number, (step, theirs) in enumerate(zip(scenario.steps, recording, strict=False)):
-                ours = player.play(step, theirs)
-                reasons = list(worse(ours, theirs))
-                if reasons or not ours.same_state(theirs) or theirs.is_stuck() != ours.is_stuck():
-                    lines = [
-                        str(scenario),
-                        f"step {number}: {step}",
-                        *reasons,
-                        f"ours:      {ours}",
-                        f"Pacemaker: {theirs}",
-                    ]
-                    return Verdict("worse" if reasons else "different", "\n    ".join(lines))
-        shutil.rmtree(cluster.directory)
-        return Verdict("same", f"{scenario}, {len(recording) - 1} of {len(scenario.steps) - 1} steps")
+            for step, theirs in zip(scenario.steps, recording, strict=False):
+                outcomes.append(ours := player.play(step, theirs))
+                if not matches(ours, theirs):
+                    break
+        if matches(ours, theirs):
+            shutil.rmtree(cluster.directory)
+            return Verdict("same", f"{scenario}, {len(outcomes) - 1} of {len(scenario.steps) - 1} steps")
+        reasons = list(worse(ours, theirs))
+        lines = [str(scenario), f"step {len(outcomes) - 1}: {step}", *reasons]
+        detail = "\n    ".join([*lines, f"ours:      {ours}", f"Pacemaker: {theirs}"])
+        if not reasons:
+            return Verdict("different", detail)
+        return Verdict("race" if not ours.twice and self.pacemaker_can_reach(seed, outcomes) else "worse", detail)
+
+    def pacemaker_can_reach(self, seed: int, ours: list[Outcome]) -> bool:
+        known = self.recordings.load(generate(self.family, seed))
+        runs = chain(known, (self.record(seed) for _ in range(len(known), PACEMAKER_RUNS)))
+        return any(len(theirs) >= len(ours) and all(map(matches, ours, theirs)) for theirs in runs)

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Literal
 
-CommandResult = Literal["succeeds", "fails", "hangs"]
+CommandResult = Literal["succeeds", "needs quorum", "fails", "hangs"]
 
 
 @dataclass(frozen=True)
@@ -36,22 +36,32 @@ class Outcome:
             f"{resource}={','.join(node + '*' * (role == 'Promoted') for node, role in nodes.items())}"
             for resource, nodes in self.roles.items()
         ]
-        return " ".join(
-            (places or ["nothing runs"]) + [f"({node} off)" for node in self.off] + ["(stuck)"] * self.is_stuck()
-        )
+        notes = [f"({node} off)" for node in self.off]
+        notes += [f"(the command {self.command})"] * (self.command != "succeeds") + ["(unsettled)"] * (not self.settled)
+        return " ".join((places or ["nothing runs"]) + notes)
+
+
+def matches(ours: Outcome, theirs: Outcome) -> bool:
+    """Whether ours is no worse, and the next step would meet the same situation."""
+    comparable = ours.same_state(theirs) and (ours.command, ours.settled) == (theirs.command, theirs.settled)
+    return comparable and not any(worse(ours, theirs))
 
 
 def worse(ours: Outcome, theirs: Outcome) -> Iterator[str]:
     yield from (f"{resource} runs twice" for resource in ours.twice if resource not in theirs.twice)
     yield from (f"{node} is fenced" for node in ours.off if node not in theirs.off)
-    if ours.command != "succeeds" and theirs.command not in (ours.command, "hangs"):
+    if ours.command in ("fails", "hangs") and theirs.command not in (ours.command, "hangs"):
         yield f"the command {ours.command}"
     if theirs.settled and not ours.settled:
         yield "the cluster does not settle"
     for resource in theirs.roles:
-        if ours.instances(resource) < theirs.instances(resource):
+        instances, promoted = theirs.instances(resource), theirs.promoted(resource)
+        if resource in theirs.twice:
+            # The second copy is not one to match.
+            instances, promoted = (instances, 1) if promoted else (1, 0)
+        if ours.instances(resource) < instances:
             yield f"{resource} is down"
-        elif ours.promoted(resource) < theirs.promoted(resource):
+        elif ours.promoted(resource) < promoted:
             yield f"{resource} is not promoted"
         elif ours.stops.get(resource, 0) > theirs.stops.get(resource, 0):
             yield f"{resource} restarts needlessly"

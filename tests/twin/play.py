@@ -4,7 +4,7 @@ import subprocess
 from collections import Counter
 from contextlib import ExitStack
 
-from .cluster import Cluster, CommandFailed
+from .cluster import Cluster, CommandFailed, NeedsQuorum
 from .events import CONDITIONS, EVENTS
 from .lab import sleep, wait_until
 from .outcome import CommandResult, Outcome
@@ -66,6 +66,8 @@ class Player:
     def trigger(self, step: Step, node: str) -> CommandResult:
         try:
             EVENTS[step.event](self.cluster, node, step.argument)
+        except NeedsQuorum:
+            return "needs quorum"
         except CommandFailed:
             return "fails"
         except subprocess.TimeoutExpired:

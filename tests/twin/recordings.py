@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import time
 from dataclasses import asdict
 from pathlib import Path
 
@@ -19,15 +20,15 @@ class Recordings:
         self.directory = directory
         self.versions = checked(run("dpkg-query", "-W", "pacemaker", "corosync", "sbd", "corosync-qdevice"))
 
-    def path(self, scenario: Scenario) -> Path:
-        key = json.dumps([FORMAT, self.versions, asdict(scenario)])
-        return self.directory / f"{hashlib.sha256(key.encode()).hexdigest()[:20]}.json"
+    def name(self, scenario: Scenario) -> str:
+        return hashlib.sha256(json.dumps([FORMAT, self.versions, asdict(scenario)]).encode()).hexdigest()[:20]
 
-    def load(self, scenario: Scenario) -> list[Outcome] | None:
-        path = self.path(scenario)
-        return [Outcome(**fields) for fields in json.loads(path.read_text())] if path.exists() else None
+    def load(self, scenario: Scenario) -> list[list[Outcome]]:
+        """Every run, oldest first."""
+        paths = sorted(self.directory.glob(f"{self.name(scenario)}-*.json"))
+        return [[Outcome(**fields) for fields in json.loads(path.read_text())] for path in paths]
 
-    def store(self, scenario: Scenario, outcomes: list[Outcome]) -> None:
-        partial = self.path(scenario).with_suffix(".partial")
+    def add(self, scenario: Scenario, outcomes: list[Outcome]) -> None:
+        partial = self.directory / f"{self.name(scenario)}-{time.time_ns()}.partial"
         partial.write_text(json.dumps([asdict(outcome) for outcome in outcomes]))
-        partial.replace(self.path(scenario))
+        partial.replace(partial.with_suffix(".json"))

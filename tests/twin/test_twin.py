@@ -30,6 +30,11 @@ class Verdicts(unittest.TestCase):
                 self.assertEqual(list(worse(harmed, harmed)), [])
                 self.assertEqual(list(worse(HEALTHY, harmed)), [])
 
+    def test_one_copy_is_enough_where_pacemaker_runs_two(self) -> None:
+        doubled = Outcome({"app": {"n1": "Started", "n2": "Started"}}, twice=["app"])
+        self.assertEqual(list(worse(Outcome({"app": {"n1": "Started"}}), doubled)), [])
+        self.assertEqual(list(worse(Outcome({}), doubled)), ["app is down"])
+
     def test_another_node_is_different_but_not_worse(self) -> None:
         swapped = Outcome({"db": {"n1": "Started", "n2": "Promoted"}})
         self.assertEqual(list(worse(swapped, HEALTHY)), [])
