@@ -95,6 +95,10 @@ pub fn find(cib: &Cib, place: &Place, set: Option<&str>, fits: &dyn Fn(&str) -> 
 pub fn counted(old: &str, name: &str, new: &str) -> Option<String> {
     let more = new.strip_prefix(name)?;
     let add = if more == "++" { 1 } else { more.strip_prefix("+=")?.parse::<i64>().ok()? };
+    // Versions grow beyond the largest score.
+    if matches!(name, "admin_epoch" | "epoch" | "num_updates") {
+        return Some(old.parse::<i64>().ok()?.saturating_add(add).to_string());
+    }
     let old = Score::parse(old).map_or(0, |score| i64::from(score.0));
     Some(Score::clamped(old.saturating_add(add)).to_string())
 }

@@ -392,6 +392,8 @@ fn target(cib: &Cib, scope: Option<&str>, name: &str, id: Option<&str>) -> Optio
 /// Attributes are set, children with a known id are merged, others are added.
 fn merge(cib: &mut Cib, into: Element, doc: &Document, from: Element, count: bool) {
     for (name, value) in doc.attrs(from) {
+        // A version is a number, so `epoch++` cannot be meant literally.
+        let count = count || (into == cib.root() && matches!(name, "admin_epoch" | "epoch" | "num_updates"));
         let counted =
             cib.attr(into, name).filter(|_| count).and_then(|old| attributes::counted(old, name, value));
         cib.set_attr(into, name, counted.as_deref().unwrap_or(value));

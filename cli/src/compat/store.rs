@@ -151,6 +151,7 @@ impl Store {
                     }
                     check(&old, &new)?;
                     let mut version = old.version();
+                    version.admin_epoch = version.admin_epoch.max(new.version().admin_epoch);
                     version.epoch += 1;
                     version.num_updates = 0;
                     new.set_version(version);
