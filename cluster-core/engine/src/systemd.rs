@@ -53,7 +53,30 @@ pub async fn systemctl(arguments: &[&str], timeout: Duration) -> Result<String> 
 pub(crate) async fn start(unit: &str) -> Result<()> {
     // A unit that has failed several times in a row would hit its start limit.
     let _ = systemctl(&["reset-failed", unit], ANSWER_TIME).await;
-    systemctl(&["start", unit], START_TIME).await.map(drop)
+    let Err(error) = systemctl(&["start", unit], START_TIME).await else { return Ok(()) };
+    let failed =
+        if error.to_string().contains("dependency") { failed_dependencies(unit).await? } else { Vec::new() };
+    if failed.is_empty() {
+        return Err(error);
+    }
+    let mut text = format!(
+        "the cluster needs {}, which failed; see 'systemctl status {}'",
+        failed.join(", "),
+        failed.join(" ")
+    );
+    // Debian enables it on installation.
+    if failed.iter().any(|unit| unit == "sbd.service") {
+        text += ". If sbd is not meant to run, use 'systemctl disable sbd'";
+    }
+    Err(EngineError::Failed(text))
+}
+
+async fn failed_dependencies(unit: &str) -> Result<Vec<String>> {
+    let needed = systemctl(&["list-dependencies", "--all", "--plain", "--full", unit], ANSWER_TIME).await?;
+    let failed =
+        systemctl(&["list-units", "--failed", "--plain", "--full", "--no-legend"], ANSWER_TIME).await?;
+    let failed = failed.lines().filter_map(|line| line.split_whitespace().next());
+    Ok(failed.filter(|unit| needed.split_whitespace().any(|word| word == *unit)).map(str::to_owned).collect())
 }
 
 /// The units that systemd is starting or stopping, while the start of an engine is queued or under way.

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 const CHECKSUM: &str = ".sign";
-/// Pacemaker hands an agent no more of a value.
+/// Pacemaker 2.1 cannot load a longer value.
 const VALUE_BYTES_MAX: usize = 254;
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
