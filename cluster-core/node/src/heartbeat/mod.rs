@@ -45,6 +45,8 @@ pub struct Heartbeat {
     /// See [`Connectivity::consensus_ms`].
     consensus_ms: u64,
     interval_ms: u64,
+    /// The time between two heartbeats, which is at most `interval_ms`.
+    send_interval_ms: u64,
     /// [`Bug::ExcusesSilence`].
     excuses_silence: bool,
     /// What this node says of itself.
@@ -104,6 +106,7 @@ impl Heartbeat {
             token_ms: config.corosync.token_ms,
             consensus_ms: 0,
             interval_ms: interval_ms(config.corosync.token_ms),
+            send_interval_ms: interval_ms(config.corosync.token_ms),
             excuses_silence: planted!(config, ExcusesSilence),
             own: Arc::new(Row { hears: BTreeSet::new(), beacon: Beacon::first(config) }),
             sequence: 0,
@@ -220,7 +223,12 @@ impl Heartbeat {
         if let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.heard)
             && let Some((_, sent)) = peer.echo
         {
-            peer.touch.renew(now_ms.min(sent + self.interval_ms), self.token_ms, self.consensus_ms);
+            peer.touch.renew(
+                now_ms.min(sent + self.send_interval_ms),
+                self.send_interval_ms,
+                self.token_ms,
+                self.consensus_ms,
+            );
         }
     }
 
@@ -262,7 +270,7 @@ impl Heartbeat {
         if now_ms < self.next_beat {
             return None;
         }
-        self.next_beat = now_ms + silence::send_interval_ms(self.token_ms, self.peers.len());
+        self.next_beat = now_ms + self.send_interval_ms;
         self.sequence += 1;
         self.sent.truncate(SENT_MAX - 1);
         self.sent.push_front(now_ms);

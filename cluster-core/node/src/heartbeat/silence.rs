@@ -1,6 +1,6 @@
 //! Reports peers that miss a few heartbeats, and loses them early if a power check has found them off.
 
-use super::{Heartbeat, interval_ms};
+use super::{Heartbeat, Row, interval_ms};
 use crate::NodeId;
 use std::sync::Arc;
 
@@ -8,20 +8,38 @@ use std::sync::Arc;
 const SEND_MS: u64 = 100;
 /// The same for each peer, which keeps the traffic of a large cluster linear.
 const SEND_PER_PEER_MS: u64 = 25;
+/// The first protocol version that sends so often.
+const VERSION: u16 = 3;
 
 /// The time between two heartbeats. Timeouts rely only on [`interval_ms`], which older nodes keep to.
-pub(super) fn send_interval_ms(token_ms: u64, peers: usize) -> u64 {
+fn send_interval_ms(token_ms: u64, peers: usize) -> u64 {
     interval_ms(token_ms).min(SEND_MS.max(SEND_PER_PEER_MS * peers as u64))
 }
 
 /// A peer is silent when its third heartbeat is overdue.
+fn overdue_ms(send_interval_ms: u64) -> u64 {
+    send_interval_ms * 7 / 2
+}
+
 pub(crate) fn silent_after_ms(token_ms: u64, peers: usize) -> u64 {
-    send_interval_ms(token_ms, peers) * 7 / 2
+    overdue_ms(send_interval_ms(token_ms, peers))
 }
 
 impl Heartbeat {
+    /// The two nodes of a fence race must have used the same interval, so an older peer's counts.
+    fn agree_on_interval(&mut self) {
+        let is_older = |row: &Row| row.beacon.speaks.1 < VERSION;
+        let has_older = is_older(&self.own)
+            || self.rows.iter().any(|(id, heard)| is_older(&heard.row) && self.own.hears.contains(id));
+        self.send_interval_ms =
+            if has_older { self.interval_ms } else { send_interval_ms(self.token_ms, self.peers.len()) };
+    }
+
     pub(super) fn judge_silence(&mut self, now_ms: u64) {
-        let silent_after = silent_after_ms(self.token_ms, self.peers.len());
+        if self.dirty {
+            self.agree_on_interval();
+        }
+        let silent_after = overdue_ms(self.send_interval_ms);
         let mut silent = Vec::new();
         for (id, peer) in &mut self.peers {
             let since = peer.last_heard.filter(|at| peer.heard && now_ms >= at + silent_after);
@@ -50,9 +68,6 @@ impl Heartbeat {
 
     pub(super) fn silence_deadline(&self) -> Option<u64> {
         let responsive = self.peers.values().filter(|peer| peer.heard && peer.silent_since.is_none());
-        Some(
-            responsive.filter_map(|peer| peer.last_heard).min()?
-                + silent_after_ms(self.token_ms, self.peers.len()),
-        )
+        Some(responsive.filter_map(|peer| peer.last_heard).min()? + overdue_ms(self.send_interval_ms))
     }
 }

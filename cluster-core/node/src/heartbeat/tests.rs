@@ -69,6 +69,22 @@ fn silence_is_noticed_before_token_is_over_and_not_much_before() {
 }
 
 #[test]
+fn a_report_of_power_off_counts_only_while_that_incarnation_is_silent() {
+    for (incarnation, is_silent, is_lost) in [(1, true, true), (1, false, false), (0, true, false)] {
+        let mut m = mesh(3);
+        run(&mut m, 0, 300, |_, _, _| false);
+        m[1].advertise(Beacon { powered_off: [(3, incarnation)].into(), ..Beacon::first(&config(2, 3)) });
+        run(&mut m, 300, 700, |from, _, _| from == 3 && is_silent);
+        let net = m[0].changed(700).unwrap();
+        assert_eq!(net.powered_off.get(&3), is_lost.then_some(&2));
+        assert_eq!(net.rows[&1].hears.contains(&3), !is_lost);
+        assert_eq!(net.silent.contains_key(&3), is_silent && !is_lost);
+        run(&mut m, 700, 950, |_, _, _| false);
+        assert!(m[0].own.hears.contains(&3));
+    }
+}
+
+#[test]
 fn incompatible_peer_is_known_but_disconnected() {
     let mut m = mesh(3);
     m[2] = Heartbeat::new(&Config { speaks: Versions(90, 91), ..config(3, 3) });

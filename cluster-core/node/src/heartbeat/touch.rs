@@ -3,7 +3,6 @@
 //! Neither node knows whether its last heartbeat arrived, so they may differ by as much as one heartbeat advances that
 //! moment. After a gap, that would be the whole gap, so it is caught up gradually.
 
-use super::interval_ms;
 use crate::coverage::cover;
 
 #[derive(Debug, Default)]
@@ -16,13 +15,13 @@ pub(super) struct Touch {
 }
 
 impl Touch {
-    /// Heartbeats have gone both ways until `at`.
-    pub fn renew(&mut self, at: u64, token_ms: u64, consensus_ms: u64) {
+    /// Heartbeats have gone both ways until `at`. Both nodes send one each `interval_ms`.
+    pub fn renew(&mut self, at: u64, interval_ms: u64, token_ms: u64, consensus_ms: u64) {
         let step = at.saturating_sub(self.latest.unwrap_or(at));
         // After this long one node has lost the other, and both start over.
         let is_new = self.is_new || step > token_ms + consensus_ms + token_ms / 3;
         self.is_new &= step == 0;
-        let gap = step.saturating_sub(2 * interval_ms(token_ms));
+        let gap = step.saturating_sub(2 * interval_ms);
         self.lag_ms = if is_new { 0 } else { gap.max(self.lag_ms.saturating_sub(step / 2)) };
         cover!(HeartbeatGapSmoothed, self.lag_ms > 0);
         self.latest = self.latest.max(Some(at));
