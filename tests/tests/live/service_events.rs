@@ -74,3 +74,30 @@ fn watches_follow_probes_restarts_and_maintenance() {
     c.ok("n1", "rhapsody status wait 60 && nginx -s stop && systemctl stop redis && sleep 1");
     assert_eq!(c.ok("n1", "rhapsody log").matches("ran early").count(), 3);
 }
+
+#[test]
+#[ignore = "make recovery"]
+fn a_clean_stop_is_left_alone_and_a_second_copy_is_stopped() {
+    if !(can_run_live() && has("nginx")) {
+        return;
+    }
+    let c = Cluster::boot_with("events-stray", 2, &["--systemd", "--cluster"]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    create(&c, "web systemd:nginx");
+    // After the check that follows each start.
+    c.ok("n1", "sleep 3 && systemctl is-active nginx && systemctl stop nginx && sleep 1");
+    c.ok("n1", "! systemctl is-active nginx && systemctl start nginx");
+    let pid = c.ok("n1", "systemctl show -P MainPID nginx");
+
+    c.ok("n2", "systemctl start nginx");
+    c.shows("n2", "rhapsody log", &["second copy of web"]);
+    c.shows("n2", "systemctl show -P ActiveState nginx", &["inactive"]);
+    c.ok("n1", "rhapsody status wait 60");
+    assert_eq!(c.ok("n1", "systemctl show -P MainPID nginx"), pid);
+
+    c.ok("n1", "rhapsody property set maintenance-mode=true && rhapsody status wait 60");
+    c.ok("n2", "systemctl start nginx && sleep 1 && systemctl is-active nginx");
+    c.ok("n1", "rhapsody property set maintenance-mode=false && rhapsody status wait 60");
+    let states = ["n1", "n2"].map(|node| c.ok(node, "systemctl show -P ActiveState nginx"));
+    assert_eq!(states.iter().filter(|state| state.trim() == "active").count(), 1);
+}
