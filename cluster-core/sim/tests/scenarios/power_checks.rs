@@ -184,7 +184,11 @@ fn either_of_two_nodes_takes_over_within_one_time_slot() {
         let mut plan = Plan { token_ms: 30_000, ..patient(seed, 2, Rack::default()) };
         cut_power(&mut plan, seed as usize % 2);
         let report = run(seed, plan, true);
-        must(&report, delay_s(&report, "FENCE n") < [3.0, 0.7][seed as usize % 2], "an early slot is used")
+        // The slots grow with the duration of the device's start.
+        let start = seen(&report, "operation: fence_start_0");
+        let latency_s = start[1].0 - start[0].0;
+        let slot_s = if seed.is_multiple_of(2) { 1.7 + 2.0 * latency_s } else { 0.0 };
+        must(&report, delay_s(&report, "FENCE n") < 0.5 + latency_s + slot_s, "an early slot is used")
     }
     check_each(scenario, Cover::RaceUsesEarlySlot);
 }
