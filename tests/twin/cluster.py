@@ -6,15 +6,15 @@ import subprocess
 import time
 import xml.etree.ElementTree as xml
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from . import site_files
+from .disk import Disk
 from .engines import Engine
 from .lab import COMMAND_LIMIT_S, Lab, LabError, checked, sleep, wait_until
 from .scenario import SBD_DISK, WATCHDOG_S, Scenario
 from .services import Services
-from .shared_disk import SharedDisk
 
 QUIET_S = 3
 SETTLE_LIMIT_S = 120
@@ -38,7 +38,7 @@ class Cluster:
         self.scenario = scenario
         self.directory = directory
         self.services = Services(lab.directory / "shared/twin")
-        self.sbd_disk = SharedDisk(directory / "sbd-disk")
+        self.disks: dict[str, Disk] = {}
         self.started: set[str] = set()
         self.last_cib = ""
 
@@ -52,13 +52,14 @@ class Cluster:
             "--private",
             "/var/lib/rhapsody-witness",
         ]
-        with self.sbd_disk.attached() if scenario.fencing == "disk" else nullcontext():
+        self.disks = {image.stem: Disk(image) for image in self.directory.glob("*.img")}
+        with ExitStack() as stack:
+            for disk in self.disks.values():
+                stack.enter_context(disk.attached())
             self.lab.do("up", "--bare", *options, *["--watchdog"] * (scenario.fencing != "power"))
-            try:
-                self.form()
-                yield
-            finally:
-                self.lab.do("down")
+            stack.callback(self.lab.do, "down")
+            self.form()
+            yield
 
     def form(self) -> None:
         scenario = self.scenario
@@ -69,7 +70,7 @@ class Cluster:
             timeouts = f"-1 {WATCHDOG_S['disk']} -4 {2 * WATCHDOG_S['disk']}"
             create = f"sbd -d {SBD_DISK} {timeouts} create"
             slots = [f"sbd -d {SBD_DISK} allocate {node}" for node in scenario.nodes]
-            checked(self.shell("n1", "\n".join([f"ln -s {self.sbd_disk.device} {SBD_DISK}", create, *slots])))
+            checked(self.shell("n1", "\n".join([f"ln -s {self.disks['sbd'].device} {SBD_DISK}", create, *slots])))
         if scenario.quorum_device:
             self.launch(scenario.witness, self.engine.witness)
         for node in scenario.nodes:

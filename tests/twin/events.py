@@ -116,7 +116,7 @@ def witness_outage(cluster: Cluster, _node: str, seconds: str) -> None:
 
 
 def sbd_disk_outage(cluster: Cluster, _node: str, seconds: str) -> None:
-    with cluster.sbd_disk.away():
+    with cluster.disks["sbd"].away():
         sleep(float(seconds))
 
 

@@ -97,7 +97,8 @@ def configure_site(cib: Configuration, site: Site) -> None:
     # The load of the machine must not throttle actions, or the outcome would depend on it.
     cib.properties(stonith_enabled="true", stonith_action="off", load_threshold="10000%", node_action_limit=16)
     # The delay decides the race of two nodes.
-    delay = {"pcmk_delay_base": "n1:5s"} if site.nodes == 2 and not site.quorum_device else {}
+    delay_s = 20 if site.fencing == "disk" else 5
+    delay = {"pcmk_delay_base": f"n1:{delay_s}s"} if site.nodes == 2 and not site.quorum_device else {}
     if site.fencing == "power":
         cib.fence_device("fence_rhapsody_lab", pcmk_host_list=" ".join(cib.nodes), **delay)
     elif site.fencing == "disk":

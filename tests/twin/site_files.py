@@ -24,9 +24,11 @@ def write(directory: Path, scenario: Scenario, programs: Path) -> None:
     if scenario.fencing != "power":
         (directory / "etc/rhapsody/watchdog-enabled").touch()
         (directory / "etc/default/sbd").write_text(sbd_settings(scenario))
+    if scenario.fencing == "disk":
+        (directory / "sbd.img").write_bytes(bytes(4 << 20))
     if any(step.condition and "stall" in step.condition[0] for step in scenario.steps):
         for node in scenario.nodes:
-            checked(run("mkfs.ext4", "-q", directory / f"{node}.ext4", "64M"))
+            checked(run("mkfs.ext4", "-q", directory / f"{node}.img", "64M"))
 
 
 def sbd_settings(scenario: Scenario) -> str:

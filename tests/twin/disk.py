@@ -1,4 +1,4 @@
-"""The disk of sbd: a loop device that all nodes see."""
+"""A loop device for sbd, or for the state of a node. Nodes see only those that are older than their boot."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -7,16 +7,16 @@ from pathlib import Path
 from .lab import checked, run
 
 
-class SharedDisk:
+class Disk:
     def __init__(self, image: Path) -> None:
         self.image = image
         self.device = ""
 
     @contextmanager
     def attached(self) -> Iterator[None]:
-        self.image.write_bytes(bytes(4 << 20))
         self.device = checked(run("losetup", "--find", "--show", self.image)).strip()
         try:
+            self.image.with_suffix(".device").symlink_to(self.device)
             yield
         finally:
             checked(run("losetup", "--detach", self.device))
