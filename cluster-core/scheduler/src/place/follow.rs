@@ -12,7 +12,7 @@ use crate::lower::{Affinity, Copies, Instance, Shape};
 pub struct Anchor {
     /// `None`: that part of the primary runs nowhere.
     pub node: Option<NodeIdx>,
-    /// How much it likes the node.
+    /// How much it likes the node. An unmanaged primary stays despite a ban, which it does not pass on.
     score: i32,
 }
 
@@ -155,7 +155,7 @@ impl Board<'_> {
         let anchor = |&unit: &ResourceIdx| {
             let node = self.placed[unit.index()]?.node;
             let score = node.and_then(|node| self.rows.get(self.head(rsc), node));
-            Some(Anchor { node, score: score.unwrap_or(0) })
+            Some(Anchor { node, score: score.unwrap_or(0).max(0) })
         };
         units.iter().map(anchor).collect()
     }
