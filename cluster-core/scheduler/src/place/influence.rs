@@ -12,8 +12,8 @@ use crate::lower::{Affinity, Source};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Count {
-    /// A plain sum, by which something is sorted.
-    Sum,
+    /// Each node by itself: a vote that would take it below zero is void there.
+    PerNode,
     /// Votes may rule out all nodes but one.
     Narrow,
     /// Votes order the nodes and rule out none.
@@ -25,8 +25,11 @@ const OUTVOTED: i32 = 1;
 
 impl Count {
     fn add(self, score: i32, vote: i32) -> i32 {
-        let is_fixed = self == Count::Rank && (score < 0 || (score == 0 && vote < 0));
-        if is_fixed { score } else { add(score, vote) }
+        match (self, add(score, vote)) {
+            (Count::PerNode, ..0) => score,
+            (Count::Rank, sum) if score < 0 || (score == 0 && sum < 0) => score,
+            (_, sum) => sum,
+        }
     }
 }
 
@@ -39,7 +42,7 @@ impl<'a> Relatives<'a> {
         self.walk(link, |relative| {
             board.vote(relative, &mut cells);
             cells.iter_mut().zip(&*row).for_each(|(vote, &score)| *vote = count.add(score, *vote));
-            let is_valid = count == Count::Sum || board.has_candidate(&cells);
+            let is_valid = count == Count::PerNode || board.has_candidate(&cells);
             if is_valid {
                 row.copy_from_slice(&cells);
             }

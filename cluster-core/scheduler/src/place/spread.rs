@@ -163,7 +163,7 @@ impl Board<'_> {
         let observed = &self.cluster.observed;
         let mut votes = vec![0; self.config.nodes.len()];
         for side in [Side::Primaries, Side::Dependents] {
-            Relatives::all(self, side).poll_all(owner, Count::Sum, &mut votes);
+            Relatives::all(self, side).poll_all(owner, Count::PerNode, &mut votes);
         }
         let mut instances = copies.instances.clone();
         instances.sort_by_cached_key(|&Instance { seat, .. }| {
