@@ -1,5 +1,5 @@
 //! Where a tool reads and writes: the engine of this node, or the file that `CIB_file` names. The engine
-//! speaks to root alone; for other users pcsd does, and asks it what they may.
+//! speaks to root and perhaps hacluster; for other users pcsd does, and asks it what they may.
 
 pub use super::cib_file::shadow_path;
 use super::exit::{Exit, Problem};
@@ -165,6 +165,9 @@ impl Store {
                     let request = Request::Apply { patch: delta, base, force: false, user, groups };
                     match self.ask(request) {
                         Ok(_) => {
+                            if !is_empty && rhapsody_engine::node_state::lacks_quorum(&old) {
+                                eprintln!("Warning: {}", messages::changed_before_quorum().message);
+                            }
                             warn_of_policy(&old, &new);
                             return Ok(result);
                         }
