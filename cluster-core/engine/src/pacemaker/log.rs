@@ -16,27 +16,51 @@ pub struct Reader {
     members: BTreeSet<String>,
     /// When the running operation of each resource began.
     began_ms: BTreeMap<String, u64>,
+    /// A section was added. It has no id, so its first object, on the next line, is named instead.
+    in_new_section: bool,
 }
 
 impl Reader {
     /// `written`: when the file was last modified, in seconds since 1970. Its lines have no year.
     pub fn read(&mut self, text: &str, written: i64) -> Vec<Event> {
-        let read_line = |line: &str| {
-            let (head, rest) = line.split_once('\t')?;
-            let (level, message) = rest.split_once(": ")?;
-            if level == "info" && !message.contains(" /cib/configuration") && !message.starts_with("Set DC") {
-                return None;
+        let mut events: Vec<Event> = Vec::new();
+        // Where the events of the last difference begin. Pacemaker 3.0.0 logs it before it validates it.
+        let mut difference = None;
+        for line in text.lines() {
+            if line.contains("\tinfo: Diff: --- ") {
+                difference = Some(events.len());
+            } else if line.contains(": Completed cib_")
+                && let Some(begin) = difference.take()
+                && !line.contains("(rc=0,")
+            {
+                let since = events.split_off(begin);
+                events.extend(since.into_iter().filter(|event| event.code != "configuration"));
             }
-            let wall_ms = timestamp(head, written)?;
-            // What follows the bar is detail for developers.
-            let (message, detail) = message.split_once(" | ").unwrap_or((message, ""));
-            let found = self
-                .operation(message, detail, wall_ms)
-                .or_else(|| self.membership(head, message))
-                .or_else(|| other(level, message))?;
-            Some(Event { wall_ms, ..found })
-        };
-        text.lines().filter_map(read_line).collect()
+            events.extend(self.read_line(line, written));
+        }
+        events
+    }
+
+    fn read_line(&mut self, line: &str, written: i64) -> Option<Event> {
+        let (head, rest) = line.split_once('\t')?;
+        let (level, message) = rest.split_once(": ")?;
+        let is_section = message.starts_with("++ /cib/configuration:");
+        if std::mem::replace(&mut self.in_new_section, is_section)
+            && let Some([_, id, _]) = capture(message, "++  * id=\"*\"*")
+        {
+            return Some(Event { wall_ms: timestamp(head, written)?, ..configured(id, "added") });
+        }
+        if level == "info" && !message.contains(" /cib/configuration") && !message.starts_with("Set DC") {
+            return None;
+        }
+        let wall_ms = timestamp(head, written)?;
+        // What follows the bar is detail for developers.
+        let (message, detail) = message.split_once(" | ").unwrap_or((message, ""));
+        let found = self
+            .operation(message, detail, wall_ms)
+            .or_else(|| self.membership(head, message))
+            .or_else(|| other(level, message))?;
+        Some(Event { wall_ms, ..found })
     }
 
     fn operation(&mut self, message: &str, detail: &str, wall_ms: u64) -> Option<Event> {
@@ -84,6 +108,10 @@ impl Reader {
     }
 }
 
+fn configured(id: &str, verb: &str) -> Event {
+    event("configuration", format!("Configuration: {id} was {verb}"), json!({"resource": id}))
+}
+
 fn other(level: &str, message: &str) -> Option<Event> {
     let with = |code, fields| Some(event(code, message, fields));
     if let Some([name, node, _, value]) = capture(message, "Setting *[*]* -> *") {
@@ -111,11 +139,8 @@ fn other(level: &str, message: &str) -> Option<Event> {
             ("--", _) => (events::last_id(path), "removed"),
             _ => (events::last_id(path), "changed"),
         };
-        return Some(event(
-            "configuration",
-            format!("Configuration: {id} was {verb}"),
-            json!({"resource": id}),
-        ));
+        let name = if id.is_empty() { path.strip_prefix('/')? } else { id };
+        return Some(configured(name, verb));
     }
     match message {
         "Quorum acquired" => Some(events::quorum(true)),
@@ -168,6 +193,24 @@ mod tests {
         let line =
             |(index, text)| format!("Dec 31 03:38:03.{index}00 n1 pacemaker-controld  [30] (f) \t{text}\n");
         messages.iter().enumerate().map(line).collect()
+    }
+
+    #[test]
+    fn a_refused_change_is_left_out_and_a_first_alert_is_named() {
+        let lines = [
+            "info: Diff: --- 0.5.6 2",
+            "info: ++ /cib/configuration:  <alerts/>",
+            "info: ++                        <alert id=\"a\" path=\"/x\"/>",
+            "info: Completed cib_create operation for section configuration: OK (rc=0, origin=n1)",
+            "info: Diff: --- 0.6.0 2",
+            "info: ++ /cib/configuration/resources:  <primitive id=\"bad\"/>",
+            "warning: Completed cib_create operation for section resources: invalid (rc=-203, origin=n1)",
+        ];
+        let log =
+            lines.map(|text| format!("Dec 31 03:38:03.100 n1 pacemaker-based [30] (f) \t{text}\n")).concat();
+        let texts: Vec<String> =
+            Reader::default().read(&log, 1_800_000_000).into_iter().map(|event| event.text).collect();
+        assert_eq!(texts, ["Configuration: a was added"]);
     }
 
     #[test]
