@@ -116,7 +116,7 @@ pub fn print(
 ) -> Done {
     let revealed =
         context.options.has("--show-secrets").then(|| with_secrets(context, format, selected)).transpose()?;
-    let selected = revealed.as_ref().unwrap_or(selected);
+    let (selected, all) = revealed.as_ref().map_or((selected, all), |revealed| (revealed, revealed));
     match format {
         "json" => context.line(json::line(selected)),
         "cmd" => {

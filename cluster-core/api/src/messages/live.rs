@@ -210,6 +210,12 @@ pub fn invalid_option_value_interval(interval: &str) -> Message {
         .with("option_value", interval)
 }
 
+pub fn changed_before_quorum() -> Message {
+    let text = "the cluster has no quorum yet, so the change is only on the disk of each node that is online. It reaches \
+                the others when they join, unless they were configured too";
+    Message::new("CHANGED_WITHOUT_QUORUM", text)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -222,10 +228,4 @@ mod tests {
         assert_eq!(message.message, "resource 'a' is promoted on node 'n1'; unpromoted on nodes 'n2', 'n3'");
         assert_eq!(message.payload["roles_with_nodes"]["Unpromoted"][0], "n2");
     }
-}
-
-pub fn changed_before_quorum() -> Message {
-    let text = "the cluster has no quorum yet, so the change is only on the disk of each node that is online. It reaches \
-                the others when they join, unless they were configured too";
-    Message::new("CHANGED_WITHOUT_QUORUM", text)
 }
