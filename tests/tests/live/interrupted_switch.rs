@@ -11,8 +11,9 @@ fn cluster(name: &str, nodes: usize) -> Option<Cluster> {
     let c = Cluster::boot_with(name, nodes, &["--systemd"]);
     c.on_each(|node| drop(c.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
     c.authenticate();
-    c.set_up("site", &["totem token=5000 --enable --start --wait=180"]);
-    c.ok("n1", "rhapsody property set dc-deadtime=5s");
+    c.set_up("site", &["totem token=3000 consensus=30 --enable --start --wait=180"]);
+    c.refused("n1", &format!("{SWITCH} pacemaker"), &["Corosync refuses"]);
+    c.ok("n1", "rhapsody cluster config update totem consensus= && rhapsody property set dc-deadtime=5s");
     c.ok(
         "n1",
         &format!("rhapsody stonith create fence fence_rhapsody_lab pcmk_host_list={}", c.nodes().join(",")),

@@ -189,7 +189,16 @@ impl Engine for Pacemaker {
     }
 
     fn obstacles(&self, cib: Cib, node: String) -> Pending<'_, Vec<String>> {
-        Box::pin(async move { import::obstacles(cib, &node).await })
+        Box::pin(async move {
+            let mut found = import::obstacles(cib, &node).await?;
+            // Corosync is stricter about its file than the embedded core, and checks the directory of its log too.
+            let _ = std::fs::create_dir_all(self.paths.at(storage::COROSYNC_LOGS));
+            let test = Tool::new("corosync", &["-t"]).output().await?;
+            if test.code != Some(0) {
+                found.push(format!("Corosync refuses corosync.conf: {}", test.reason().replace('\n', "; ")));
+            }
+            Ok(found)
+        })
     }
 
     fn local_node(&self) -> Pending<'_, String> {
