@@ -1,5 +1,5 @@
 //! `rhapsody-core`: the cluster on one node. One program, two processes: see [`executor`] and
-//! [`node_process`]. With a watchdog there is a third, the [`feeder`].
+//! [`node_process`]. With a watchdog there is a third, the [`feeder`]. During an upgrade, a [`stand_in`] runs.
 
 mod agent;
 mod alerts;
@@ -10,6 +10,7 @@ mod links;
 mod log;
 mod node_process;
 mod service_events;
+mod stand_in;
 mod store;
 mod sys;
 mod systemd;
@@ -75,6 +76,7 @@ fn main() -> ExitCode {
         [word, id, feeder] if word == "watchdog-standby" => {
             feeder::stand_by(&Paths::from_env(), id, feeder).map(|()| 0)
         }
+        [word] if word == "stand-in" => stand_in::run(&Paths::from_env()).map(|()| 0),
         arguments => parse(arguments.iter().cloned()).map_err(anyhow::Error::msg).and_then(run),
     };
     match code {

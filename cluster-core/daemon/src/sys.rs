@@ -226,3 +226,10 @@ pub fn load() -> u32 {
     // The kernel gives it with sixteen bits after the point.
     u32::try_from(rustix::system::sysinfo().loads[0].saturating_mul(100) >> 16).unwrap_or(u32::MAX)
 }
+
+pub fn random_bytes() -> [u8; 16] {
+    let mut bytes = [0; 16];
+    // The kernel's generator does not fail once the machine is up.
+    getrandom::fill(&mut bytes).expect("the kernel gives random bytes");
+    bytes
+}

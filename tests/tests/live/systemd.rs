@@ -280,6 +280,7 @@ fn an_upgrade_leaves_services_running_and_starts_none_elsewhere() {
     let witness = c.other_than(&[&holder]);
     let pid = c.ok(&holder, "systemctl show -P MainPID work");
     c.ok(&holder, "rhapsody-core detach && ! rhapsody-core status");
+    c.ok(&holder, "ss -Hlunp 'sport = :5405' | grep rhapsody-core");
     until("the others go on without it", Duration::from_secs(20), || {
         let last = "grep -o '\"members\":[^]]*' /var/log/rhapsody/journal.jsonl | tail -n 1";
         let journal = c.ok(&witness, last);

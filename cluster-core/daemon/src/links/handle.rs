@@ -12,7 +12,7 @@ use rustix::event::{EventfdFlags, eventfd};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::OwnedFd;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
@@ -27,6 +27,8 @@ pub struct Setup {
     pub heartbeat: Heartbeat,
     pub token_ms: u64,
     pub routing: Routing,
+    /// Sockets of an earlier process. Those with an address of this node are used.
+    pub inherited: Vec<Arc<UdpSocket>>,
 }
 
 impl Setup {
@@ -74,7 +76,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub struct Links {
     shared: Arc<Shared>,
     outlet: Outlet,
-    thread: Option<JoinHandle<()>>,
+    thread: Option<JoinHandle<Vec<Arc<UdpSocket>>>>,
 }
 
 /// What others may know of the links.
@@ -200,10 +202,9 @@ impl Links {
         let _ = rustix::io::write(&self.shared.wake, &1_u64.to_ne_bytes());
     }
 
-    pub fn stop(&mut self) {
+    /// Returns the sockets, for a process that takes them over.
+    pub fn stop(&mut self) -> Vec<Arc<UdpSocket>> {
         self.order(Order::Stop);
-        if let Some(thread) = self.thread.take() {
-            let _ = thread.join();
-        }
+        self.thread.take().and_then(|thread| thread.join().ok()).unwrap_or_default()
     }
 }

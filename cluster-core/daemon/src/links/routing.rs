@@ -5,14 +5,15 @@ use std::cmp::Reverse;
 
 const LINKS: usize = defaults::LINKS as usize;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum Mode {
+    #[default]
     Passive,
     Active,
     RoundRobin,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Routing {
     mode: Mode,
     priorities: [u8; LINKS],

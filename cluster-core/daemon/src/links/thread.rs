@@ -89,9 +89,14 @@ pub(super) struct Runner {
 }
 
 impl Runner {
-    pub fn new(setup: Setup, shared: Arc<Shared>, to_node: ToNode) -> io::Result<Runner> {
+    pub fn new(mut setup: Setup, shared: Arc<Shared>, to_node: ToNode) -> io::Result<Runner> {
         let links = setup.addresses.values().map(Vec::len).max().unwrap_or(0);
-        let mut sockets = (0..links).map(|_| None).collect::<Vec<_>>();
+        let inherited = std::mem::take(&mut setup.inherited);
+        let bound = |link: usize| {
+            let address = (*setup.own().get(link)?)?;
+            inherited.iter().find(|socket| socket.local_addr().is_ok_and(|own| own == address)).cloned()
+        };
+        let mut sockets: Vec<_> = (0..links).map(bound).collect();
         let mut state = State::default();
         open_sockets(setup.own(), &mut sockets, &mut state)?;
         Ok(Runner {
@@ -113,7 +118,7 @@ impl Runner {
         })
     }
 
-    pub fn run(mut self) {
+    pub fn run(mut self) -> Vec<Arc<UdpSocket>> {
         self.state.real_time = sys::real_time(2).is_ok();
         while !self.stop {
             let now = clock::mono_ms();
@@ -131,6 +136,7 @@ impl Runner {
                 self.wait();
             }
         }
+        self.sockets.into_iter().flatten().collect()
     }
 
     /// Opens the sockets of addresses that have come.

@@ -2,7 +2,7 @@
 
 use super::agents::{self, Agents};
 use super::{OPERATION_STEP, OWN, Shell, now, thresholds};
-use crate::log;
+use crate::{log, stand_in};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_node::{Exit, FenceResult, Input, Output};
 use rhapsody_protocol::Event;
@@ -98,6 +98,7 @@ impl Shell {
             }
             Exit::Detached => {
                 log::info("detached: resources keep running");
+                self.start_stand_in();
                 self.end(Some(true));
                 Some(0)
             }
@@ -112,6 +113,28 @@ impl Shell {
                 self.end(None);
                 Some(1)
             }
+        }
+    }
+
+    fn start_stand_in(&mut self) {
+        let Some(view) = self.machine.belief().view.filter(|view| view.version >= stand_in::VERSION) else {
+            return;
+        };
+        let Some(incarnation) = view.members.get(&self.setup.id).map(|own| own + 1) else { return };
+        self.executor.remember(format!("{OWN}incarnation"), Some(incarnation.to_string()));
+        let duty = stand_in::Duty {
+            id: self.setup.id,
+            incarnation,
+            cluster_name: self.setup.cluster_name.clone(),
+            corosync: self.machine.corosync().clone(),
+            consensus_ms: self.setup.usable_consensus_ms(self.feeder.as_ref()),
+            members: view.members.into_keys().collect(),
+            addresses: self.addresses.clone(),
+            authkey: self.setup.authkey.clone(),
+            encrypted: self.setup.encrypted,
+        };
+        if let Err(error) = stand_in::handover::start(&duty, &self.links.stop()) {
+            log::warning(format!("no stand-in sends heartbeats while the core is away: {error:#}"));
         }
     }
 

@@ -16,6 +16,7 @@ use crate::agent::Places;
 use crate::alerts::Alerts;
 use crate::links::{Links, Secret, Sessions};
 use crate::service_events::ServiceEvents;
+use crate::stand_in::handover::StandIn;
 use crate::store::cib::Store;
 use crate::store::journal::Recent;
 use crate::store::{fence_history, incarnation};
@@ -35,13 +36,16 @@ const HAPPENED_MAX: usize = 16 << 10;
 impl Shell {
     pub(super) fn start(options: Options, signals: std::os::fd::OwnedFd) -> anyhow::Result<Shell> {
         let paths = &options.paths;
+        let stand_in = StandIn::find(paths);
         for folder in [paths.state(), paths.log()] {
             files::private_folder(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
         }
         rhapsody_host::format::mark_directories(paths);
         let mut setup = Setup::read_at_start(paths, options.node_name.as_deref())?;
         // Before the executor takes us for somebody who works and only needs another try.
-        links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
+        if stand_in.is_none() {
+            links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
+        }
         let feeder =
             FeederLink::attach(paths, &setup.name, setup.id).context("cannot arm the watchdog (sbd)")?;
         let pid_file = paths.run().join("node.pid");
@@ -90,7 +94,7 @@ impl Shell {
         let mut agents = Agents::new(places, incarnation, &started_devices);
         let described = std::fs::read(paths.descriptions()).unwrap_or_default();
         agents.descriptions = Descriptions::read(&described, agents.places());
-        let links = start_links(&setup, addresses.clone(), &config, feeder.as_ref(), &to_loop)?;
+        let links = start_links(&setup, stand_in, addresses.clone(), &config, feeder.as_ref(), &to_loop)?;
         let sender = to_loop.clone();
         let witness = crate::witness::link::Link::new(paths.clone(), move |input| {
             drop(sender.send(Happened::Witness(input)))
@@ -193,24 +197,19 @@ impl Shell {
 
 fn start_links(
     setup: &Setup,
+    stand_in: Option<StandIn>,
     addresses: links::Addresses,
     config: &Config,
     feeder: Option<&FeederLink>,
     to_loop: &SyncSender<Happened>,
 ) -> anyhow::Result<Links> {
-    let random = Box::new(|| {
-        let mut bytes = [0; 16];
-        // The kernel's generator does not fail once the machine is up.
-        getrandom::fill(&mut bytes).expect("the kernel gives random bytes");
-        bytes
-    });
     let sessions = Sessions::new(
         setup.id,
         config.incarnation,
         &setup.cluster_name,
         setup.nodes.iter().map(|node| node.id),
         Secret::new(&setup.authkey, setup.encrypted),
-        random,
+        Box::new(sys::random_bytes),
     );
     let to_loop = to_loop.clone();
     let hear = move |heard| match to_loop.try_send(Happened::Heard(heard)) {
@@ -226,6 +225,7 @@ fn start_links(
         heartbeat,
         token_ms: setup.token_ms,
         routing: setup.routing,
+        inherited: stand_in.map(StandIn::relieve).unwrap_or_default(),
     };
     Links::start(wanted, hear).context("cannot start the links")
 }

@@ -37,7 +37,7 @@ impl Controller {
         is_planned && cx.log.is_applied() && !self.is_busy(cx, node)
     }
 
-    /// A detached node that does not return in time is lost, if fencing is enabled.
+    /// A detached node that falls silent or does not return in time is lost, if fencing is enabled.
     pub(super) fn tick_detached(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let absent: BTreeMap<NodeId, u64> = cx
@@ -52,12 +52,19 @@ impl Controller {
             self.absent.entry(*id).or_insert(now + ABSENCE_MS);
         }
         let late: Vec<NodeId> =
-            self.absent.iter().filter(|(_, until)| now >= **until).map(|(id, _)| *id).collect();
+            self.detached_deadlines(cx).filter(|(_, at)| now >= *at).map(|(id, _)| id).collect();
         for node in late {
             let text = format!("{} detached and did not come back", cx.name(node));
             cx.event(EventKind::Lost, text, json!({"node": cx.name(node)}));
             cx.sequence(Entry::Away { node, incarnation: absent[&node], detached: false });
         }
+    }
+
+    pub(super) fn detached_deadlines(&self, cx: &Reads) -> impl Iterator<Item = (NodeId, u64)> {
+        self.absent.iter().map(|(id, until)| {
+            let silent = cx.state_of(*id).and_then(|state| cx.stand_in_lost_at(*id, state.incarnation));
+            (*id, silent.map_or(*until, |at| at.min(*until)))
+        })
     }
 
     /// A node with an incompatible protocol version counts as shut down or detached, not as lost.

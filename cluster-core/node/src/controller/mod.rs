@@ -280,7 +280,7 @@ impl Controller {
         [
             (cx.messages_sent >= MESSAGES_PER_STEP).then_some(cx.now.mono_ms),
             house,
-            self.absent.values().copied().min(),
+            self.detached_deadlines(cx).map(|(_, at)| at).min(),
             in_flight,
             waiters,
             self.phase.runner().and_then(Runner::deadline).filter(|at| *at > cx.now.mono_ms),

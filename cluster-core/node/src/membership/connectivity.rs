@@ -26,6 +26,7 @@ impl Membership {
         self.net = net;
         self.restart_if_outdated(cx);
         self.log_incompatible_peers(cx);
+        self.peers.stand_ins.update(&self.net, cx.now.mono_ms);
         self.invalidate_target();
         let heard = self.connected_peers(cx);
         for (id, row) in self.net.rows.clone() {

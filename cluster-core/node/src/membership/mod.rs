@@ -19,6 +19,7 @@ pub mod install;
 mod loss;
 mod progress;
 mod proposal;
+mod stand_ins;
 mod target;
 mod versions;
 pub mod view;
@@ -136,6 +137,7 @@ struct Peers {
     notified_fenced: BTreeMap<NodeId, u64>,
     /// Incarnations with no protocol version in common with this node.
     incompatible: BTreeMap<NodeId, Incarnation>,
+    stand_ins: stand_ins::StandIns,
     /// When each peer's current incarnation was first seen.
     first_seen: BTreeMap<NodeId, u64>,
     matrix_changed: u64,

@@ -58,7 +58,8 @@ impl Membership {
     }
 
     pub fn incompatible_peers(&self, cx: &Env) -> Vec<NodeId> {
-        self.net.rows.keys().copied().filter(|id| self.is_incompatible(cx, *id)).collect()
+        let cores = self.net.rows.iter().filter(|(_, row)| !row.beacon.is_of_stand_in());
+        cores.map(|(id, _)| *id).filter(|id| self.is_incompatible(cx, *id)).collect()
     }
 
     /// Whether an incompatible cluster exists, beside which this node must not form its own. Of two `two_node` peers

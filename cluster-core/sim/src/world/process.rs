@@ -1,5 +1,7 @@
 //! What goes into a node process and what comes out of it.
 
+mod stand_in;
+
 use super::{Event, Packet, WALL_START_MS, World};
 use crate::checks::Checks;
 use crate::machine::Process;
@@ -302,6 +304,7 @@ impl World {
             }
             Output::Exit(Exit::Detached) => {
                 self.say(m, || "detached".to_owned());
+                self.start_stand_in(m);
                 self.kill_process(m, false);
                 let (boot, upgrade) = (self.machines[m].boot, self.rng.between(200, 8000));
                 self.checks.hurt(Some(m), self.now + upgrade);

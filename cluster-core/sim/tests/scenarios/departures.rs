@@ -73,3 +73,24 @@ fn refresh_keeps_the_history_of_a_leaving_node() {
     }
     check(scenario, Cover::RefreshSkipsDismissedNode);
 }
+
+#[test]
+fn a_detached_node_is_lost_only_when_its_heartbeats_end() {
+    for seed in 1..=8 {
+        let nodes = 2 + seed as usize % 2;
+        let mut plan = quiet(seed, nodes, Rack::default());
+        plan.add_resource("far", ("priority", "0"), "n2");
+        plan.act(6000, "a long upgrade", |world| {
+            world.request(1, Request::Detach);
+            world.machines[1].enabled = false;
+        });
+        plan.act(
+            18_000,
+            "n2 is lost",
+            move |world| if seed > 4 { world.isolate(1) } else { world.power_off(1, "crash") },
+        );
+        let report = run(seed, plan, true);
+        let moves = after(&report, 6.0, "EXEC start far").first().is_some_and(|at| (18.0..28.0).contains(at));
+        must(&report, moves, "far moves after the loss").unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    }
+}

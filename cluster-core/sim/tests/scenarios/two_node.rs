@@ -283,7 +283,8 @@ fn detached_node_returning_into_a_split_waits() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 2, Rack::default());
         plan.act(8000, "an upgrade", |world| _ = world.request(1, Request::Detach));
-        cut_off(&mut plan, 8100, 16_000);
+        // Before the first heartbeat of its stand-in; after that, n1 would fence it.
+        cut_off(&mut plan, 8015, 16_000);
         plan.act(8150, "a change meanwhile", |world| drop(world.change(0, |_| {})));
         plan.act(22_000, "one on the other side", |world| drop(world.change(1, |_| {})));
         let report = run(seed, plan, true);

@@ -1,0 +1,95 @@
+//! Passes the sockets of the links from a node process to its stand-in, and on to the next node process.
+
+use super::Duty;
+use anyhow::Context;
+use rhapsody_host::Paths;
+use rustix::net::{
+    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage,
+    SendFlags, recvmsg, sendmsg,
+};
+use std::io::{self, IoSlice, IoSliceMut, Read, Write};
+use std::mem::MaybeUninit;
+use std::net::{Shutdown, UdpSocket};
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::time::Duration;
+
+const ANSWER_TIME: Option<Duration> = Some(Duration::from_secs(2));
+const LINKS: usize = rhapsody_conf::defaults::LINKS as usize;
+
+pub type Sockets = Vec<Arc<UdpSocket>>;
+
+/// Returns once the peers can hear the stand-in.
+pub fn start(duty: &Duty, sockets: &Sockets) -> anyhow::Result<()> {
+    // The installed program: a version that could not take the sockets back does not know this command either.
+    let program = std::env::current_exe()?.to_string_lossy().trim_end_matches(" (deleted)").to_owned();
+    let (mut stream, theirs) = UnixStream::pair()?;
+    Command::new(program)
+        .arg("stand-in")
+        .process_group(0)
+        .stdin(OwnedFd::from(theirs))
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()?;
+    stream.set_read_timeout(ANSWER_TIME)?;
+    stream.set_write_timeout(ANSWER_TIME)?;
+    send(&stream, sockets)?;
+    stream.write_all(&serde_json::to_vec(duty)?)?;
+    stream.shutdown(Shutdown::Write)?;
+    stream.read_exact(&mut [0]).context("it does not answer")
+}
+
+/// A starting node process's connection to the stand-in, which goes on if this is dropped.
+pub struct StandIn {
+    stream: UnixStream,
+    sockets: Sockets,
+}
+
+impl StandIn {
+    pub fn find(paths: &Paths) -> Option<StandIn> {
+        let stream = UnixStream::connect(super::socket_path(paths)).ok()?;
+        stream.set_read_timeout(ANSWER_TIME).ok()?;
+        Some(StandIn { sockets: receive(&stream).ok()?, stream })
+    }
+
+    /// Ends it, and waits until it no longer reads from the sockets.
+    pub fn relieve(mut self) -> Sockets {
+        let _ = self.stream.write_all(&[0]).and_then(|()| self.stream.read_to_end(&mut Vec::new()));
+        self.sockets
+    }
+}
+
+pub(super) fn send(stream: &UnixStream, sockets: &Sockets) -> io::Result<()> {
+    let descriptors: Vec<_> = sockets.iter().map(AsFd::as_fd).collect();
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(LINKS))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    control.push(SendAncillaryMessage::ScmRights(&descriptors));
+    sendmsg(stream, &[IoSlice::new(&[0])], &mut control, SendFlags::NOSIGNAL)?;
+    Ok(())
+}
+
+pub(super) fn receive(stream: &UnixStream) -> io::Result<Sockets> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(LINKS))];
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    recvmsg(stream, &mut [IoSliceMut::new(&mut [0])], &mut control, RecvFlags::CMSG_CLOEXEC)?;
+    let mut sockets = Sockets::new();
+    for message in control.drain() {
+        if let RecvAncillaryMessage::ScmRights(descriptors) = message {
+            sockets.extend(descriptors.map(|descriptor| Arc::new(descriptor.into())));
+        }
+    }
+    Ok(sockets)
+}
+
+#[test]
+fn the_port_is_never_free() {
+    let sockets = vec![Arc::new(UdpSocket::bind("127.0.0.1:0").unwrap())];
+    let (address, (one, other)) = (sockets[0].local_addr().unwrap(), UnixStream::pair().unwrap());
+    send(&one, &sockets).unwrap();
+    drop(sockets);
+    assert!(UdpSocket::bind(address).is_err());
+    assert_eq!(receive(&other).unwrap()[0].local_addr().unwrap(), address);
+}

@@ -1,0 +1,70 @@
+//! The heartbeats of a detached node, which a small process sends while the core is away.
+//!
+//! They name a protocol version that no node speaks, so the sender is in no view and counts for no quorum.
+//! Every member notes when they end, because it may become the DC.
+
+use super::Cluster;
+use crate::format::Versions;
+use crate::heartbeat::{Beacon, Connectivity, Heartbeat};
+use crate::{Config, Incarnation, NodeId};
+use std::collections::BTreeMap;
+
+/// Beyond the usual silence, for the change from the stand-in to the new core.
+const GRACE_MS: u64 = 2000;
+const SPEAKS_NONE: Versions = Versions(u16::MAX, u16::MAX);
+
+impl Heartbeat {
+    /// `config` has an incarnation between those of the last node process and the next.
+    pub fn of_stand_in(config: &Config) -> Heartbeat {
+        Heartbeat::new(&Config { speaks: SPEAKS_NONE, ..config.clone() })
+    }
+}
+
+impl Beacon {
+    /// Announces that the stand-in ends although the machine is up.
+    pub fn last_of_stand_in(config: &Config) -> Beacon {
+        Beacon { speaks: SPEAKS_NONE, broken: true, ..Beacon::first(config) }
+    }
+
+    pub(crate) fn is_of_stand_in(&self) -> bool {
+        self.speaks == SPEAKS_NONE
+    }
+}
+
+#[derive(Default)]
+pub(super) struct StandIns(BTreeMap<NodeId, StandIn>);
+
+struct StandIn {
+    incarnation: Incarnation,
+    /// It does not follow a new corosync.conf, whose links may differ.
+    corosync: u64,
+    silent_since: Option<u64>,
+}
+
+impl StandIns {
+    pub fn update(&mut self, net: &Connectivity, now: u64) {
+        for (id, row) in net.rows.iter().filter(|(_, row)| row.beacon.is_of_stand_in()) {
+            let (incarnation, corosync) = (row.beacon.incarnation, row.beacon.corosync);
+            match row.beacon.broken {
+                true => self.0.remove(id),
+                false => self.0.insert(*id, StandIn { incarnation, corosync, silent_since: None }),
+            };
+        }
+        for (id, stand_in) in &mut self.0 {
+            stand_in.silent_since =
+                (!net.rows.contains_key(id)).then(|| stand_in.silent_since.unwrap_or(now));
+        }
+    }
+}
+
+impl Cluster<'_> {
+    /// When a node that detached in this incarnation counts as lost, if it has sent heartbeats and no longer does.
+    /// Without quorum, it may be this node that is cut off.
+    pub fn stand_in_lost_at(&self, id: NodeId, incarnation: Incarnation) -> Option<u64> {
+        let stand_in = self.membership.peers.stand_ins.0.get(&id)?;
+        let counts = self.quorate()
+            && stand_in.incarnation > incarnation
+            && stand_in.corosync == self.config.corosync.version;
+        Some(stand_in.silent_since.filter(|_| counts)?.max(self.installed_at()) + GRACE_MS)
+    }
+}
