@@ -19,6 +19,7 @@ mod operating;
 mod package;
 mod peers_read_our_cib;
 mod plans;
+mod power_check;
 mod redis;
 mod rest;
 mod secrets;
