@@ -21,6 +21,7 @@ pub type Opt = (char, &'static str, Arg);
 
 /// Anywhere on a command line, it replaces what the other options ask for.
 pub const VERSION: Opt = ('$', "version", Arg::No);
+const TEXT_FANCY: Opt = ('\0', "text-fancy", Arg::No);
 
 /// What was given, by long name, in the order of the command line.
 #[derive(Debug, Default)]
@@ -33,6 +34,9 @@ pub struct Args {
 
 impl Args {
     pub fn parse(table: &[Opt], words: &[String]) -> Result<Args, Problem> {
+        // Pacemaker 2 has it wherever there are output formats. It only adds bullets to lists.
+        let lacks_fancy = table.iter().any(|option| option.1 == "output-as") && !table.contains(&TEXT_FANCY);
+        let table = &[table, lacks_fancy.then_some(TEXT_FANCY).as_slice()].concat();
         let matches = command(table).try_get_matches_from(words).map_err(|error| problem(&error, table))?;
         let mut placed = BTreeMap::new();
         for (_, name, takes) in table {

@@ -53,6 +53,7 @@ Query and change cluster options and node attributes.
 SECTION: crm_config, rsc_defaults, op_defaults, nodes, status";
 
 /// What a command line asks for.
+#[derive(Clone)]
 struct Wish {
     place: Place,
     name: Option<String>,
@@ -158,15 +159,19 @@ fn name(args: &Args) -> Result<Option<String>, Problem> {
 fn place(args: &Args, store: &mut Store) -> Result<Place, Problem> {
     let utilization = args.has("utilization");
     let transient = match args.value("lifetime") {
-        Some("reboot") => Some(true),
-        Some("forever") => Some(false),
+        Some("reboot" | "status") => Some(true),
+        Some("forever" | "nodes") => Some(false),
         Some(other) => {
             let text = format!("'{other}' is not a valid lifetime, use 'reboot' or 'forever'");
             return Err(Problem::new(Exit::Protocol, text));
         }
         None => None,
     };
-    let section = args.value("type");
+    let section = match args.value("type") {
+        Some("reboot") => Some("status"),
+        Some("forever") => Some("nodes"),
+        other => other,
+    };
     match section {
         Some("crm_config") => return Ok(Place::Options("crm_config")),
         Some("rsc_defaults") => return Ok(Place::Options("rsc_defaults")),
@@ -210,7 +215,21 @@ fn needed_name(wish: &Wish) -> Result<&str, Problem> {
     wish.name.as_deref().ok_or_else(|| Problem::usage("the name of the attribute is needed (-n NAME)"))
 }
 
+/// Runs `change` for each attribute that matches the pattern.
+fn for_each_match(store: &mut Store, wish: &Wish, change: impl Fn(&mut Store, &Wish) -> Outcome) -> Outcome {
+    let cib = store.cib()?;
+    check_node(&cib, &wish.place)?;
+    // Those with `#` are the cluster's own.
+    for found in wish.find(&cib).into_iter().filter(|found| !found.name.starts_with('#')) {
+        change(store, &Wish { name: Some(found.name), pattern: None, ..wish.clone() })?;
+    }
+    Ok(Exit::Ok)
+}
+
 fn update(store: &mut Store, wish: &Wish, value: &str) -> Outcome {
+    if wish.pattern.is_some() {
+        return for_each_match(store, wish, |store, one| update(store, one, value));
+    }
     let name = needed_name(wish)?;
     if let Place::Transient { node } = &wish.place
         && !store.is_file()
@@ -258,6 +277,9 @@ fn update(store: &mut Store, wish: &Wish, value: &str) -> Outcome {
 }
 
 fn delete(store: &mut Store, wish: &Wish) -> Outcome {
+    if wish.pattern.is_some() && matches!(wish.place, Place::Transient { .. }) && !store.is_file() {
+        return for_each_match(store, wish, delete);
+    }
     if let (Place::Transient { node }, Some(name), None) = (&wish.place, &wish.name, &wish.pattern)
         && !store.is_file()
     {

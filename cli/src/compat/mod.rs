@@ -32,6 +32,7 @@ mod install;
 mod iso8601;
 mod meatclient;
 mod option_lists;
+mod output_to;
 mod stonith_admin;
 pub mod store;
 mod tickets;
@@ -134,6 +135,13 @@ fn by_word(words: &[String]) -> u8 {
 /// All of Pacemaker's tools answer these alike; pcs and agents find out by them what a tool can do.
 fn call(name: &str, tool: Tool, words: &[String]) -> u8 {
     let is_of_family = name.contains('_') || matches!(name, "cibadmin" | "crmadmin" | "iso8601");
+    // These two replace the file themselves, whole.
+    if is_of_family
+        && !matches!(name, "crm_mon" | "crm_simulate")
+        && let Err(problem) = output_to::redirect(words)
+    {
+        return finish(name, words, Err(problem));
+    }
     let outcome = match words {
         [word] if is_of_family && (word == "--version" || word == "-$") => version(),
         [word] if is_of_family && (word == "-h" || word.starts_with("--help-")) => {

@@ -22,6 +22,10 @@ pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
     let [id] = words else {
         return Err(Failure::Message(format!("You must specify a resource to debug-{action}")));
     };
+    run_agent(context, id, action, None)
+}
+
+pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Option<&str>) -> Done {
     let all = configured(context)?;
     if is_stonith(&all, id) {
         return Err(Failure::message("This command does not accept stonith resources."));
@@ -43,6 +47,9 @@ pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
     let paths = Paths::from_env();
     let temporary = paths.at("/run/resource-agents");
     let mut surroundings = Surroundings::find(&paths.run(), &paths.log(), temporary, paths.root());
+    surroundings
+        .environment
+        .extend(check_level.map(|level| ("OCF_CHECK_LEVEL".to_owned(), level.to_owned())));
     let full = context.options.has("--full");
     if full {
         // The shell library of resource-agents then prints each command that the agent runs.
@@ -68,8 +75,12 @@ pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
         End::Missing(text) | End::Denied(text) | End::NotStarted(text) => (5, text.clone()),
     };
     // As crm_resource calls it.
-    let word = if action == "monitor" { "check" } else { action };
-    context.line(format!("Operation force-{word} for {id} ({agent}) returned {code} ({meaning})"));
+    let word = match action {
+        "monitor" => "force-check".to_owned(),
+        "validate-all" => "validate".to_owned(),
+        _ => format!("force-{action}"),
+    };
+    context.line(format!("Operation {word} for {id} ({agent}) returned {code} ({meaning})"));
     if full {
         for (name, value) in &options {
             context.line(format!(" >  option: {name}={value}"));

@@ -6,7 +6,7 @@ mod clone;
 pub mod config;
 mod configured;
 mod create;
-mod debug;
+pub mod debug;
 pub mod defaults;
 pub mod describe;
 pub mod failcount;

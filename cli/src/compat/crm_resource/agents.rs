@@ -49,7 +49,9 @@ pub fn answer_about(args: &Args, words: &[String]) -> Option<Outcome> {
     if let Some(agent) = one("show-metadata") {
         return Some(metadata(words, agent));
     }
-    if ["class", "agent", "provider", "option", "validate"].iter().any(|name| args.has(name)) {
+    if ["class", "agent", "provider", "option"].iter().any(|name| args.has(name))
+        || (args.has("validate") && !args.has("resource"))
+    {
         return Some(validate(args, words));
     }
     None

@@ -9,6 +9,9 @@ mod settings;
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
+use crate::commands::resource::debug::run_agent;
+use crate::context::Context;
+use crate::options::Options;
 use rhapsody_api::core::{REPORT_FAILURE, Request};
 use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_status::Status;
@@ -46,7 +49,7 @@ const OPTIONS: &[Opt] = &[
     ('\0', "restart", Arg::No),
     ('\0', "force-start", Arg::No),
     ('\0', "force-stop", Arg::No),
-    ('\0', "force-check", Arg::No),
+    ('\0', "force-check", Arg::Maybe),
     ('\0', "force-promote", Arg::No),
     ('\0', "force-demote", Arg::No),
     ('\0', "wait", Arg::No),
@@ -74,7 +77,7 @@ const OPTIONS: &[Opt] = &[
     ('\0', "list-ocf-alternatives", Arg::Yes),
     ('\0', "list-standards", Arg::No),
     ('\0', "show-metadata", Arg::Yes),
-    ('\0', "validate", Arg::No),
+    ('\0', "validate", Arg::Maybe),
     ('\0', "class", Arg::Yes),
     ('\0', "provider", Arg::Yes),
     ('\0', "agent", Arg::Yes),
@@ -114,6 +117,7 @@ const COMMANDS: &[&str] = &[
     "force-check",
     "force-promote",
     "force-demote",
+    "validate",
     "wait",
 ];
 
@@ -135,7 +139,8 @@ Agents:
     --list-agents=STANDARD[:PROVIDER]   --show-metadata=AGENT   --list-standards
     --list-ocf-providers   --list-ocf-alternatives=TYPE   --list-options=primitive|fencing [--all]
     --validate --class CLASS [--provider PROVIDER] --agent TYPE [--option NAME=VALUE]...
-    -r RESOURCE   --force-start | --force-stop | --force-check | --force-promote | --force-demote
+    -r RESOURCE   --force-start | --force-stop | --force-promote | --force-demote
+                  | --force-check[=LEVEL] | --validate[=LEVEL]
                   (runs the agent on this node, whatever the cluster thinks of it)
 What has happened to it:
     -C, --cleanup | -R, --refresh [-r RESOURCE] [-N NODE] [-n OPERATION [-I INTERVAL]] [--force]
@@ -225,11 +230,12 @@ pub fn run(words: &[String]) -> Outcome {
         "clear" => placing::clear(&mut call),
         "fail" => fail(&mut call, &cib),
         "restart" => restart(&call),
-        "force-start" => by_hand(&call, "debug-start"),
-        "force-stop" => by_hand(&call, "debug-stop"),
-        "force-check" => by_hand(&call, "debug-monitor"),
-        "force-promote" => by_hand(&call, "debug-promote"),
-        "force-demote" => by_hand(&call, "debug-demote"),
+        "force-start" => by_hand(&call, "start"),
+        "force-stop" => by_hand(&call, "stop"),
+        "force-check" => by_hand(&call, "monitor"),
+        "force-promote" => by_hand(&call, "promote"),
+        "force-demote" => by_hand(&call, "demote"),
+        "validate" => by_hand(&call, "validate-all"),
         other => Err(Problem::not_there_yet(&format!("--{other}"))),
     }
 }
@@ -242,9 +248,15 @@ fn command(call: &Call, words: Vec<String>) -> Result<u8, Problem> {
     Ok(crate::run(words))
 }
 
-fn by_hand(call: &Call, verb: &str) -> Outcome {
-    let words = ["resource", verb, call.resource()?].map(str::to_owned);
-    Ok(Exit::of_agent(command(call, words.to_vec())?))
+fn by_hand(call: &Call, action: &str) -> Outcome {
+    let options = match &call.store {
+        Store::File(path) => vec!["-f".to_owned(), path.to_string_lossy().into_owned()],
+        _ => Vec::new(),
+    };
+    let mut context = Context::new(Options::parse(options).map_err(Problem::usage)?.0);
+    let level = call.args.value("force-check").or(call.args.value("validate"));
+    let done = run_agent(&mut context, call.resource()?, action, level).and(context.flush());
+    Ok(done.map_or_else(|failure| Exit::of_agent(failure.tell()), |()| Exit::Ok))
 }
 
 /// Reports a failure that no operation has found; the cluster recovers the resource.
