@@ -34,6 +34,10 @@ fn read(command: &str, words: &[String], known: &[(&str, &str)]) -> Result<Given
             Some((option, value)) if option.starts_with("--") => (option, Some(value.to_owned())),
             _ => (word.as_str(), None),
         };
+        // Progress is brief anyway, and no ssh key is ever written.
+        if matches!(option, "-q" | "--quiet" | "--no-overwrite-sshkey") {
+            continue;
+        }
         let found = known.iter().find(|(short, long)| option == *short || option == *long);
         let Some((_, long)) = found else {
             let all: Vec<String> = known.iter().map(|(short, long)| format!("{short} {long}")).collect();

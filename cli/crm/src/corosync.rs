@@ -11,7 +11,7 @@ pub static LEVEL: Level =
 
 static COMMANDS: [Command; 13] = [
     command("show", (0, 0), "", "the file", ours),
-    command("status", (0, 1), "[ring|quorum]", "links and quorum", ours),
+    command("status", (0, 1), "[ring|quorum|qdevice|qnetd]", "links, quorum or the quorum device", status),
     command("reload", (0, 0), "", "let all nodes read the file again", ours),
     command("get", (1, 1), "<path>", "a value of the file: totem.token", ours),
     command("set", (2, 2), "<path> <value>", "change a value of the file, on all nodes", ours),
@@ -24,6 +24,14 @@ static COMMANDS: [Command; 13] = [
     command("link", (0, MANY), "{add|remove|update} ...", "links between nodes", link),
     command("log", (0, 0), "", "the log", log),
 ];
+
+fn status(shell: &mut Shell, words: &[String]) -> Done {
+    match words.get(1).map(String::as_str) {
+        Some("quorum") => run(shell, &["quorum", "status"], &[]),
+        Some("qdevice" | "qnetd") => run(shell, &["quorum", "device", "status", "--full"], &[]),
+        _ => run(shell, &["status", "links"], &[]),
+    }
+}
 
 /// `diff [--checksum] [<node> ...]`: of all nodes where none is named; of one, compared with this one.
 fn diff(shell: &mut Shell, words: &[String]) -> Done {

@@ -56,7 +56,14 @@ static OF_CLUSTER: [Command; 16] = [
         "make this host a node of a cluster",
         bootstrap::join,
     ),
-    command("remove", (1, MANY), "<node> ...", "remove nodes from the cluster", ours).once(&["delete"]),
+    command(
+        "remove",
+        (1, MANY),
+        "[-y] [-F] {[-c] <node> ...|--qdevice}",
+        "remove nodes or the quorum device",
+        remove,
+    )
+    .once(&["delete"]),
     command("rename", (1, 1), "<name>", "rename the cluster", ours),
     command("copy", (1, MANY), "<file> [<node> ...]", "copy a file to other nodes by ssh", remote::copy),
     command(
@@ -119,7 +126,7 @@ const ROWS: &[Row] = &[
     ("enable", &["cluster", "enable"]),
     ("disable", &["cluster", "disable"]),
     ("wait_for_startup", &["status", "wait"]),
-    ("remove", &["cluster", "node", "remove"]),
+    ("status", &["cluster", "status"]),
     ("rename", &["cluster", "rename"]),
     ("show", &["cluster", "corosync"]),
     ("reload", &["cluster", "reload", "corosync"]),
@@ -150,13 +157,6 @@ pub fn of_cluster(shell: &Shell) -> Done {
 
 pub fn ours(shell: &mut Shell, words: &[String]) -> Done {
     let level = shell.path.last().map_or("", |level| level.name);
-    if words[0] == "status" {
-        return match (level, words.get(1).map(String::as_str)) {
-            ("cluster", _) => run(shell, &["cluster", "status"], &[]),
-            (_, Some("quorum")) => run(shell, &["quorum", "status"], &[]),
-            _ => run(shell, &["status", "links"], &[]),
-        };
-    }
     if level == "history" {
         of_cluster(shell)?;
     }
@@ -206,6 +206,19 @@ fn stop(shell: &mut Shell, words: &[String]) -> Done {
     let mut rest = words[1..].to_vec();
     rest.extend(shell.settings.force.then(|| "--force".to_owned()));
     run(shell, &["cluster", "stop"], &rest)
+}
+
+fn remove(shell: &mut Shell, words: &[String]) -> Done {
+    let (mut what, mut rest) = (["cluster", "node", "remove"], Vec::new());
+    for word in &words[1..] {
+        match word.as_str() {
+            "-c" | "--cluster-node" | "-y" | "--yes" | "-q" | "--quiet" => {}
+            "-F" => rest.push("--force".to_owned()),
+            "--qdevice" => what = ["quorum", "device", "remove"],
+            word => rest.push(word.trim_start_matches("--cluster-node=").to_owned()),
+        }
+    }
+    run(shell, &what, &rest)
 }
 
 fn restart(shell: &mut Shell, words: &[String]) -> Done {

@@ -56,7 +56,7 @@ pub static ROOT: Level = Level {
             report::run,
         ),
         command("status", (0, MANY), "[<option> ...]", "the state of nodes and resources", status::run),
-        command("verify", (0, 0), "", "what is wrong with the configuration", configure::verify_live),
+        command("verify", (0, 1), "[scores]", "what is wrong with the configuration", configure::verify_live),
     ],
     levels: &[
         &elsewhere::CIB,

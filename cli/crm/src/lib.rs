@@ -118,7 +118,7 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
             // Nothing more is told than otherwise.
             "-d" | "--debug" | "-R" | "--regression-tests" | "-n" | "--no" => {}
             "-D" | "--display" | "-o" | "--opt" => _ = value(),
-            "-H" | "--history" => given.report = value(),
+            "-H" | "--history" => given.report = value().filter(|source| source != "live"),
             "-f" | "--file" => given.script = value(),
             "-c" | "--cib" => given.cib = value(),
             "--complete" => given.completing = true,

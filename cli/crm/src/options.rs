@@ -30,17 +30,22 @@ static COMMANDS: [Command; 15] = [
     command("wait", (1, 1), "yes|no", "wait until the cluster has done what was asked", by_name),
 ];
 
+/// crmsh also names one with the section of its file.
+fn preference(word: &str) -> String {
+    word.strip_prefix("core.").unwrap_or(word).replace('_', "-")
+}
+
 fn show(shell: &mut Shell, words: &[String]) -> Done {
-    for (name, _, about) in
-        NAMES.iter().filter(|(name, _, _)| words.get(1).is_none_or(|wanted| wanted == name))
-    {
+    for (name, _, about) in NAMES.iter().filter(|(name, _, _)| {
+        words.get(1).is_none_or(|wanted| wanted == "all" || preference(wanted) == *name)
+    }) {
         say::line(format!("{name:<18}\"{}\"  {about}", shell.settings.get(name)));
     }
     Ok(())
 }
 
 fn set(shell: &mut Shell, words: &[String]) -> Done {
-    let name = words[1].replace('_', "-");
+    let name = preference(&words[1]);
     if !NAMES.iter().any(|(known, _, _)| *known == name) {
         return Err(format!("options.set: {name} is not a preference; 'show' lists them").into());
     }

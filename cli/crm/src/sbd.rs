@@ -152,6 +152,8 @@ fn steps_for_disks(mut sbd: Sbd, verb: &str, disks: &[String]) -> Result<Steps, 
 
 fn enable(sbd: &Sbd) -> Vec<String> {
     let mut words = vec!["enable".to_owned()];
+    // They stay as they were accepted when sbd was enabled.
+    words.extend((!sbd.watchdogs.is_empty()).then(|| "--no-watchdog-validation".to_owned()));
     words.extend(sbd.watchdogs.iter().map(|(node, path)| format!("watchdog={path}@{node}")));
     words.extend(sbd.disks.iter().map(|disk| format!("device={disk}")));
     words
@@ -204,7 +206,10 @@ fn a_change_keeps_the_rest_and_never_formats_a_disk_in_use() {
     let disks = |verb, disk: &str| steps_for_disks(sbd(true), verb, &[disk.into()]).map(lines);
     assert_eq!(
         disks("add", "/b").unwrap(),
-        ["device setup --force device=/b loop-timeout=3", "enable watchdog=/w@n1 device=/a device=/b"]
+        [
+            "device setup --force device=/b loop-timeout=3",
+            "enable --no-watchdog-validation watchdog=/w@n1 device=/a device=/b"
+        ]
     );
     assert!(disks("add", "/a").is_err() && disks("remove", "/a").is_err() && disks("remove", "/b").is_err());
 }

@@ -9,8 +9,14 @@ use rhapsody_cib::{Cib, patch};
 use std::path::PathBuf;
 
 pub static COMMANDS: [Command; 8] = [
-    command("new", (1, 3), "<name> [empty] [force]", "copy the configuration, and use the copy", new),
-    command("use", (0, 1), "[<name>]", "act on a copy, or on the cluster again", use_copy),
+    command(
+        "new",
+        (1, 4),
+        "<name> [withstatus] [empty] [force]",
+        "copy the configuration, and use the copy",
+        new,
+    ),
+    command("use", (0, 2), "[<name>] [withstatus]", "act on a copy, or on the cluster again", use_copy),
     command("list", (0, 0), "", "copies there are", list),
     command("delete", (1, 1), "<name>", "delete a copy", delete),
     command("reset", (1, 1), "<name>", "copy the configuration again", reset),
@@ -55,7 +61,7 @@ fn live(shell: &mut Shell) -> Result<Cib, Failure> {
 
 fn new(shell: &mut Shell, words: &[String]) -> Done {
     let name = &words[1];
-    let has = |word: &str| words[2..].iter().any(|given| given == word);
+    let has = |word: &str| words[2..].iter().any(|given| given.trim_start_matches("--") == word);
     if path(name)?.exists() && !has("force") && !shell.settings.force {
         return Err(format!("A copy '{name}' already exists; 'new {name} force' replaces it").into());
     }
@@ -68,7 +74,7 @@ fn new(shell: &mut Shell, words: &[String]) -> Done {
 
 fn use_copy(shell: &mut Shell, words: &[String]) -> Done {
     match words.get(1).map(String::as_str) {
-        None | Some("live") => shell.host.act_on(None),
+        None | Some("live" | "withstatus") => shell.host.act_on(None),
         Some(name) => {
             let path = existing(name)?;
             shell.host.act_on(Some(&path));

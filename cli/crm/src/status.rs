@@ -3,7 +3,7 @@
 use crate::shell::{Done, Shell, code};
 
 /// Words of crm and the options that they are.
-const OPTIONS: [(&str, &[&str]); 13] = [
+const OPTIONS: [(&str, &[&str]); 14] = [
     ("bynode", &["-n"]),
     ("inactive", &["-r"]),
     ("ops", &["-o"]),
@@ -12,6 +12,7 @@ const OPTIONS: [(&str, &[&str]); 13] = [
     ("attributes", &["-A"]),
     ("tickets", &["-c"]),
     ("verbose", &["-V"]),
+    ("quiet", &["-Q"]),
     ("noheaders", &["-D"]),
     ("detail", &["-R"]),
     ("brief", &["-b"]),

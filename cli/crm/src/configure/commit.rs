@@ -119,7 +119,8 @@ pub fn verify(shell: &mut Shell, _: &[String]) -> Done {
 
 /// The same without going to `configure`.
 pub fn verify_live(shell: &mut Shell, words: &[String]) -> Done {
-    let done = verify(shell, words);
+    let done = verify(shell, words)
+        .and_then(|()| if words.len() > 1 { super::simulate::run(shell, words) } else { Ok(()) });
     shell.work = None;
     done
 }

@@ -5,7 +5,7 @@ use crate::language::{CHILD, Fragment, Kind, is_child};
 use crate::script;
 use crate::shell::{Done, Failure, Shell};
 use crate::work::{Object, name_of, objects};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, Document};
 use rhapsody_text::input;
 use rustc_hash::FxHashSet;
 
@@ -34,7 +34,9 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
         let named = |kind, name: &str| {
             names.contains(&(kind, None)) || names.contains(&(kind, Some(name.to_owned())))
         };
+        let mut acls = None;
         if method == "replace" {
+            acls = work.cib.section("acls").map(|section| work.cib.extract(section));
             work.erase();
         } else if method == "push" {
             let gone = objects(&work.cib)
@@ -45,8 +47,25 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
             work.delete(&gone.iter().map(String::as_str).collect::<Vec<_>>());
         }
         work.update(fragments, false)
+            .inspect(|_| acls.iter().for_each(|acls| restore_groups(&mut work.cib, acls)))
     })?;
     Ok(())
+}
+
+/// The language has no words for the groups of ACLs, so they outlive a replacement, with the roles that still exist.
+fn restore_groups(cib: &mut Cib, acls: &Document) {
+    for group in acls.children_named(acls.root(), "acl_group") {
+        let section = cib.section_mut("acls");
+        let copy = cib.copy_from(section, usize::MAX, acls, group);
+        for role in cib.children(copy).collect::<Vec<_>>() {
+            if !cib
+                .children_named(section, "acl_role")
+                .any(|known| cib.attr(known, "id") == cib.attr(role, "id"))
+            {
+                cib.remove(role);
+            }
+        }
+    }
 }
 
 /// Reads commands that define objects; all of them, or none.

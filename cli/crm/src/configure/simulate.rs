@@ -38,6 +38,12 @@ pub fn graph(shell: &mut Shell, words: &[String]) -> Done {
         }
         return on_copy(shell, &["-S", "-Q", "-D", file]);
     };
+    if file == "dot" || file == "exportsettings" {
+        return Err(format!(
+            "'graph {file}' is not supported; 'graph dot <file>' writes the graph to a file"
+        )
+        .into());
+    }
     on_copy(shell, &["-S", "-Q", "-D", file])
 }
 

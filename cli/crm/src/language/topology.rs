@@ -6,7 +6,9 @@ use super::line::Line;
 use super::words::{Syntax, Words};
 use super::{Page, Scene};
 use rhapsody_xml::{Document, Element};
+use std::collections::HashMap;
 
+#[derive(Clone, PartialEq, Eq, Hash)]
 enum Target {
     Node(String),
     Pattern(String),
@@ -42,8 +44,12 @@ pub fn read(words: &mut Words, doc: &mut Document, scene: &Scene) -> Result<(), 
         targets.splice(0..0, everywhere);
     }
     let root = doc.root();
+    // A target that is named again gets further levels.
+    let mut last_index: HashMap<Target, usize> = HashMap::new();
     for (target, levels) in targets {
-        for (i, devices) in levels.into_iter().enumerate() {
+        let index = last_index.entry(target.clone()).or_default();
+        for devices in levels {
+            *index += 1;
             let e = doc.append(root, "fencing-level");
             match &target {
                 Target::Node(node) => doc.set_attr(e, "target", node),
@@ -53,7 +59,7 @@ pub fn read(words: &mut Words, doc: &mut Document, scene: &Scene) -> Result<(), 
                     doc.set_attr(e, "target-value", value);
                 }
             }
-            doc.set_attr(e, "index", &(i + 1).to_string());
+            doc.set_attr(e, "index", &index.to_string());
             doc.set_attr(e, "devices", devices);
         }
     }
