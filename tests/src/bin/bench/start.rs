@@ -14,7 +14,8 @@ start) : > "$state" ;;
 stop) exec rm -f "$state" ;;
 monitor) test -e "$state" || exit 7 ;;
 meta-data) echo '<resource-agent name="Touch"><version>1.0</version><parameters/><actions>
-<action name="start" timeout="60s"/><action name="stop" timeout="60s"/></actions></resource-agent>' ;;
+<action name="start" timeout="60s"/><action name="stop" timeout="60s"/>
+<action name="monitor" timeout="60s" interval="30s"/></actions></resource-agent>' ;;
 esac
 "#;
 /// Scripts that print numbers to add up: clock ticks with those of ended children, datagrams, and KiB.
