@@ -74,6 +74,10 @@ bench: build ## ours beside the peers where they are installed, as ratios (RUNS=
 conformance: programs ## scores by every yardstick that is beside this tree (ONLY='scheduler pcs tools crm live promises')
 	@tests/conformance $(BIN) $(SHARED)
 
+.PHONY: surface
+surface: programs ## each command and option in the installed manuals of pcs, crmsh and the tools, on both stacks (root; ONLY='^crm ')
+	@tests/surface/run $(BIN) '$(ONLY)'
+
 differential: ## the scheduler against Pacemaker 2.1 and 3.0 on generated clusters (CASES=300 SEED=1 SHOW=1 SHRINK=1)
 	@tests/setup/packages --only pacemaker-cli-utils
 	@tests/setup/pacemaker-3 target/pacemaker-3

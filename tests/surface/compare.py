@@ -21,7 +21,9 @@ REFUSAL = re.compile(
     re.MULTILINE,
 )
 # The originals' versions differ in the ids that they generate for these.
-GENERATED = re.compile(r"nvpair|.*_attributes|utilization|rule|.*expression|date_spec|duration|op|acl_permission|resource_set|fencing-level")
+GENERATED = re.compile(
+    r"nvpair|.*_attributes|utilization|rule|.*expression|date_spec|duration|op|acl_permission|resource_set|fencing-level"
+)
 SYNONYMS = {"0s": "0", "Master": "Promoted", "Slave": "Unpromoted"}
 
 
@@ -36,7 +38,9 @@ def facts(cib: str) -> set[str]:
             # A default, and a score that has no effect: pcs 0.11 writes only the second, and 0.12 the first.
             skipped += ["boolean-op"] * (child.get("boolean-op") == "and")
             skipped += ["score"] * (child.tag == "rule" and parent.tag == "meta_attributes")
-            own = [f"{name}={SYNONYMS.get(value, value)}" for name, value in sorted(child.items()) if name not in skipped]
+            own = [
+                f"{name}={SYNONYMS.get(value, value)}" for name, value in sorted(child.items()) if name not in skipped
+            ]
             if child in members and parent.tag != "resources":
                 own.append(f"#{members.index(child)}")
             if own or child.tag.startswith("select_"):
@@ -104,7 +108,11 @@ def main() -> int:
     args = parser.parse_intermixed_args()
     if not Path("/run/rhapsody-lab").exists():
         sys.exit("these commands must run in a lab node: use `make surface`")
-    sources = [list(manuals.pcs()), list(manuals.crm(lambda line: original(line.split(), args.cache).output)), list(manuals.tools())]
+    sources = [
+        list(manuals.pcs()),
+        list(manuals.crm(lambda line: original(line.split(), args.cache).output)),
+        list(manuals.tools()),
+    ]
     if min(map(len, sources)) < 300:
         sys.exit("a manual was not understood: it has too few commands")
     entries = documented()
@@ -113,7 +121,9 @@ def main() -> int:
     for line in dict.fromkeys(" ".join(line.split()) for source in sources for line in source):
         if not re.search(args.pattern, line):
             continue
-        verdict, detail = ("incomplete", "values.txt lacks a value") if re.search(r"<[\w |/-]*\w>", line) else judge(line, args)
+        verdict, detail = (
+            ("incomplete", "values.txt lacks a value") if re.search(r"<[\w |/-]*\w>", line) else judge(line, args)
+        )
         if verdict in ("refused", "different", "incomplete"):
             reasons = [entry for entry in entries if names(entry, line)]
             unused = [entry for entry in unused if entry not in reasons]
@@ -124,7 +134,9 @@ def main() -> int:
     for entry in [] if args.pattern or args.ours else unused:
         counts["FAILED"] += 1
         print(f"FAILED: docs/compatibility.md names `{' '.join(entry)}`, which does not differ")
-    print(f"surface: {counts.total()} command lines;", "; ".join(f"{n} {verdict}" for verdict, n in counts.most_common()))
+    print(
+        f"surface: {counts.total()} command lines;", "; ".join(f"{n} {verdict}" for verdict, n in counts.most_common())
+    )
     return int(counts["FAILED"] > 0)
 
 

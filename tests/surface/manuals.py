@@ -76,4 +76,6 @@ def tools() -> Iterator[str]:
             value = listed[1].replace(", ", "|") if listed else substitute(placeholder[1:], values)
             line = values.get(names[-1], "% $" if "help" not in spellings else "%")
             for name in names:
-                yield from expand(f"{tool} " + line.replace("$", values["COMMAND"]).replace("%", f"{name} {value}").replace("^", name))
+                yield from expand(
+                    f"{tool} " + line.replace("$", values["COMMAND"]).replace("%", f"{name} {value}").replace("^", name)
+                )

@@ -19,7 +19,10 @@ HERE = Path(__file__).parent
 WORK = Path("/run/surface")
 SECONDS_MAX = 120
 ENVIRONMENT = {
-    **{"PATH": "/usr/sbin:/usr/bin", "EDITOR": "true", "PAGER": "cat", "SHELL": "/bin/true"},
+    "PATH": "/usr/sbin:/usr/bin",
+    "EDITOR": "true",
+    "PAGER": "cat",
+    "SHELL": "/bin/true",
     **dict.fromkeys(["HOME", "CIB_shadow_dir", "TMPDIR"], str(WORK)),
 }
 # Loading takes most of their time, so they are loaded once and forked.
