@@ -71,7 +71,7 @@ fn a_hung_core_resets_its_node_but_a_crash_or_an_upgrade_does_not() {
     // Neither the feeder's death nor a program that waits for the device may postpone the reset.
     c.ok("n3", "grep -q '^watchdog /dev/watchdog fuse' /proc/mounts");
     signal(&c, "n3", "KILL", "watchdog/pid");
-    c.refused("n3", "sleep 1.5; printf . > /dev/watchdog", &["busy"]);
+    c.refused("n3", "sleep 1.5; printf . > /dev/watchdog || exit 1", &["busy"]);
     c.started_elsewhere("n1", "app", "n3");
     assert_eq!(powered(&c), [true, true, false]);
 

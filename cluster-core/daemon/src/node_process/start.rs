@@ -212,6 +212,7 @@ fn start_links(
         Box::new(sys::random_bytes),
     );
     let to_loop = to_loop.clone();
+    #[allow(clippy::result_large_err, reason = "the links keep what the queue has no room for")]
     let hear = move |heard| match to_loop.try_send(Happened::Heard(heard)) {
         Err(TrySendError::Full(Happened::Heard(heard))) => Err(heard),
         _ => Ok(()),
