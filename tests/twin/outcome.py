@@ -63,6 +63,9 @@ def worse(ours: Outcome, theirs: Outcome) -> Iterator[str]:
             yield f"{resource} is down"
         elif ours.promoted(resource) < promoted:
             yield f"{resource} is not promoted"
+        elif resource in theirs.twice:
+            # A stop that avoids the second copy is needed.
+            continue
         elif ours.stops.get(resource, 0) > theirs.stops.get(resource, 0):
             yield f"{resource} restarts needlessly"
         elif ours.demotions.get(resource, 0) > theirs.demotions.get(resource, 0):

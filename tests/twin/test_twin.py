@@ -32,7 +32,7 @@ class Verdicts(unittest.TestCase):
 
     def test_one_copy_is_enough_where_pacemaker_runs_two(self) -> None:
         doubled = Outcome({"app": {"n1": "Started", "n2": "Started"}}, twice=["app"])
-        self.assertEqual(list(worse(Outcome({"app": {"n1": "Started"}}), doubled)), [])
+        self.assertEqual(list(worse(Outcome({"app": {"n1": "Started"}}, stops={"app": 1}), doubled)), [])
         self.assertEqual(list(worse(Outcome({}), doubled)), ["app is down"])
 
     def test_another_node_is_different_but_not_worse(self) -> None:
