@@ -1,6 +1,6 @@
 //! `cargo run -p rhapsody-sim --example seed -- FROM [COUNT] [first]`: runs runs; of a single one it prints
 //! the log. With `first` they are drawn without the topics, as the runs of old are known.
-//! With `witness`, seeds without a quorum device are skipped, and likewise with `watchdogs`.
+//! With `witness`, seeds without a quorum device are skipped, and likewise with `watchdogs`, `consensus` and `slowness`.
 
 use rhapsody_sim::{Plan, run, tally::Tally};
 
@@ -15,8 +15,13 @@ fn main() {
     let begun = std::time::Instant::now();
     let only_witness = std::env::args().any(|a| a == "witness");
     let only_watchdogs = std::env::args().any(|a| a == "watchdogs");
+    let only_consensus = std::env::args().any(|a| a == "consensus");
+    let only_slowness = std::env::args().any(|a| a == "slowness");
     let is_wanted = |plan: Plan| {
-        (!only_witness || plan.quorum.device.is_some()) && (!only_watchdogs || plan.watchdogs.is_some())
+        (!only_consensus || plan.consensus_ms > 0)
+            && (!only_slowness || plan.acts.iter().any(|act| act.name == "L3"))
+            && (!only_witness || plan.quorum.device.is_some())
+            && (!only_watchdogs || plan.watchdogs.is_some())
     };
     for seed in (first..).filter(|seed| is_wanted(plan(*seed))).take(count as usize) {
         let report = run(seed, plan(seed), count == 1);

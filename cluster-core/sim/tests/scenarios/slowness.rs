@@ -52,10 +52,13 @@ fn members_stay_in_their_view_while_a_node_catches_up() {
 fn a_join_that_stalls_is_logged_and_holds_up_no_view() {
     let mut plan = healthy(3);
     rejoin(&mut plan, 8000, 10);
-    plan.act(7900, "the loop of n3 hangs", |world| world.machines[2].busy_until = Some(20_000));
+    plan.act(7900, "the loop of n3 hangs", |world| {
+        world.checks.hurt(Some(2), 20_000);
+        world.machines[2].busy_until = Some(20_000);
+    });
     plan.act(14_000, "the core of n2 crashes", |world| restart(world, 1));
     let report = reaches(Cover::LaggingJoinerLeftOut, plan);
-    assert_eq!(seen(&report, "n3 has not joined").len(), 1);
+    assert!(after(&report, 8.0, "n3 has not joined")[0] < 11.0);
     assert!((14.0..14.5).contains(&after(&report, 8.0, "view_installed")[0]));
 }
 
@@ -88,5 +91,27 @@ fn a_change_waits_for_stalled_disks() {
             change(&mut plan, 7000, asked, 10);
             passes(plan);
         }
+    }
+}
+
+#[test]
+fn a_fence_race_has_one_winner_with_consensus_and_beside_an_older_node() {
+    for seed in 1..=60 {
+        let mut plan =
+            Plan { consensus_ms: 1200, ..quiet(seed, 2, Rack::one(|device| device.slow_ms = 500)) };
+        let (m, gap) = (seed as usize % 2, 300 + seed * 97 % 1700);
+        match seed / 2 % 4 {
+            0 => cut_off(&mut plan, 12_000 - gap, gap),
+            1 => plan.act(12_000 - gap, "a pause", move |world| world.pause(m, gap, false)),
+            2 => plan.act(12_000 - gap, "one way", move |world| world.network.link(m, 1 - m).cut = true),
+            _ => plan.act(6000, "a downgrade", move |world| {
+                world.machines[m].speaks = rhapsody_node::format::Versions(1, 2);
+                restart(world, m);
+            }),
+        }
+        cut_off(&mut plan, 12_005 + seed * 37 % 600, 14_000);
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).len() == 1, "one is fenced")
+            .unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
 }
