@@ -25,7 +25,7 @@ pub type TransferId = (NodeId, u64);
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Step {
     /// What the sender has. The proposer begins with it, and the joining node answers with its own.
-    Summary { config: Stamp, known: Known },
+    Summary { config: Stamp, known: Known, promised: u64 },
     /// What the receiver's summary lacks.
     Base(#[serde(with = "serde_bytes")] Vec<u8>),
     /// The joining node has the proposer's base.
@@ -55,6 +55,7 @@ struct Transfer {
     received: Vec<u8>,
     /// The configuration, if both had it and so neither has sent it.
     common: Option<Stamp>,
+    peer_promised: u64,
     is_done: bool,
     has_stalled: bool,
 }
@@ -111,7 +112,13 @@ impl Membership {
         let transfer = Transfer { number: id.1, peer_incarnation, step_at, ..Transfer::default() };
         self.catch_up.transfers.insert(cx.ends_of(id.0, peer), transfer);
         let (config, known) = (cx.replica.committed().stamp.clone(), cx.status().known());
-        cx.send(peer, Message::CatchUp { id, step: Box::new(Step::Summary { config, known }) });
+        cx.send(
+            peer,
+            Message::CatchUp {
+                id,
+                step: Box::new(Step::Summary { config, known, promised: self.promised.counter }),
+            },
+        );
     }
 
     pub fn handle_catch_up(&mut self, cx: &mut Context, from: NodeId, id: TransferId, step: Step) {
@@ -124,7 +131,8 @@ impl Membership {
         transfer.step_at = cx.now.mono_ms;
         let held = cx.replica.committed();
         match step {
-            Step::Summary { config, known } => {
+            Step::Summary { config, known, promised } => {
+                transfer.peer_promised = promised;
                 transfer.common = Some(config).filter(|config| *config == held.stamp);
                 transfer.sent = format::write(&cx.facts_lacking_in(&known, is_joining));
                 if transfer.common.is_none() {
@@ -213,6 +221,12 @@ impl CatchUp {
     /// Whether this node has begun a transfer, and so has to propose the next view.
     pub fn is_led_by(&self, me: NodeId) -> bool {
         self.transfers.keys().any(|(proposer, _)| *proposer == me)
+    }
+
+    /// The highest view number that a joining member has promised. Its refusal would make all members flush twice.
+    pub fn promised_by(&self, me: NodeId, members: &Members) -> u64 {
+        let transfers = members.keys().filter_map(|id| self.transfers.get(&(me, *id)));
+        transfers.map(|transfer| transfer.peer_promised).max().unwrap_or(0)
     }
 
     pub fn has_failed(&self, joiner: NodeId) -> bool {

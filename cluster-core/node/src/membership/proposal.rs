@@ -12,6 +12,7 @@ impl Membership {
         let now = cx.now.mono_ms;
         self.leave_view(cx);
         let highest = self.net.rows.values().map(|r| r.beacon.view.0).max().unwrap_or(0);
+        let highest = highest.max(self.catch_up.promised_by(cx.me(), &members));
         let counter = (self.promised.counter.max(highest) + 1).max(self.witness.lowest_view());
         let view = ViewId { counter, proposer: cx.me() };
         self.promised = view;
