@@ -8,6 +8,9 @@ use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
 use crate::{Incarnation, NodeId};
 
+/// A device may act this long after its report. A node that was heard later still has failed for another reason.
+const LATE_ACTION_MS: u64 = 2_000;
+
 /// The last incarnation of a node that a transition wanted fenced.
 #[derive(Default)]
 pub(super) struct Round {
@@ -41,6 +44,8 @@ impl Fencer {
             let just_done = round.reported.filter(|(of, at, _)| {
                 *of < incarnation && now < at + 3 * token_ms + cx.net().consensus_ms + vote_ms
             });
+            let last_heard = cx.net().last_heard.get(&node).copied().unwrap_or(0);
+            let just_done = just_done.filter(|(_, at, _)| last_heard <= at + LATE_ACTION_MS);
             let took_ms = just_done.map(|(_, _, took_ms)| took_ms).or(at_work.map(|since| now - since));
             (round.incarnation, round.count) = (incarnation, took_ms.map_or(0, |_| round.count + 1));
             let times = round.count.checked_sub(2).map_or(0, |more| 1 << more.min(5));
