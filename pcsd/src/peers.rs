@@ -164,7 +164,7 @@ fn new_client(pin: Option<&str>) -> Result<(reqwest::Client, Seen), PeerError> {
         .redirect(reqwest::redirect::Policy::none())
         .connect_timeout(CONNECT_TIME)
         // No machine is off and on again within that: of a connection of its last life it knows nothing.
-        .pool_idle_timeout(Duration::from_secs(1))
+        .pool_idle_timeout(Duration::from_millis(200))
         .pool_max_idle_per_host(2)
         .build()
         .map_err(|error| failed(error.to_string()))?;
