@@ -75,6 +75,7 @@ mod tests {
     ];
 
     const SBD_VARIABLES: &str = "SBD_DELAY_START SBD_DEVICE SBD_OPTS SBD_PACEMAKER SBD_STARTMODE \
+                                 SBD_MOVE_TO_ROOT_CGROUP SBD_SYNC_RESOURCE_STARTUP \
                                  SBD_TIMEOUT_ACTION SBD_WATCHDOG_DEV SBD_WATCHDOG_TIMEOUT";
 
     fn sources(folder: &Path, found: &mut Vec<String>) {

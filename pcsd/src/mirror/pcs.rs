@@ -247,8 +247,10 @@ mod tests {
                 fs::write(&path, text).unwrap();
                 fs::File::open(path).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
             }
+            // As by a command that runs without the daemon.
+            App::new(paths.clone(), Settings::default()).unwrap();
             if !is_first {
-                App::new(paths.clone(), Settings::default()).unwrap();
+                assert!(files::remove(&paths.pcsd(crate::tls::NEVER_SERVED)).unwrap());
             }
             let (_, app) = start(&paths);
             assert_eq!(app.tls.pair().unwrap().0 == certificate, is_first);
