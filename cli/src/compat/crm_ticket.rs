@@ -124,6 +124,11 @@ pub fn run(words: &[String]) -> Outcome {
         return Err(Problem::new(Exit::NoSuch, "Could not modify ticket: No such device or address"));
     }
     tell(&mut store, ticket, Some(changes))?;
+    if !store.is_file() && rhapsody_engine::node_state::lacks_quorum(&cib) {
+        eprintln!(
+            "Warning: this partition has no quorum; the other nodes learn of the change when they rejoin"
+        );
+    }
     done(words)
 }
 

@@ -33,7 +33,14 @@ impl Controller {
             (_, Entry::Ticket { ticket, values: Some(values) })
                 if can_restrict && is_restriction(&values) =>
             {
-                Entry::TicketRestricted { ticket, values }
+                let entry = Entry::TicketRestricted { ticket, values };
+                if cx.status().nodes.values().any(|state| !state.member && state.has_active_service()) {
+                    cx.sequence(entry);
+                    let text = "the ticket is changed in this partition only; nodes outside of it were running \
+                                resources, and keep the ticket until they rejoin";
+                    return cx.answer(origin, Response::Error(CoreError::Refused { text: text.to_owned() }));
+                }
+                entry
             }
             (Some(error), _) => return cx.answer(origin, Response::Error(error)),
         };
