@@ -305,6 +305,18 @@ impl Reads<'_> {
         crate::replica::config::digest(&cib) == stamp.digest
     }
 
+    /// Absent nodes may hold an unacknowledged change that the only member that knew of it has lost in a power cut. Such a node skips
+    /// its reserved view numbers, and skipping as many epochs keeps the two changes from sharing a version. Not where
+    /// the higher version wins a merge.
+    fn epochs_to_skip(&self) -> u64 {
+        let nodes = self.config.corosync.nodes.len();
+        let view = self.view().filter(|view| view.members.len() < nodes && view.witness.is_none());
+        let view = view.filter(|_| nodes > 2 && self.quorate() && !self.ignores_quorum());
+        let views =
+            view.map(|view| view.id.counter.saturating_sub(self.replica.committed().stamp.made_in.counter));
+        views.filter(|views| *views >= crate::replica::disk::VIEWS_AHEAD / 2).unwrap_or(0)
+    }
+
     /// Raises the epoch and records the author.
     fn finish_cib(&self, cib: &mut Cib, user: Option<&str>, origin: Option<Origin>) {
         let before = &self.replica.committed().stamp;
@@ -312,7 +324,7 @@ impl Reads<'_> {
         let epoch = if asked.admin_epoch > before.admin_epoch {
             asked.epoch
         } else {
-            asked.epoch.max(before.epoch + 1)
+            asked.epoch.max(before.epoch + 1 + self.epochs_to_skip())
         };
         cib.set_version(Version::new(asked.admin_epoch.max(before.admin_epoch), epoch, 0));
         let root = cib.root();

@@ -14,7 +14,7 @@ pub const SLOW_MS: u64 = 2000;
 /// How long a change waits for disks that it cannot do without. Clients wait a minute for their answer.
 pub(crate) const STALL_MS: u64 = 50_000;
 /// How many view numbers each write reserves. After a power cut they count as promised.
-const VIEWS_AHEAD: u64 = 20;
+pub(crate) const VIEWS_AHEAD: u64 = 20;
 /// An attribute: the node cannot persist changes.
 pub(crate) const DISK_FAILING: &str = "#disk-refuses";
 /// A disk that refused is tried again after this.
