@@ -26,7 +26,12 @@ pub fn steps(steps: &mut Steps, there: &Resources, wanted: &Resources) -> Resour
             None => new.primitives.push(primitive.clone()),
         }
     }
+    let described = by_id(&wanted.primitives, |new| &new.id);
     for group in &wanted.groups {
+        let unknown = group.member_ids.iter().filter(|member| !described.contains_key(member));
+        steps.impossible.extend(unknown.map(|member| {
+            format!("group '{}' has the member '{member}', which is no primitive of the file", group.id)
+        }));
         match groups.get(&group.id).filter(|old| !gone.contains(&old.id)) {
             Some(old) => change_group(steps, old, group, &primitives, &gone),
             None => new.groups.push(group.clone()),
