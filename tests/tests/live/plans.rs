@@ -61,3 +61,16 @@ fn what_is_tried_changes_nothing_and_what_is_done_is_done_at_once() {
     let told = c.ok("n1", "printf 'resource ungroup g\\nresource delete b\\n' | rhapsody batch 2>&1");
     assert!(told.contains("Stopping resource 'b' before deleting"), "{told}");
 }
+
+#[test]
+fn a_removal_that_is_refused_for_an_unmanaged_resource_stops_nothing() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("refused-removal", 1, &[]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok("n1", "for r in a b; do rhapsody resource create $r ocf:heartbeat:Dummy --wait=60; done");
+    c.ok("n1", "rhapsody resource unmanage a");
+    c.refused("n1", "rhapsody resource delete a b", &["'a' cannot be removed"]);
+    assert!(!c.ok("n1", "cat /var/log/rhapsody/journal.jsonl").contains("b_stop_0"));
+}

@@ -36,6 +36,13 @@ pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Result<(), Stop> {
     if running.is_empty() {
         return Ok(());
     }
+    // Found out later, the refusal would have restarted all the others.
+    let status = rhapsody_status::Status::new(&trial.old, rhapsody_host::unix_seconds() as i64);
+    let stays = |id: &&String| status.find(id).iter().any(|resource| resource.active && !resource.managed);
+    let unmanaged: BTreeSet<String> = running.iter().filter(stays).cloned().collect();
+    if !unmanaged.is_empty() {
+        return Err(refuse(ctx, &trial.old, &unmanaged));
+    }
     ctx.info(messages::stopping_resources_before_deleting(&running));
     let kept = Kept::new(all(&trial.old, &trial.new));
     let left = kept.stop(ctx, &running, TIME).await?;
@@ -44,10 +51,12 @@ pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Result<(), Stop> {
     }
     // It is not removed, so nothing keeps it stopped any longer.
     kept.release(ctx).await?;
-    let cib = current(ctx).await?;
-    let nodes = left.iter().flat_map(|id| nodes_of(&cib, id, false)).collect();
-    let message = messages::cannot_remove_resources_not_stopped(&left, &nodes);
-    Err(ctx.fail(Report::error(message).forceable("FORCE")))
+    Err(refuse(ctx, &current(ctx).await?, &left))
+}
+
+fn refuse(ctx: &Ctx, cib: &Cib, active: &BTreeSet<String>) -> Stop {
+    let nodes = active.iter().flat_map(|id| nodes_of(cib, id, false)).collect();
+    ctx.fail(Report::error(messages::cannot_remove_resources_not_stopped(active, &nodes)).forceable("FORCE"))
 }
 
 /// These and all that is in them: a part may have been told to run.
