@@ -88,12 +88,12 @@ impl Cluster {
         self.ok("n1", &format!("rhapsody host auth {} -u hacluster -p rhapsody", self.hosts()));
     }
 
-    /// The embedded engine gets the shortest `consensus`, so that a test waits only `token` for each lost node.
+    /// The embedded engine gets the shortest `consensus` that Corosync accepts, so that a test waits only `token` for each lost node.
     pub fn set_up(&self, cluster_name: &str, options: &[&str]) {
         let options = match options.join(" ") {
             given if given.contains("pacemaker") || given.contains("consensus=") => given,
-            given if given.contains("totem ") => given.replace("totem ", "totem consensus=30 "),
-            given => given + " totem consensus=30",
+            given if given.contains("totem ") => given.replace("totem ", "totem consensus=50 "),
+            given => given + " totem consensus=50",
         };
         self.ok("n1", &format!("rhapsody cluster setup {cluster_name} {} {options}", self.hosts()));
     }
