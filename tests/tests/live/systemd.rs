@@ -223,7 +223,10 @@ fn units_are_the_clusters_while_it_runs_them() {
     });
     c.ok(&holder, "timeout 30 systemctl stop rhapsody-core && ! systemctl is-active work");
     if has("corosync") {
-        c.ok(&holder, "corosync && timeout 10 sh -c 'until ss -lnu | grep -q :5405; do sleep 0.1; done'");
+        c.ok(
+            &holder,
+            "/usr/sbin/corosync && timeout 10 sh -c 'until ss -lnu | grep -q :5405; do sleep 0.1; done'",
+        );
         c.refused(&holder, "timeout 30 rhapsody cluster start", &["is Corosync running?"]);
         c.ok(
             &holder,
