@@ -142,6 +142,7 @@ impl Duty {
             Sessions::new(id, incarnation, &self.cluster_name, peers, secret, Box::new(sys::random_bytes));
         let (token_ms, routing) = (corosync.token_ms, Routing::default());
         let (greeted, all_greeted) = sync_channel(1);
+        #[allow(clippy::result_large_err, reason = "a box would allocate on the real-time thread")]
         let links = Links::start(
             links::Setup { id, addresses, sessions, heartbeat, token_ms, routing, inherited },
             move |heard| {

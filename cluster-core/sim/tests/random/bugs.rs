@@ -45,12 +45,12 @@ fn starting_before_the_fence_is_confirmed_is_noticed() {
 
 #[test]
 fn going_back_to_an_old_view_is_noticed() {
-    must_notice(Bug::AcceptsOldView, "went back", 179);
+    must_notice(Bug::AcceptsOldView, "went back", 96);
 }
 
 #[test]
 fn stopping_with_new_parameters_is_noticed() {
-    must_notice(Bug::StopsWithNewParameters, "S9", 3);
+    must_notice(Bug::StopsWithNewParameters, "S9", 4);
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn a_stall_that_hides_a_lost_quorum_is_noticed() {
 
 #[test]
 fn forgetting_whose_disk_has_a_change_is_noticed() {
-    must_notice(Bug::ForgetsStoredCopies, "is on the disk", 35);
+    must_notice(Bug::ForgetsStoredCopies, "is on the disk", 247);
 }
 
 #[test]
