@@ -51,7 +51,7 @@ pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> D
     .await
 }
 
-/// After `quorum device update`: enrols the nodes again if the witness was set up anew, and so has another authority.
+/// After `quorum device update`: enrols the nodes again if the witness was reinstalled, and so has another authority.
 pub async fn renew_certificates(ctx: &Ctx, conf: &Conf, skip_offline: bool) -> Done {
     let Some(server) = certificate_authority(conf).filter(|_| qdevice::is_built_in(&ctx.app)) else {
         return Ok(());
