@@ -43,10 +43,13 @@ fn cores_find_each_other_and_notice_a_death() {
     for node in 1..=3 {
         until(|| (online(&cluster, node) == ["n1", "n2", "n3"]).then_some(()));
     }
-    let Response::Members { members, local, .. } = cluster.ask(1, Request::Members) else { panic!() };
+    // Another thread publishes the state of the links, so it can trail the view.
+    let (members, local) = until(|| match cluster.ask(1, Request::Members) {
+        Response::Members { members, local, .. } => (members[1].links == [true]).then_some((members, local)),
+        other => panic!("{other:?}"),
+    });
     assert_eq!(local, "n1");
     assert_eq!(members[1].addresses, [cluster.address(2)]);
-    assert_eq!(members[1].links, [true]);
 
     let version = settled_version(&cluster, 2);
     let mut events = cluster.client(1).events(0).unwrap();

@@ -202,7 +202,11 @@ impl Runner {
             Kind::Beat => {
                 // In front of the heartbeat: the links over which the peer hears us.
                 let Some((hears_us, beat)) = opened.body.split_first() else { return };
-                self.hears_us.insert(from, (*hears_us, now));
+                let before = self.hears_us.insert(from, (*hears_us, now));
+                if before.is_none_or(|(mask, _)| mask != *hears_us) {
+                    // This heartbeat can make the peer a member, which must not show with its links down.
+                    self.report_at = 0;
+                }
                 if !is_down {
                     self.setup.heartbeat.receive(now, from, beat);
                 }
