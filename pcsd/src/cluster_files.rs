@@ -94,7 +94,7 @@ impl Target<'_> {
         let mode = if self == Target::CorosyncConf { conf_mode(bytes) } else { self.mode() };
         files::write_whole(&path, bytes, mode).with_context(|| format!("cannot write {}", path.display()))?;
         if self == Target::CorosyncConf && current.is_none() {
-            copy_key_to_keyfile(app)?;
+            join(app)?;
         }
         if self == Target::PacemakerAuthkey {
             give_to_hacluster(&path);
@@ -105,6 +105,12 @@ impl Target<'_> {
 
 fn conf_mode(text: &[u8]) -> u32 {
     Conf::parse(&String::from_utf8_lossy(text)).map_or(0o644, |conf| conf.file_mode())
+}
+
+/// Completes a host that has received its first corosync.conf.
+fn join(app: &App) -> anyhow::Result<()> {
+    app.api_tokens.synchronize_again();
+    copy_key_to_keyfile(app)
 }
 
 /// A new node receives the key before the corosync.conf that says where the key belongs.
@@ -160,7 +166,7 @@ pub fn replace_corosync_conf(app: &App, text: &str, if_newer: bool) -> anyhow::R
     }
     files::write_whole(&path, text.as_bytes(), conf_mode(text.as_bytes()))
         .with_context(|| format!("cannot write {}", path.display()))?;
-    if is_first { copy_key_to_keyfile(app) } else { Ok(()) }
+    if is_first { join(app) } else { Ok(()) }
 }
 
 /// Tells the next start of the core which corosync.conf a command has made; `None`: hands have.

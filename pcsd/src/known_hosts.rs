@@ -88,12 +88,20 @@ impl KnownHosts {
 
     /// Remembers the certificate that a host showed at the first connection.
     pub fn pin(&self, name: &str, token: &str, fingerprint: &str) {
+        self.pin_if(name, fingerprint, |host| host.token == token && host.cert_sha256.is_none());
+    }
+
+    /// Replaces the pin of a node that has proved its new certificate. Every node learns that by itself, so the
+    /// version stays.
+    pub fn repin(&self, name: &str, fingerprint: &str) {
+        tracing::info!("{name} has a new certificate, {fingerprint}, and proved it with the cluster's key");
+        self.pin_if(name, fingerprint, |host| host.cert_sha256.as_deref() != Some(fingerprint));
+    }
+
+    fn pin_if(&self, name: &str, fingerprint: &str, applies: impl Fn(&Host) -> bool) {
         let _changing = self.changing.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         let Ok(mut file) = self.load() else { return };
-        if let Some(host) = file.known_hosts.get_mut(name)
-            && host.token == token
-            && host.cert_sha256.is_none()
-        {
+        if let Some(host) = file.known_hosts.get_mut(name).filter(|host| applies(host)) {
             host.cert_sha256 = Some(fingerprint.to_owned());
             if let Err(error) = self.write(&file) {
                 tracing::warn!("cannot remember the certificate of {name}: {error:#}");

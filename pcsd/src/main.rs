@@ -14,6 +14,7 @@ mod connection_limits;
 mod console;
 mod corosync;
 mod daemons;
+mod event_filter;
 mod event_stream;
 mod host_info;
 mod host_names;
@@ -152,7 +153,7 @@ fn serve() -> anyhow::Result<()> {
         tokio::spawn(app.engines.supervise());
         tokio::spawn(daemons::witness::supervise(app.paths.clone()));
         tokio::spawn(renewal::run(app.clone()));
-        tokio::spawn(commands::api_tokens::keep_synchronized(app.clone()));
+        tokio::spawn(auth::token_sync::keep_synchronized(app.clone()));
         tokio::spawn(secrets::keep_synchronized(app.clone()));
         commands::resource::undo_log::recover(&app);
         tokio::spawn(commands::permissions::keep_up(app.clone()));

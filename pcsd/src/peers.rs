@@ -1,7 +1,7 @@
-//! Requests to other hosts' pcsd: the certificate pinned, every wait bounded, all hosts in parallel.
+//! Requests to other hosts' pcsd: the certificate verified, every wait bounded, all hosts in parallel.
 
 use crate::app::App;
-use crate::auth::User;
+use crate::auth::{User, cluster_key};
 use crate::http;
 use crate::known_hosts::{Destination, Host};
 use base64::Engine as _;
@@ -9,7 +9,7 @@ use indexmap::IndexSet;
 use rhapsody_api::task::{TaskFinish, TaskResult};
 use rhapsody_api::{Message, messages};
 use rhapsody_ops::Call;
-use rhapsody_tls::Seen;
+use rhapsody_tls::{Seen, Trust};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -27,7 +27,7 @@ const FORM: &str = "application/x-www-form-urlencoded";
 const CONNECT_TIME: Duration = Duration::from_secs(10);
 /// An answer is no longer than this.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
-/// Clients kept, one a certificate.
+/// Cached clients, one for each host and pin.
 const CLIENTS_MAX: usize = 128;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,6 +42,8 @@ pub enum PeerError {
         known: String,
         shown: String,
     },
+    /// The site's authorities refuse the certificate, for this reason.
+    Untrusted(String),
     NotAuthenticated,
     Denied,
     Refused(String),
@@ -50,6 +52,11 @@ pub enum PeerError {
 }
 
 impl PeerError {
+    /// Whether nothing answered, as opposed to a host that is up and refuses.
+    pub fn is_silence(&self) -> bool {
+        matches!(self, PeerError::Unreachable(_) | PeerError::TimedOut(_))
+    }
+
     /// `request` is what the host was asked for.
     pub fn message(&self, request: &str) -> Message {
         match self {
@@ -62,6 +69,9 @@ impl PeerError {
             }
             PeerError::WrongCertificate => messages::node_communication_error_certificate(request),
             PeerError::Changed { known, shown } => messages::host_certificate_changed(known, shown),
+            PeerError::Untrusted(reason) => {
+                messages::node_communication_error_unable_to_connect(request, reason)
+            }
             PeerError::NotAuthenticated => messages::node_communication_error_not_authorized(request),
             PeerError::Denied => messages::node_communication_error_permission_denied(request),
             PeerError::Refused(reason) => messages::node_communication_command_unsuccessful(request, reason),
@@ -134,28 +144,28 @@ fn result_of(answer: &str) -> Result<Value, PeerError> {
 
 #[derive(Default)]
 pub struct Peers {
-    clients: Mutex<HashMap<Option<String>, reqwest::Client>>,
+    clients: Mutex<HashMap<Trust, reqwest::Client>>,
 }
 
 impl Peers {
-    fn client(&self, pin: Option<&str>) -> Result<reqwest::Client, PeerError> {
+    fn client(&self, trust: &Trust) -> Result<reqwest::Client, PeerError> {
         let mut clients = self.clients.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-        if let Some(client) = clients.get(&pin.map(str::to_owned)) {
+        if let Some(client) = clients.get(trust) {
             return Ok(client.clone());
         }
-        let (client, _) = new_client(pin)?;
+        let (client, _) = new_client(trust)?;
         if clients.len() >= CLIENTS_MAX {
             clients.clear();
         }
-        clients.insert(pin.map(str::to_owned), client.clone());
+        clients.insert(trust.clone(), client.clone());
         Ok(client)
     }
 }
 
-/// A client that accepts exactly the pinned certificate, or any one, and shows which it saw.
-fn new_client(pin: Option<&str>) -> Result<(reqwest::Client, Seen), PeerError> {
+/// A client, and the certificate that it then sees.
+fn new_client(trust: &Trust) -> Result<(reqwest::Client, Seen), PeerError> {
     let failed = |error: String| PeerError::Refused(format!("cannot set up TLS: {error}"));
-    let (config, seen) = rhapsody_tls::tls_config(pin).map_err(|error| failed(error.to_string()))?;
+    let (config, seen) = trust.client_config().map_err(|error| failed(error.to_string()))?;
     // No proxy and no redirect: the token that it carries is for the pinned host only.
     let client = reqwest::Client::builder()
         .tls_backend_preconfigured(config)
@@ -163,7 +173,7 @@ fn new_client(pin: Option<&str>) -> Result<(reqwest::Client, Seen), PeerError> {
         .no_proxy()
         .redirect(reqwest::redirect::Policy::none())
         .connect_timeout(CONNECT_TIME)
-        // No machine is off and on again within that: of a connection of its last life it knows nothing.
+        // Shorter than any reboot, after which the host would not know the connection.
         .pool_idle_timeout(Duration::from_millis(200))
         .pool_max_idle_per_host(2)
         .build()
@@ -183,6 +193,8 @@ fn url(destination: &Destination, path: &str) -> String {
 fn error_of(error: &reqwest::Error, time: Duration) -> PeerError {
     if rhapsody_tls::is_wrong_pin(error) {
         PeerError::WrongCertificate
+    } else if let Some(reason) = rhapsody_tls::untrusted(error) {
+        PeerError::Untrusted(reason)
     } else if error.is_connect() && error.is_timeout() {
         PeerError::Unreachable(format!("no answer within {} s", CONNECT_TIME.min(time).as_secs()))
     } else if error.is_timeout() && !is_from_the_system(error) {
@@ -209,9 +221,23 @@ async fn read(mut response: reqwest::Response, time: Duration) -> Result<String,
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
+/// Posts to whatever answers at the address. For messages that are not secret and authenticate themselves.
+pub async fn post_unverified(
+    destination: &Destination,
+    path: &str,
+    body: String,
+    time: Duration,
+) -> Result<String, PeerError> {
+    let (client, _) = new_client(&Trust::default())?;
+    let response = client.post(url(destination, path)).timeout(time).body(body).send().await;
+    read(response.map_err(|error| error_of(&error, time))?, time).await
+}
+
 /// Log in at a host: its token for us, and the fingerprint of its certificate. An empty token means
 /// wrong credentials. With a `pin`, no password goes to another certificate.
 pub async fn log_in(
+    app: &App,
+    name: &str,
     destination: &Destination,
     pin: Option<&str>,
     user: &str,
@@ -219,7 +245,7 @@ pub async fn log_in(
     time: Duration,
 ) -> Result<(String, String), PeerError> {
     // A connection of its own, so that the certificate seen is the one that got the password.
-    let (client, seen) = new_client(pin)?;
+    let (client, seen) = new_client(&Trust::new(pin, app.paths.site_authorities(), name, &destination.addr))?;
     // It is not a person who will use the token.
     let body = http::encode(&[("username", user), ("password", password), ("host", "1")]);
     let response = client
@@ -252,7 +278,17 @@ pub async fn ask(app: &App, name: &str, host: &Host, ask: &Ask) -> Result<String
         if left.is_zero() {
             break;
         }
-        match ask_at(app, name, host, &destination, ask, left).await {
+        let mut answer = ask_at(app, name, host, &destination, ask, left).await;
+        // Nothing was sent yet. A node of this cluster can prove that the new certificate is its own.
+        let left = || deadline.saturating_duration_since(tokio::time::Instant::now());
+        if answer == Err(PeerError::WrongCertificate)
+            && let Some(proof) = cluster_key::call(app, name, &destination, Vec::new(), left()).await
+        {
+            app.known_hosts.repin(name, &proof.certificate);
+            let host = Host { cert_sha256: Some(proof.certificate), ..host.clone() };
+            answer = ask_at(app, name, &host, &destination, ask, left()).await;
+        }
+        match answer {
             // Only what never reached a pcsd is tried elsewhere: requests change things.
             Err(error @ PeerError::Unreachable(_)) => last = error,
             other => return other,
@@ -270,10 +306,12 @@ async fn ask_at(
     time: Duration,
 ) -> Result<String, PeerError> {
     let mut learned = None;
+    let trust =
+        Trust::new(host.cert_sha256.as_deref(), app.paths.site_authorities(), name, &destination.addr);
     let client = match &host.cert_sha256 {
-        Some(pin) => app.peers.client(Some(pin))?,
+        Some(_) => app.peers.client(&trust)?,
         None => {
-            let (client, seen) = new_client(None)?;
+            let (client, seen) = new_client(&trust)?;
             learned = Some(seen);
             client
         }

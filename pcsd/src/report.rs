@@ -171,11 +171,15 @@ fn logs(folder: &Path, time: &RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> 
 }
 
 fn events(bytes: &[u8], time: &RangeInclusive<u64>) -> Vec<u8> {
-    let of_the_time = |line: &&[u8]| {
-        let event = serde_json::from_slice::<Event>(line);
-        event.is_ok_and(|event| time.contains(&(event.wall_ms / 1000)))
+    let of_the_time = |line: &[u8]| {
+        let mut event = serde_json::from_slice::<Event>(line).ok()?;
+        time.contains(&(event.wall_ms / 1000)).then_some(())?;
+        match crate::event_filter::mask_attribute(&mut event) {
+            true => Some([serde_json::to_vec(&event).ok()?, vec![b'\n']].concat()),
+            false => Some(line.to_vec()),
+        }
     };
-    bytes.split_inclusive(|byte| *byte == b'\n').filter(of_the_time).flatten().copied().collect()
+    bytes.split_inclusive(|byte| *byte == b'\n').filter_map(of_the_time).flatten().collect()
 }
 
 /// The CIBs that the scheduler was given, packed as they are kept.

@@ -328,7 +328,7 @@ async fn respond(
     // becomes an answer.
     let answer = tokio::spawn(async move {
         match admit(app, peer, request, waits).await {
-            Ok((route, call, room)) => room.hold_during((route.run)(call)).await,
+            Ok((route, call, room)) => room.hold_during(route.call(call)).await,
             Err(reply) => reply,
         }
     });

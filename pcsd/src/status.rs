@@ -87,6 +87,7 @@ pub async fn get(
     }
     let mut warnings = app.engine().warnings().await?;
     warnings.extend(crate::commands::engine::warning(app));
+    warnings.extend(crate::auth::token_sync::warnings(app));
     let all_settings = app.engine().capabilities().all_settings;
     let (snapshot, fencing) = tokio::try_join!(app.engine().snapshot(), app.engine().fence_history())?;
     let quorum = if options.full { app.engine().quorum().await.ok() } else { None };

@@ -1,20 +1,31 @@
-//! The server's key and certificate: made at the first start, self-signed; peers pin the certificate.
+//! The server's key and certificate: self-signed at the first start, and replaceable while it serves.
 
 use anyhow::{Context, anyhow, bail};
 use rhapsody_host::{Paths, files};
+use rhapsody_tls::Authority;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::path::PathBuf;
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 /// Marks a generated pair that no client has seen, as after a command that ran without the daemon.
 pub const NEVER_SERVED: &str = "pcsd.crt.unused";
 
-/// The pair that this host shows; it may be replaced while we serve.
+/// A certificate may come from a machine whose clock is ahead by this much.
+const SKEW_SECONDS: i64 = 300;
+
 pub struct Tls {
     paths: Paths,
-    config: RwLock<Arc<rustls::ServerConfig>>,
+    served: RwLock<Arc<Served>>,
+    /// Held while the two files may not match.
+    writing: Mutex<()>,
+}
+
+struct Served {
+    /// PEM, with its chain.
+    certificate: Vec<u8>,
+    config: Arc<rustls::ServerConfig>,
 }
 
 impl Tls {
@@ -50,21 +61,71 @@ impl Tls {
         let config = config_of(&certificate, &key).with_context(|| {
             format!("cannot use {} with {}", key_path.display(), certificate_path.display())
         })?;
-        Ok(Tls { paths: paths.clone(), config: RwLock::new(Arc::new(config)) })
+        let served = RwLock::new(Arc::new(Served { certificate, config: Arc::new(config) }));
+        Ok(Tls { paths: paths.clone(), served, writing: Mutex::default() })
+    }
+
+    fn served(&self) -> Arc<Served> {
+        self.served.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// For the next connection.
     pub fn config(&self) -> Arc<rustls::ServerConfig> {
-        self.config.read().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
+        self.served().config.clone()
     }
 
-    /// From now on, and after a restart; connections that are open go on.
+    /// The fingerprint of the certificate that the next connection gets.
+    pub fn fingerprint(&self) -> String {
+        fingerprint(&self.served().certificate).unwrap_or_default()
+    }
+
+    /// Stores and serves another pair. Open connections continue.
     pub fn replace(&self, certificate: &[u8], key: &[u8]) -> anyhow::Result<()> {
-        let config = config_of(certificate, key)?;
+        let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let served = self.checked(certificate, key)?;
         write(&self.paths, certificate, key)?;
         files::remove(&self.paths.pcsd(NEVER_SERVED))?;
-        *self.config.write().unwrap_or_else(|poisoned| poisoned.into_inner()) = Arc::new(config);
+        *self.served.write().unwrap_or_else(PoisonError::into_inner) = served;
         Ok(())
+    }
+
+    /// Serves the pair on disk if another program has renewed it. After an error the old pair stays in use.
+    pub fn reload(&self) -> anyhow::Result<()> {
+        let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let (certificate, key) = self.pair()?;
+        if certificate.as_bytes() != self.served().certificate {
+            let path = places(&self.paths).1;
+            let served = self.checked(certificate.as_bytes(), key.as_bytes());
+            let served = served.with_context(|| format!("{} is not applied", path.display()))?;
+            *self.served.write().unwrap_or_else(PoisonError::into_inner) = served;
+            tracing::info!("{} is applied", path.display());
+        }
+        Ok(())
+    }
+
+    /// Refuses a pair that would lock out the clients that verify it. A start skips this: pins ignore dates.
+    fn checked(&self, certificate: &[u8], key: &[u8]) -> anyhow::Result<Arc<Served>> {
+        let config = Arc::new(config_of(certificate, key)?);
+        let (from, until) = rhapsody_tls::validity(&chain_of(certificate)?[0])
+            .context("the dates of the certificate cannot be read")?;
+        let now = rhapsody_host::unix_seconds() as i64;
+        let date = |seconds| jiff::Timestamp::from_second(seconds).unwrap_or(jiff::Timestamp::MAX);
+        if until < now {
+            bail!("the certificate expired at {}", date(until));
+        }
+        if from > now + SKEW_SECONDS {
+            bail!("the certificate is not valid before {}", date(from));
+        }
+        self.check_issuer(certificate, &[])?;
+        Ok(Arc::new(Served { certificate: certificate.to_vec(), config }))
+    }
+
+    /// Where the site's authorities decide: checks that they accept the certificate, for one of `names` if any.
+    pub fn check_issuer(&self, certificate: &[u8], names: &[String]) -> anyhow::Result<()> {
+        let authority = Authority::load(&self.paths.site_authorities()).map_err(anyhow::Error::msg)?;
+        let Some(authority) = authority else { return Ok(()) };
+        let chain = chain_of(certificate)?;
+        authority.verify(&chain[0], &chain[1..], names, UnixTime::now()).map_err(anyhow::Error::msg)
     }
 
     /// Certificate and key as they are on disk.
@@ -96,14 +157,20 @@ pub fn fingerprint(certificate: &[u8]) -> Option<String> {
     Some(rhapsody_tls::fingerprint(&first))
 }
 
-/// Refuses what is no pair.
-fn config_of(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerConfig> {
+/// Never empty.
+fn chain_of(certificate: &[u8]) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate)
         .collect::<Result<_, _>>()
         .map_err(|error| anyhow!("the certificate is not PEM: {error}"))?;
     if chain.is_empty() {
         bail!("the certificate file contains no certificate");
     }
+    Ok(chain)
+}
+
+/// Refuses a key that does not belong to the certificate.
+fn config_of(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerConfig> {
+    let chain = chain_of(certificate)?;
     let key = PrivateKeyDer::from_pem_slice(key)
         .map_err(|error| anyhow!("the key is not a PEM private key: {error}"))?;
     let key = rhapsody_tls::provider().key_provider.load_private_key(key).map_err(|_| {
@@ -157,6 +224,28 @@ mod tests {
         assert_eq!(tls.pair().unwrap().0.as_bytes(), certificate);
         assert_ne!(fingerprint(before.0.as_bytes()), fingerprint(&certificate));
         Tls::load(&paths, "n1").unwrap();
+    }
+
+    #[test]
+    fn renewed_files_are_served_unless_they_are_incomplete_or_out_of_date() {
+        let paths = Paths::below(crate::testing::folder("tls-reload"));
+        let tls = Tls::load(&paths, "n1").unwrap();
+        let (first, key) = (tls.fingerprint(), rcgen::KeyPair::generate().unwrap());
+        let install = |from, until| {
+            let mut params = rcgen::CertificateParams::new(["n1".to_owned()]).unwrap();
+            (params.not_before, params.not_after) =
+                (rcgen::date_time_ymd(from, 1, 1), rcgen::date_time_ymd(until, 1, 1));
+            std::fs::write(paths.pcsd("pcsd.crt"), params.self_signed(&key).unwrap().pem()).unwrap();
+            tls.reload().map_err(|error| format!("{error:#}"))
+        };
+        assert!(install(2000, 3000).unwrap_err().contains("does not belong"));
+        std::fs::write(paths.pcsd("pcsd.key"), key.serialize_pem()).unwrap();
+        assert!(install(2000, 2001).unwrap_err().ends_with("expired at 2001-01-01T00:00:00Z"));
+        Tls::load(&paths, "n1").expect("an expired certificate must not prevent a start");
+        assert!(install(2999, 3000).unwrap_err().ends_with("not valid before 2999-01-01T00:00:00Z"));
+        assert_eq!(tls.fingerprint(), first);
+        install(2000, 3000).unwrap();
+        assert_eq!(Some(tls.fingerprint()), fingerprint(tls.pair().unwrap().0.as_bytes()));
     }
 
     #[test]

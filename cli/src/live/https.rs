@@ -1,4 +1,4 @@
-//! pcsd over HTTPS, its certificate pinned ([`rhapsody_tls`]).
+//! pcsd over HTTPS. [`rhapsody_tls`] verifies its certificate.
 
 use super::http::{self, Answer, Post};
 use super::known_hosts::{Destination, Host};
@@ -83,8 +83,10 @@ fn connect(
     let bad = |e: &dyn std::fmt::Display| LiveError::BadAnswer { text: format!("TLS cannot be set up: {e}") };
     let mut last = LiveError::NotAuthenticated { host: name.to_owned() };
     for destination in destinations {
-        let (config, seen) = rhapsody_tls::tls_config(pin).map_err(|e| bad(&e))?;
-        // Nothing of the certificate counts but its fingerprint, so any name will do.
+        let authorities = rhapsody_host::Paths::from_env().site_authorities();
+        let trust = rhapsody_tls::Trust::new(pin, authorities, name, &destination.addr);
+        let (config, seen) = trust.client_config().map_err(|e| bad(&e))?;
+        // The verifier has its own list of names, so any will do here.
         let server = ServerName::try_from(destination.addr.clone())
             .or_else(|_| ServerName::try_from("localhost"))
             .map_err(|e| bad(&e))?;
@@ -103,6 +105,11 @@ fn connect(
                 return Err(LiveError::WrongCertificate { host: name.to_owned(), known, shown });
             }
             Err(e) => {
+                if let Some(reason) = rhapsody_tls::untrusted(&e) {
+                    return Err(LiveError::KnownHosts {
+                        text: format!("nothing was sent to {name}: {reason}"),
+                    });
+                }
                 last = LiveError::Unreachable {
                     host: name.to_owned(),
                     address: format!("{}:{}", destination.addr, destination.port),

@@ -108,6 +108,10 @@ impl Paths {
     pub fn pam_service(&self) -> PathBuf {
         self.at("/etc/pam.d/rhapsody")
     }
+    /// The site's certificate authorities, which replace pinned certificates.
+    pub fn site_authorities(&self) -> PathBuf {
+        self.at("/etc/rhapsody/ca.pem")
+    }
     pub fn pcsd_toml(&self) -> PathBuf {
         self.at("/etc/rhapsody/pcsd.toml")
     }

@@ -1,7 +1,18 @@
-//! What is different between two configurations, for people: changed lines with `-` and `+`, below
-//! the elements that they are in.
+//! The difference between two configurations, for people: changed lines with `-` and `+`, below the elements that
+//! contain them. Secrets are masked, because such output ends up in logs.
 
+use rhapsody_cib::secrets;
 use rhapsody_xml::{Document, Element};
+
+/// The value of an option, with `****` for the secret that it is or contains.
+pub fn masked(name: &str, value: &str) -> String {
+    match value {
+        // The second stands for a secret that is stored outside the CIB.
+        "" | "lrm://" => value.to_owned(),
+        _ if secrets::is_secret(name) => secrets::HIDDEN.to_owned(),
+        _ => secrets::scrub_given(value.to_owned(), &[(name.to_owned(), value.to_owned())].into()),
+    }
+}
 
 /// Lines with `- `, `+ ` or two blanks in front, indented by depth. Versions do not count.
 pub fn lines(before: &Document, after: &Document) -> Vec<String> {
@@ -67,13 +78,14 @@ impl Diff<'_> {
     }
 
     fn element(&self, old: Element, new: Element, depth: usize, lines: &mut Vec<String>) {
-        let (was, is) = (text(self.before, old), text(self.after, new));
+        let unmasked = |doc, element| text_with(doc, element, |_, value| value.to_owned());
+        let differs = unmasked(self.before, old) != unmasked(self.after, new);
         let mut inner = Vec::new();
         self.children(old, new, depth + 1, &mut inner);
         let content = |doc: &Document, element| doc.text(element).trim().to_owned();
-        if was != is || content(self.before, old) != content(self.after, new) {
-            lines.push(line('-', depth, &was));
-            lines.push(line('+', depth, &is));
+        if differs || content(self.before, old) != content(self.after, new) {
+            lines.push(line('-', depth, &text(self.before, old)));
+            lines.push(line('+', depth, &text(self.after, new)));
         } else if !inner.is_empty() {
             lines.push(line(' ', depth, &name(self.after, new)));
         }
@@ -104,14 +116,20 @@ fn name(doc: &Document, element: Element) -> String {
 
 /// `primitive vip class=ocf provider=heartbeat type=IPaddr2`; a pair is shown as its name and value.
 fn text(doc: &Document, element: Element) -> String {
+    text_with(doc, element, masked)
+}
+
+fn text_with(doc: &Document, element: Element, mask: fn(&str, &str) -> String) -> String {
     let value = |name: &str| doc.attr(element, name).unwrap_or_default();
     let shown = |text: &str| crate::values::quoted_word(&rhapsody_text::printable::line(text));
     if doc.name(element) == "nvpair" {
-        return format!("{}={}", shown(value("name")), shown(value("value")));
+        return format!("{}={}", shown(value("name")), shown(&mask(value("name"), value("value"))));
     }
     let mut text = name(doc, element);
     for (name, value) in doc.attrs(element).filter(|(name, _)| *name != "id") {
-        text.push_str(&format!(" {name}={}", shown(value)));
+        // The value of a recipient may be an address with a password.
+        let value = if name == "value" { mask("", value) } else { value.to_owned() };
+        text.push_str(&format!(" {name}={}", shown(&value)));
     }
     text
 }
@@ -138,6 +156,21 @@ mod tests {
         let wanted = "  crm_config\n    cluster_property_set s\n-     a=1\n+     a=\"2 3\"";
         assert_eq!(diff(&set("1"), &set("2 3")), wanted);
         assert_eq!(diff(&set("1"), &set("1")), "");
+    }
+
+    #[test]
+    fn a_changed_secret_is_listed_without_its_values() {
+        let with = |secret: &str| {
+            format!(
+                "<alerts><nvpair id='p' name='passwd' value='{secret}'/>\
+                 <recipient id='r' value='https://joe:{secret}@hook/'/></alerts>"
+            )
+        };
+        for (before, count) in [(with("tiger"), 4), (String::new(), 2)] {
+            let shown = diff(&before, &with("lion"));
+            assert!(!shown.contains("tiger") && !shown.contains("lion"), "{shown}");
+            assert_eq!(shown.matches("****").count(), count, "{shown}");
+        }
     }
 
     #[test]

@@ -1,18 +1,21 @@
-//! HTTPS between hosts that know each other by certificate alone. A host's certificate is self-signed;
-//! the one seen at `host auth` is pinned by its SHA-256 and nothing else counts: no name, no date, no
-//! authority. The command line and pcsd both connect this way.
+//! How the command line and pcsd verify a host. By default the certificate seen at `host auth` is pinned by its
+//! SHA-256, and neither names nor dates count. With a file of [authorities](Authority), those decide instead.
 
-mod public_key;
+mod authority;
+mod x509;
 
-pub use public_key::public_key;
+pub use authority::Authority;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, verify_tls13_signature_with_raw_key};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, DigitallySignedStruct, PeerMisbehaved, SignatureScheme};
 use sha2::{Digest, Sha256};
+use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex};
+pub use x509::{public_key, validity};
 
 const WRONG_PIN: &str = "certificate is not the pinned one";
+const UNTRUSTED: &str = "untrusted: ";
 
 /// The crypto library is named here and nowhere else.
 pub fn provider() -> Arc<CryptoProvider> {
@@ -48,16 +51,43 @@ impl Seen {
     }
 }
 
-/// TLS that accepts exactly the pinned certificate, or any one where none is pinned yet, and tells
-/// which it saw.
+/// Which certificates a client accepts from a host. The default accepts any.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+pub struct Trust {
+    pin: Option<String>,
+    authority: Option<PathBuf>,
+    names: Vec<String>,
+}
+
+impl Trust {
+    /// If the file `authority` exists at a handshake, the certificate must be issued under it for the host's name or
+    /// address. Otherwise it must match the pin, if there is one.
+    pub fn new(pin: Option<&str>, authority: PathBuf, name: &str, address: &str) -> Trust {
+        let names = vec![name.to_owned(), address.to_owned()];
+        Trust { pin: pin.map(str::to_owned), authority: Some(authority), names }
+    }
+
+    /// The client's configuration, and the certificate that it then sees.
+    pub fn client_config(&self) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
+        client_config(self.clone())
+    }
+}
+
+/// Accepts exactly the pinned certificate, or any one where none is pinned yet, and records which it saw.
 pub fn tls_config(pin: Option<&str>) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
+    client_config(Trust { pin: pin.map(str::to_owned), ..Trust::default() })
+}
+
+fn client_config(trust: Trust) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
     let seen = Seen::default();
-    let verifier = Pinned { provider: provider(), pin: pin.map(str::to_owned), seen: seen.clone() };
+    let verifier = Verifier { provider: provider(), trust, seen: seen.clone() };
     let mut config = rustls::ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier))
         .with_no_client_auth();
+    // A resumed session would skip the verifier, and outlive a certificate or an authority.
+    config.resumption = rustls::client::Resumption::disabled();
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     Ok((config, seen))
 }
@@ -76,27 +106,36 @@ pub fn is_wrong_pin(error: &dyn std::error::Error) -> bool {
     cause(error).contains(WRONG_PIN)
 }
 
+/// Why the authorities refused the certificate, if the request failed for that reason.
+pub fn untrusted(error: &dyn std::error::Error) -> Option<String> {
+    cause(error).split_once(UNTRUSTED).map(|(_, reason)| reason.to_owned())
+}
+
 #[derive(Debug)]
-struct Pinned {
+struct Verifier {
     provider: Arc<CryptoProvider>,
-    pin: Option<String>,
+    trust: Trust,
     seen: Seen,
 }
 
-impl ServerCertVerifier for Pinned {
+impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
-        _intermediates: &[CertificateDer<'_>],
+        intermediates: &[CertificateDer<'_>],
         _server_name: &ServerName<'_>,
         _ocsp_response: &[u8],
-        _now: UnixTime,
+        now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
         let shown = fingerprint(end_entity);
-        let is_wrong = self.pin.as_ref().is_some_and(|pin| !pin.eq_ignore_ascii_case(&shown));
+        let Trust { pin, authority, names } = &self.trust;
+        let is_wrong = pin.as_ref().is_some_and(|pin| !pin.eq_ignore_ascii_case(&shown));
         self.seen.set(shown);
-        if is_wrong {
-            return Err(rustls::Error::General(WRONG_PIN.to_owned()));
+        let untrusted = |reason| rustls::Error::General(format!("{UNTRUSTED}{reason}"));
+        match authority.as_deref().map_or(Ok(None), Authority::load).map_err(untrusted)? {
+            Some(authority) => authority.verify(end_entity, intermediates, names, now).map_err(untrusted)?,
+            None if is_wrong => return Err(rustls::Error::General(WRONG_PIN.to_owned())),
+            None => {}
         }
         Ok(ServerCertVerified::assertion())
     }
@@ -145,7 +184,8 @@ mod tests {
 
     fn shown(pin: Option<&str>, certificate: &[u8]) -> Result<Option<String>, rustls::Error> {
         let seen = Seen::default();
-        let verifier = Pinned { provider: provider(), pin: pin.map(str::to_owned), seen: seen.clone() };
+        let trust = Trust { pin: pin.map(str::to_owned), ..Trust::default() };
+        let verifier = Verifier { provider: provider(), trust, seen: seen.clone() };
         let name = ServerName::try_from("n1").unwrap();
         verifier.verify_server_cert(&certificate.into(), &[], &name, &[], UnixTime::now())?;
         Ok(seen.take())

@@ -111,11 +111,11 @@ commands! {
     SBD_CONFIG "rhapsody.sbd.config" Read: Nothing => IndexMap<String, Option<String>>;
     SBD_STATUS "rhapsody.sbd.status" Read: Nothing => IndexMap<String, fencing::SbdState>;
     SBD_LOCAL_CONFIG "rhapsody.sbd.local_config" Read: Nothing => Option<String>;
-    SBD_DISABLE_SBD "sbd.disable_sbd" Write alone: fencing::DisableSbd => ();
-    SBD_ENABLE_SBD "sbd.enable_sbd" Write alone: daemons::EnableSbd => ();
+    SBD_DISABLE_SBD "sbd.disable_sbd" Full alone: fencing::DisableSbd => ();
+    SBD_ENABLE_SBD "sbd.enable_sbd" Full alone: daemons::EnableSbd => ();
     SBD_CHECK_SBD "sbd.check_sbd" Read: daemons::CheckSbd => daemons::SbdCheck;
     SBD_GET_CONFIG_TEXT "sbd.get_node_sbd_config_text" Read: Nothing => String;
-    SBD_SET_CONFIG_TEXT "sbd.set_node_sbd_config_text" Write: daemons::SbdConfig => ();
+    SBD_SET_CONFIG_TEXT "sbd.set_node_sbd_config_text" Full: daemons::SbdConfig => ();
     SCSI_UNFENCE_NODE "scsi.unfence_node" Write: fencing::UnfenceScsi => ();
     SCSI_UNFENCE_NODE_MPATH "scsi.unfence_node_mpath" Write: fencing::UnfenceMpath => ();
 
@@ -136,8 +136,8 @@ commands! {
     SERVICES_QDEVICE_DISABLE "services.corosync_qdevice_disable_local" Write: Nothing => ();
     SERVICES_QDEVICE_START "services.corosync_qdevice_start_local" Write: Nothing => ();
     SERVICES_QDEVICE_STOP "services.corosync_qdevice_stop_local" Write: Nothing => ();
-    SERVICES_SBD_ENABLE "services.sbd_enable_local" Write: Nothing => ();
-    SERVICES_SBD_DISABLE "services.sbd_disable_local" Write: Nothing => ();
+    SERVICES_SBD_ENABLE "services.sbd_enable_local" Full: Nothing => ();
+    SERVICES_SBD_DISABLE "services.sbd_disable_local" Full: Nothing => ();
     SERVICES_REMOTE_ON "services.pacemaker_remote_on_local" Write: Nothing => ();
     SERVICES_REMOTE_OFF "services.pacemaker_remote_off_local" Write: Nothing => ();
 

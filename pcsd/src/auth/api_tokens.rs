@@ -13,9 +13,9 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
-/// Tells these secrets from login tokens, also for secret scanners.
+/// Distinguishes these secrets from login tokens, also for secret scanners.
 pub const PREFIX: &str = "rhp_";
 /// An expired token is listed for this long, which also covers nodes whose clocks differ.
 const KEPT_SECONDS: u64 = 7 * 86_400;
@@ -36,6 +36,8 @@ pub struct ApiTokens {
     writing: Mutex<()>,
     /// Set once the other nodes have been asked what was revoked while this one was off.
     pub synchronized: watch::Sender<bool>,
+    /// Starts an exchange with the other nodes before its regular time.
+    pub exchange_due: Notify,
 }
 
 impl ApiTokens {
@@ -47,7 +49,14 @@ impl ApiTokens {
             cached: Mutex::default(),
             writing: Mutex::default(),
             synchronized: Default::default(),
+            exchange_due: Notify::new(),
         }
+    }
+
+    /// For a host that has just become a node: requests with a token wait until it has asked the other nodes.
+    pub fn synchronize_again(&self) {
+        self.synchronized.send_replace(false);
+        self.exchange_due.notify_one();
     }
 
     /// The user that a valid secret stands for.
@@ -84,6 +93,11 @@ impl ApiTokens {
         if all == *old {
             return Ok(());
         }
+        let count = |records: &ByHash| records.values().filter(|record| is_revoked(record)).count();
+        if count(&all) > count(&old) {
+            // This node's status also names the nodes that lack the revocation.
+            self.exchange_due.notify_one();
+        }
         let file = OnDisk { format_version: format::CURRENT, records: all.into_values().collect() };
         let written = files::write_whole(&self.path, &serde_json::to_vec_pretty(&file)?, 0o600);
         *self.cached.lock().unwrap_or_else(PoisonError::into_inner) = None;
@@ -119,6 +133,11 @@ impl ApiTokens {
 
 pub fn is_valid(record: &TokenRecord) -> bool {
     !record.revoked && record.token.expires_at > unix_seconds()
+}
+
+/// Whether only its revocation keeps the token from working.
+pub fn is_revoked(record: &TokenRecord) -> bool {
+    record.revoked && record.token.expires_at > unix_seconds()
 }
 
 #[cfg(test)]

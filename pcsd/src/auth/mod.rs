@@ -4,12 +4,16 @@
 
 pub mod accounts;
 pub mod api_tokens;
+pub mod audit_target;
+pub mod changes;
+pub mod cluster_key;
 pub mod cookies;
 pub mod local;
 mod pam;
 pub mod refusals;
 pub mod standing;
 pub mod throttle;
+pub mod token_sync;
 pub mod tokens;
 
 use rhapsody_host::Paths;

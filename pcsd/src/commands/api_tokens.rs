@@ -1,18 +1,15 @@
 //! `token create`, `list` and `revoke`, and the exchange of tokens between nodes.
 
 use super::{Ctx, Done};
-use crate::app::App;
-use crate::auth::{User, api_tokens::is_valid};
-use crate::cluster_files;
-use crate::peers::{self, PeerError};
+use crate::auth::{api_tokens::is_valid, token_sync};
+use crate::peers::PeerError;
 use rhapsody_api::{Report, messages};
 use rhapsody_host::unix_seconds;
 use rhapsody_rest::tokens::{Create, Created, Records, Revoke, Token, TokenRecord};
 use rhapsody_rest::{Nothing, TOKEN_SYNC};
-use std::sync::Arc;
 use std::time::Duration;
 
-const SYNC_INTERVAL: Duration = Duration::from_secs(10);
+const EXCHANGE_TIME: Duration = Duration::from_secs(5);
 const DAY_SECONDS: u64 = 86_400;
 /// Revoked ones count too, since every exchange carries them.
 const RECORDS_MAX: usize = 2000;
@@ -76,11 +73,35 @@ pub async fn revoke(ctx: &Ctx, request: Revoke) -> Done {
     let named =
         records(ctx)?.into_iter().filter(|record| !record.revoked && record.token.name == request.name);
     let revoked: Vec<TokenRecord> = named.map(|record| TokenRecord { revoked: true, ..record }).collect();
-    if revoked.is_empty() {
+    // Repeating the command retries the nodes that missed it.
+    if revoked.is_empty() && !token_sync::unconfirmed(&ctx.app).contains_key(&request.name) {
         return Err(ctx.stop(messages::token_not_found(&[request.name])));
     }
     stored(ctx, ctx.app.api_tokens.merge(revoked))?;
-    distribute(ctx).await
+    let mut failed = exchange(ctx).await?;
+    let unconfirmed = token_sync::unconfirmed(&ctx.app).remove(&request.name).unwrap_or_default();
+    failed.retain(|(node, _)| unconfirmed.contains(node));
+    if failed.is_empty() {
+        return Ok(());
+    }
+    let offline = offline_nodes(ctx).await;
+    let serving = failed.iter().filter(|(node, error)| !(error.is_silence() && offline.contains(node)));
+    let serving: Vec<&str> = serving.map(|(node, _)| node.as_str()).collect();
+    warn_of(ctx, &failed);
+    if !serving.is_empty() {
+        return Err(ctx.stop(messages::token_revocation_failed(&request.name, &serving)));
+    }
+    Ok(())
+}
+
+/// The nodes that are outside the partition with quorum. Without quorum none is known: the others may be serving.
+async fn offline_nodes(ctx: &Ctx) -> Vec<String> {
+    match tokio::join!(ctx.app.engine().quorum(), ctx.app.engine().members()) {
+        (Ok(quorum), Ok(all)) if quorum.quorate => {
+            all.members.into_iter().filter(|member| !member.online).map(|member| member.name).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Merges another node's list, and returns the result.
@@ -94,40 +115,21 @@ pub async fn sync(ctx: &Ctx, theirs: Records) -> Done<Records> {
     Ok(Records { records: records(ctx)? })
 }
 
-async fn distribute(ctx: &Ctx) -> Done {
-    for (node, error) in stored(ctx, exchange(&ctx.app).await)? {
-        ctx.report(Report::warning(messages::tokens_not_sent(error.message(TOKEN_SYNC.name))).on_node(node));
+/// Sends the tokens to all nodes, and warns of each that does not receive them.
+pub async fn distribute(ctx: &Ctx) -> Done {
+    if !records(ctx)?.is_empty() {
+        warn_of(ctx, &exchange(ctx).await?);
     }
     Ok(())
 }
 
-/// Exchanges lists with all other nodes, and returns those that were not reached.
-async fn exchange(app: &Arc<App>) -> anyhow::Result<Vec<(String, PeerError)>> {
-    let own = Records { records: app.api_tokens.records()? };
-    let (nodes, user) = (cluster_files::other_names(app), User::superuser());
-    let mut missed = Vec::new();
-    for (node, answer) in peers::call_all(app, &nodes, TOKEN_SYNC, &own, &user, peers::STATUS_TIME).await {
-        match answer {
-            // This host may have left the cluster while it waited.
-            Ok(_) if !app.paths.corosync_conf().exists() => {}
-            Ok(theirs) => app.api_tokens.merge(theirs.records)?,
-            Err(error) => missed.push((node, error)),
-        }
-    }
-    Ok(missed)
+async fn exchange(ctx: &Ctx) -> Done<Vec<(String, PeerError)>> {
+    stored(ctx, token_sync::exchange(&ctx.app, ctx.at_least(EXCHANGE_TIME)).await)
 }
 
-/// Brings changes to nodes that were off, cut off or added later. A cluster without tokens has no such traffic.
-pub async fn keep_synchronized(app: Arc<App>) {
-    loop {
-        let is_first = !*app.api_tokens.synchronized.borrow();
-        if (is_first || app.api_tokens.records().is_ok_and(|records| !records.is_empty()))
-            && let Err(error) = exchange(&app).await
-        {
-            tracing::error!("cannot synchronize the API tokens: {error:#}");
-        }
-        app.api_tokens.synchronized.send_replace(true);
-        tokio::time::sleep(SYNC_INTERVAL).await;
+fn warn_of(ctx: &Ctx, failed: &[(String, PeerError)]) {
+    for (node, error) in failed {
+        ctx.report(Report::warning(messages::tokens_not_sent(error.message(TOKEN_SYNC.name))).on_node(node));
     }
 }
 

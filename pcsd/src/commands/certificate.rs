@@ -1,5 +1,5 @@
-//! `pcsd certkey` and `pcsd sync-certificates`: what this host and its cluster show over TLS. Other
-//! hosts pin it, so those of the cluster are told of a new one.
+//! `pcsd certkey` and `pcsd sync-certificates`: the certificates that this host and its cluster serve.
+//! The other nodes receive the new pin.
 
 use super::hosts::{self, unreachable_report};
 use super::{Ctx, Done, Stop};
@@ -21,7 +21,7 @@ pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {
     if let (Some(old), Some(new)) = (old, new) {
         repin(ctx, |_, pin| pin == Some(&old), &new).await?;
     }
-    ctx.warning(messages::pcsd_certificate_changed());
+    warn_of_pins(ctx);
     Ok(())
 }
 
@@ -36,6 +36,14 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     let fingerprint = tls::fingerprint(certificate.as_bytes()).ok_or_else(|| {
         ctx.stop(messages::invalid_certificate("the certificate file contains no certificate"))
     })?;
+    let known = hosts::load(ctx)?.known_hosts;
+    for node in &nodes {
+        let addresses =
+            known.get(node).into_iter().flat_map(|host| host.destinations(node)).map(|at| at.addr);
+        let names: Vec<String> = [node.clone()].into_iter().chain(addresses).collect();
+        let checked = ctx.app.tls.check_issuer(certificate.as_bytes(), &names);
+        checked.map_err(|error| ctx.stop(messages::invalid_certificate(error)))?;
+    }
     let form = [("ssl_cert", certificate.as_str()), ("ssl_key", key.as_str())];
     let ask = Ask::post("remote/set_certs", &ctx.user, &form);
     let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
@@ -54,8 +62,14 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
         }
     }
     repin(ctx, |name, _| taken.iter().any(|node| node == name), &fingerprint).await?;
-    ctx.warning(messages::pcsd_certificate_changed());
+    warn_of_pins(ctx);
     if well { Ok(()) } else { Err(Stop) }
+}
+
+fn warn_of_pins(ctx: &Ctx) {
+    if !ctx.app.paths.site_authorities().exists() {
+        ctx.warning(messages::pcsd_certificate_changed());
+    }
 }
 
 /// Hosts that are chosen by name and pin show the certificate `fingerprint` now.

@@ -99,10 +99,7 @@ pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
 }
 
 pub async fn events(ctx: &Ctx, params: Events) -> Done<Page> {
-    // They tell what the CIB does.
-    if !ctx.user.is_superuser() {
-        super::cib::current(ctx).await?;
-    }
+    let filter = crate::event_filter::EventFilter::for_user(ctx).await?;
     let _reading = EVENT_READERS.acquire().await;
     let mut subscription =
         ctx.app.engine().subscribe(params.since).await.map_err(|error| refused(ctx, &error))?;
@@ -112,6 +109,7 @@ pub async fn events(ctx: &Ctx, params: Events) -> Done<Page> {
     {
         events.push(event);
     }
+    events.iter_mut().for_each(|event| filter.apply(event));
     let next = events.last().map_or(params.since, |event| event.number);
     Ok(Page { events, next })
 }

@@ -2,14 +2,17 @@
 //! core speaks to root alone, so they come through here, where it is known who may what.
 
 use super::{Ctx, Done, audit, cib, cluster};
+use crate::acl_filter;
+use crate::auth::changes;
 use crate::permissions::{Access, Permission};
-use rhapsody_api::core::{CoreError, Request, Response};
+use rhapsody_api::core::{ConfigVersion, CoreError, Request, Response};
 use rhapsody_api::messages;
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, patch::Patch};
 use rhapsody_engine::EngineError;
+use rhapsody_ops::cib_diff::masked;
 use rhapsody_rest::state::Asked;
 
-/// What it takes to ask for this; `None`: it is root's alone.
+/// The permission for a request; `None` if it is for root only.
 fn needs(request: &Request) -> Option<Permission> {
     Some(match request {
         Request::Snapshot
@@ -18,10 +21,6 @@ fn needs(request: &Request) -> Option<Permission> {
         | Request::Quorum
         | Request::FenceHistory
         | Request::GetAttribute { .. } => Permission::Read,
-        // Whoever may change the ACLs may do everything else, too.
-        Request::Apply { patch, .. } if patch.contains("/configuration/acls") || patch.contains("<acls") => {
-            Permission::Full
-        }
         Request::Apply { .. }
         | Request::Cleanup { .. }
         | Request::Refresh { .. }
@@ -49,6 +48,25 @@ fn deed(request: &Request) -> Option<String> {
     })
 }
 
+/// Applies a patch to a copy, to find the permission that it needs. Returns the engine's error for a patch that does
+/// not fit this version, because what it would do to another is unknown.
+async fn check_patch(ctx: &Ctx, patch: &str, base: ConfigVersion) -> Done<Option<CoreError>> {
+    if Access::Needs(Permission::Grant).allows(&ctx.user, &ctx.app.paths) || patch.is_empty() {
+        return Ok(None);
+    }
+    let old = cib::whole(ctx).await?;
+    let now = ConfigVersion { admin_epoch: old.version().admin_epoch, epoch: old.version().epoch };
+    if now != base {
+        return Ok(Some(CoreError::Stale { now }));
+    }
+    let mut new = old.clone();
+    if let Err(error) = Patch::parse(patch).and_then(|patch| patch.apply_unchecked(&mut new)) {
+        return Ok(Some(CoreError::Invalid { text: error.to_string() }));
+    }
+    changes::authorize(&ctx.app.paths, &ctx.user, &old, &new).map_err(|denied| ctx.stop(denied))?;
+    Ok(None)
+}
+
 pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
     let Asked { mut request } = asked;
     let allowed =
@@ -67,13 +85,16 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
                     .map_or(0, |all| cib.descendants(all).filter(|e| cib.name(*e) == "nvpair").count())
             };
             let whole = cib::whole(ctx).await?;
-            if crate::acl_filter::of(&ctx.app, &ctx.user, whole.clone()).map(count) != Some(count(whole)) {
+            if acl_filter::of(&ctx.app, &ctx.user, whole.clone()).map(count) != Some(count(whole)) {
                 return Err(
                     ctx.stop(messages::not_authorized_by_acls("they hide node attributes".to_owned()))
                 );
             }
         }
-        Request::Apply { user, groups, .. } => {
+        Request::Apply { patch, base, user, groups, .. } => {
+            if let Some(error) = check_patch(ctx, patch, *base).await? {
+                return Ok(Response::Error(error));
+            }
             *user = Some(ctx.user.name.clone());
             *groups = ctx.user.groups(&ctx.app.paths);
         }
@@ -93,6 +114,12 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
         note.write(answer.is_ok()).await;
     }
     match answer {
+        Ok(Response::Attributes { mut values }) if !acl_filter::knows_secrets(&ctx.app, &ctx.user) => {
+            for attribute in &mut values {
+                attribute.value = attribute.value.take().map(|value| masked(&attribute.name, &value));
+            }
+            Ok(Response::Attributes { values })
+        }
         Ok(response) => Ok(response),
         Err(EngineError::Core(error @ CoreError::Denied { .. })) => {
             Err(cluster::refused(ctx, &EngineError::Core(error)))

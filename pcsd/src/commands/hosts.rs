@@ -1,6 +1,7 @@
 //! `host auth`, `host deauth`, and who answers: the known hosts and their spread over the cluster.
 
 use super::{Ctx, Done, Stop};
+use crate::app::App;
 use crate::cluster_files;
 use crate::known_hosts::{Host, HostsFile};
 use crate::peers::{self, Ask, PeerError};
@@ -10,6 +11,7 @@ use rhapsody_rest::Nothing;
 use rhapsody_rest::hosts::{Auth, AuthToken, Change, Credentials, Deauth, Known, PcsdStatus};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// A refused login takes a while on purpose, also at other servers.
@@ -31,7 +33,7 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
         .into_iter()
         .map(|(name, credentials)| {
             let pin = pin_of(&known, &name, &credentials);
-            let task = tokio::spawn(log_in(name.clone(), credentials, pin, time));
+            let task = tokio::spawn(log_in(ctx.app.clone(), name.clone(), credentials, pin, time));
             (name, task)
         })
         .collect();
@@ -97,6 +99,7 @@ pub async fn auth_token(ctx: &Ctx, params: AuthToken) -> Done {
 }
 
 async fn log_in(
+    app: Arc<App>,
     name: String,
     credentials: Credentials,
     pin: Option<String>,
@@ -106,7 +109,8 @@ async fn log_in(
     let unknown = Host { dest_list, token: String::new(), cert_sha256: None };
     let mut last = PeerError::TimedOut(time);
     for destination in unknown.destinations(&name) {
-        let result = peers::log_in(&destination, pin.as_deref(), &username, &password, time).await;
+        let result =
+            peers::log_in(&app, &name, &destination, pin.as_deref(), &username, &password, time).await;
         match result {
             Ok((token, _)) if token.is_empty() => return Ok(None),
             Ok((token, seen)) => {
@@ -265,6 +269,7 @@ pub async fn pcsd_status_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, String)
                     PeerError::NotAuthenticated
                     | PeerError::Unknown(_)
                     | PeerError::Denied
+                    | PeerError::Untrusted(_)
                     | PeerError::WrongCertificate,
                 ) => "Unable to authenticate",
                 Err(_) => "Offline",

@@ -30,7 +30,7 @@ pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: 
     {
         ctx.warning(messages::secret_error(&format!("{error:#}")));
     }
-    let mut well = true;
+    let mut well = super::api_tokens::distribute(ctx).await.is_ok();
     if enable {
         ctx.info(messages::cluster_enable_started(nodes));
         let ask = Ask::get("remote/cluster_enable", &ctx.user);

@@ -131,6 +131,8 @@ fn newly_unsupported(ctx: &Ctx, old: &Cib, new: &Cib) -> Vec<rhapsody_api::Messa
 /// Also when they are the same: that is known only from this node's copy, which a change under way or the part of
 /// the cluster with quorum may be leaving behind.
 pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool) -> Result<bool, Stop> {
+    crate::auth::changes::authorize(&ctx.app.paths, &ctx.user, old, &new)
+        .map_err(|denied| ctx.stop(denied))?;
     super::sbd::safety::check_timeout(ctx, old, &new).await?;
     ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
     let unsupported = newly_unsupported(ctx, old, &new);

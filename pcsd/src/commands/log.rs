@@ -3,15 +3,11 @@
 
 use super::hosts::warn_unreachable;
 use super::{Ctx, Done};
-use crate::peers;
-use crate::{acl_filter, cluster_files};
+use crate::event_filter::EventFilter;
+use crate::{cluster_files, peers};
 use rhapsody_api::core::Event;
-use rhapsody_api::messages;
-use rhapsody_cib::secrets;
 use rhapsody_rest as rest;
 use rhapsody_rest::journal::{Log, OfNode, Period};
-use serde_json::Value;
-use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
@@ -22,19 +18,7 @@ const EVENTS_MAX: usize = 5000;
 pub static READING: Semaphore = Semaphore::const_new(1);
 
 pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
-    let mut hidden = BTreeSet::new();
-    // They name what is in the CIB, all of it.
-    if !ctx.user.is_superuser() {
-        let mut whole = super::cib::whole(ctx).await?;
-        let there = acl_filter::elements(&whole);
-        let seen = acl_filter::of(&ctx.app, &ctx.user, whole.clone());
-        if !acl_filter::knows_secrets(&ctx.app, &ctx.user) {
-            hidden = secrets::hide(&mut whole);
-        }
-        if seen.is_none_or(|seen| acl_filter::elements(&seen) < there) {
-            return Err(ctx.stop(messages::not_authorized_to_see_log(&ctx.user.name)));
-        }
-    }
+    let filter = EventFilter::for_user(ctx).await?;
     let _reading = READING.acquire().await;
     let app = ctx.app.clone();
     let events = tokio::task::spawn_blocking(move || {
@@ -43,12 +27,7 @@ pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
     .await;
     let mut events = events.unwrap_or_default();
     events.drain(..events.len().saturating_sub(EVENTS_MAX));
-    for event in &mut events {
-        event.text = secrets::scrub(std::mem::take(&mut event.text), &hidden);
-        if let Some(Value::String(reason)) = event.fields.get_mut("reason") {
-            *reason = secrets::scrub(std::mem::take(reason), &hidden);
-        }
-    }
+    events.iter_mut().for_each(|event| filter.apply(event));
     Ok(events)
 }
 

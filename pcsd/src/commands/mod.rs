@@ -2,7 +2,7 @@
 //! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
 pub mod api_tokens;
-mod audit;
+pub mod audit;
 mod booth;
 mod certificate;
 pub mod cib;
@@ -241,7 +241,7 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     if is_alone && ctx.others_wait(&command_name, &params).await.is_err() {
         return (TaskFinish::Fail, Value::Null);
     }
-    let note = audit::note(&app, &user, &command_name, access);
+    let note = audit::note(&app, &user, &crate::auth::audit_target::describe(&command_name, &params), access);
     let time = ctx.request_time(peers::REQUEST_TIME);
     let requested = ctx.options.request_timeout.map(|_| time);
     let work = async {

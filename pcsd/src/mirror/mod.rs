@@ -69,6 +69,7 @@ impl Mirror {
 
     fn synchronize(&mut self) {
         let mut errors = self.pcs.synchronize(&self.app);
+        errors.extend(self.app.tls.reload().err());
         errors.extend(cib::export(&self.app.paths, self.app.engine()).err());
         let errors: Vec<String> = errors.iter().map(|error| format!("{error:#}")).collect();
         for error in errors.iter().filter(|error| !self.logged.contains(error)) {

@@ -52,6 +52,23 @@ pub struct Route {
     pub run: fn(Call) -> Answer,
 }
 
+impl Route {
+    /// Runs the handler, and writes an audit record if the route does more than read. Nodes ask each other as the
+    /// superuser in the course of a command, which has its own record.
+    pub fn call(&'static self, call: Call) -> Answer {
+        if call.user.is_superuser() || !matches!(self.access, Needs(Write | Grant | Full)) {
+            return (self.run)(call);
+        }
+        let what = format!("{} (node: {})", self.path, crate::cluster_files::own_name(&call.app));
+        let note = crate::commands::audit::note(&call.app, &call.user, &what, self.access);
+        Box::pin(async move {
+            let reply = (self.run)(call).await;
+            note.write(reply.status == 200).await;
+            reply
+        })
+    }
+}
+
 macro_rules! route {
     ($methods:ident $path:literal, $access:expr, $handler:path $(, $argument:expr)?) => {
         Route {
@@ -73,6 +90,8 @@ pub static ROUTES: &[Route] = &[
     route!(Any "/api/v1/", Token, api_v1::run),
 
     route!(Post "/remote/auth", Public, v0::auth),
+    // Its body is authenticated by the cluster's key.
+    route!(Post "/remote/node_proof", Public, crate::auth::cluster_key::respond),
     route!(Any "/remote/check_auth", Token, v0::check_auth),
     route!(Any "/remote/renew_token", Token, v0::renew_token),
     route!(Any "/remote/capabilities", Token, v0::capabilities),
@@ -110,9 +129,9 @@ pub static ROUTES: &[Route] = &[
 
     route!(Any "/remote/check_sbd", Needs(Read), v0_sbd::check),
     route!(Any "/remote/get_sbd_config", Needs(Read), v0_sbd::get_config),
-    route!(Any "/remote/sbd_disable", Needs(Write), v0_sbd::disable),
-    route!(Any "/remote/sbd_enable", Needs(Write), v0_sbd::enable),
-    route!(Any "/remote/set_sbd_config", Needs(Write), v0_sbd::set_config),
+    route!(Any "/remote/sbd_disable", Needs(Full), v0_sbd::disable),
+    route!(Any "/remote/sbd_enable", Needs(Full), v0_sbd::enable),
+    route!(Any "/remote/set_sbd_config", Needs(Full), v0_sbd::set_config),
     route!(Any "/remote/remove_stonith_watchdog_timeout", Needs(Write), v0_sbd::clear_timeout, ""),
     route!(Any "/remote/set_stonith_watchdog_timeout_to_zero", Needs(Write), v0_sbd::clear_timeout, "0"),
 
@@ -146,11 +165,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_route_is_there_once_and_only_login_is_public() {
+    fn every_route_is_there_once_and_only_authentication_is_public() {
         let mut seen = std::collections::HashSet::new();
         for route in ROUTES {
             assert!(seen.insert(route.path), "{} is there twice", route.path);
-            assert_eq!(route.access == Public, route.path == "/remote/auth", "{}", route.path);
+            assert_eq!(
+                route.access == Public,
+                ["/remote/auth", "/remote/node_proof"].contains(&route.path),
+                "{}",
+                route.path
+            );
         }
         assert!(find("/remote/auth/").is_none() && find("/").is_none());
     }

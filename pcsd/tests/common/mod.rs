@@ -221,3 +221,12 @@ pub fn codes(answer: &Value) -> Vec<&str> {
     let reports = answer["reports"].as_array().unwrap();
     reports.iter().map(|report| report["message"]["code"].as_str().unwrap()).collect()
 }
+
+/// Polls for a condition.
+pub async fn until(mut condition: impl AsyncFnMut() -> bool) {
+    let deadline = Instant::now() + Duration::from_secs(90);
+    while !condition().await {
+        assert!(Instant::now() < deadline, "the condition does not come true");
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+}

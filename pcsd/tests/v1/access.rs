@@ -68,7 +68,9 @@ async fn tokens_outlive_their_node_and_a_node_that_was_off_learns_of_revocations
 
     hosts[2].terminate();
     let new = Api { base: hosts[2].url(""), http: client(), ..admin.new_token("new", "read", "1h").await };
-    assert_eq!(admin.call("DELETE /v1/tokens/old").await.1["reports"][0]["context"]["node"], "n3");
+    let (status, problem) = admin.call("DELETE /v1/tokens/old").await;
+    assert_eq!((status, &problem["code"]), (424, &json!("TOKEN_REVOCATION_FAILED")), "{problem}");
+    assert_eq!(problem["reports"][0]["context"]["node"], "n3");
     hosts[0].terminate();
     hosts[2].start_again();
     assert_eq!(Api { http: client(), ..old }.call("GET /v1/tokens").await.0, 401);

@@ -2,6 +2,7 @@
 
 mod access;
 mod changes;
+mod security;
 
 use crate::common::*;
 use serde_json::{Value, json};

@@ -56,6 +56,15 @@ pub fn tokens_not_sent(mut why: Message) -> Message {
     why
 }
 
+pub fn token_revocation_failed(name: &str, nodes: &[&str]) -> Message {
+    let text = format!(
+        "token '{name}' is revoked on this node, but may still be valid on {}; 'rhapsody status' warns until \
+         the revocation has arrived there",
+        super::quoted(nodes)
+    );
+    Message::new("TOKEN_REVOCATION_FAILED", text).with("id", name).with("node_list", nodes)
+}
+
 pub fn config_apply_warning(reason: &str) -> Message {
     Message::new("CONFIG_APPLY_WARNING", reason).with("reason", reason)
 }

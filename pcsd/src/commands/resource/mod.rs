@@ -63,11 +63,13 @@ pub async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
     Ok(Trial { old, new, reports: outcome.reports })
 }
 
-/// Refuses a change that the ACLs do not allow.
+/// Refuses a change that the user's permissions or the ACLs do not allow.
 pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(), Stop> {
     if ctx.user.is_superuser() {
         return Ok(());
     }
+    crate::auth::changes::authorize(&ctx.app.paths, &ctx.user, old, new)
+        .map_err(|denied| ctx.stop(denied))?;
     acl_filter::may_change(&ctx.app, &ctx.user, &whole(ctx).await?, old, new)
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }

@@ -63,7 +63,8 @@ impl Hub {
         }
     }
 
-    fn publish(&self, event: Event) {
+    fn publish(&self, mut event: Event) {
+        crate::event_filter::mask_attribute(&mut event);
         let (time_ms, event) = (event.wall_ms, ClusterEvent::from(event));
         self.expire(time_ms);
         let failover = lock(&self.tracker).observe(&event);

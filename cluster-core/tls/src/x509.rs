@@ -1,0 +1,40 @@
+//! The public key and the dates of a certificate of any X.509 version.
+//!
+//! rustls parses only version 3, while `openssl x509 -req` makes version 1 unless it is given extensions. Pinning
+//! needs nothing of a certificate but its key.
+
+use rustls::pki_types::SubjectPublicKeyInfoDer;
+use rustls::{CertificateError, Error};
+use yasna::{ASN1Result, Tag};
+
+// RFC 5280, 4.1: serial number, signature algorithm, issuer, validity, subject, key.
+const VALIDITY: usize = 3;
+const KEY: usize = 5;
+
+pub fn public_key(certificate: &[u8]) -> Result<SubjectPublicKeyInfoDer<'static>, Error> {
+    field(certificate, KEY).map(Into::into).ok_or(Error::InvalidCertificate(CertificateError::BadEncoding))
+}
+
+/// The first and the last second, since 1970, in which a certificate is valid.
+pub fn validity(certificate: &[u8]) -> Option<(i64, i64)> {
+    let seconds = |time: &Vec<u8>| {
+        let short = yasna::parse_der(time, |reader| Ok(reader.read_utctime()?.datetime().unix_timestamp()));
+        let long = || {
+            yasna::parse_der(time, |reader| Ok(reader.read_generalized_time()?.datetime().unix_timestamp()))
+        };
+        short.or_else(|_| long()).ok()
+    };
+    let times = elements(&field(certificate, VALIDITY)?).ok()?;
+    seconds(times.first()?).zip(seconds(times.get(1)?))
+}
+
+fn field(certificate: &[u8], index: usize) -> Option<Vec<u8>> {
+    let fields = elements(elements(certificate).ok()?.first()?).ok()?;
+    let first = yasna::parse_der(fields.first()?, |reader| reader.read_tagged_der()).ok()?;
+    let has_version = first.tag() == Tag::context(0);
+    fields.into_iter().nth(index + usize::from(has_version))
+}
+
+fn elements(sequence: &[u8]) -> ASN1Result<Vec<Vec<u8>>> {
+    yasna::parse_der(sequence, |reader| reader.collect_sequence_of(|element| element.read_der()))
+}

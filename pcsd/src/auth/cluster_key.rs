@@ -1,0 +1,118 @@
+//! Messages between nodes that are authenticated by the cluster's key instead of a pin and a token.
+//!
+//! They work when a node has a new certificate or has dropped its tokens. Any holder of the key can join the cluster,
+//! so they grant nothing new: a node reports its certificate, and the two exchange revocations. Nothing in them is
+//! secret, and a replayed request changes nothing.
+
+use crate::app::App;
+use crate::auth::api_tokens::is_revoked;
+use crate::cluster_files::{self, Target};
+use crate::http::{self, Call, Reply};
+use crate::known_hosts::Destination;
+use crate::peers;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use rhapsody_host::files;
+use rhapsody_rest::tokens::TokenRecord;
+use ring::hmac;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// A request must fit the limit for bodies from clients without a token.
+pub const RECORDS_MAX: usize = 64;
+const KEY_BYTES_MIN: usize = 32;
+const REQUEST: &str = "request";
+
+#[derive(Serialize, Deserialize)]
+struct Request {
+    /// Keeps one node from answering for another.
+    to: String,
+    nonce: String,
+    revoked: Vec<TokenRecord>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Response {
+    /// The fingerprint of the certificate that the node serves.
+    pub certificate: String,
+    pub revoked: Vec<TokenRecord>,
+}
+
+struct Key(hmac::Key);
+
+impl Key {
+    fn of(app: &App) -> Option<Key> {
+        let bytes = files::read_optional(&Target::CorosyncAuthkey.path(app)).ok()??;
+        (bytes.len() >= KEY_BYTES_MIN && app.paths.corosync_conf().exists()).then(|| Key::derive(&bytes))
+    }
+
+    /// A key for this purpose only, so that no message is also valid on the cluster's links.
+    fn derive(authkey: &[u8]) -> Key {
+        let derived = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, authkey), b"rhapsody-pcsd node proof 1");
+        Key(hmac::Key::new(hmac::HMAC_SHA256, derived.as_ref()))
+    }
+
+    /// The MAC, a line break, and the message as JSON. `context` is [`REQUEST`], or the nonce of the request.
+    fn sign(&self, context: &str, message: &impl Serialize) -> Option<String> {
+        let json = serde_json::to_string(message).ok()?;
+        let mac = hmac::sign(&self.0, format!("{context}\n{json}").as_bytes());
+        Some(format!("{}\n{json}", STANDARD.encode(mac)))
+    }
+
+    fn verify<T: DeserializeOwned>(&self, context: &str, signed: &[u8]) -> Option<T> {
+        let (mac, json) = str::from_utf8(signed).ok()?.split_once('\n')?;
+        hmac::verify(&self.0, format!("{context}\n{json}").as_bytes(), &STANDARD.decode(mac).ok()?).ok()?;
+        serde_json::from_str(json).ok()
+    }
+}
+
+/// Sends up to [`RECORDS_MAX`] revocations to a node. `None` unless it proves that it has the key.
+pub async fn call(
+    app: &App,
+    node: &str,
+    destination: &Destination,
+    revoked: Vec<TokenRecord>,
+    time: Duration,
+) -> Option<Response> {
+    let key = Key::of(app).filter(|_| cluster_files::node_names(app).iter().any(|name| name == node))?;
+    let request = Request { to: node.to_owned(), nonce: super::tokens::random().ok()?, revoked };
+    let body = key.sign(REQUEST, &request)?;
+    let response = peers::post_unverified(destination, "remote/node_proof", body, time).await.ok()?;
+    key.verify(&request.nonce, response.as_bytes())
+}
+
+/// `/remote/node_proof`
+pub async fn respond(call: Call) -> Reply {
+    let app = &call.app;
+    let signed = || {
+        let key = Key::of(app)?;
+        let request: Request = key.verify(REQUEST, &call.body)?;
+        // A node that has never run may not know which entry of the node list it is.
+        let own = cluster_files::own_name(app);
+        if request.to != own && cluster_files::node_names(app).contains(&own) {
+            return None;
+        }
+        let merged = app.api_tokens.merge(request.revoked.into_iter().filter(is_revoked).collect());
+        let records = merged.and_then(|()| app.api_tokens.records());
+        let records =
+            records.inspect_err(|error| tracing::error!("cannot store revocations: {error:#}")).ok()?;
+        let revoked = records.into_iter().filter(is_revoked).collect();
+        key.sign(&request.nonce, &Response { certificate: app.tls.fingerprint(), revoked })
+    };
+    signed().map_or_else(|| Reply::new(403, http::HTML, "Permission denied"), Reply::text)
+}
+
+#[test]
+fn a_message_is_valid_only_unchanged_and_with_its_key_and_context() {
+    let (key, other) = (Key::derive(&[1; 256]), Key::derive(&[2; 256]));
+    let signed = key.sign("nonce", &["text"]).unwrap().into_bytes();
+    let verify = |key: &Key, context, signed: &[u8]| key.verify::<Vec<String>>(context, signed);
+    assert_eq!(verify(&key, "nonce", &signed).unwrap(), ["text"]);
+    assert_eq!((verify(&other, "nonce", &signed), verify(&key, REQUEST, &signed)), (None, None));
+    for at in 0..signed.len() {
+        let mut changed = signed.clone();
+        changed[at] ^= 1;
+        assert_eq!((verify(&key, "nonce", &changed), verify(&key, "nonce", &signed[..at])), (None, None));
+    }
+}

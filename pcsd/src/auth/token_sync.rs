@@ -1,0 +1,170 @@
+//! Exchanges API tokens between nodes, and tracks which nodes have not confirmed a revocation.
+
+use super::api_tokens::is_revoked;
+use super::{User, cluster_key};
+use crate::app::App;
+use crate::cluster_files;
+use crate::known_hosts::Destination;
+use crate::peers::{self, PeerError};
+use anyhow::Context;
+use rhapsody_host::{files, format};
+use rhapsody_rest::TOKEN_SYNC;
+use rhapsody_rest::tokens::{Records, TokenRecord};
+use rhapsody_status::Warning;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+const INTERVAL: Duration = Duration::from_secs(10);
+
+/// Stored, so that a restart neither ends a warning nor starts one about an old revocation.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+struct Confirmations {
+    format_version: u32,
+    /// By the hash of a revoked token: the nodes that have not confirmed the revocation.
+    missing: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Confirmations {
+    fn path(app: &App) -> PathBuf {
+        app.paths.state().join("api-token-revocations.json")
+    }
+
+    /// Without a usable file, every node has to confirm again.
+    fn load(app: &App) -> Confirmations {
+        let bytes = files::read_optional(&Self::path(app)).ok().flatten().unwrap_or_default();
+        serde_json::from_slice(&bytes).unwrap_or_default()
+    }
+
+    /// `reported` has the revocations that each node listed in this exchange.
+    fn update(
+        &mut self,
+        revoked: &[TokenRecord],
+        nodes: &[String],
+        reported: &BTreeMap<String, Vec<TokenRecord>>,
+    ) {
+        self.missing.retain(|hash, _| revoked.iter().any(|record| record.sha256 == *hash));
+        for record in revoked {
+            let all = || nodes.iter().cloned().collect();
+            let missing = self.missing.entry(record.sha256.clone()).or_insert_with(all);
+            missing.retain(|node| {
+                nodes.contains(node) && !reported.get(node).is_some_and(|theirs| revokes(theirs, record))
+            });
+        }
+    }
+}
+
+fn revokes(records: &[TokenRecord], wanted: &TokenRecord) -> bool {
+    records.iter().any(|record| record.revoked && record.sha256 == wanted.sha256)
+}
+
+fn revoked(app: &App) -> anyhow::Result<Vec<TokenRecord>> {
+    Ok(app.api_tokens.records()?.into_iter().filter(is_revoked).collect())
+}
+
+/// Exchanges lists with all other nodes. Returns those with which that failed; they may still have received the
+/// revocations, which [`unconfirmed`] shows.
+pub async fn exchange(app: &Arc<App>, time: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
+    static UPDATING: Mutex<()> = Mutex::new(());
+    let (own, revoked_before) = (Records { records: app.api_tokens.records()? }, revoked(app)?);
+    let nodes = cluster_files::other_names(app);
+    let (mut reported, mut failed) = (BTreeMap::new(), Vec::new());
+    for (node, answer) in peers::call_all(app, &nodes, TOKEN_SYNC, &own, &User::superuser(), time).await {
+        match answer {
+            Ok(theirs) => drop(reported.insert(node, theirs.records)),
+            Err(error) => failed.push((node, error)),
+        }
+    }
+    let refusing = failed.iter().filter(|(_, error)| !error.is_silence()).map(|(node, _)| async {
+        Some((node.clone(), exchange_revocations(app, node, &revoked_before, time).await?))
+    });
+    let refusing: Vec<_> = refusing.collect();
+    reported.extend(futures_util::future::join_all(refusing).await.into_iter().flatten());
+    // This host may have left the cluster while it waited.
+    if !app.paths.corosync_conf().exists() {
+        return Ok(failed);
+    }
+    app.api_tokens.merge(reported.values().flatten().cloned().collect())?;
+
+    let _updating = UPDATING.lock().unwrap_or_else(PoisonError::into_inner);
+    let old = Confirmations::load(app);
+    let mut new = Confirmations { format_version: format::CURRENT, ..old.clone() };
+    new.update(&revoked(app)?, &nodes, &reported);
+    if new.missing != old.missing {
+        let path = Confirmations::path(app);
+        files::write_whole(&path, &serde_json::to_vec_pretty(&new)?, 0o600)
+            .with_context(|| format!("cannot write {}", path.display()))?;
+    }
+    Ok(failed)
+}
+
+/// For a node that this one has no valid token or pin for. Returns the node's revocations afterwards.
+async fn exchange_revocations(
+    app: &App,
+    node: &str,
+    revoked: &[TokenRecord],
+    time: Duration,
+) -> Option<Vec<TokenRecord>> {
+    let known = app.known_hosts.load().ok().and_then(|mut file| file.known_hosts.remove(node));
+    let by_name = || vec![Destination { addr: node.to_owned(), port: app.settings.port }];
+    for destination in known.map_or_else(by_name, |host| host.destinations(node)) {
+        let call =
+            |records: &[TokenRecord]| cluster_key::call(app, node, &destination, records.to_vec(), time);
+        let Some(mut response) = call(&[]).await else { continue };
+        let lacking: Vec<TokenRecord> =
+            revoked.iter().filter(|record| !revokes(&response.revoked, record)).cloned().collect();
+        for part in lacking.chunks(cluster_key::RECORDS_MAX) {
+            response = call(part).await?;
+        }
+        return Some(response.revoked);
+    }
+    None
+}
+
+/// By the name of a revoked token: the nodes that may still accept it.
+pub fn unconfirmed(app: &App) -> BTreeMap<String, BTreeSet<String>> {
+    let revoked = revoked(app).unwrap_or_default();
+    let mut found = BTreeMap::<_, BTreeSet<_>>::new();
+    if !revoked.is_empty() {
+        let mut missing = Confirmations::load(app).missing;
+        for record in revoked {
+            found
+                .entry(record.token.name)
+                .or_default()
+                .extend(missing.remove(&record.sha256).unwrap_or_default());
+        }
+    }
+    found.retain(|_, nodes| !nodes.is_empty());
+    found
+}
+
+/// For the status.
+pub fn warnings(app: &App) -> Vec<Warning> {
+    let warning = |(token, nodes): (String, BTreeSet<String>)| {
+        let nodes = Vec::from_iter(nodes).join(", ");
+        let text =
+            format!("The revoked token '{token}' may still be valid on {nodes}; see 'rhapsody pcsd status'");
+        Warning { code: "TOKEN_REVOCATION_PENDING", text }
+    };
+    unconfirmed(app).into_iter().map(warning).collect()
+}
+
+/// Brings changes to nodes that were off, cut off or added later. A cluster without tokens has no such traffic.
+pub async fn keep_synchronized(app: Arc<App>) {
+    let tokens = &app.api_tokens;
+    let mut was_woken = false;
+    loop {
+        let is_awaited = !*tokens.synchronized.borrow();
+        if (is_awaited || was_woken || tokens.records().is_ok_and(|records| !records.is_empty()))
+            && let Err(error) = exchange(&app, peers::STATUS_TIME).await
+        {
+            tracing::error!("cannot synchronize the API tokens: {error:#}");
+        }
+        if is_awaited {
+            tokens.synchronized.send_replace(true);
+        }
+        was_woken = tokio::time::timeout(INTERVAL, tokens.exchange_due.notified()).await.is_ok();
+    }
+}

@@ -1,0 +1,83 @@
+//! Renewed certificates, and the site's authority.
+
+use crate::common::*;
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
+use serde_json::{Value, json};
+
+fn authority() -> CertifiedIssuer<'static, KeyPair> {
+    let mut params = CertificateParams::default();
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap()
+}
+
+/// The request that installs a certificate.
+fn issued(name: &str, authority: &CertifiedIssuer<'_, KeyPair>) -> Value {
+    let key = KeyPair::generate().unwrap();
+    let certificate = CertificateParams::new([name.to_owned()]).unwrap().signed_by(&key, authority).unwrap();
+    json!({"certificate": certificate.pem(), "key": key.serialize_pem(), "force_flags": ["FORCE"]})
+}
+
+/// Replaces the files as a renewal job does, and waits until they are served.
+async fn renew(pcsd: &Pcsd, pair: &Value) {
+    let count = || pcsd.log().matches("pcsd.crt is applied").count();
+    let before = count();
+    for (file, field) in [("pcsd.key", "key"), ("pcsd.crt", "certificate")] {
+        std::fs::write(pcsd.root.join("var/lib/rhapsody/pcsd").join(file), pair[field].as_str().unwrap())
+            .unwrap();
+    }
+    until(async || count() > before).await;
+}
+
+async fn state(from: &Pcsd, token: &str, node: &str) -> Value {
+    let command = json!({
+        "command_name": "rhapsody.pcsd.status",
+        "params": {"nodes": [node]},
+        "options": {"request_timeout": 60},
+    });
+    from.post_json(token, "/api/v2/task/run", &command.to_string()).await.1["result"][node].take()
+}
+
+#[tokio::test]
+async fn a_new_certificate_is_accepted_only_from_a_holder_of_the_cluster_key() {
+    let (hosts, token) = three("renewed").await;
+    hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({}))).await;
+    rhapsody_host::files::write_whole(&hosts[2].root.join("etc/corosync/authkey"), &[7; 256], 0o400).unwrap();
+    for (host, name, expected) in [(&hosts[1], "n2", "Online"), (&hosts[2], "n3", "Unable to authenticate")] {
+        renew(host, &issued(name, &authority())).await;
+        // A pooled connection still has the old certificate.
+        until(async || {
+            state(&hosts[0], &token, name).await == expected
+                && hosts[0].log().contains("n2 has a new certificate")
+        })
+        .await;
+    }
+    assert!(!hosts[0].log().contains("n3 has a new certificate"));
+}
+
+#[tokio::test]
+async fn the_authority_replaces_pins() {
+    let (one, two, site) = (Pcsd::start("ca-1"), Pcsd::start("ca-2"), authority());
+    let (token, file) = (one.token().await, one.root.join("etc/rhapsody/ca.pem"));
+    let auth = async || {
+        let dest = json!([{"addr": "127.0.0.1", "port": two.port}]);
+        let host = json!({"username": "hacluster", "password": PASSWORD, "dest_list": dest});
+        one.run_command(&token, "auth.auth_hosts", json!({"hosts": {"two": host}})).await["reports"]
+            .to_string()
+    };
+    assert!(auth().await.contains("AUTHORIZATION_SUCCESSFUL"));
+    for (text, reason) in
+        [("junk".to_owned(), "no PEM certificate"), (site.pem(), "none of these authorities")]
+    {
+        std::fs::write(&file, text).unwrap();
+        assert!(auth().await.contains(reason), "{}", auth().await);
+    }
+    renew(&two, &issued("other", &site)).await;
+    assert!(auth().await.contains("do not include two or 127.0.0.1"), "{}", auth().await);
+    renew(&two, &issued("two", &site)).await;
+    assert_eq!(state(&one, &token, "two").await, "Online");
+
+    let refused = one.run_command(&token, "rhapsody.pcsd.certkey", issued("one", &authority())).await;
+    assert_eq!(codes(&refused), ["INVALID_CERTIFICATE"]);
+    let installed = one.run_command(&token, "rhapsody.pcsd.certkey", issued("one", &site)).await;
+    assert_eq!(installed["task_finish_type"], "SUCCESS", "{installed}");
+}
