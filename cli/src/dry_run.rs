@@ -1,5 +1,5 @@
 //! `--dry-run`: a command on a copy of the CIB, then what it would have changed, and what the
-//! scheduler would have done about it.
+//! scheduler would have done about it. An action has no copy to run on, so pcsd previews it.
 
 use crate::Done;
 use crate::commands::Verb;
@@ -8,8 +8,11 @@ use crate::target_file;
 use rhapsody_cib::Cib;
 use rhapsody_ops::cib_diff;
 use rhapsody_ops::resource::tree;
+use rhapsody_rest::{self as rest, Call};
 use rhapsody_scheduler::simulate::Request;
 use rhapsody_status::preview;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// Runs `verb` on a copy and shows the difference; nothing is written.
 pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
@@ -22,6 +25,28 @@ pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
     }
     for line in consequences(context) {
         context.line(line);
+    }
+    Ok(())
+}
+
+/// Runs an action on the live cluster. With `--dry-run`, shows pcsd's preview of it instead.
+pub fn run_or_preview<R: Serialize, T: DeserializeOwned>(
+    context: &mut Context,
+    call: Call<R, T>,
+    request: &R,
+) -> Done {
+    if !context.options.has("--dry-run") {
+        return context.run(call, request).map(drop);
+    }
+    let params = serde_json::from_value(call.params(request)).unwrap_or_default();
+    let request = rest::preview::Request { command: call.name.to_owned(), params };
+    let actions = context.run(rest::PREVIEW, &request)?.actions;
+    context.line("Transition Summary:");
+    if actions.is_empty() {
+        context.line("  * Nothing to do");
+    }
+    for action in actions {
+        context.line(format!("  * {action}"));
     }
     Ok(())
 }

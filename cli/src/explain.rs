@@ -104,7 +104,8 @@ mod tests {
         let code = regex::Regex::new(r#""([A-Z][A-Z0-9]+(?:_[A-Z0-9]+)+)""#).unwrap();
         let words = found.iter().flat_map(|text| code.captures_iter(text)).map(|word| word[1].to_owned());
         let words = words.filter(|word| !SBD_VARIABLES.split(' ').any(|name| name == word));
-        words.filter(|word| !NO_CODES.iter().any(|other| word.starts_with(other))).collect()
+        let declared = rhapsody_api::code::ALL.iter().map(|(code, _)| (*code).to_owned());
+        words.filter(|word| !NO_CODES.iter().any(|other| word.starts_with(other))).chain(declared).collect()
     }
 
     #[test]

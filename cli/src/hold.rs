@@ -7,18 +7,17 @@ use crate::context::{Context, waiting};
 use crate::failure::Failure;
 use crate::target::{Answer, Target};
 use crate::target_file::FileTarget;
+use crate::target_live::LiveTarget;
 use rhapsody_cib::Cib;
 use rhapsody_ops::batch::Batch;
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
-use rhapsody_rest as rest;
 use rhapsody_rest::resource::Removed;
 use rhapsody_rest::state::CibOf;
+use rhapsody_rest::wait::Wait;
+use rhapsody_rest::{self as rest, Effect};
 use serde_json::Value;
-
-/// What may be asked of the live cluster while its changes are held: nothing of it changes anything.
-const QUESTIONS: &[&str] = &[rest::CORE_MEMBERS.name, rest::QUORUM_STATUS.name, rest::STATUS.name];
 
 impl Context {
     /// From here on nothing is written until [`Context::commit`].
@@ -35,17 +34,13 @@ impl Context {
         Ok(())
     }
 
-    /// Questions of a command on a copy of the live CIB that the copy cannot answer.
+    /// Sends to the cluster the reads that a copy of its CIB cannot answer, and refuses its other commands.
     pub(crate) fn ask_beyond_copy(&mut self, name: &str, params: &Value) -> Option<Result<Answer, Failure>> {
         let Some(Target::File(copy)) = &self.target else { return None };
-        if rhapsody_ops::permission(name).is_some() || !copy.is_copy_of_live() {
+        if rhapsody_ops::declaration(name).is_some() || !copy.is_copy_of_live() {
             return None;
         }
-        if name == rest::CLUSTER_CIB.name && params["scope"].is_null() {
-            let result = Value::from(copy.cib().to_xml());
-            return Some(Ok(Answer { done: true, reports: Vec::new(), result }));
-        }
-        if !QUESTIONS.contains(&name) {
+        if rest::declaration(name).is_none_or(|command| command.effect != Effect::Read) {
             let text = format!(
                 "'{name}' acts on the cluster beyond its configuration: it cannot be tried or undone"
             );
@@ -103,21 +98,13 @@ impl Context {
         let Some((before, after)) = self.held() else { return Ok(false) };
         let primitives = tree::primitives(before).into_iter().map(|primitive| tree::id(before, primitive));
         let ids: Vec<String> = primitives.filter(|id| tree::find(after, id).is_none()).collect();
+        let must_stop = !ids.is_empty() && !force_flags.force();
         let (before, after) = (before.to_xml(), after.to_xml());
-        if let Some(live) = self.origin.as_mut().filter(|_| !ids.is_empty() && !force_flags.force()) {
-            // As by `resource delete`: while the configuration still says how.
-            let answer = live.ask(rest::RESOURCE_STOP_BEFORE_REMOVAL, &Removed { ids })?;
-            crate::output::reports::tell(&answer.reports, self.options.has("--debug"));
-            if !answer.done {
-                return Err(Failure::Told);
-            }
-        }
         if let Some(mut live) = self.origin.take() {
-            // Only the difference is pushed: what others changed meanwhile stays.
-            let push = table::CLUSTER_CIB_PUSH;
+            // Only the difference is pushed, so concurrent changes stay.
             let request =
                 cib_push::Request { cib: after, scope: None, diff_against: Some(before), force_flags };
-            let answer = live.run_command(push.name, waiting(push.params(&request), wait));
+            let answer = self.push(&mut live, &request, must_stop.then_some(Removed { ids }), wait);
             self.origin = Some(live);
             let answer = answer?;
             crate::output::reports::tell(&answer.reports, self.options.has("--debug"));
@@ -128,5 +115,26 @@ impl Context {
             Target::Live(_) => return Err(Failure::message("there is no copy to write")),
         }
         Ok(true)
+    }
+
+    /// Stops the removed resources first, as `resource delete` does, but only if the push would be accepted.
+    fn push(
+        &self,
+        live: &mut LiveTarget,
+        request: &cib_push::Request,
+        removed: Option<Removed>,
+        wait: Wait,
+    ) -> Result<Answer, Failure> {
+        let push = table::CLUSTER_CIB_PUSH;
+        if let Some(removed) = removed {
+            let mut trial = push.params(request);
+            trial["dry_run"] = true.into();
+            let answer = live.run_command(push.name, trial)?;
+            if !answer.done {
+                return Ok(answer);
+            }
+            self.told(live.ask(rest::RESOURCE_STOP_BEFORE_REMOVAL, &removed)?)?;
+        }
+        live.run_command(push.name, waiting(push.params(request), wait))
     }
 }

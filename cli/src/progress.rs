@@ -7,10 +7,10 @@ use crate::live::Live;
 use indicatif::{ProgressBar, ProgressStyle};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
-use rhapsody_rest as rest;
 use rhapsody_rest::cluster::Where;
 use rhapsody_rest::state::CibOf;
 use rhapsody_rest::wait::Wait;
+use rhapsody_rest::{self as rest, Waits};
 use rhapsody_status::{Entry, Status};
 use serde_json::Value;
 use std::io::IsTerminal;
@@ -34,25 +34,17 @@ pub enum Awaited {
 }
 
 impl Awaited {
-    /// What a request of pcsd waits for; None if it answers at once.
-    pub fn of(name: &str, params: &Value) -> Option<Awaited> {
-        let always = [
-            rest::CLUSTER_WAIT_FOR_PCMK_IDLE.name,
-            rest::RESOURCE_MOVE_AUTOCLEAN.name,
-            rest::RESOURCE_RESTART.name,
-            rest::RESOURCE_RELOCATE_RUN.name,
-            rest::STONITH_FENCE.name,
-            rhapsody_ops::table::CIB_REMOVE_ELEMENTS.name,
-        ];
-        let waits = Wait::parse(&params["wait"]).is_some_and(|wait| wait != Wait::No);
-        if name == rest::CLUSTER_START.name || (waits && name == rest::CLUSTER_SETUP.name) {
-            Some(Awaited::Start(serde_json::from_value(params["nodes"].clone()).unwrap_or_default()))
-        } else if name == rest::STONITH_TEST.name {
-            Some(Awaited::FencingTest)
-        } else if name == rest::CLUSTER_STOP.name {
-            Some(Awaited::Stop)
-        } else {
-            (waits || always.contains(&name)).then_some(Awaited::Idle)
+    /// What a command is declared to wait for; None if this request returns at once.
+    pub fn declared(waits: Waits, params: &Value) -> Option<Awaited> {
+        let is_requested = Wait::parse(&params["wait"]).is_some_and(|wait| wait != Wait::No);
+        let start = || Awaited::Start(serde_json::from_value(params["nodes"].clone()).unwrap_or_default());
+        match waits {
+            Waits::OnRequest => is_requested.then_some(Awaited::Idle),
+            Waits::Idle => Some(Awaited::Idle),
+            Waits::Start => Some(start()),
+            Waits::StartOnRequest => is_requested.then(start),
+            Waits::Stop => Some(Awaited::Stop),
+            Waits::FencingTest => Some(Awaited::FencingTest),
         }
     }
 
@@ -234,7 +226,10 @@ mod tests {
             operation_key='a_start_0' operation='start' transition-key='1:1:0:x' transition-magic='-1:193;1:1:0:x' call-id='-1' \
             rc-code='193' op-status='-1' interval='0'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>";
         let status = Status::new(&Cib::parse(cib).unwrap(), 1_790_000_000);
-        let of = |name, params| Awaited::of(name, &params).map(|awaited| awaited.text(Some(&status)));
+        let of = |name, params| {
+            Awaited::declared(rest::declaration(name)?.waits, &params)
+                .map(|awaited| awaited.text(Some(&status)))
+        };
         assert_eq!(of("resource.enable", json!({})), None);
         assert_eq!(of("resource.enable", json!({"wait": false})), None);
         assert_eq!(of("resource.enable", json!({"wait": 60})).unwrap(), "Waiting: starting a on n1");

@@ -54,7 +54,8 @@ impl LiveTarget {
     pub fn run_command(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
         let timeout = self.timeout;
         let options = CommandOptions { request_timeout: self.request_timeout, ..CommandOptions::default() };
-        let awaited = progress::Awaited::of(name, &params);
+        let awaited = rhapsody_rest::declaration(name)
+            .and_then(|command| progress::Awaited::declared(command.waits, &params));
         let host = self.host.clone();
         let live = self.live()?;
         let task =

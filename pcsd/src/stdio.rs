@@ -71,10 +71,10 @@ async fn answer(
     mut client: watch::Receiver<()>,
 ) -> anyhow::Result<Option<String>> {
     let (reports, shown) = (Sink::read_by(client.clone()), commands::without_secrets(&command));
-    let is_question = commands::is_question(&command.command_name);
+    let is_read = commands::is_read(&command.command_name);
     let (finish, result) = tokio::select! {
         done = commands::run(app.clone(), User::root(), command, reports.clone()) => done,
-        _ = client.changed(), if is_question => return Ok(None),
+        _ = client.changed(), if is_read => return Ok(None),
     };
     let result = reports.ready().map_or(Ok(result), |json| serde_json::from_str(&json))?;
     Ok(Some(serde_json::to_string(&commands::task_result(String::new(), shown, reports, finish, result))?))

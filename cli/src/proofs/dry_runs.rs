@@ -181,11 +181,6 @@ const ACTS: &[(&str, &str)] = &[
     ("token revoke", TOKEN),
     ("host auth", TOKEN),
     ("host deauth", TOKEN),
-    (
-        "resource move",
-        "what it changes it takes back; 'resource move-with-constraint --dry-run' shows the moves",
-    ),
-    ("resource restart", "what it changes it takes back"),
     ("resource safe-disable", "has --simulate"),
     ("resource relocate run", "'resource relocate dry-run' shows it"),
     ("resource relocate clear", "only removes what 'resource relocate run' has left behind"),
@@ -194,11 +189,8 @@ const ACTS: &[(&str, &str)] = &[
     ("resource debug-monitor", AGENT),
     ("resource debug-promote", AGENT),
     ("resource debug-demote", AGENT),
-    ("resource cleanup", HISTORY),
     ("resource refresh", HISTORY),
-    ("stonith cleanup", HISTORY),
     ("stonith refresh", HISTORY),
-    ("stonith fence", "a machine is switched off, and no configuration is changed"),
     ("stonith test", "without --really it changes nothing"),
     ("stonith confirm", "asks before it begins"),
 ];

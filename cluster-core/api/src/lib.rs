@@ -1,13 +1,18 @@
 //! Wire types shared by the CLI, pcsd and the core: data and serde only, no logic, no I/O.
 //!
-//! - [`report`]: what a command tells (code, severity, fields), the same for text, JSON and tests
-//! - [`messages`]: what each of them says
+//! - [`report`]: what a command reports (code, severity, fields), the same for text, JSON and tests
+//! - [`messages`]: the text and the fields of each report
+//! - [`code`]: the codes, each with its class
+//! - [`engine`]: types that both engines return
 //! - [`task`]: the envelope of `POST /api/v2/task/run`, shaped as pcs's own
 //! - [`core`]: the protocol of the core's local socket
 
+pub mod code;
+pub mod engine;
 pub mod messages;
 pub mod report;
 pub mod task;
 
+pub use code::Class;
 pub use report::{Message, Report, Severity};
 pub use rhapsody_protocol as core;

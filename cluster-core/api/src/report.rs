@@ -1,9 +1,10 @@
-//! Reports: what a command tells its caller, as data.
+//! Reports: what a command reports to its caller, as data.
 //!
 //! The JSON shape is pcs's (`report_list` of API v1 and v2), so that automation written for pcs
 //! reads ours. The text is rendered once, at the edge; `message.message` carries it for callers
 //! that only want to print.
 
+use crate::code::{self, Class, Code};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -52,11 +53,16 @@ pub struct Report {
 
 impl Message {
     /// What happened, in one sentence. Its fields follow with [`Message::with`].
-    pub(crate) fn new(code: &str, text: impl Into<String>) -> Self {
-        Message { code: code.to_owned(), message: text.into(), payload: Map::new() }
+    pub(crate) fn new(code: Code, text: impl Into<String>) -> Self {
+        Message { code: code.as_str().to_owned(), message: text.into(), payload: Map::new() }
     }
 
-    /// Adds a field, for programs: nobody should have to read it out of the sentence.
+    /// The class of its code. A code that this version does not know can only come from another node.
+    pub fn class(&self) -> Class {
+        code::ALL.iter().find(|(code, _)| *code == self.code).map_or(Class::PeerFailed, |(_, class)| *class)
+    }
+
+    /// Adds a field, so that programs need not parse the sentence.
     pub(crate) fn with(mut self, name: &str, value: impl Serialize) -> Self {
         self.payload.insert(name.to_owned(), serde_json::to_value(value).unwrap_or_default());
         self

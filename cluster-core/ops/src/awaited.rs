@@ -1,14 +1,14 @@
-//! What `--wait` is about: the resources that a change is to have an effect on. Each change in
-//! [`crate::table`] says it, also when it is about none.
+//! The resources that a wait checks after a change. Each change in [`crate::table`] declares them, even if there
+//! are none.
 
 use crate::resource::{moving, tree};
 use crate::{ids, nvset};
 use rhapsody_cib::Cib;
 
-/// What a change wanted of a resource.
+/// The state that a change requests for a resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Wish {
-    /// Whatever became of it is told.
+    /// Its configuration has changed, which must not leave it stopped by a failure.
     Any,
     Running,
     Stopped,
@@ -42,9 +42,14 @@ pub fn any(resource: &str) -> Vec<Awaited> {
     one(resource, Wish::Any)
 }
 
-/// A new resource; it may have been made to be stopped.
+/// A resource that was created or replaced. It may be disabled, or have disabled members.
 pub fn started(resource: &str, cib: &Cib) -> Vec<Awaited> {
-    one(resource, if is_disabled(cib, resource) { Wish::Stopped } else { Wish::Running })
+    if is_disabled(cib, resource) {
+        return one(resource, Wish::Stopped);
+    }
+    let members = tree::find(cib, resource).map(|found| tree::primitives_in(cib, found)).unwrap_or_default();
+    let is_enabled = members.into_iter().all(|member| !is_disabled(cib, &tree::id(cib, member)));
+    one(resource, if is_enabled { Wish::Running } else { Wish::Any })
 }
 
 /// One for each resource named; a tag stands for its members.

@@ -93,7 +93,9 @@ fn edit(
     validations: &mut usize,
 ) -> Outcome {
     // A push replaces the document, and a hidden secret is looked up in the old one: both need the copy.
-    if name == table::CLUSTER_CIB_PUSH.name || recorded.contains(secrets::HIDDEN) {
+    if table::declaration(name).is_some_and(|command| command.replaces_cib)
+        || recorded.contains(secrets::HIDDEN)
+    {
         return crate::run(name, params, cib, env);
     }
     cib.index_for_edits();
@@ -102,7 +104,7 @@ fn edit(
     work.unrequested_validations = *validations;
     let result = execute(name, params, &mut work);
     *validations = work.unrequested_validations;
-    let changes = result.is_ok() && table::find(name).is_some_and(|operation| operation.changes);
+    let changes = result.is_ok() && table::find(name).is_some_and(table::Row::changes);
     let changed = changes && work.advance_version(work.cib.revision() != revision);
     std::mem::swap(cib, &mut work.cib);
     outcome(name, work, result, changed)

@@ -1,4 +1,4 @@
-//! What the tables of commands are made of: that of the CIB, that of corosync.conf, and pcsd's own.
+//! The typed name, the permission and the schemas of a command.
 
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
@@ -13,20 +13,20 @@ pub enum Permission {
     Write,
     /// May change permissions and ACLs.
     Grant,
-    /// Keys, certificates, nodes coming and going.
+    /// Keys, certificates, adding and removing nodes.
     Full,
     /// No list of permissions gives it.
     Superuser,
 }
 
-/// A command as its callers have it: a name that is there, with the types of request and answer.
+/// A command's name, with the types of its request and its answer.
 pub struct Call<R, T> {
     pub name: &'static str,
     types: PhantomData<fn(&R) -> T>,
 }
 
 impl<R, T> Call<R, T> {
-    /// For the tables; everybody else takes their constants.
+    /// For the tables. Callers use their constants.
     pub const fn new(name: &'static str) -> Self {
         Call { name, types: PhantomData }
     }
@@ -41,14 +41,14 @@ impl<R, T> Clone for Call<R, T> {
 impl<R, T> Copy for Call<R, T> {}
 
 impl<R: Serialize, T> Call<R, T> {
-    /// The request as it travels.
+    /// The request as JSON.
     pub fn params(self, request: &R) -> Value {
         written(request)
     }
 }
 
 impl<R, T: DeserializeOwned> Call<R, T> {
-    /// What the result of a command that is done means.
+    /// Parses the result of a successful command.
     pub fn answer(self, result: Value) -> Result<T, String> {
         serde_json::from_value(result).map_err(|error| not_understood(self.name, &error))
     }
@@ -63,12 +63,12 @@ fn written<R: Serialize>(request: &R) -> Value {
     serde_json::to_value(request).unwrap_or_default()
 }
 
-/// A command without its types, for those who go through all of them.
+/// A command without its types.
 #[derive(Clone, Copy)]
 pub struct Signature {
     pub name: &'static str,
     pub permission: Permission,
-    /// A request with all of its fields, and nothing said in them.
+    /// A request with the default of each field.
     pub blank: fn() -> Value,
 }
 

@@ -1,17 +1,21 @@
-//! The tables of `docs/rest.md`, made of those that pcsd goes by.
+//! The tables of `docs/rest.md`, generated from the declarations.
 
-use rhapsody_ops::{Permission, Signature, conf};
+use crate::{Declaration, Effect};
+use rhapsody_ops::conf;
 
 const MARK: &str = "<!-- Written by `make rest` from here on. -->\n";
 
-fn line(command: Signature, alone: bool) -> String {
-    let blank = (command.blank)();
+fn line(command: &Declaration) -> String {
+    let blank = (command.signature.blank)();
     let fields: Vec<String> = blank.as_object().unwrap().keys().map(|name| format!("`{name}`")).collect();
-    let permission = format!("{:?}", command.permission).to_lowercase();
-    let alone = if alone { ", alone" } else { "" };
-    let reads = command.permission == Permission::Read;
-    let programs = if reads && rhapsody_ops::runs_programs(command.name) { ", runs agents" } else { "" };
-    format!("| `{}` | {permission}{programs}{alone} | {} |\n", command.name, fields.join(", "))
+    let permission = format!("{:?}", command.signature.permission).to_lowercase();
+    let flags = [
+        (command.runs_agents, ", runs agents"),
+        (command.alone, ", alone"),
+        (command.preview && command.effect != Effect::Cib, ", dry run"),
+    ];
+    let flags: String = flags.iter().filter(|(is_set, _)| *is_set).map(|(_, text)| *text).collect();
+    format!("| `{}` | {permission}{flags} | {} |\n", command.name(), fields.join(", "))
 }
 
 fn table(title: &str, mut lines: Vec<String>) -> String {
@@ -23,14 +27,12 @@ fn table(title: &str, mut lines: Vec<String>) -> String {
 }
 
 fn tables() -> String {
-    let cib = rhapsody_ops::signatures().map(|command| line(command, false));
-    // A file without a cluster is for the command line, and pcsd's own commands go before those of a name.
+    let cib = rhapsody_ops::signatures().filter_map(|command| crate::declaration(command.name)).map(line);
     let conf = conf::signatures()
-        .filter(|command| {
-            command.name != conf::CLUSTER_SETUP_FILE.name && crate::find(command.name).is_none()
-        })
-        .map(|command| line(command, command.permission != Permission::Read));
-    let own = crate::COMMANDS.iter().map(|row| line(row.signature, row.alone));
+        .filter(|command| crate::find(command.name).is_none())
+        .filter_map(|command| conf::declaration(command.name).filter(|command| !command.file_only))
+        .map(line);
+    let own = crate::declared::ALL.iter().map(line);
     [
         table("On the CIB", cib.collect()),
         table("On corosync.conf", conf.collect()),

@@ -6,6 +6,8 @@ use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use rhapsody_api::engine::Checkpoint;
+
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Everywhere {
@@ -68,13 +70,6 @@ pub struct BoothSync {
 
 fn default_name() -> String {
     DEFAULT_NAME.to_owned()
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Checkpoint {
-    pub number: u64,
-    /// When it was written, in seconds since 1970.
-    pub written: u64,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]

@@ -16,6 +16,7 @@ pub mod files;
 pub mod hosts;
 pub mod journal;
 pub mod permissions;
+pub mod preview;
 pub mod resource;
 pub mod secrets;
 pub mod state;
@@ -23,7 +24,7 @@ mod table;
 pub mod tokens;
 pub mod wait;
 
-pub use rhapsody_ops::Call;
+pub use rhapsody_ops::{Call, Declaration, Effect, Waits};
 pub use table::*;
 
 /// The request of a command that takes none.

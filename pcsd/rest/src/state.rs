@@ -1,9 +1,11 @@
 //! How the running cluster stands.
 
-use rhapsody_api::core::{Member, Quorum, Request};
+use rhapsody_api::core::{Quorum, Request};
 use schemars::JsonSchema;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
+
+pub use rhapsody_api::engine::Members;
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -44,14 +46,6 @@ pub struct Shown<S = IgnoredAny> {
     pub text: String,
     #[schemars(with = "serde_json::Value")]
     pub status: S,
-}
-
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-pub struct Members {
-    pub view: u64,
-    pub dc: Option<String>,
-    pub local: String,
-    pub members: Vec<Member>,
 }
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]

@@ -106,9 +106,6 @@ async fn offline_nodes(ctx: &Ctx) -> Vec<String> {
 
 /// Merges another node's list, and returns the result.
 pub async fn sync(ctx: &Ctx, theirs: Records) -> Done<Records> {
-    if !ctx.user.is_superuser() {
-        return Err(ctx.stop(messages::not_authorized(&ctx.user.name, TOKEN_SYNC.name)));
-    }
     // A host that has left the cluster must not get them back.
     ctx.nodes()?;
     stored(ctx, ctx.app.api_tokens.merge(theirs.records))?;

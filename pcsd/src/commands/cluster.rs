@@ -1,17 +1,18 @@
-//! Questions and requests to the running cluster that are no change of its configuration.
+//! Reads and actions of the running cluster that leave its configuration unchanged.
 
+use super::preview::Scenario;
 use super::{Ctx, Done, Stop};
 use crate::cluster_files;
 use crate::peers::{self, Ask};
 use crate::status::{self, Options};
 use rhapsody_api::core::{CoreError, FenceAction};
 use rhapsody_api::{Report, messages};
-use rhapsody_engine::{EngineError, Scope};
+use rhapsody_cib::Cib;
+use rhapsody_engine::EngineError;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::fencing::{Confirm, Fence};
 use rhapsody_rest::files::ConfOf;
 use rhapsody_rest::journal::{Events, Page};
-use rhapsody_rest::resource::{Cleaned, Cleanup, Refresh};
 use rhapsody_rest::state::{Members, Plaintext, QuorumStatus, StatusOf, Votes};
 use serde_json::Value;
 use std::sync::Arc;
@@ -41,46 +42,6 @@ pub async fn check_acls(ctx: &Ctx) -> Result<(), Stop> {
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 
-pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
-    let Cleanup { resource, node, operation, interval, strict } = params;
-    let interval_ms = interval.as_deref().map(|text| {
-        let ms = rhapsody_cib::duration::parse_ms(text);
-        ms.ok_or_else(|| ctx.stop(messages::invalid_option_value_interval(text)))
-    });
-    let interval_ms = interval_ms.transpose()?;
-    check_acls(ctx).await?;
-    let done = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
-    ctx.app
-        .engine()
-        .cleanup(Scope { resource, node, strict }, operation, interval_ms)
-        .await
-        .map_err(|error| refused(ctx, &error))?;
-    let text = Cleaned { text: done.message.clone() };
-    ctx.info(done);
-    Ok(text)
-}
-
-/// The nodes that a cleanup without a node is about: none, if it is all of them.
-async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
-    if let Some(node) = node {
-        return vec![node.to_owned()];
-    }
-    let Ok(known) = ctx.app.engine().members().await else { return Vec::new() };
-    let is_whole = known.members.iter().all(|member| member.online);
-    let online = known.members.into_iter().filter(|member| member.online && !is_whole);
-    online.map(|member| member.name).collect()
-}
-
-pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
-    let Refresh { resource, node, strict } = params;
-    check_acls(ctx).await?;
-    let done = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
-    ctx.app.engine().refresh(Scope { resource, node, strict }).await.map_err(|error| refused(ctx, &error))?;
-    let text = Cleaned { text: done.message.clone() };
-    ctx.info(done);
-    Ok(text)
-}
-
 pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     let action = params.action.unwrap_or(FenceAction::Reboot);
     let node = params.node;
@@ -88,6 +49,12 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     ctx.app.engine().fence(node.clone(), action).await.map_err(|error| refused(ctx, &error))?;
     ctx.info(messages::node_fenced(&node));
     Ok(())
+}
+
+pub async fn preview_fence(ctx: &Ctx, old: &Cib, params: Fence) -> Done<Scenario> {
+    old.node_state(&params.node).ok_or_else(|| ctx.stop(messages::node_not_found(&params.node)))?;
+    check_acls(ctx).await?;
+    Ok(Scenario { fenced: Some(params.node), ..Scenario::of(old.clone()) })
 }
 
 pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {

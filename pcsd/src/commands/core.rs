@@ -107,8 +107,7 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
         | Request::ConfirmFenced { .. } => cluster::check_acls(ctx).await?,
         _ => {}
     }
-    let note =
-        deed(&request).map(|deed| audit::note(&ctx.app, &ctx.user, &deed, Access::Needs(Permission::Write)));
+    let note = deed(&request).map(|deed| audit::note(&ctx.app, &ctx.user, &deed));
     let answer = rhapsody_engine::protocol::dispatch(ctx.app.engine(), request).await;
     if let Some(note) = note {
         note.write(answer.is_ok()).await;

@@ -1,22 +1,27 @@
-//! Which function does the work of each row of `rhapsody_rest`. One that takes or gives something else than
-//! its row says does not compile.
+//! The function for each command. It does not compile if a command lacks its handler or the preview that it
+//! declares, or if their types differ from the declaration.
 
+use super::preview::Scenario;
 use super::{
     Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, engine,
-    fence_test, history, hosts, lifecycle, log, permissions, qdevice, quorum_device, report, resource, sbd,
-    scsi, secrets, services, setup, start_progress, stored_cib, sync_options, tickets, tokens, transitions,
-    wait,
+    fence_test, history, hosts, lifecycle, live, log, permissions, preview, qdevice, quorum_device,
+    remote_node, report, resource, sbd, scsi, secrets, services, setup, start_progress, stored_cib,
+    sync_options, tickets, tokens, transitions, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
-use rhapsody_rest::Call;
+use rhapsody_cib::Cib;
+use rhapsody_ops::table as ops;
 use rhapsody_rest::state::Shown;
+use rhapsody_rest::{Call, Declaration, declared};
 use serde::Serialize;
 use serde_json::Value;
 use std::pin::Pin;
 use std::sync::Arc;
 
-type Handler = fn(Ctx, Value) -> Pin<Box<dyn Future<Output = Done<Value>> + Send>>;
+type Running<'a, T> = Pin<Box<dyn Future<Output = Done<T>> + Send + 'a>>;
+type Handler = for<'a> fn(&'a Ctx, Value) -> Running<'a, Value>;
+type Previewer = for<'a> fn(&'a Ctx, &'a Cib, Value) -> Running<'a, Scenario>;
 
 /// What a handler may give where its row says `T`.
 trait Answer<T> {
@@ -29,7 +34,7 @@ impl<T: Serialize> Answer<T> for T {
     }
 }
 
-/// A status is written once for all who ask for it.
+/// A status is serialized once for all clients.
 impl Answer<Shown> for Arc<Rendered> {
     fn written(self, ctx: &Ctx) -> Done<Value> {
         ctx.reports.set_ready(self.json.clone());
@@ -41,16 +46,56 @@ fn result<R, T>(ctx: &Ctx, _: Call<R, T>, answer: impl Answer<T>) -> Done<Value>
     answer.written(ctx)
 }
 
+macro_rules! previewer {
+    ($id:ident) => {{
+        assert!(
+            !declared::$id.preview,
+            concat!(stringify!($id), " declares a preview and has no function for it")
+        );
+        None
+    }};
+    ($id:ident $preview:path) => {{
+        assert!(
+            declared::$id.preview,
+            concat!(stringify!($id), " has a preview function and does not declare it")
+        );
+        Some(|ctx, old, params| {
+            Box::pin(async move { $preview(ctx, old, ctx.request(rhapsody_rest::$id, params)?).await })
+        })
+    }};
+}
+
 macro_rules! handlers {
-    ($($id:ident => $handler:path;)*) => {
+    ($($id:ident => $handler:path $(, preview $preview:path)?;)*) => {
         // With its length, so that a row that is forgotten here does not compile either.
-        static HANDLERS: [(&str, Handler); rhapsody_rest::COMMANDS.len()] = [$(
-            (rhapsody_rest::$id.name, |ctx, params| Box::pin(async move {
+        static HANDLERS: [(&str, Handler, Option<Previewer>); declared::ALL.len()] = [$((
+            rhapsody_rest::$id.name,
+            |ctx, params| Box::pin(async move {
                 let request = ctx.request(rhapsody_rest::$id, params)?;
-                result(&ctx, rhapsody_rest::$id, $handler(&ctx, request).await?)
-            }))
-        ),*];
+                result(ctx, rhapsody_rest::$id, $handler(ctx, request).await?)
+            }),
+            previewer!($id $($preview)?),
+        )),*];
     };
+}
+
+macro_rules! operations {
+    ($($call:path => $handler:path;)*) => {
+        static OPERATIONS: &[(&str, Handler)] =
+            &[$(($call.name, |ctx, params| Box::pin($handler(ctx, $call.name, params)))),*];
+    };
+}
+
+// Operations that need more on a live cluster than the change of the CIB or of corosync.conf.
+operations! {
+    ops::CIB_REMOVE_ELEMENTS => resource::remove::run;
+    ops::CLUSTER_CIB_UPGRADE => live::upgrade_schema;
+    ops::CLUSTER_NODE_ADD_GUEST => remote_node::add_guest;
+    ops::CLUSTER_NODE_ADD_REMOTE => remote_node::add_remote;
+    ops::CLUSTER_NODE_FORGET => live::forget_nodes;
+    ops::CLUSTER_NODE_REMOVE_GUEST => remote_node::remove;
+    ops::CLUSTER_NODE_REMOVE_REMOTE => remote_node::remove;
+    rhapsody_ops::conf::QUORUM_DEVICE_UPDATE => conf::update_quorum_device;
 }
 
 handlers! {
@@ -157,20 +202,20 @@ handlers! {
 
     CONFIG_CHECKPOINTS => config::checkpoint::list;
     CONFIG_CHECKPOINT => config::checkpoint::get;
-    CONFIG_APPLY => config::apply::run;
-    CONFIG_PUT => config::apply::run;
+    CONFIG_APPLY => config::apply::run, preview config::apply::preview;
+    CONFIG_PUT => config::apply::run, preview config::apply::preview;
     CONFIG_BACKUP => config::backup::backup;
     CONFIG_RESTORE => config::backup::restore;
 
     CLUSTER_GET_COROSYNC_CONF => cluster::corosync_conf;
     CLUSTER_COROSYNC => cluster::corosync_conf_of;
     CLUSTER_CIB => cib::get;
-    RESOURCE_CLEANUP => cluster::cleanup;
-    RESOURCE_REFRESH => cluster::refresh;
+    RESOURCE_CLEANUP => resource::cleanup::cleanup, preview resource::cleanup::preview;
+    RESOURCE_REFRESH => resource::cleanup::refresh;
     RESOURCE_DISABLE_SAFE => resource::safely::disable;
     RESOURCE_DISABLE_SIMULATE => resource::safely::simulate;
-    RESOURCE_MOVE_AUTOCLEAN => resource::moving::autoclean;
-    RESOURCE_RESTART => resource::restart::run;
+    RESOURCE_MOVE_AUTOCLEAN => resource::moving::autoclean, preview resource::moving::preview;
+    RESOURCE_RESTART => resource::restart::run, preview resource::restart::preview;
     RESOURCE_STOP_BEFORE_REMOVAL => resource::remove::stop_these;
     RESOURCE_RELOCATE_RUN => resource::relocate::run;
     RESOURCE_RELOCATE_CLEAR => resource::relocate::clear;
@@ -178,7 +223,7 @@ handlers! {
     STONITH_HISTORY_PART => history::part;
     STONITH_HISTORY_FORGET => history::forget;
     STONITH_HISTORY_CLEANUP => history::cleanup;
-    STONITH_FENCE => cluster::fence;
+    STONITH_FENCE => cluster::fence, preview cluster::preview_fence;
     STONITH_CONFIRM => cluster::confirm;
     STONITH_TEST => fence_test::run;
     STONITH_TEST_PART => fence_test::probe::part;
@@ -201,11 +246,32 @@ handlers! {
     EVENTS => cluster::events;
     CORE_STATISTICS => cluster::statistics;
     CORE_REQUEST => core::request;
+    PREVIEW => preview::command;
     PERMISSIONS_LIST => permissions::list;
     PERMISSIONS_SET => permissions::set;
     CORE_MEMBERS => cluster::members;
 }
 
-pub fn find(command: &str) -> Option<Handler> {
-    HANDLERS.iter().find(|(name, _)| *name == command).map(|(_, handler)| *handler)
+pub fn run<'a>(ctx: &'a Ctx, command: &Declaration, params: Value) -> Running<'a, Value> {
+    let name = command.name();
+    let mut all =
+        HANDLERS.iter().map(|(name, handler, _)| (*name, *handler)).chain(OPERATIONS.iter().copied());
+    match all.find(|(found, _)| *found == name) {
+        Some((_, handler)) => handler(ctx, params),
+        None if rhapsody_ops::conf::declaration(name).is_some() => Box::pin(conf::run(ctx, name, params)),
+        None => Box::pin(live::run(ctx, name, params)),
+    }
+}
+
+/// For a command that declares a preview. All operations on the CIB share one function.
+pub fn preview<'a>(
+    ctx: &'a Ctx,
+    command: &Declaration,
+    old: &'a Cib,
+    params: Value,
+) -> Running<'a, Scenario> {
+    match HANDLERS.iter().find(|(name, ..)| *name == command.name()).and_then(|(.., preview)| *preview) {
+        Some(preview) => preview(ctx, old, params),
+        None => Box::pin(live::preview(ctx, command.name(), old, params)),
+    }
 }

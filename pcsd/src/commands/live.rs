@@ -1,13 +1,12 @@
-//! Operations of `rhapsody_ops` on the live CIB: snapshot, run, difference, apply; when somebody
-//! else was faster, again.
+//! Operations of `rhapsody_ops` on the live CIB: take a snapshot, run, apply the difference, and retry if another
+//! change came first.
 
 use super::cib::{self, current};
-use super::resource::awaited::Awaited;
-use super::resource::{Step, remove};
-use super::wait;
-use super::{Ctx, Done, Stop, cluster};
+use super::preview::Scenario;
+use super::resource::awaited::Expectation;
+use super::resource::{Step, check_change};
+use super::{Ctx, Done, Stop, cluster, conf};
 use crate::corosync;
-use crate::permissions::{Access, Permission};
 use rhapsody_agents_catalog::{Agents, NoAgents};
 use rhapsody_agents_run::installed::Installed;
 use rhapsody_api::core::{ConfigVersion, CoreError};
@@ -15,9 +14,8 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{Change, EngineError, migration};
 use rhapsody_host::unix_seconds;
-use rhapsody_ops::table::{CIB_REMOVE_ELEMENTS, CLUSTER_CIB_UPGRADE, CLUSTER_NODE_FORGET, CONFIGURATION_GET};
 use rhapsody_ops::work::NodeNames;
-use rhapsody_ops::{Env, Outcome};
+use rhapsody_ops::{Effect, Env, Outcome};
 use rhapsody_rest::wait::Wait;
 use serde_json::Value;
 
@@ -25,61 +23,103 @@ use serde_json::Value;
 /// nodes can be faster.
 pub const ATTEMPTS_MAX: usize = 12;
 
-/// What an operation demands; `None` when there is no such operation.
-pub fn access(name: &str) -> Option<Access> {
-    rhapsody_ops::permission(name).map(Access::Needs)
+/// An operation, with the parameters that pcsd handles taken out of its request.
+pub struct Request {
+    pub step: Step,
+    pub dry_run: bool,
+    wait: Wait,
 }
 
-/// Runs an operation; `wait` and `dry_run` are taken out of its parameters.
-pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
-    let mut taken =
-        |key: &str| params.as_object_mut().and_then(|params| params.shift_remove(key)).unwrap_or_default();
-    let wait =
-        Wait::parse(&taken("wait")).ok_or_else(|| ctx.stop(messages::command_invalid_payload_wait()))?;
-    let dry_run = taken("dry_run") == Value::Bool(true);
-    let force =
-        params["force_flags"].as_array().is_some_and(|flags| flags.iter().any(|flag| flag == "FORCE"));
-    if name == CIB_REMOVE_ELEMENTS.name && !dry_run && !force {
-        remove::stop_first(ctx, &Step { command: name.to_owned(), params: params.clone() }).await?;
+impl Request {
+    pub fn parse(ctx: &Ctx, name: &str, mut params: Value) -> Done<Request> {
+        let mut taken = |key: &str| {
+            params.as_object_mut().and_then(|params| params.shift_remove(key)).unwrap_or_default()
+        };
+        let wait =
+            Wait::parse(&taken("wait")).ok_or_else(|| ctx.stop(messages::command_invalid_payload_wait()))?;
+        let dry_run = taken("dry_run") == Value::Bool(true);
+        Ok(Request { step: Step { command: name.to_owned(), params }, dry_run, wait })
     }
-    if name == CLUSTER_CIB_UPGRADE.name && !dry_run {
+
+    pub async fn run(&self, ctx: &Ctx) -> Done<Value> {
+        self.run_with(ctx, async { Ok(()) }).await
+    }
+
+    /// `after_change` runs before the wait, and not in a dry run.
+    async fn run_with(&self, ctx: &Ctx, after_change: impl Future<Output = Done>) -> Done<Value> {
+        let Step { command: name, params } = &self.step;
+        let command =
+            rhapsody_ops::declaration(name).ok_or_else(|| ctx.stop(messages::command_unknown(name)))?;
+        let force = conf::has_flag(params, "FORCE");
+        for attempt in 1..=ATTEMPTS_MAX {
+            let old = if command.exports { cib::copy(ctx).await? } else { current(ctx).await? };
+            let (new, outcome) = operate(ctx, name, params.clone(), old.clone()).await?;
+            let Outcome { done, changed, reports, result } = outcome;
+            let expectation =
+                (self.wait != Wait::No).then(|| Expectation::of_command(&self.step, &old, &new));
+            if done && command.effect != Effect::Read {
+                let new = if changed { new } else { old.clone() };
+                if self.dry_run {
+                    check_change(ctx, &old, &new).await?;
+                } else if !apply(ctx, &old, new, force, attempt < ATTEMPTS_MAX).await? {
+                    continue;
+                }
+            }
+            reports.into_iter().for_each(|report| ctx.report(report));
+            if !done {
+                return Err(Stop);
+            }
+            if !self.dry_run {
+                after_change.await?;
+                if let Some(expectation) = expectation {
+                    expectation.wait(ctx, self.wait).await?;
+                }
+            }
+            return Ok(result);
+        }
+        Err(Stop)
+    }
+}
+
+pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
+    Request::parse(ctx, name, params)?.run(ctx).await
+}
+
+pub async fn preview(ctx: &Ctx, name: &str, old: &Cib, params: Value) -> Done<Scenario> {
+    let (new, outcome) = operate(ctx, name, params, old.clone()).await?;
+    outcome.reports.into_iter().for_each(|report| ctx.report(report));
+    outcome.done.then(|| Scenario { result: outcome.result, ..Scenario::of(new) }).ok_or(Stop)
+}
+
+/// An engine may upgrade the schema itself.
+pub async fn upgrade_schema(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
+    let request = Request::parse(ctx, name, params)?;
+    if !request.dry_run {
         let upgraded = ctx.app.engine().upgrade_schema(ctx.user.name.clone()).await;
         if upgraded.map_err(|error| cluster::refused(ctx, &error))? {
             ctx.info(messages::cluster_cib_upgrade_successful());
             return Ok(Value::Null);
         }
     }
-    for attempt in 1..=ATTEMPTS_MAX {
-        let old = if name == CONFIGURATION_GET.name { cib::copy(ctx).await? } else { current(ctx).await? };
-        let (new, outcome) = operate(ctx, name, params.clone(), old.clone()).await?;
-        let Outcome { done, changed, reports, result } = outcome;
-        let awaited = Awaited::of(name, &params, &old, &new);
-        if done && !dry_run && (changed || access(name) != Some(Access::Needs(Permission::Read))) {
-            let new = if changed { new } else { old.clone() };
-            if !apply(ctx, &old, new, force, attempt < ATTEMPTS_MAX).await? {
-                continue;
-            }
+    request.run(ctx).await
+}
+
+/// The engine also has the nodes in its caches.
+pub async fn forget_nodes(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
+    let request = Request::parse(ctx, name, params)?;
+    let purge = async {
+        for node in
+            request.step.params["node_list"].as_array().into_iter().flatten().filter_map(Value::as_str)
+        {
+            ctx.app
+                .engine()
+                .purge_node(node.to_owned())
+                .await
+                .map_err(|error| cluster::refused(ctx, &error))?;
         }
-        reports.into_iter().for_each(|report| ctx.report(report));
-        if !done {
-            return Err(Stop);
-        }
-        if name == CLUSTER_NODE_FORGET.name && !dry_run {
-            for node in params["node_list"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-                ctx.app
-                    .engine()
-                    .purge_node(node.to_owned())
-                    .await
-                    .map_err(|error| cluster::refused(ctx, &error))?;
-            }
-        }
-        if !dry_run && wait != Wait::No {
-            wait::idle(ctx, wait).await?;
-            awaited.tell(ctx).await?;
-        }
-        return Ok(result);
-    }
-    Err(Stop)
+        Ok(())
+    };
+    request.run_with(ctx, purge).await
 }
 
 /// The operation itself, where it may take its time: it may have to ask agents for their metadata.
@@ -136,6 +176,7 @@ pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool)
     super::sbd::safety::check_timeout(ctx, old, &new).await?;
     ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
     let unsupported = newly_unsupported(ctx, old, &new);
+    let expectation = ctx.reports.expectation().is_some().then(|| Expectation::of_difference(old, &new));
     let (from, patch) = (old.version(), patch(old, new));
     let is_empty = patch.is_empty();
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
@@ -169,5 +210,6 @@ pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool)
     let version = answer.map_err(|error| cluster::refused(ctx, &error))?;
     unsupported.into_iter().for_each(|message| ctx.warning(message));
     ctx.reports.versions().record(version, !is_empty);
+    *ctx.reports.expectation() = expectation;
     Ok(true)
 }

@@ -47,11 +47,11 @@ mod wait;
 use crate::app::App;
 use crate::auth::User;
 use crate::permissions::Access::{self, Needs};
-use crate::permissions::Permission::Read;
 use crate::{cluster_files, peers};
+use resource::awaited::Expectation;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish, TaskResult, TaskState};
 use rhapsody_api::{Message, Report, messages};
-use rhapsody_rest as rest;
+use rhapsody_rest::{self as rest, Declaration, Effect};
 use serde_json::Value;
 use std::sync::{Arc, Mutex};
 use tokio::sync::OwnedMutexGuard;
@@ -65,6 +65,8 @@ pub struct Sink {
     reports: Arc<Mutex<Vec<Report>>>,
     ready: Arc<Mutex<Option<Arc<str>>>>,
     versions: Arc<Mutex<versions::Versions>>,
+    /// Set if the caller waits. Each change of the CIB replaces it.
+    expectation: Arc<Mutex<Option<Expectation>>>,
     /// Closed when the client has gone away.
     client: Option<tokio::sync::watch::Receiver<()>>,
 }
@@ -74,7 +76,7 @@ impl Sink {
         Sink { client: Some(client), ..Sink::default() }
     }
 
-    /// Whoever has asked has hung up, as by Ctrl-C.
+    /// The client has disconnected, as by Ctrl-C.
     pub fn is_abandoned(&self) -> bool {
         self.client.as_ref().is_some_and(|client| client.has_changed().is_err())
     }
@@ -100,6 +102,10 @@ impl Sink {
         self.versions.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
+    pub fn expectation(&self) -> std::sync::MutexGuard<'_, Option<Expectation>> {
+        self.expectation.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
+    }
+
     pub fn list(&self) -> Vec<Report> {
         self.reports.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
     }
@@ -114,7 +120,7 @@ pub struct Ctx {
     pub reports: Sink,
     /// Held from the first lost race of a change until it is made.
     pub turn: Arc<tokio::sync::Mutex<Option<OwnedMutexGuard<()>>>>,
-    /// Of a command that changes what all nodes share.
+    /// The cluster lock, if the command is declared `alone`.
     alone: Arc<Mutex<Option<cluster_lock::Guard>>>,
 }
 
@@ -129,23 +135,22 @@ impl Ctx {
         Ctx { app, user, options, reports, turn: Default::default(), alone: Default::default() }
     }
 
-    /// From now on nobody else changes what all nodes share. Hosts that are to become nodes have a say,
-    /// too: somebody else may want them.
-    async fn others_wait(&self, command: &str, params: &Value) -> Result<(), Stop> {
+    /// Takes the cluster lock, also on hosts that are to become nodes: another command may want them.
+    async fn lock_cluster(&self, command: &str, params: &Value) -> Result<(), Stop> {
         let named = params["nodes"].as_array().into_iter().flatten();
         let named = named.filter_map(|node| Some(node["name"].as_str()?.to_owned())).collect();
         let words = command.trim_start_matches("rhapsody.").replace(['.', '_'], " ");
         let what = format!("'{words}' of {} on {}", self.user.name, self.app.host);
-        let patience = self.request_time(cluster_lock::TIMEOUT);
-        let turn = cluster_lock::take(&self.app, what, &named, patience)
+        let timeout = self.request_time(cluster_lock::TIMEOUT);
+        let lease = cluster_lock::take(&self.app, what, &named, timeout)
             .await
             .map_err(|other| self.stop(messages::another_change_in_progress(&other)))?;
-        *self.alone.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(turn);
+        *self.alone.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(lease);
         Ok(())
     }
 
-    /// What all nodes share is changed; what is left to do is in nobody's way.
-    pub fn others_go_on(&self) {
+    /// Releases the cluster lock early, once the shared files are written.
+    pub fn unlock_cluster(&self) {
         *self.alone.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = None;
     }
 
@@ -210,54 +215,51 @@ fn without_values(error: &serde_json::Error) -> String {
     out
 }
 
-/// What a command demands of its caller; `None` if there is no such command.
-pub fn access(command: &str) -> Option<Access> {
-    let own = rest::find(command).map(|row| Needs(row.signature.permission));
-    own.or_else(|| live::access(command)).or_else(|| conf::access(command))
+/// `None` if pcsd has no such command.
+pub fn declaration(command: &str) -> Option<&'static Declaration> {
+    rest::declaration(command).filter(|command| !command.file_only)
 }
 
-/// Whether a command only asks; then nothing is lost when the one who asked goes away.
-pub fn is_question(command: &str) -> bool {
-    let own = rest::find(command).map(|row| Needs(row.signature.permission));
-    own.or_else(|| live::access(command)) == Some(Needs(Read)) && command != rest::CORE_REQUEST.name
+/// What a command demands of its caller; `None` if there is no such command.
+pub fn access(command: &str) -> Option<Access> {
+    declaration(command).map(|command| Needs(command.signature.permission))
+}
+
+/// Whether a command only reads, so that it can be cancelled when its client disconnects.
+pub fn is_read(command: &str) -> bool {
+    declaration(command).is_some_and(|command| command.effect == Effect::Read)
 }
 
 /// Runs a command to its end.
 pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> (TaskFinish, Value) {
     let Command { command_name, params, options } = command;
     let user = user.acting_as(options.effective_username.as_deref(), options.effective_groups.clone());
-    let own = rest::find(&command_name);
-    let Some(access) = access(&command_name) else {
+    let Some(command) = declaration(&command_name) else {
         reports.push(Report::error(messages::command_unknown(&command_name)));
         return (TaskFinish::Fail, Value::Null);
     };
+    let access = Needs(command.signature.permission);
     if !access.allows(&user, &app.paths) {
         reports.push(Report::error(messages::not_authorized(&user.name, &command_name)));
         return (TaskFinish::Fail, Value::Null);
     }
-    let _permit = app.request_limits.acquire(&user, &command_name, access).await;
+    let _permit = app.request_limits.acquire(&user, command).await;
     let ctx = Ctx::new(app.clone(), user.clone(), options, reports.clone());
-    let is_alone = own.map_or_else(|| conf::changes(&command_name), |row| row.alone);
-    if is_alone && ctx.others_wait(&command_name, &params).await.is_err() {
+    if command.alone && ctx.lock_cluster(&command_name, &params).await.is_err() {
         return (TaskFinish::Fail, Value::Null);
     }
-    let note = audit::note(&app, &user, &crate::auth::audit_target::describe(&command_name, &params), access);
+    let note = command
+        .audited
+        .then(|| audit::note(&app, &user, &crate::auth::audit_target::describe(&command_name, &params)));
     let time = ctx.request_time(peers::REQUEST_TIME);
     let requested = ctx.options.request_timeout.map(|_| time);
-    let work = async {
-        match handlers::find(&command_name) {
-            Some(handler) => handler(ctx, params).await,
-            None if conf::access(&command_name).is_some() => conf::run(&ctx, &command_name, params).await,
-            None if remote_node::handles(&command_name) => {
-                remote_node::run(&ctx, &command_name, params).await
-            }
-            None => live::run(&ctx, &command_name, params).await,
-        }
-    };
+    let work = handlers::run(&ctx, command, params);
     let done = peers::COMMANDS_REQUEST_TIME
         .scope(time, rhapsody_engine::with_request_timeout(requested, work))
         .await;
-    note.write(done.is_ok()).await;
+    if let Some(note) = note {
+        note.write(done.is_ok()).await;
+    }
     match done {
         Ok(value) if !reports.list().iter().any(Report::is_error) => (TaskFinish::Success, value),
         Ok(value) => (TaskFinish::Fail, value),
@@ -272,33 +274,30 @@ pub fn without_secrets(command: &Command) -> Command {
         command_name: command.command_name.clone(),
         options: command.options.clone(),
     };
-    fn hide(value: &mut Value) {
+    fn hide(value: &mut Value, secret: &[&str]) {
         match value {
             Value::Object(map) => {
                 for (name, value) in map.iter_mut() {
-                    if matches!(
-                        name.as_str(),
-                        "password" | "value" | "token" | "tokens" | "key" | "tarball" | "certificate"
-                    ) {
+                    if secret.contains(&name.as_str()) {
                         *value = Value::from("***");
                     } else {
-                        hide(value);
+                        hide(value, secret);
                     }
                 }
             }
-            Value::Array(list) => list.iter_mut().for_each(hide),
+            Value::Array(list) => list.iter_mut().for_each(|item| hide(item, secret)),
             _ => {}
         }
     }
-    const SECRET: &[&str] =
-        &["auth.", "qdevice.", "rhapsody.config.", "rhapsody.host.", "rhapsody.pcsd.", "rhapsody.secret."];
-    if SECRET.iter().any(|begin| command.command_name.starts_with(begin)) {
-        hide(&mut command.params);
+    match declaration(&command.command_name) {
+        Some(declared) => hide(&mut command.params, declared.secret),
+        // A misspelt name must not reveal a password.
+        None => command.params = Value::Object(Default::default()),
     }
     command
 }
 
-/// Nobody needs to be told again the whole CIB that he has sent.
+/// Cuts long texts, such as a whole CIB.
 fn shortened(value: &Value) -> Value {
     const CHARS_MAX: usize = 16 << 10;
     match value {
@@ -338,12 +337,22 @@ mod tests {
         let mut seen = std::collections::HashSet::new();
         for name in rest::COMMANDS.iter().map(|row| row.signature.name) {
             assert!(seen.insert(name), "{name} is there twice");
-            assert!(handlers::find(name).is_some(), "{name} has no handler");
-            assert!(live::access(name).is_none(), "{name} is an operation as well");
+            assert!(rhapsody_ops::declaration(name).is_none(), "{name} is an operation as well");
         }
         for name in rhapsody_ops::signatures().map(|operation| operation.name) {
-            assert!(live::access(name).is_some(), "{name} has no permission");
-            assert!(conf::access(name).is_none(), "{name} changes two files");
+            assert!(rhapsody_ops::conf::declaration(name).is_none(), "{name} changes two files");
+        }
+    }
+
+    #[test]
+    fn a_secret_field_is_a_field_of_the_request() {
+        for (command, schemas) in rest::declared::ALL.iter().zip(rest::SCHEMAS) {
+            let mut generator = schemars::SchemaGenerator::default();
+            let request = (schemas.request)(&mut generator);
+            let schema = serde_json::json!([request, generator.definitions()]).to_string();
+            for field in command.secret {
+                assert!(schema.contains(&format!("\"{field}\":{{")), "{} has no '{field}'", command.name());
+            }
         }
     }
 

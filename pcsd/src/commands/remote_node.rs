@@ -10,9 +10,6 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_ops::resource::tree;
-use rhapsody_ops::table::{
-    CLUSTER_NODE_ADD_GUEST, CLUSTER_NODE_ADD_REMOTE, CLUSTER_NODE_REMOVE_GUEST, CLUSTER_NODE_REMOVE_REMOTE,
-};
 use rhapsody_rest::daemons::ServiceAction;
 use rhapsody_rest::wait::Wait;
 use serde_json::{Map, Value, json};
@@ -24,18 +21,30 @@ const SERVICE: Daemon = Daemon::PacemakerRemote;
 const LEFT_TO_CALLER: [&str; 3] =
     ["FILES_DISTRIBUTION_SKIPPED", "FILES_REMOVE_FROM_NODES_SKIPPED", "SERVICE_COMMANDS_ON_NODES_SKIPPED"];
 
-fn adds(command: &str) -> bool {
-    [CLUSTER_NODE_ADD_REMOTE.name, CLUSTER_NODE_ADD_GUEST.name].contains(&command)
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Change {
+    AddRemote,
+    AddGuest,
+    Remove,
 }
 
-pub fn handles(command: &str) -> bool {
-    adds(command) || [CLUSTER_NODE_REMOVE_REMOTE.name, CLUSTER_NODE_REMOVE_GUEST.name].contains(&command)
+pub async fn add_remote(ctx: &Ctx, command: &str, params: Value) -> Done<Value> {
+    run(ctx, Change::AddRemote, command, params).await
 }
 
-pub async fn run(ctx: &Ctx, command: &str, mut params: Value) -> Done<Value> {
+pub async fn add_guest(ctx: &Ctx, command: &str, params: Value) -> Done<Value> {
+    run(ctx, Change::AddGuest, command, params).await
+}
+
+pub async fn remove(ctx: &Ctx, command: &str, params: Value) -> Done<Value> {
+    run(ctx, Change::Remove, command, params).await
+}
+
+async fn run(ctx: &Ctx, change: Change, command: &str, mut params: Value) -> Done<Value> {
+    let adds = change != Change::Remove;
     let force = conf::has_flag(&params, "FORCE");
     if let Err(refusal) = SERVICE.supported(&ctx.app) {
-        if adds(command) {
+        if adds {
             ctx.report(Report::unless_forced(force, refusal));
             if !force {
                 return Err(Stop);
@@ -43,7 +52,7 @@ pub async fn run(ctx: &Ctx, command: &str, mut params: Value) -> Done<Value> {
         }
         return live::run(ctx, command, params).await;
     }
-    default_address(ctx, command, &mut params)?;
+    default_address(ctx, change, &mut params)?;
     if params["dry_run"] == true {
         return change_cib(ctx, command, params, true).await;
     }
@@ -55,9 +64,9 @@ pub async fn run(ctx: &Ctx, command: &str, mut params: Value) -> Done<Value> {
     let nodes: Vec<String> =
         node_names(&trial.old).symmetric_difference(&node_names(&trial.new)).cloned().collect();
     let skip_offline = conf::has_flag(&params, "SKIP_OFFLINE_NODES");
-    let hosts = check_hosts(ctx, &nodes, adds(command), skip_offline).await?;
+    let hosts = check_hosts(ctx, &nodes, adds, skip_offline).await?;
     let all_reached = hosts == nodes;
-    if adds(command) {
+    if adds {
         let added = match set_up(ctx, &hosts, skip_offline).await {
             Ok(()) => change_cib(ctx, command, params, all_reached).await,
             Err(Stop) => Err(Stop),
@@ -90,11 +99,11 @@ fn node_names(cib: &Cib) -> BTreeSet<String> {
 }
 
 /// Without an address, the node is reached where it was authenticated.
-fn default_address(ctx: &Ctx, command: &str, params: &mut Value) -> Done {
+fn default_address(ctx: &Ctx, change: Change, params: &mut Value) -> Done {
     let name = params["node_name"].as_str().unwrap_or_default().to_owned();
     let Some(address) = conf::first_addresses(ctx)?.remove(&name) else { return Ok(()) };
     let field = match params["options"] {
-        _ if command == CLUSTER_NODE_ADD_REMOTE.name => &mut params["node_address"],
+        _ if change == Change::AddRemote => &mut params["node_address"],
         Value::Null | Value::Object(_) => &mut params["options"]["remote-addr"],
         _ => return Ok(()),
     };

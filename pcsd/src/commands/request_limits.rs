@@ -2,8 +2,8 @@
 //! which includes the other nodes, is exempt.
 
 use crate::auth::User;
-use crate::permissions::{Access, Permission};
-use rhapsody_rest as rest;
+use crate::permissions::Permission;
+use rhapsody_rest::{Declaration, Waits};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -17,13 +17,6 @@ const ALL_READS_MAX: usize = 2;
 const SHARED_TIME: Duration = Duration::from_secs(2);
 /// Commands that mostly wait, and changes.
 const OTHERS_MAX: usize = 32;
-/// Read requests that mostly wait, or are part of another request of the same user.
-const WAITS: &[&str] = &[
-    rest::CLUSTER_WAIT_FOR_PCMK_IDLE.name,
-    rest::LOG_PART.name,
-    rest::NODE_WAIT.name,
-    rest::SBD_LOCAL_CONFIG.name,
-];
 
 pub struct RequestLimits {
     of_user: Mutex<HashMap<(String, bool), Arc<Semaphore>>>,
@@ -43,11 +36,13 @@ pub struct Permit {
 }
 
 impl RequestLimits {
-    pub async fn acquire(&self, user: &User, command: &str, access: Access) -> Option<Permit> {
+    pub async fn acquire(&self, user: &User, command: &Declaration) -> Option<Permit> {
         if user.is_superuser() {
             return None;
         }
-        let is_read = access == Access::Needs(Permission::Read) && !WAITS.contains(&command);
+        let is_read = command.signature.permission == Permission::Read
+            && command.waits == Waits::OnRequest
+            && !command.nested;
         let limits = {
             let mut all = self.of_user.lock().unwrap_or_else(PoisonError::into_inner);
             // Forget idle users.
@@ -72,15 +67,15 @@ mod tests {
     #[tokio::test]
     async fn a_busy_user_does_not_block_others() {
         let limits = RequestLimits::default();
-        let (read, command) = (Access::Needs(Permission::Read), rest::STATUS.name);
+        let command = &rhapsody_rest::declared::STATUS;
         let acquire = async |user: &str| {
             let (user, timeout) = (User::named(user), Duration::from_millis(20));
-            tokio::time::timeout(timeout, limits.acquire(&user, command, read)).await
+            tokio::time::timeout(timeout, limits.acquire(&user, command)).await
         };
         let first = (acquire("joe").await.unwrap(), acquire("joe").await.unwrap());
         assert!(first.0.is_some() && acquire("joe").await.is_err());
-        assert!(acquire("ann").await.is_err(), "there is room for two questions");
-        assert!(limits.acquire(&User::named("ann"), command, read).await.is_some(), "but not for long");
+        assert!(acquire("ann").await.is_err(), "there is room for two reads");
+        assert!(limits.acquire(&User::named("ann"), command).await.is_some(), "but not for long");
         assert!(acquire("hacluster").await.unwrap().is_none());
         drop(first);
         assert!(acquire("joe").await.is_ok());

@@ -92,9 +92,6 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
 }
 
 pub async fn exchange(ctx: &Ctx, theirs: SecretRecords) -> Done<SecretRecords> {
-    if !ctx.user.is_superuser() {
-        return Err(ctx.stop(messages::not_authorized(&ctx.user.name, SECRET_EXCHANGE.name)));
-    }
     // A host that has left the cluster must not get them back.
     ctx.nodes()?;
     checked(ctx, ctx.app.secrets.receive(theirs).and_then(|()| ctx.app.secrets.offer()))

@@ -40,7 +40,7 @@ pub async fn run(ctx: &Ctx, params: Setup) -> Done {
         return Err(Stop);
     }
     ctx.info(messages::cluster_setup_success());
-    ctx.others_go_on();
+    ctx.unlock_cluster();
     lifecycle::enable_and_start(ctx, &nodes, params.enable, params.start, params.wait).await
 }
 

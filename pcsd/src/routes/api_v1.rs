@@ -21,10 +21,6 @@ const IRREGULAR: [(&str, &str); 4] = [
     ("node-standby-unstandby/v1", table::NODE_STANDBY_UNSTANDBY_LIST.name),
     ("scsi-unfence-node/v2", rest::SCSI_UNFENCE_NODE.name),
 ];
-const LIST_AGENTS: [&str; 2] =
-    [table::RESOURCE_AGENT_LIST_AGENTS.name, table::STONITH_AGENT_LIST_AGENTS.name];
-const DESCRIBE_AGENT: [&str; 2] =
-    [table::RESOURCE_AGENT_DESCRIBE_AGENT.name, table::STONITH_AGENT_DESCRIBE_AGENT.name];
 
 fn command_at(path: &str) -> Option<&'static str> {
     static BY_PATH: LazyLock<HashMap<String, &str>> = LazyLock::new(|| {
@@ -58,7 +54,7 @@ pub async fn run(call: Call) -> Reply {
     };
     let describe = params["describe"] != false;
     let mut envelope = execute(&call, name, params).await;
-    if LIST_AGENTS.contains(&name) || DESCRIBE_AGENT.contains(&name) {
+    if commands::declaration(name).is_some_and(|command| command.describes_agents) {
         envelope.data = with_metadata(&call, envelope.data, describe).await;
     }
     Reply::json(&envelope)

@@ -60,7 +60,7 @@ impl Route {
             return (self.run)(call);
         }
         let what = format!("{} (node: {})", self.path, crate::cluster_files::own_name(&call.app));
-        let note = crate::commands::audit::note(&call.app, &call.user, &what, self.access);
+        let note = crate::commands::audit::note(&call.app, &call.user, &what);
         Box::pin(async move {
             let reply = (self.run)(call).await;
             note.write(reply.status == 200).await;

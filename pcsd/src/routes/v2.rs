@@ -13,13 +13,13 @@ pub async fn run(call: Call) -> Reply {
             let reports = Sink::read_by(call.waits.clone());
             let ident = uuid::Uuid::new_v4().to_string();
             let shown = commands::without_secrets(&command);
-            let is_question = commands::is_question(&command.command_name);
+            let is_read = commands::is_read(&command.command_name);
             let mut waits = call.waits;
             let running = commands::run(call.app, call.user, command, reports.clone());
             let (finish, result) = tokio::select! {
                 done = running => done,
                 // A change goes on; a question without anybody who wants the answer does not.
-                _ = waits.changed(), if is_question => return Reply::v2_error(408, Some("The client has disconnected.")),
+                _ = waits.changed(), if is_read => return Reply::v2_error(408, Some("The client has disconnected.")),
             };
             let ready = reports.ready();
             let answer = commands::task_result(ident, shown, reports, finish, result);

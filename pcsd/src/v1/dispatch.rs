@@ -133,7 +133,7 @@ async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Ans
     if call.query.has(ASYNC) {
         return tasks::start(&call, run.command, sink, work);
     }
-    let outcome = match commands::is_question(run.command) {
+    let outcome = match commands::is_read(run.command) {
         true => work.await?,
         // A change runs to its end even if the client disconnects.
         false => tokio::spawn(work).await.map_err(|_| messages::internal_error())??,

@@ -6,13 +6,16 @@ use super::view;
 use crate::app::App;
 use crate::auth::User;
 pub use crate::commands::preview::Preview;
+use crate::commands::resource::awaited::Expectation;
 use crate::commands::{self, Ctx, Sink, preview};
+use crate::permissions::Access;
 use rhapsody_api::task::{Command, TaskFinish};
 use rhapsody_api::{Report, messages};
-use rhapsody_rest::CLUSTER_WAIT_FOR_PCMK_IDLE;
+use rhapsody_rest::Effect;
+use rhapsody_rest::wait::Wait;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::sync::Arc;
 
 #[derive(Debug, Clone, Default)]
@@ -44,8 +47,8 @@ pub async fn run(
     options: Options,
     sink: Sink,
 ) -> Result<Outcome, Problem> {
-    let access = commands::access(name).ok_or_else(|| messages::command_unknown(name))?;
-    if !access.allows(&user, &app.paths) {
+    let command = commands::declaration(name).ok_or_else(|| messages::command_unknown(name))?;
+    if !Access::Needs(command.signature.permission).allows(&user, &app.paths) {
         return Err(messages::not_authorized(&user.name, name).into());
     }
     if options.if_match.is_some() {
@@ -64,34 +67,33 @@ pub async fn run(
         reports: sink.list(),
     };
     if options.dry_run {
-        let _permit = app.request_limits.acquire(&user, name, access).await;
+        let _permit = app.request_limits.acquire(&user, command).await;
         let ctx = Ctx::new(app.clone(), user, Default::default(), sink.clone());
         let (preview, result) = Box::pin(preview::run(&ctx, name, params)).await.map_err(|_| failed())?;
-        return Ok(outcome(
-            !preview.diff.is_empty() || !preview::changes_only_cib(name),
-            Some(preview),
-            result,
-        ));
+        return Ok(outcome(!preview.diff.is_empty() || command.effect != Effect::Cib, Some(preview), result));
     }
 
     let mut wait = options.wait;
     // An operation waits by itself, and also checks that its resources reached their state.
-    if rhapsody_ops::permission(name).is_some()
+    if rhapsody_ops::declaration(name).is_some()
         && let Some(fields) = params.as_object_mut()
     {
         fields.extend(wait.take().map(|seconds| ("wait".to_owned(), seconds.into())));
     }
     let conf = || crate::corosync::text(&app.paths).ok();
-    let conf_before = rhapsody_ops::conf::permission(name).map(|_| conf());
+    let conf_before = (command.effect == Effect::Conf).then(conf);
+    *sink.expectation() = wait.map(|_| Expectation::nothing());
     let result = call(&app, &user, name, params, &sink).await.ok_or_else(failed)?;
     if let Some(seconds) = wait {
-        let params = json!({"wait_value": seconds});
-        call(&app, &user, CLUSTER_WAIT_FOR_PCMK_IDLE.name, params, &sink).await.ok_or_else(failed)?;
+        let expectation = sink.expectation().take().unwrap_or_else(Expectation::nothing);
+        let ctx = Ctx::new(app.clone(), user, Default::default(), sink.clone());
+        Box::pin(expectation.wait(&ctx, Wait::seconds(seconds))).await.map_err(|_| failed())?;
     }
-    let changed = match conf_before {
-        Some(before) => before != conf(),
-        None if preview::changes_only_cib(name) => sink.versions().changed,
-        None => !commands::is_question(name),
+    let changed = match command.effect {
+        Effect::Read => false,
+        Effect::Cib => sink.versions().changed,
+        Effect::Conf => conf_before != Some(conf()),
+        _ => true,
     };
     Ok(outcome(changed, None, result))
 }

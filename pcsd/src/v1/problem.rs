@@ -1,8 +1,8 @@
-//! Errors as problem details (RFC 9457), and the HTTP status of each report code.
+//! Errors as problem details (RFC 9457), and the HTTP status of each class of report.
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use rhapsody_api::{Message, Report, messages};
+use rhapsody_api::{Class, Message, Report, messages};
 use rhapsody_engine::EngineError;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -66,7 +66,19 @@ impl Problem {
 
 impl From<Message> for Problem {
     fn from(message: Message) -> Problem {
-        Problem::new(status_of(&message.code), message)
+        let status = match message.class() {
+            Class::Unauthenticated => 401,
+            Class::Forbidden => 403,
+            Class::NotFound => 404,
+            Class::Conflict => 409,
+            Class::PreconditionFailed => 412,
+            Class::Invalid | Class::Notice => 422,
+            Class::PeerFailed => 424,
+            Class::Internal => 500,
+            Class::Unavailable => 503,
+            Class::OutcomeUnknown => 504,
+        };
+        Problem::new(status, message)
     }
 }
 
@@ -74,44 +86,6 @@ impl From<EngineError> for Problem {
     /// For reads, which fail only if the engine is unavailable.
     fn from(error: EngineError) -> Problem {
         Problem::new(503, error.message())
-    }
-}
-
-/// A missing object is a 404 only if the path names it, which the caller decides.
-fn status_of(code: &str) -> u16 {
-    let has = |parts: &[&str]| parts.iter().any(|part| code.contains(part));
-    match code {
-        "NOT_AUTHENTICATED" => 401,
-        "NOT_AUTHORIZED" => 403,
-        "TOKEN_NOT_FOUND" => 404,
-        "CONFIG_VERSION_MISMATCH" => 412,
-        "INTERNAL_ERROR" | "API_INVALID_RESULT" | "CIB_LOAD_ERROR" => 500,
-        "CLUSTER_NOT_RUNNING"
-        | "CLUSTER_NOT_READY"
-        | "NO_QUORUM"
-        | "CIB_NOT_DURABLE"
-        | "WAIT_FOR_IDLE_ERROR" => 503,
-        "CLUSTER_TIMED_OUT" | "CLUSTER_OUTCOME_UNKNOWN" => 504,
-        "CONFIG_APPLY_FAILED" => 422,
-        _ if has(&["_TO_SAVE_", "_NOT_SAVED"]) => 500,
-        // Another node, a fence device or an agent has failed.
-        _ if has(&["_COMMUNICATION_", "_FAILED", "_DISTRIBUTION_", "_RESTART_ERROR"]) => 424,
-        // The request is valid, but the state of the cluster stands against it.
-        _ if has(&[
-            "_ALREADY_",
-            "DUPLICATE_",
-            "_MEANWHILE",
-            "_IN_PROGRESS",
-            "_TIMED_OUT",
-            "_RUN",
-            "_MOVE_",
-            "_NOT_STOPPED",
-            "_BE_LOST",
-        ]) =>
-        {
-            409
-        }
-        _ => 422,
     }
 }
 
@@ -124,5 +98,29 @@ impl IntoResponse for Problem {
             response.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
         response
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_status_follows_the_class_also_for_a_report_from_another_node() {
+        let status = |code: &str| {
+            let received = serde_json::json!({"code": code, "message": ""});
+            Problem::from(serde_json::from_value::<Message>(received).unwrap()).status
+        };
+        for (code, expected) in [
+            ("ID_NOT_FOUND", 422),
+            ("RESOURCE_DOES_NOT_RUN", 409),
+            ("RESOURCE_DISABLE_AFFECTS_OTHER_RESOURCES", 409),
+            ("NODE_COMMUNICATION_ERROR_TIMED_OUT", 424),
+            ("BOOTH_CONFIG_WRITE_ERROR", 500),
+            ("NO_QUORUM", 503),
+            ("of a later version", 424),
+        ] {
+            assert_eq!(status(code), expected, "{code}");
+        }
     }
 }

@@ -6,12 +6,12 @@ use super::problem::Problem;
 use super::query::{ASYNC, DRY_RUN, FORCE, Parameter, WAIT};
 use super::schema::{self, SchemaFn};
 use super::{reads, view::View};
-use crate::commands::{self, preview};
+use crate::commands;
 use crate::permissions::{Access, Permission};
 use axum::http::Method;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::Kind;
-use rhapsody_ops::{Schemas, conf, table};
+use rhapsody_ops::{Declaration, Effect, Schemas, conf, table};
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
 use std::pin::Pin;
@@ -77,12 +77,16 @@ fn schemas(command: &str) -> &'static Schemas {
     all_commands().find(|schemas| schemas.name == command).expect("routes name commands by their rows")
 }
 
+fn declaration(command: &str) -> &'static Declaration {
+    rhapsody_rest::declaration(command).expect("routes name commands by their rows")
+}
+
 impl Route {
     pub fn new(method: Method, path: &str, name: &str, summary: &str, action: Action) -> Route {
         let (mut access, mut query) = (Access::Needs(Permission::Read), Vec::new());
         if let Action::Run(Run { command, body, .. }) = action {
             access = commands::access(command).unwrap_or(Access::Needs(Permission::Superuser));
-            if preview::is_supported(command) {
+            if declaration(command).preview {
                 query.extend([DRY_RUN, WAIT]);
             }
             let takes_flags = || {
@@ -135,9 +139,9 @@ impl Route {
                     required.retain(|name| name.as_str().and_then(|name| bound.get(name)).is_none());
                 }
                 // pcsd takes this field out before the operation sees its request.
-                let changes_conf =
-                    conf::permission(run.command).is_some_and(|needed| needed != Permission::Read);
-                if changes_conf && rhapsody_rest::find(run.command).is_none() {
+                if declaration(run.command).effect == Effect::Conf
+                    && rhapsody_rest::find(run.command).is_none()
+                {
                     schema["properties"]["skip_offline"] = json!({"type": "boolean"});
                 }
                 schema["additionalProperties"] = false.into();
@@ -156,7 +160,7 @@ impl Route {
                 if result["type"] == "null" || matches!(run.body, Body::Spec(_)) {
                     return schema::of::<Outcome>(generator);
                 }
-                if preview::is_supported(run.command) {
+                if declaration(run.command).preview {
                     result = json!({"anyOf": [result, {"type": "null"}]});
                 }
                 let mut outcome = Value::from(Outcome::json_schema(generator));
@@ -168,6 +172,6 @@ impl Route {
 
     /// Whether a PUT or POST may answer 201.
     pub fn creates(&self) -> bool {
-        matches!(self.action, Action::Run(run) if [table::OBJECT_PUT.name, rhapsody_rest::TOKEN_CREATE.name].contains(&run.command))
+        matches!(self.action, Action::Run(run) if declaration(run.command).creates)
     }
 }

@@ -35,6 +35,9 @@ fn waiting_tells_what_became_of_a_resource() {
     c.refused("n1", "rhapsody resource enable many --wait", &["'many' is not running on any node"]);
     tells(&c, "resource clear many-clone --wait", "'many-clone' is running on nodes 'n1', 'n2', 'n3'");
 
+    a_member_that_cannot_start_fails_the_wait(&c);
+    actions_have_a_dry_run(&c);
+
     // one node's instance of a clone, or all
     tells(&c, "resource restart many-clone n2", "many-clone successfully restarted");
     tells(&c, "resource restart many", "successfully restarted");
@@ -44,6 +47,39 @@ fn waiting_tells_what_became_of_a_resource() {
     if std::path::Path::new("/usr/lib/ocf/resource.d/pacemaker/Stateful").exists() {
         an_agent_run_by_hand_finds_the_tools(&c);
     }
+}
+
+fn a_member_that_cannot_start_fails_the_wait(c: &Cluster) {
+    let create = "resource create broken ocf:rhapsody:Dummy state=/no/such/directory --group pair";
+    c.ok("n1", "rhapsody resource create first ocf:rhapsody:Dummy --group pair --wait=20");
+    c.refused(
+        "n1",
+        &format!("echo '{create}' | rhapsody batch --wait=30"),
+        &["'pair'", "of 'broken' failed on n"],
+    );
+    c.refused("n1", "rhapsody resource enable pair --wait=30", &["of 'broken' failed on n"]);
+    c.shows("n1", "rhapsody resource cleanup broken --dry-run", &["Transition Summary:"]);
+    c.shows("n1", "rhapsody status", &["Failed Resource Actions"]);
+    c.ok("n1", "printf 'resource delete broken\\nresource delete first\\n' | rhapsody batch --wait=30");
+}
+
+fn actions_have_a_dry_run(c: &Cluster) {
+    let state =
+        || c.ok("n1", "rhapsody status wait 20 >/dev/null 2>&1; rhapsody cluster cib | sed '/<status/,$d'");
+    let (before, home) = (state(), c.view("n1").expect("status").running("a").remove(0));
+    let other = c.other_than(&[&home]);
+    c.shows("n1", "rhapsody resource restart g --dry-run", &[&format!("* Stop a ( {home} )")]);
+    c.shows("n1", "rhapsody resource restart many-clone n2 --dry-run", &["* Stop many:", "( n2 )"]);
+    c.shows("n1", &format!("rhapsody stonith fence {home} --dry-run"), &["Transition Summary:", " a ( "]);
+    c.refused("n1", "rhapsody resource restart nothing --dry-run", &["'nothing' does not exist"]);
+    assert_eq!(state(), before);
+    c.ok("n1", "rhapsody resource meta g resource-stickiness=100 --wait=20");
+    c.shows(
+        "n1",
+        &format!("rhapsody resource move g {other} --dry-run"),
+        &[&format!("* Move a ( {home} -> {other} )")],
+    );
+    assert_eq!(c.view("n1").expect("status").running("a"), [home]);
 }
 
 fn a_node_that_is_shut_down_keeps_its_resource(c: &Cluster) {

@@ -3,6 +3,7 @@
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
+use crate::dry_run::run_or_preview;
 use crate::failure::Failure;
 use crate::grammar;
 use rhapsody_rest as rest;
@@ -21,7 +22,7 @@ pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
     }
     let strict = context.options.has("--strict");
     let request = Cleanup { resource, node, operation, interval, strict };
-    context.run(rest::RESOURCE_CLEANUP, &request).map(|_| ())
+    run_or_preview(context, rest::RESOURCE_CLEANUP, &request)
 }
 
 pub fn refresh(context: &mut Context, words: &[String]) -> Done {

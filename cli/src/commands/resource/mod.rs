@@ -182,10 +182,10 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "move",
-            options: &["--autodelete", "--master", "--promoted", "--strict", "--wait"],
+            options: &["--autodelete", "--dry-run", "--master", "--promoted", "--strict", "--wait"],
             run: moving::move_away,
         },
-        Verb { words: "restart", options: &["--wait"], run: moving::restart },
+        Verb { words: "restart", options: &["--dry-run", "--wait"], run: moving::restart },
         Verb {
             words: "safe-disable",
             options: &["--brief", "--force", "--no-strict", "--simulate", "--wait"],
@@ -237,7 +237,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "standards", options: &[], run: describe::standards },
         Verb { words: "providers", options: &[], run: describe::providers },
         Verb { words: "agents", options: &[], run: describe::agents },
-        Verb { words: "cleanup", options: &["--strict"], run: cleanup::cleanup },
+        Verb { words: "cleanup", options: &["--dry-run", "--strict"], run: cleanup::cleanup },
         Verb { words: "refresh", options: &["--strict"], run: cleanup::refresh },
     ],
 };

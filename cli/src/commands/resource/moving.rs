@@ -3,6 +3,7 @@
 use crate::Done;
 use crate::commands::{usage, wait};
 use crate::context::Context;
+use crate::dry_run::run_or_preview;
 use crate::failure::Failure;
 use crate::grammar;
 use rhapsody_ops::resource::moving::{ClearRequest, Request};
@@ -58,8 +59,7 @@ pub fn move_away(context: &mut Context, words: &[String]) -> Done {
         wait_timeout: context.wait_seconds()?.unwrap_or(0),
         strict: context.options.has("--strict"),
     };
-    context.run(rest::RESOURCE_MOVE_AUTOCLEAN, &request)?;
-    Ok(())
+    run_or_preview(context, rest::RESOURCE_MOVE_AUTOCLEAN, &request)
 }
 
 pub fn restart(context: &mut Context, words: &[String]) -> Done {
@@ -73,8 +73,7 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
     let timeout = context.wait_seconds()?.filter(|seconds| *seconds > 0);
     let request =
         Restart { resource_id: resource.clone(), node: node.cloned(), timeout: timeout.map(Into::into) };
-    context.run(rest::RESOURCE_RESTART, &request)?;
-    Ok(())
+    run_or_preview(context, rest::RESOURCE_RESTART, &request)
 }
 
 pub fn move_with_constraint(context: &mut Context, words: &[String]) -> Done {

@@ -26,6 +26,9 @@ pub fn cib(context: &mut Context) -> Result<Cib, Failure> {
 
 /// The text of the cluster's CIB.
 pub fn live_text(context: &mut Context) -> Result<String, Failure> {
+    if let Some((_, copy)) = context.held() {
+        return Ok(copy.to_xml());
+    }
     context.run(rest::CLUSTER_CIB, &CibOf::default())
 }
 

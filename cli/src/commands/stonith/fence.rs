@@ -3,6 +3,7 @@
 use crate::Done;
 use crate::commands::confirm;
 use crate::context::Context;
+use crate::dry_run::run_or_preview;
 use crate::failure::Failure;
 use rhapsody_api::core::FenceAction;
 use rhapsody_rest as rest;
@@ -11,7 +12,7 @@ use rhapsody_rest::fencing::{Confirm, Fence};
 pub fn fence(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(one_node("fence")) };
     let action = if context.options.has("--off") { FenceAction::Off } else { FenceAction::Reboot };
-    context.run(rest::STONITH_FENCE, &Fence { node: node.clone(), action: Some(action) })
+    run_or_preview(context, rest::STONITH_FENCE, &Fence { node: node.clone(), action: Some(action) })
 }
 
 pub fn confirm(context: &mut Context, words: &[String]) -> Done {

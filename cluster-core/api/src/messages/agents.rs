@@ -1,16 +1,17 @@
 //! Agents: their names, their metadata, and what they say of options.
 
 use crate::Message;
+use crate::code;
 
 /// Only the type was given, and one agent has it.
 pub fn agent_name_guessed(entered: &str, guessed: &str) -> Message {
     let text = format!("Assumed agent name '{guessed}' (deduced from '{entered}')");
-    Message::new("AGENT_NAME_GUESSED", text).with("entered_name", entered).with("guessed_name", guessed)
+    Message::new(code::AGENT_NAME_GUESSED, text).with("entered_name", entered).with("guessed_name", guessed)
 }
 
 pub fn agent_name_guess_found_none(agent: &str) -> Message {
     let text = format!("Unable to find agent '{agent}', try specifying its full name");
-    Message::new("AGENT_NAME_GUESS_FOUND_NONE", text).with("agent", agent)
+    Message::new(code::AGENT_NAME_GUESS_FOUND_NONE, text).with("agent", agent)
 }
 
 pub fn agent_name_guess_found_more_than_one(agent: &str, possible: &[String]) -> Message {
@@ -20,7 +21,7 @@ pub fn agent_name_guess_found_more_than_one(agent: &str, possible: &[String]) ->
         _ => names.concat(),
     };
     let text = format!("Multiple agents match '{agent}', please specify full name: {names}");
-    Message::new("AGENT_NAME_GUESS_FOUND_MORE_THAN_ONE", text)
+    Message::new(code::AGENT_NAME_GUESS_FOUND_MORE_THAN_ONE, text)
         .with("agent", agent)
         .with("possible_agents", possible)
 }
@@ -28,7 +29,7 @@ pub fn agent_name_guess_found_more_than_one(agent: &str, possible: &[String]) ->
 /// A unit that systemd makes others of.
 pub fn agent_name_is_template(agent: &str) -> Message {
     let text = format!("'{agent}' is a template of units: name one, as in '{agent}NAME'");
-    Message::new("AGENT_NAME_IS_TEMPLATE", text).with("agent", agent)
+    Message::new(code::AGENT_NAME_IS_TEMPLATE, text).with("agent", agent)
 }
 
 pub fn invalid_resource_agent_name(name: &str) -> Message {
@@ -36,32 +37,32 @@ pub fn invalid_resource_agent_name(name: &str) -> Message {
         "Invalid resource agent name '{name}': an 'ocf' agent is named ocf:<provider>:<type>, any other \
          <standard>:<type>"
     );
-    Message::new("INVALID_RESOURCE_AGENT_NAME", text).with("name", name)
+    Message::new(code::INVALID_RESOURCE_AGENT_NAME, text).with("name", name)
 }
 
 pub fn invalid_stonith_agent_name(name: &str) -> Message {
     let text = format!(
         "Invalid stonith agent name '{name}': give the type alone, without 'stonith:' or any other ':'"
     );
-    Message::new("INVALID_STONITH_AGENT_NAME", text).with("name", name)
+    Message::new(code::INVALID_STONITH_AGENT_NAME, text).with("name", name)
 }
 
 pub fn unable_to_get_agent_metadata(agent: &str, reason: &str) -> Message {
     let text = format!("Agent '{agent}' is not installed or does not provide valid metadata: {reason}");
-    Message::new("UNABLE_TO_GET_AGENT_METADATA", text).with("agent", agent).with("reason", reason)
+    Message::new(code::UNABLE_TO_GET_AGENT_METADATA, text).with("agent", agent).with("reason", reason)
 }
 
 /// What the agent said of its options.
 pub fn agent_self_validation_result(output: &str) -> Message {
     let lines: Vec<String> = output.lines().map(|line| format!("  {line}")).collect();
     let text = format!("Validation result from agent:\n{}", lines.join("\n"));
-    Message::new("AGENT_SELF_VALIDATION_RESULT", text).with("result", output)
+    Message::new(code::AGENT_SELF_VALIDATION_RESULT, text).with("result", output)
 }
 
 pub fn agent_self_validation_auto_on_with_warnings() -> Message {
     let text = "The agent has checked these options. Its complaints are only warnings; \
                 --agent-validation makes them errors.";
-    Message::new("AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS", text)
+    Message::new(code::AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS, text)
 }
 
 /// `output` is what the agent said of the options as they were.
@@ -70,7 +71,8 @@ pub fn agent_self_validation_skipped_updated_resource_misconfigured(output: &str
         "The agent does not check the new options, because it already rejects the current ones:\n  {}",
         output.trim_end().replace('\n', "\n  ")
     );
-    Message::new("AGENT_SELF_VALIDATION_SKIPPED_UPDATED_RESOURCE_MISCONFIGURED", text).with("result", output)
+    Message::new(code::AGENT_SELF_VALIDATION_SKIPPED_UPDATED_RESOURCE_MISCONFIGURED, text)
+        .with("result", output)
 }
 
 /// A batch has used up the validations that it runs without being asked to.
@@ -85,5 +87,5 @@ pub fn agent_self_validation_limit_reached(limit: usize) -> Message {
 /// A fence agent reads one option a line. The value is left out, because it may be a password.
 pub fn fence_option_has_line_break(name: &str) -> Message {
     let text = format!("the value of '{name}' has a line break, which a fence agent cannot be given");
-    Message::new("INVALID_OPTION_VALUE", text).with("option_name", name)
+    Message::new(code::INVALID_OPTION_VALUE, text).with("option_name", name)
 }

@@ -2,11 +2,12 @@
 
 use super::{list, plural, quoted};
 use crate::Message;
+use crate::code;
 use std::collections::BTreeMap;
 
 pub fn cib_element_description_not_supported(id: &str, what: &str) -> Message {
     let text = format!("'{id}' is a {what}, which cannot have a description");
-    Message::new("CIB_ELEMENT_DESCRIPTION_NOT_SUPPORTED", text).with("id", id).with("current_type", what)
+    Message::new(code::CIB_ELEMENT_DESCRIPTION_NOT_SUPPORTED, text).with("id", id).with("current_type", what)
 }
 
 /// The first problems that a change would bring.
@@ -15,11 +16,11 @@ pub fn cib_push_error_problems(problems: &[String]) -> Message {
         "Unable to update cib: the update does not conform to the configured schema\n  {}",
         problems.join("\n  ")
     );
-    Message::new("CIB_PUSH_ERROR", text).with("problems", problems)
+    Message::new(code::CIB_PUSH_ERROR, text).with("problems", problems)
 }
 
 pub fn cib_upgrade_successful() -> Message {
-    Message::new("CIB_UPGRADE_SUCCESSFUL", "CIB has been upgraded to the latest schema version.")
+    Message::new(code::CIB_UPGRADE_SUCCESSFUL, "CIB has been upgraded to the latest schema version.")
 }
 
 /// The address of a recipient has no name.
@@ -29,7 +30,7 @@ pub fn secret_is_hidden(name: &str, owner: &str) -> Message {
         "{what} of '{owner}' is '****', the placeholder that read-only users see for a secret; give the \
          real value"
     );
-    Message::new("SECRET_IS_HIDDEN", text).with("option_name", name).with("owner_id", owner)
+    Message::new(code::SECRET_IS_HIDDEN, text).with("option_name", name).with("owner_id", owner)
 }
 
 // Properties.
@@ -41,7 +42,7 @@ pub fn cannot_do_action_with_absent_property(names: &[String], set: &str) -> Mes
         quoted(names),
         plural(names.len(), "it is", "they are")
     );
-    Message::new("CANNOT_DO_ACTION_WITH_ABSENT_PROPERTY", text)
+    Message::new(code::CANNOT_DO_ACTION_WITH_ABSENT_PROPERTY, text)
         .with("property_names", names)
         .with("property_set_id", set)
 }
@@ -51,7 +52,7 @@ pub fn no_stonith_means_would_be_left_due_to_properties(name: &str, value: &str)
         "{name}={value} turns fencing off: after the loss of a node, a resource may run in two places or \
          not be recovered"
     );
-    Message::new("NO_STONITH_MEANS_WOULD_BE_LEFT_DUE_TO_PROPERTIES", text)
+    Message::new(code::NO_STONITH_MEANS_WOULD_BE_LEFT_DUE_TO_PROPERTIES, text)
         .with("property_name", name)
         .with("property_value", value)
 }
@@ -61,18 +62,18 @@ pub fn quorum_ignored(nodes: usize) -> Message {
         "no-quorum-policy=ignore is not safe with {nodes} nodes: after a network split every partition \
          keeps running, so a resource may be active in several of them, even with fencing"
     );
-    Message::new("QUORUM_IGNORED", text).with("node_count", nodes)
+    Message::new(code::QUORUM_IGNORED, text).with("node_count", nodes)
 }
 
 pub fn property_without_effect(name: &str) -> Message {
     let text = format!("{name} is stored, but has no effect unless Pacemaker runs the cluster");
-    Message::new("PROPERTY_WITHOUT_EFFECT", text).with("property_name", name)
+    Message::new(code::PROPERTY_WITHOUT_EFFECT, text).with("property_name", name)
 }
 
 pub fn pair_without_waiting() -> Message {
     let text = "with wait_for_all=0 a node of a two-node cluster has quorum as soon as it starts: if it \
                 cannot reach its peer, it fences it, and changes made there may be lost";
-    Message::new("PAIR_WITHOUT_WAITING", text)
+    Message::new(code::PAIR_WITHOUT_WAITING, text)
 }
 
 // Defaults.
@@ -80,12 +81,12 @@ pub fn pair_without_waiting() -> Message {
 pub fn cib_nvset_ambiguous_provide_nvset_id(ids: &[String]) -> Message {
     let text =
         format!("There is more than one set of defaults; choose one with 'set update': {}", quoted(ids));
-    Message::new("CIB_NVSET_AMBIGUOUS_PROVIDE_NVSET_ID", text).with("nvset_ids", ids)
+    Message::new(code::CIB_NVSET_AMBIGUOUS_PROVIDE_NVSET_ID, text).with("nvset_ids", ids)
 }
 
 pub fn defaults_can_be_overridden() -> Message {
     let text = "A value that is set on a resource takes precedence over these defaults";
-    Message::new("DEFAULTS_CAN_BE_OVERRIDDEN", text)
+    Message::new(code::DEFAULTS_CAN_BE_OVERRIDDEN, text)
 }
 
 // Removal.
@@ -98,7 +99,7 @@ pub fn cannot_check_resources_stopped_before_deletion(ids: &[String]) -> Message
         quoted(ids),
         plural(ids.len(), "is", "are")
     );
-    Message::new("CANNOT_CHECK_RESOURCES_STOPPED_BEFORE_DELETION", text).with("resource_id_list", ids)
+    Message::new(code::CANNOT_CHECK_RESOURCES_STOPPED_BEFORE_DELETION, text).with("resource_id_list", ids)
 }
 
 /// Ids with what they belong to, in people's words: `resource`, `constraint`.
@@ -106,7 +107,7 @@ pub fn cib_remove_dependant_elements(elements: &BTreeMap<String, String>) -> Mes
     let mut names: Vec<String> = elements.iter().map(|(id, what)| format!("{what} '{id}'")).collect();
     names.sort();
     Message::new(
-        "CIB_REMOVE_DEPENDANT_ELEMENTS",
+        code::CIB_REMOVE_DEPENDANT_ELEMENTS,
         format!("Removing dependant elements: {}", names.join(", ")),
     )
     .with("id_type_map", elements)
@@ -114,37 +115,37 @@ pub fn cib_remove_dependant_elements(elements: &BTreeMap<String, String>) -> Mes
 
 pub fn stopping_resources_before_deleting_skipped() -> Message {
     let text = "Nothing is stopped first: this command changes a file, not a live cluster";
-    Message::new("STOPPING_RESOURCES_BEFORE_DELETING_SKIPPED", text)
+    Message::new(code::STOPPING_RESOURCES_BEFORE_DELETING_SKIPPED, text)
 }
 
 pub fn cluster_cib_upgrade_successful() -> Message {
-    Message::new("CIB_UPGRADE_SUCCESSFUL", "Cluster CIB has been upgraded to latest version")
+    Message::new(code::CIB_UPGRADE_SUCCESSFUL, "Cluster CIB has been upgraded to latest version")
 }
 
 pub fn cib_push_nothing() -> Message {
     let text = "The new CIB is the same as the original CIB, nothing to push.";
-    Message::new("CIB_PUSH_NOTHING", text)
+    Message::new(code::CIB_PUSH_NOTHING, text)
 }
 
 pub fn cib_push_error_scope_and_diff() -> Message {
-    Message::new("CIB_PUSH_ERROR", "Cannot use both scope and diff-against")
+    Message::new(code::CIB_PUSH_ERROR, "Cannot use both scope and diff-against")
 }
 
 /// `what`: "new cib".
 pub fn cib_push_error_unreadable(what: &str, reason: &str) -> Message {
-    Message::new("CIB_PUSH_ERROR", format!("unable to parse {what}: {reason}"))
+    Message::new(code::CIB_PUSH_ERROR, format!("unable to parse {what}: {reason}"))
         .with("file", what)
         .with("reason", reason)
 }
 
 pub fn cib_push_error_difference(reason: &str) -> Message {
-    Message::new("CIB_PUSH_ERROR", format!("the difference does not fit the CIB: {reason}"))
+    Message::new(code::CIB_PUSH_ERROR, format!("the difference does not fit the CIB: {reason}"))
         .with("reason", reason)
 }
 
 pub fn cib_push_error_scope_missing(scope: &str) -> Message {
     let text = format!("unable to push cib, scope '{scope}' not present in new cib");
-    Message::new("CIB_PUSH_ERROR", text).with("scope", scope)
+    Message::new(code::CIB_PUSH_ERROR, text).with("scope", scope)
 }
 
 /// Versions are the first two numbers: "0.12".
@@ -154,7 +155,7 @@ pub fn cib_push_error_older(pushed: &str, existing: &str) -> Message {
          your change on a fresh copy from 'rhapsody cluster cib', or add --config to overwrite the \
          configuration regardless of its version"
     );
-    Message::new("CIB_PUSH_ERROR", text).with("pushed_version", pushed).with("current_version", existing)
+    Message::new(code::CIB_PUSH_ERROR, text).with("pushed_version", pushed).with("current_version", existing)
 }
 
 /// Times are those of the CIB: when the cluster last wrote its configuration, now and in the copy.
@@ -164,7 +165,7 @@ pub fn cib_push_error_changed_meanwhile(now: &str, copied: &str) -> Message {
          ({copied}), and the push would undo that. Push only your changes with diff-against=ORIGINAL, or \
          add --config to overwrite the configuration anyway"
     );
-    Message::new("CIB_PUSH_ERROR", text).with("last_written", now).with("last_written_in_copy", copied)
+    Message::new(code::CIB_PUSH_ERROR, text).with("last_written", now).with("last_written_in_copy", copied)
 }
 
 pub fn cib_push_error_invalid(problems: &[impl AsRef<str>]) -> Message {
@@ -175,5 +176,5 @@ pub fn cib_push_error_invalid(problems: &[impl AsRef<str>]) -> Message {
         lines.push(format!("  and {} more", problems.len() - SHOWN_MAX));
     }
     let text = format!("the CIB to push is not valid, nothing was changed:\n{}", lines.join("\n"));
-    Message::new("CIB_PUSH_ERROR", text).with("problems", list(problems))
+    Message::new(code::CIB_PUSH_ERROR, text).with("problems", list(problems))
 }

@@ -2,17 +2,18 @@
 
 use super::{because, listed};
 use crate::Message;
+use crate::code::{self, Code};
 use std::fmt::Display;
 
 /// A node has done what it was asked for and says so in its own words; `code` is
 /// `CLUSTER_ENABLE_SUCCESS` or another of this kind.
 pub fn done_by_node(code: &str, said: &str) -> Message {
-    Message::new(code, said.trim())
+    Message { code: code.to_owned(), message: said.trim().to_owned(), payload: Default::default() }
 }
 
 pub fn node_not_found_in_cluster(nodes: &[&str], known: &[String]) -> Message {
     let text = format!("not in this cluster: {}; its nodes are: {}", nodes.join(", "), known.join(", "));
-    Message::new("NODE_NOT_FOUND", text).with("nodes", nodes).with("known", known)
+    Message::new(code::NODE_NOT_FOUND, text).with("nodes", nodes).with("known", known)
 }
 
 // Starting and stopping. Without hosts it is this node.
@@ -22,21 +23,21 @@ pub fn cluster_start_started(hosts: &[String]) -> Message {
         [] => "Starting Cluster...".to_owned(),
         hosts => format!("Starting cluster on hosts: {}...", listed(hosts)),
     };
-    Message::new("CLUSTER_START_STARTED", text).with("host_name_list", hosts)
+    Message::new(code::CLUSTER_START_STARTED, text).with("host_name_list", hosts)
 }
 
 /// It was waited for.
 pub fn cluster_start_success() -> Message {
-    Message::new("CLUSTER_START_SUCCESS", "Cluster started")
+    Message::new(code::CLUSTER_START_SUCCESS, "Cluster started")
 }
 
 /// As [`cluster_start_success`], for this node.
 pub fn cluster_start_success_here() -> Message {
-    Message::new("CLUSTER_START_SUCCESS", "Started")
+    Message::new(code::CLUSTER_START_SUCCESS, "Started")
 }
 
 pub fn cluster_start_failed(reason: impl Display) -> Message {
-    because("CLUSTER_START_FAILED", "", reason)
+    because(code::CLUSTER_START_FAILED, "", reason)
 }
 
 pub fn cluster_start_still_waiting(units: &[String]) -> Message {
@@ -46,51 +47,51 @@ pub fn cluster_start_still_waiting(units: &[String]) -> Message {
 
 /// Clients of pcs know two services, which are one of ours.
 pub fn cluster_stop_started(service: &str) -> Message {
-    stopping("CLUSTER_STOP_STARTED", service)
+    stopping(code::CLUSTER_STOP_STARTED, service)
 }
 
 pub fn cluster_stop_success(service: &str) -> Message {
-    stopping("CLUSTER_STOP_SUCCESS", service)
+    stopping(code::CLUSTER_STOP_SUCCESS, service)
 }
 
-fn stopping(code: &str, service: &str) -> Message {
+fn stopping(code: Code, service: &str) -> Message {
     Message::new(code, format!("Stopping Cluster ({service})...")).with("service", service)
 }
 
 pub fn cluster_stop_waiting() -> Message {
-    Message::new("CLUSTER_STOP_WAITING", "still stopping")
+    Message::new(code::CLUSTER_STOP_WAITING, "still stopping")
 }
 
 pub fn cluster_stop_failed(reason: impl Display) -> Message {
-    because("CLUSTER_STOP_FAILED", "", reason)
+    because(code::CLUSTER_STOP_FAILED, "", reason)
 }
 
 pub fn cluster_kill_failed(reason: impl Display) -> Message {
-    because("CLUSTER_KILL_FAILED", "", reason)
+    because(code::CLUSTER_KILL_FAILED, "", reason)
 }
 
 pub fn cluster_enable_started(hosts: &[String]) -> Message {
     let text = format!("Enabling cluster on hosts: {}...", listed(hosts));
-    Message::new("CLUSTER_ENABLE_STARTED", text).with("host_name_list", hosts)
+    Message::new(code::CLUSTER_ENABLE_STARTED, text).with("host_name_list", hosts)
 }
 
 pub fn cluster_enable_failed(reason: impl Display) -> Message {
-    because("CLUSTER_ENABLE_FAILED", "", reason)
+    because(code::CLUSTER_ENABLE_FAILED, "", reason)
 }
 
 pub fn cluster_destroy_success() -> Message {
-    Message::new("CLUSTER_DESTROY_SUCCESS", "Successfully destroyed cluster")
+    Message::new(code::CLUSTER_DESTROY_SUCCESS, "Successfully destroyed cluster")
 }
 
 pub fn cluster_destroy_failed(reason: impl Display) -> Message {
-    because("CLUSTER_DESTROY_FAILED", "", reason)
+    because(code::CLUSTER_DESTROY_FAILED, "", reason)
 }
 
 // Waiting.
 
 pub fn wait_for_node_startup_started(nodes: &[String]) -> Message {
     let nodes_ = if nodes.is_empty() { String::new() } else { format!(": {}", listed(nodes)) };
-    Message::new("WAIT_FOR_NODE_STARTUP_STARTED", format!("Waiting for node(s) to start{nodes_}..."))
+    Message::new(code::WAIT_FOR_NODE_STARTUP_STARTED, format!("Waiting for node(s) to start{nodes_}..."))
         .with("node_name_list", nodes)
 }
 
@@ -102,7 +103,7 @@ pub fn wait_for_node_startup_timed_out(nodes: &[String]) -> Message {
             nodes.join(", ")
         ),
     };
-    Message::new("WAIT_FOR_NODE_STARTUP_TIMED_OUT", text).with("node_name_list", nodes)
+    Message::new(code::WAIT_FOR_NODE_STARTUP_TIMED_OUT, text).with("node_name_list", nodes)
 }
 
 /// `timeout` is in seconds, where there is one.
@@ -113,52 +114,52 @@ pub fn wait_for_idle_started(timeout: Option<u64>) -> Message {
         Some(seconds) => format!(" (timeout: {seconds} seconds)"),
     };
     let text = format!("Waiting for the cluster to apply configuration changes{limit}...");
-    Message::new("WAIT_FOR_IDLE_STARTED", text).with("timeout", timeout)
+    Message::new(code::WAIT_FOR_IDLE_STARTED, text).with("timeout", timeout)
 }
 
 pub fn wait_for_idle_timed_out(seconds: u64) -> Message {
     let text = format!(
         "the cluster was not done within {seconds} s; the change was made, see 'rhapsody status' for what is left"
     );
-    Message::new("WAIT_FOR_IDLE_TIMED_OUT", text).with("timeout", seconds)
+    Message::new(code::WAIT_FOR_IDLE_TIMED_OUT, text).with("timeout", seconds)
 }
 
 pub fn wait_for_idle_error(reason: impl Display) -> Message {
-    because("WAIT_FOR_IDLE_ERROR", "", reason)
+    because(code::WAIT_FOR_IDLE_ERROR, "", reason)
 }
 
 // Quorum.
 
 pub fn corosync_quorum_will_be_lost(stopping: &[String]) -> Message {
     let text = format!("Stopping the node(s) {} will cause a loss of the quorum", stopping.join(", "));
-    Message::new("COROSYNC_QUORUM_WILL_BE_LOST", text).with("node_list", stopping)
+    Message::new(code::COROSYNC_QUORUM_WILL_BE_LOST, text).with("node_list", stopping)
 }
 
 pub fn corosync_quorum_loss_unable_to_check() -> Message {
     let text = "Cannot tell whether the remaining nodes would keep quorum";
-    Message::new("COROSYNC_QUORUM_LOSS_UNABLE_TO_CHECK", text)
+    Message::new(code::COROSYNC_QUORUM_LOSS_UNABLE_TO_CHECK, text)
 }
 
 pub fn no_quorum() -> Message {
     let text = "the cluster has no quorum, so nothing can be changed; bring more nodes up";
-    Message::new("NO_QUORUM", text)
+    Message::new(code::NO_QUORUM, text)
 }
 
 /// There seems to be nothing to change.
 pub fn no_quorum_to_be_sure() -> Message {
     let text = "this node's copy of the configuration needs no change, but without quorum it may be out \
                 of date; bring more nodes up";
-    Message::new("NO_QUORUM", text)
+    Message::new(code::NO_QUORUM, text)
 }
 
 pub fn changed_without_quorum() -> Message {
     let text = "this partition has no quorum: the change was made here only. It applies to the other \
                 nodes when they rejoin, but is lost if they have changed the configuration meanwhile";
-    Message::new("CHANGED_WITHOUT_QUORUM", text)
+    Message::new(code::CHANGED_WITHOUT_QUORUM, text)
 }
 
 pub fn invalid_option_value_expected_votes(votes: u32) -> Message {
-    Message::new("INVALID_OPTION_VALUE", "expected votes must be a positive integer")
+    Message::new(code::INVALID_OPTION_VALUE, "expected votes must be a positive integer")
         .with("option_name", "expected votes")
         .with("option_value", votes.to_string())
         .with("allowed_values", "a positive integer")
@@ -167,65 +168,65 @@ pub fn invalid_option_value_expected_votes(votes: u32) -> Message {
 // Fencing.
 
 pub fn node_fenced(node: &str) -> Message {
-    Message::new("NODE_FENCED", format!("Node: {node} fenced")).with("node", node)
+    Message::new(code::NODE_FENCED, format!("Node: {node} fenced")).with("node", node)
 }
 
 pub fn node_confirmed_fenced(node: &str) -> Message {
-    Message::new("NODE_CONFIRMED_FENCED", format!("Node: {node} confirmed fenced")).with("node", node)
+    Message::new(code::NODE_CONFIRMED_FENCED, format!("Node: {node} confirmed fenced")).with("node", node)
 }
 
 pub fn fencing_failed(reason: &str) -> Message {
-    because("FENCING_FAILED", "fencing failed: ", reason)
+    because(code::FENCING_FAILED, "fencing failed: ", reason)
 }
 
 /// Without a node: of all.
 pub fn fence_history_cleaned_up(node: Option<&str>) -> Message {
     let text = format!("cleaning up fencing-history for node {}", node.unwrap_or("*"));
-    Message::new("FENCE_HISTORY_CLEANED_UP", text).with("node", node)
+    Message::new(code::FENCE_HISTORY_CLEANED_UP, text).with("node", node)
 }
 
 pub fn fence_history_command_error(reason: impl Display) -> Message {
-    because("FENCE_HISTORY_COMMAND_ERROR", "Unable to clean up the fencing history: ", reason)
+    because(code::FENCE_HISTORY_COMMAND_ERROR, "Unable to clean up the fencing history: ", reason)
 }
 
 // What the running cluster refuses.
 
 pub fn cluster_not_running() -> Message {
     let text = "the cluster is not running on this node; start it with 'rhapsody cluster start'";
-    Message::new("CLUSTER_NOT_RUNNING", text)
+    Message::new(code::CLUSTER_NOT_RUNNING, text)
 }
 
 pub fn cluster_not_ready(reason: &str) -> Message {
-    because("CLUSTER_NOT_READY", "the cluster is not ready yet: ", reason)
+    because(code::CLUSTER_NOT_READY, "the cluster is not ready yet: ", reason)
 }
 
 /// Whoever asks again may have it done twice.
 pub fn cluster_outcome_unknown(reason: &str) -> Message {
-    because("CLUSTER_OUTCOME_UNKNOWN", "the outcome is unknown: ", reason)
+    because(code::CLUSTER_OUTCOME_UNKNOWN, "the outcome is unknown: ", reason)
 }
 
 /// It did not answer.
 pub fn cluster_timed_out(seconds: u64) -> Message {
-    Message::new("CLUSTER_TIMED_OUT", format!("the cluster did not answer within {seconds} s"))
+    Message::new(code::CLUSTER_TIMED_OUT, format!("the cluster did not answer within {seconds} s"))
         .with("timeout", seconds)
 }
 
 /// It answered that it needs longer than it was given.
 pub fn cluster_timed_out_before_done() -> Message {
-    Message::new("CLUSTER_TIMED_OUT", "timed out waiting for the cluster")
+    Message::new(code::CLUSTER_TIMED_OUT, "timed out waiting for the cluster")
 }
 
 pub fn cluster_request_failed(reason: impl Display) -> Message {
-    because("CLUSTER_REQUEST_FAILED", "", reason)
+    because(code::CLUSTER_REQUEST_FAILED, "", reason)
 }
 
 pub fn cluster_request_failed_connection_lost(reason: &str) -> Message {
-    because("CLUSTER_REQUEST_FAILED", "the connection to the cluster was lost: ", reason)
+    because(code::CLUSTER_REQUEST_FAILED, "the connection to the cluster was lost: ", reason)
 }
 
 pub fn cluster_request_failed_unsupported() -> Message {
     let reason = "the running cluster does not know this request; it may be of an older version";
-    because("CLUSTER_REQUEST_FAILED", "", reason)
+    because(code::CLUSTER_REQUEST_FAILED, "", reason)
 }
 
 /// The version is what it is now.
@@ -233,21 +234,22 @@ pub fn cib_changed_meanwhile(admin_epoch: u64, epoch: u64) -> Message {
     let text = format!(
         "the configuration was changed concurrently (its version is {admin_epoch}.{epoch} now); try again"
     );
-    Message::new("CIB_CHANGED_MEANWHILE", text).with("admin_epoch", admin_epoch).with("epoch", epoch)
+    Message::new(code::CIB_CHANGED_MEANWHILE, text).with("admin_epoch", admin_epoch).with("epoch", epoch)
 }
 
 pub fn cib_push_error(reason: &str) -> Message {
-    because("CIB_PUSH_ERROR", "the cluster refuses this configuration: ", reason)
+    because(code::CIB_PUSH_ERROR, "the cluster refuses this configuration: ", reason)
 }
 
 pub fn cib_not_durable(reason: &str) -> Message {
-    because("CIB_NOT_DURABLE", "the change was not made: ", reason)
+    because(code::CIB_NOT_DURABLE, "the change was not made: ", reason)
 }
 
 pub fn node_not_found_by_cluster(node: &str) -> Message {
-    Message::new("NODE_NOT_FOUND", format!("node '{node}' is not known to the cluster")).with("node", node)
+    Message::new(code::NODE_NOT_FOUND, format!("node '{node}' is not known to the cluster"))
+        .with("node", node)
 }
 
 pub fn id_not_found_by_cluster(resource: &str) -> Message {
-    Message::new("ID_NOT_FOUND", format!("there is no resource '{resource}'")).with("id", resource)
+    Message::new(code::ID_NOT_FOUND, format!("there is no resource '{resource}'")).with("id", resource)
 }

@@ -2,33 +2,34 @@
 
 use super::because;
 use crate::Message;
+use crate::code;
 use std::fmt::Display;
 
 pub fn command_unknown(command: &str) -> Message {
-    Message::new("COMMAND_UNKNOWN", format!("Unknown command '{command}'")).with("command", command)
+    Message::new(code::COMMAND_UNKNOWN, format!("Unknown command '{command}'")).with("command", command)
 }
 
 pub fn command_invalid_payload(reason: impl Display) -> Message {
-    because("COMMAND_INVALID_PAYLOAD", "Invalid payload of the command: ", reason)
+    because(code::COMMAND_INVALID_PAYLOAD, "Invalid payload of the command: ", reason)
 }
 
 pub fn command_invalid_payload_nodes_and_all() -> Message {
-    because("COMMAND_INVALID_PAYLOAD", "", "name nodes or take all of them, not both")
+    because(code::COMMAND_INVALID_PAYLOAD, "", "name nodes or take all of them, not both")
 }
 
 pub fn command_invalid_payload_nodes_to_destroy() -> Message {
     let reason = "'cluster destroy' takes no nodes: it is this node, or all of them";
-    because("COMMAND_INVALID_PAYLOAD", "", reason)
+    because(code::COMMAND_INVALID_PAYLOAD, "", reason)
 }
 
 pub fn command_invalid_payload_report() -> Message {
     let reason = "a report needs a directory name, and a start time before its end time";
-    because("COMMAND_INVALID_PAYLOAD", "", reason)
+    because(code::COMMAND_INVALID_PAYLOAD, "", reason)
 }
 
 pub fn command_invalid_payload_wait() -> Message {
     let reason = "wait is neither true, false nor a number of seconds up to a day";
-    because("COMMAND_INVALID_PAYLOAD", "", reason)
+    because(code::COMMAND_INVALID_PAYLOAD, "", reason)
 }
 
 /// `other` says who does what, and where.
@@ -37,60 +38,60 @@ pub fn another_change_in_progress(other: &str) -> Message {
         "another command is changing cluster-wide files ({other}); nothing was changed, try again when \
          it has finished"
     );
-    Message::new("ANOTHER_CHANGE_IN_PROGRESS", text).with("other", other)
+    Message::new(code::ANOTHER_CHANGE_IN_PROGRESS, text).with("other", other)
 }
 
 pub fn internal_error() -> Message {
-    Message::new("INTERNAL_ERROR", "internal error; see the log of rhapsody-pcsd")
+    Message::new(code::INTERNAL_ERROR, "internal error; see the log of rhapsody-pcsd")
 }
 
 // Not permitted.
 
 pub fn not_authorized(user: &str, command: &str) -> Message {
     let text = format!("user '{user}' is not permitted to run '{command}'");
-    Message::new("NOT_AUTHORIZED", text).with("user", user).with("command", command)
+    Message::new(code::NOT_AUTHORIZED, text).with("user", user).with("command", command)
 }
 
 /// As [`not_authorized`], for what the low-level tools ask the cluster itself.
 pub fn not_authorized_to_ask(user: &str) -> Message {
     let text = format!("Permission denied: user '{user}' may not ask the cluster for this");
-    Message::new("NOT_AUTHORIZED", text).with("user", user)
+    Message::new(code::NOT_AUTHORIZED, text).with("user", user)
 }
 
 pub fn not_authorized_to_change_all_nodes() -> Message {
-    Message::new("NOT_AUTHORIZED", "changing cluster-wide files requires the full permission")
+    Message::new(code::NOT_AUTHORIZED, "changing cluster-wide files requires the full permission")
 }
 
 pub fn not_authorized_to_grant_full() -> Message {
     let text = "granting or revoking the full permission requires the full permission";
-    Message::new("NOT_AUTHORIZED", text)
+    Message::new(code::NOT_AUTHORIZED, text)
 }
 
 /// What the ACLs say of it.
 pub fn not_authorized_by_acls(reason: impl Display) -> Message {
-    because("NOT_AUTHORIZED", "", reason)
+    because(code::NOT_AUTHORIZED, "", reason)
 }
 
 pub fn not_authorized_to_see(user: &str) -> Message {
     let text = format!("Permission denied: the ACLs let user '{user}' see nothing of this");
-    Message::new("NOT_AUTHORIZED", text).with("user", user)
+    Message::new(code::NOT_AUTHORIZED, text).with("user", user)
 }
 
 pub fn not_authorized_to_see_log(user: &str) -> Message {
     let text = format!(
         "Permission denied: the log covers the whole cluster, and the ACLs hide a part of it from '{user}'"
     );
-    Message::new("NOT_AUTHORIZED", text).with("user", user)
+    Message::new(code::NOT_AUTHORIZED, text).with("user", user)
 }
 
 // Permissions: `kind` is `user` or `group`.
 
 pub fn permissions_unreadable(reason: impl Display) -> Message {
-    because("PERMISSIONS_UNREADABLE", "", reason)
+    because(code::PERMISSIONS_UNREADABLE, "", reason)
 }
 
 pub fn permissions_not_saved(reason: impl Display) -> Message {
-    because("PERMISSIONS_NOT_SAVED", "", reason)
+    because(code::PERMISSIONS_NOT_SAVED, "", reason)
 }
 
 /// The request for a node to take them had no success; `why` says more.
@@ -102,14 +103,14 @@ pub fn permissions_not_sent(mut why: Message) -> Message {
 /// `what` is `permission` or `kind of account`.
 pub fn invalid_option_value_of_permission(what: &str, value: &str, allowed: &[&str]) -> Message {
     let text = format!("'{value}' is not a valid {what}, use: {}", allowed.join(", "));
-    Message::new("INVALID_OPTION_VALUE", text)
+    Message::new(code::INVALID_OPTION_VALUE, text)
         .with("option_name", what)
         .with("option_value", value)
         .with("allowed_values", allowed)
 }
 
 pub fn invalid_option_value_account_without_name(kind: &str) -> Message {
-    Message::new("INVALID_OPTION_VALUE", format!("the {kind} has no name"))
+    Message::new(code::INVALID_OPTION_VALUE, format!("the {kind} has no name"))
         .with("option_name", "name")
         .with("option_value", "")
         .with("cannot_be_empty", true)
@@ -137,29 +138,33 @@ pub fn permissions_without_effect_no_member(name: &str, group: &str) -> Message 
 }
 
 fn without_effect(kind: &str, name: &str, text: String) -> Message {
-    Message::new("PERMISSIONS_WITHOUT_EFFECT", text).with("kind", kind).with("name", name)
+    Message::new(code::PERMISSIONS_WITHOUT_EFFECT, text).with("kind", kind).with("name", name)
 }
 
 /// A user has more by a group than what is said of him.
 pub fn permissions_of_group(user: &str, group: &str, allow: &[String]) -> Message {
     let text = format!("user '{user}' is in the group '{group}', whose members may {}", allow.join(", "));
-    Message::new("PERMISSIONS_OF_GROUP", text).with("user", user).with("group", group).with("allow", allow)
+    Message::new(code::PERMISSIONS_OF_GROUP, text)
+        .with("user", user)
+        .with("group", group)
+        .with("allow", allow)
 }
 
 pub fn api_invalid_parameters(reason: &str) -> Message {
-    Message::new("API_INVALID_PARAMETERS", format!("the parameters do not fit: {reason}"))
+    Message::new(code::API_INVALID_PARAMETERS, format!("the parameters do not fit: {reason}"))
         .with("reason", reason)
 }
 
 pub fn api_invalid_result(reason: &str) -> Message {
-    Message::new("API_INVALID_RESULT", format!("the result cannot be written: {reason}"))
+    Message::new(code::API_INVALID_RESULT, format!("the result cannot be written: {reason}"))
         .with("reason", reason)
 }
 
 pub fn api_unknown_command(command: &str) -> Message {
-    Message::new("API_UNKNOWN_COMMAND", format!("there is no command '{command}'")).with("command", command)
+    Message::new(code::API_UNKNOWN_COMMAND, format!("there is no command '{command}'"))
+        .with("command", command)
 }
 
 pub fn command_failed(command: &str) -> Message {
-    Message::new("COMMAND_FAILED", format!("'{command}' did not succeed")).with("command", command)
+    Message::new(code::COMMAND_FAILED, format!("'{command}' did not succeed")).with("command", command)
 }

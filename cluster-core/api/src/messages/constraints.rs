@@ -2,27 +2,28 @@
 
 use super::quoted;
 use crate::Message;
+use crate::code;
 use std::collections::BTreeMap;
 
 pub fn cannot_order_in_group() -> Message {
     let text = "Cannot create an order constraint for resources in the same group";
-    Message::new("CANNOT_ORDER_IN_GROUP", text)
+    Message::new(code::CANNOT_ORDER_IN_GROUP, text)
 }
 
 pub fn colocation_with_unpromotable_clone(id: &str) -> Message {
     let text = format!("clone '{id}' is not promotable, so it has no promoted instance to colocate with");
-    Message::new("COLOCATION_WITH_UNPROMOTABLE_CLONE", text).with("resource_id", id)
+    Message::new(code::COLOCATION_WITH_UNPROMOTABLE_CLONE, text).with("resource_id", id)
 }
 
 pub fn order_does_not_demote(first: &str, then: &str) -> Message {
     let text =
         format!("this order delays the promotion of '{then}', but does not demote it when '{first}' stops");
-    Message::new("ORDER_DOES_NOT_DEMOTE", text).with("first", first).with("then", then)
+    Message::new(code::ORDER_DOES_NOT_DEMOTE, text).with("first", first).with("then", then)
 }
 
 pub fn order_does_not_await_clone(id: &str) -> Message {
     let text = format!("with require-all=false, the next set waits only until clone '{id}' begins to start");
-    Message::new("ORDER_DOES_NOT_AWAIT_CLONE", text).with("resource_id", id)
+    Message::new(code::ORDER_DOES_NOT_AWAIT_CLONE, text).with("resource_id", id)
 }
 
 /// `weight` is the kind or the score, with its name in front.
@@ -31,24 +32,27 @@ pub fn constraint_adding(first: &str, then: &str, weight: (&str, &str), options:
     let (name, value) = weight;
     let text = format!("Adding {first} {then} ({name}: {value}) (Options: {})", words.join(" "));
     let options: BTreeMap<_, _> = options.iter().copied().chain([weight]).collect();
-    Message::new("CONSTRAINT_ADDING", text).with("first", first).with("then", then).with("options", options)
+    Message::new(code::CONSTRAINT_ADDING, text)
+        .with("first", first)
+        .with("then", then)
+        .with("options", options)
 }
 
 pub fn constraint_not_found(id: &str) -> Message {
-    Message::new("CONSTRAINT_NOT_FOUND", format!("Unable to find constraint - '{id}'")).with("id", id)
+    Message::new(code::CONSTRAINT_NOT_FOUND, format!("Unable to find constraint - '{id}'")).with("id", id)
 }
 
 /// No constraint of this type names the resources.
 pub fn constraint_not_found_of_resources(constraint_type: &str, resources: &[impl AsRef<str>]) -> Message {
     let list = if constraint_type == "order" { "ordering" } else { constraint_type };
     let resources: Vec<&str> = resources.iter().map(AsRef::as_ref).collect();
-    Message::new("CONSTRAINT_NOT_FOUND", format!("No matching resources found in {list} list"))
+    Message::new(code::CONSTRAINT_NOT_FOUND, format!("No matching resources found in {list} list"))
         .with("constraint_type", constraint_type)
         .with("resource_ids", resources)
 }
 
 pub fn duplicate_constraints_exist(ids: &[String]) -> Message {
-    Message::new("DUPLICATE_CONSTRAINTS_EXIST", "Duplicate constraint already exists")
+    Message::new(code::DUPLICATE_CONSTRAINTS_EXIST, "Duplicate constraint already exists")
         .with("constraint_ids", ids)
 }
 
@@ -59,13 +63,13 @@ pub fn duplicate_constraints_exist_shown(ids: &[String], lines: &[String]) -> Me
 }
 
 pub fn duplicate_constraints_list(ids: &[String]) -> Message {
-    Message::new("DUPLICATE_CONSTRAINTS_LIST", format!("Duplicate constraints: {}", ids.join(", ")))
+    Message::new(code::DUPLICATE_CONSTRAINTS_LIST, format!("Duplicate constraints: {}", ids.join(", ")))
         .with("constraint_ids", ids)
 }
 
 pub fn location_node_existence_not_checked() -> Message {
     let text = "Node names are not checked without a live cluster";
-    Message::new("LOCATION_NODE_EXISTENCE_NOT_CHECKED", text)
+    Message::new(code::LOCATION_NODE_EXISTENCE_NOT_CHECKED, text)
 }
 
 /// `parent_type` is `clone` or `bundle`.
@@ -73,7 +77,7 @@ pub fn resource_for_constraint_is_multiinstance(resource: &str, parent_type: &st
     let text = format!(
         "{resource} is part of a {parent_type}; name the {parent_type} {parent} in the constraint instead"
     );
-    Message::new("RESOURCE_FOR_CONSTRAINT_IS_MULTIINSTANCE", text)
+    Message::new(code::RESOURCE_FOR_CONSTRAINT_IS_MULTIINSTANCE, text)
         .with("resource_id", resource)
         .with("parent_type", parent_type)
         .with("parent_id", parent)
@@ -88,12 +92,12 @@ pub fn rule_expression_not_allowed(expression_type: &str) -> Message {
         _ => "s 'defined', 'not_defined', 'eq', 'ne', 'gte', 'gt', 'lte' and 'lt'",
     };
     let text = format!("Keyword{keywords} cannot be used in a rule in this command");
-    Message::new("RULE_EXPRESSION_NOT_ALLOWED", text).with("expression_type", expression_type)
+    Message::new(code::RULE_EXPRESSION_NOT_ALLOWED, text).with("expression_type", expression_type)
 }
 
 pub fn rule_expression_options_duplication(names: &[&String]) -> Message {
     let text = format!("Duplicate options in a single (sub)expression: {}", quoted(names));
-    Message::new("RULE_EXPRESSION_OPTIONS_DUPLICATION", text).with("duplicate_option_list", names)
+    Message::new(code::RULE_EXPRESSION_OPTIONS_DUPLICATION, text).with("duplicate_option_list", names)
 }
 
 /// With the rule, and a mark below the place; columns begin at 1.
@@ -102,7 +106,7 @@ pub fn rule_expression_parse_error(rule: &str, column: usize) -> Message {
     let text = format!(
         "'{rule}' is not a valid rule expression, parse error near or after line 1 column {column}\n  {rule}\n  {line}^"
     );
-    Message::new("RULE_EXPRESSION_PARSE_ERROR", text)
+    Message::new(code::RULE_EXPRESSION_PARSE_ERROR, text)
         .with("rule_string", rule)
         .with("line_number", 1)
         .with("column_number", column)
@@ -110,5 +114,7 @@ pub fn rule_expression_parse_error(rule: &str, column: usize) -> Message {
 
 pub fn rule_expression_since_greater_than_until(since: &str, until: &str) -> Message {
     let text = format!("Since '{since}' is not sooner than until '{until}'");
-    Message::new("RULE_EXPRESSION_SINCE_GREATER_THAN_UNTIL", text).with("since", since).with("until", until)
+    Message::new(code::RULE_EXPRESSION_SINCE_GREATER_THAN_UNTIL, text)
+        .with("since", since)
+        .with("until", until)
 }

@@ -2,11 +2,12 @@
 
 use super::{plural, quoted, words};
 use crate::Message;
+use crate::code::{self, Code};
 
 // Groups.
 
 /// What is wrong with the members that a group is to get.
-fn of_group(code: &str, group: &str, text: String) -> Message {
+fn of_group(code: Code, group: &str, text: String) -> Message {
     Message::new(code, text)
         .with("container_type", "group")
         .with("item_type", "resource")
@@ -15,29 +16,31 @@ fn of_group(code: &str, group: &str, text: String) -> Message {
 
 pub fn add_remove_items_not_specified(group: &str) -> Message {
     let text = format!("Cannot modify group '{group}', no resources to add or remove specified");
-    of_group("ADD_REMOVE_ITEMS_NOT_SPECIFIED", group, text)
+    of_group(code::ADD_REMOVE_ITEMS_NOT_SPECIFIED, group, text)
 }
 
 pub fn add_remove_items_duplication(group: &str, resources: &[String]) -> Message {
     let text = format!("Resources specified more than once: {}", quoted(resources));
-    of_group("ADD_REMOVE_ITEMS_DUPLICATION", group, text).with("duplicate_items_list", resources)
+    of_group(code::ADD_REMOVE_ITEMS_DUPLICATION, group, text).with("duplicate_items_list", resources)
 }
 
 pub fn add_remove_cannot_add_items_already_in_the_container(group: &str, resources: &[String]) -> Message {
     let text = format!("Cannot add resources already in group '{group}': {}", quoted(resources));
-    of_group("ADD_REMOVE_CANNOT_ADD_ITEMS_ALREADY_IN_THE_CONTAINER", group, text).with("item_list", resources)
+    of_group(code::ADD_REMOVE_CANNOT_ADD_ITEMS_ALREADY_IN_THE_CONTAINER, group, text)
+        .with("item_list", resources)
 }
 
 /// `adjacent` is the member beside which others are to be put.
 pub fn add_remove_adjacent_item_not_in_the_container(group: &str, adjacent: &str) -> Message {
     let text =
         format!("There is no resource '{adjacent}' in the group '{group}', cannot add resources next to it");
-    of_group("ADD_REMOVE_ADJACENT_ITEM_NOT_IN_THE_CONTAINER", group, text).with("adjacent_item_id", adjacent)
+    of_group(code::ADD_REMOVE_ADJACENT_ITEM_NOT_IN_THE_CONTAINER, group, text)
+        .with("adjacent_item_id", adjacent)
 }
 
 pub fn add_remove_cannot_put_item_next_to_itself(group: &str, adjacent: &str) -> Message {
     let text = format!("Cannot put resource '{adjacent}' next to itself");
-    of_group("ADD_REMOVE_CANNOT_PUT_ITEM_NEXT_TO_ITSELF", group, text).with("adjacent_item_id", adjacent)
+    of_group(code::ADD_REMOVE_CANNOT_PUT_ITEM_NEXT_TO_ITSELF, group, text).with("adjacent_item_id", adjacent)
 }
 
 /// `parent` is id and type of what is around the resource, where that is the reason.
@@ -52,7 +55,7 @@ pub fn cannot_group_resource_wrong_type(id: &str, what: &str, parent: Option<(&s
             format!("'{id}' cannot be put into a group because its parent '{parent}' is a {word} resource")
         }
     };
-    Message::new("CANNOT_GROUP_RESOURCE_WRONG_TYPE", text)
+    Message::new(code::CANNOT_GROUP_RESOURCE_WRONG_TYPE, text)
         .with("resource_id", id)
         .with("resource_type", what)
         .with("parent_id", parent.map(|(id, _)| id))
@@ -66,24 +69,24 @@ pub fn cannot_leave_group_empty_after_move(group: &str, resources: &[String]) ->
         plural(resources.len(), "resource", "resources"),
         quoted(resources)
     );
-    Message::new("CANNOT_LEAVE_GROUP_EMPTY_AFTER_MOVE", text)
+    Message::new(code::CANNOT_LEAVE_GROUP_EMPTY_AFTER_MOVE, text)
         .with("group_id", group)
         .with("inner_resource_ids", resources)
 }
 
 pub fn resource_not_in_group(resource: &str, group: &str) -> Message {
     let text = format!("Resource '{resource}' does not exist in group '{group}'");
-    Message::new("RESOURCE_NOT_IN_GROUP", text).with("resource_id", resource).with("group_id", group)
+    Message::new(code::RESOURCE_NOT_IN_GROUP, text).with("resource_id", resource).with("group_id", group)
 }
 
 pub fn cannot_remove_all_from_cloned_group(group: &str) -> Message {
     let text = "Cannot remove all resources from a cloned group";
-    Message::new("CANNOT_REMOVE_ALL_FROM_CLONED_GROUP", text).with("group_id", group)
+    Message::new(code::CANNOT_REMOVE_ALL_FROM_CLONED_GROUP, text).with("group_id", group)
 }
 
 /// A constraint goes with the resource that it is about.
 pub fn cib_remove_dependant_constraint(constraint: &str) -> Message {
-    Message::new("CIB_REMOVE_DEPENDANT_ELEMENTS", format!("Removing Constraint - {constraint}"))
+    Message::new(code::CIB_REMOVE_DEPENDANT_ELEMENTS, format!("Removing Constraint - {constraint}"))
         .with("constraint_id", constraint)
 }
 
@@ -96,7 +99,7 @@ pub fn cannot_clone(id: &str, parent: &str) -> Message {
         "group" => "cannot clone a group that has already been cloned".to_owned(),
         _ => format!("{id} is already a clone resource"),
     };
-    Message::new("CANNOT_CLONE", text).with("resource_id", id).with("parent_type", parent)
+    Message::new(code::CANNOT_CLONE, text).with("resource_id", id).with("parent_type", parent)
 }
 
 /// `group` is where the resource is, if it is in one.
@@ -110,7 +113,7 @@ pub fn clone_incompatible_meta_attributes(
     let text = format!(
         "Clone option '{attribute}' is not compatible with '{agent}' resource agent of resource '{resource}'{in_group}"
     );
-    Message::new("CLONE_INCOMPATIBLE_META_ATTRIBUTES", text)
+    Message::new(code::CLONE_INCOMPATIBLE_META_ATTRIBUTES, text)
         .with("attribute", attribute)
         .with("resource_agent", agent)
         .with("resource_id", resource)
@@ -122,16 +125,16 @@ pub fn clone_without_notify(clone: &str) -> Message {
         "Hint: the agent acts on notifications, but clone {clone} does not ask for them; 'rhapsody resource meta {clone} \
          notify=true' turns them on"
     );
-    Message::new("CLONE_WITHOUT_NOTIFY", text).with("clone_id", clone)
+    Message::new(code::CLONE_WITHOUT_NOTIFY, text).with("clone_id", clone)
 }
 
 pub fn not_a_clone(id: &str) -> Message {
-    Message::new("NOT_A_CLONE", format!("'{id}' is not a clone resource")).with("resource_id", id)
+    Message::new(code::NOT_A_CLONE, format!("'{id}' is not a clone resource")).with("resource_id", id)
 }
 
 pub fn op_on_clone(clone: &str) -> Message {
     let text = "op settings must be changed on base resource, not the clone";
-    Message::new("OP_ON_CLONE", text).with("clone_id", clone)
+    Message::new(code::OP_ON_CLONE, text).with("clone_id", clone)
 }
 
 // Bundles.
@@ -140,7 +143,7 @@ pub fn resource_bundle_already_contains_a_resource(bundle: &str, resource: &str)
     let text = format!(
         "bundle '{bundle}' already contains resource '{resource}', a bundle may contain at most one resource"
     );
-    Message::new("RESOURCE_BUNDLE_ALREADY_CONTAINS_A_RESOURCE", text)
+    Message::new(code::RESOURCE_BUNDLE_ALREADY_CONTAINS_A_RESOURCE, text)
         .with("bundle_id", bundle)
         .with("resource_id", resource)
 }
@@ -150,7 +153,7 @@ pub fn resource_bundle_unsupported_container_type(bundle: &str, supported: &[&st
         "The container options of bundle '{bundle}' cannot be changed: its container type is none of {}",
         quoted(supported)
     );
-    Message::new("RESOURCE_BUNDLE_UNSUPPORTED_CONTAINER_TYPE", text)
+    Message::new(code::RESOURCE_BUNDLE_UNSUPPORTED_CONTAINER_TYPE, text)
         .with("bundle_id", bundle)
         .with("supported_container_types", supported)
 }
@@ -160,7 +163,7 @@ pub fn resource_in_bundle_not_accessible(bundle: &str, resource: &str) -> Messag
         "The cluster could not reach resource '{resource}' inside bundle '{bundle}': give the bundle a \
          'control-port' or an 'ip-range-start'"
     );
-    Message::new("RESOURCE_IN_BUNDLE_NOT_ACCESSIBLE", text)
+    Message::new(code::RESOURCE_IN_BUNDLE_NOT_ACCESSIBLE, text)
         .with("bundle_id", bundle)
         .with("inner_resource_id", resource)
 }
@@ -168,5 +171,5 @@ pub fn resource_in_bundle_not_accessible(bundle: &str, resource: &str) -> Messag
 /// An option that no schema knows was forced.
 pub fn cib_push_error_schema() -> Message {
     let text = "Unable to update cib: the update does not conform to the configured schema";
-    Message::new("CIB_PUSH_ERROR", text)
+    Message::new(code::CIB_PUSH_ERROR, text)
 }

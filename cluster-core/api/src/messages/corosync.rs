@@ -2,21 +2,22 @@
 
 use super::{list, listed, plural, quoted};
 use crate::Message;
+use crate::code::{self, Code};
 use std::collections::BTreeMap;
 
 pub fn parse_error_corosync_conf(reason: &str) -> Message {
-    Message::new("PARSE_ERROR_COROSYNC_CONF", reason).with("reason", reason)
+    Message::new(code::PARSE_ERROR_COROSYNC_CONF, reason).with("reason", reason)
 }
 
 /// As [`parse_error_corosync_conf`], of the file itself.
 pub fn parse_error_corosync_conf_file(path: &str, reason: &str) -> Message {
-    Message::new("PARSE_ERROR_COROSYNC_CONF", format!("Unable to parse {path}: {reason}"))
+    Message::new(code::PARSE_ERROR_COROSYNC_CONF, format!("Unable to parse {path}: {reason}"))
         .with("file_path", path)
         .with("reason", reason)
 }
 
 pub fn unable_to_read_corosync_config(path: &str, reason: &str) -> Message {
-    Message::new("UNABLE_TO_READ_COROSYNC_CONFIG", format!("Unable to read {path}: {reason}"))
+    Message::new(code::UNABLE_TO_READ_COROSYNC_CONFIG, format!("Unable to read {path}: {reason}"))
         .with("file_path", path)
         .with("reason", reason)
 }
@@ -27,19 +28,19 @@ pub fn corosync_config_unsupported_transport(actual: &str, supported: &[&str]) -
          Supported transport types are: {}",
         quoted(supported)
     );
-    Message::new("COROSYNC_CONFIG_UNSUPPORTED_TRANSPORT", text)
+    Message::new(code::COROSYNC_CONFIG_UNSUPPORTED_TRANSPORT, text)
         .with("actual_transport", actual)
         .with("supported_transport_types", supported)
 }
 
 pub fn corosync_config_missing_ids_of_nodes() -> Message {
     let text = "corosync.conf has a node without an ID; add a nodeid to each node there";
-    Message::new("COROSYNC_CONFIG_MISSING_IDS_OF_NODES", text)
+    Message::new(code::COROSYNC_CONFIG_MISSING_IDS_OF_NODES, text)
 }
 
 pub fn corosync_config_missing_names_of_nodes() -> Message {
     let text = "corosync.conf has a node without a name; add a name to each node there";
-    Message::new("COROSYNC_CONFIG_MISSING_NAMES_OF_NODES", text).with("fatal", true)
+    Message::new(code::COROSYNC_CONFIG_MISSING_NAMES_OF_NODES, text).with("fatal", true)
 }
 
 pub fn corosync_cluster_name_invalid_for_gfs2(name: &str, max_length: usize) -> Message {
@@ -48,14 +49,14 @@ pub fn corosync_cluster_name_invalid_for_gfs2(name: &str, max_length: usize) -> 
         "GFS2 cannot be mounted in a cluster named '{name}': it allows up to {max_length} characters out \
          of {characters}. Without GFS2 the name does no harm"
     );
-    Message::new("COROSYNC_CLUSTER_NAME_INVALID_FOR_GFS2", text)
+    Message::new(code::COROSYNC_CLUSTER_NAME_INVALID_FOR_GFS2, text)
         .with("cluster_name", name)
         .with("max_length", max_length)
         .with("allowed_characters", characters)
 }
 
 pub fn cluster_uuid_already_set() -> Message {
-    Message::new("CLUSTER_UUID_ALREADY_SET", "Cluster UUID has already been set")
+    Message::new(code::CLUSTER_UUID_ALREADY_SET, "Cluster UUID has already been set")
 }
 
 /// `kind`: the options that only other transports have.
@@ -64,7 +65,7 @@ pub fn corosync_transport_unsupported_options(kind: &str, actual: &str, required
         "The {actual} transport does not support '{kind}' options, use {} transport",
         quoted(required)
     );
-    Message::new("COROSYNC_TRANSPORT_UNSUPPORTED_OPTIONS", text)
+    Message::new(code::COROSYNC_TRANSPORT_UNSUPPORTED_OPTIONS, text)
         .with("option_type", kind)
         .with("actual_transport", actual)
         .with("required_transports", required)
@@ -72,14 +73,14 @@ pub fn corosync_transport_unsupported_options(kind: &str, actual: &str, required
 
 /// `line`: none where something is missing rather than wrong.
 pub fn corosync_config_invalid(line: Option<usize>, reason: &str) -> Message {
-    in_corosync_conf("COROSYNC_CONFIG_INVALID", line, reason)
+    in_corosync_conf(code::COROSYNC_CONFIG_INVALID, line, reason)
 }
 
 pub fn corosync_config_doubtful(line: Option<usize>, reason: &str) -> Message {
-    in_corosync_conf("COROSYNC_CONFIG_DOUBTFUL", line, reason)
+    in_corosync_conf(code::COROSYNC_CONFIG_DOUBTFUL, line, reason)
 }
 
-fn in_corosync_conf(code: &str, line: Option<usize>, reason: &str) -> Message {
+fn in_corosync_conf(code: Code, line: Option<usize>, reason: &str) -> Message {
     let place = line.map(|line| format!(" line {line}")).unwrap_or_default();
     Message::new(code, format!("corosync.conf{place}: {reason}"))
         .with("line_number", line)
@@ -88,37 +89,38 @@ fn in_corosync_conf(code: &str, line: Option<usize>, reason: &str) -> Message {
 
 /// What no node would take was not sent to any.
 pub fn corosync_config_invalid_not_sent(reason: &str) -> Message {
-    Message::new("COROSYNC_CONFIG_INVALID", format!("nothing was changed: {reason}")).with("reason", reason)
+    Message::new(code::COROSYNC_CONFIG_INVALID, format!("nothing was changed: {reason}"))
+        .with("reason", reason)
 }
 
 pub fn corosync_config_changed_meanwhile() -> Message {
     let text = "corosync.conf was changed concurrently; start again from the current file";
-    Message::new("COROSYNC_CONFIG_CHANGED_MEANWHILE", text)
+    Message::new(code::COROSYNC_CONFIG_CHANGED_MEANWHILE, text)
 }
 
 pub fn corosync_config_other_nodes() -> Message {
     let text = "use 'cluster node add', 'remove' or 'rename-corosync' to change the nodes: editing \
                 corosync.conf is not enough";
-    Message::new("COROSYNC_CONFIG_OTHER_NODES", text)
+    Message::new(code::COROSYNC_CONFIG_OTHER_NODES, text)
 }
 
 pub fn corosync_config_no_nodes() -> Message {
     let text = "no nodes were found yet; start the cluster on all of them first";
-    Message::new("COROSYNC_CONFIG_NO_NODES", text)
+    Message::new(code::COROSYNC_CONFIG_NO_NODES, text)
 }
 
 pub fn corosync_config_lists_nodes() -> Message {
     let text = "corosync.conf lists its nodes already, nothing was changed";
-    Message::new("COROSYNC_CONFIG_LISTS_NODES", text)
+    Message::new(code::COROSYNC_CONFIG_LISTS_NODES, text)
 }
 
 pub fn corosync_config_written() -> Message {
     let text = "corosync.conf was written on this node; the others get it when the cluster runs";
-    Message::new("COROSYNC_CONFIG_WRITTEN", text)
+    Message::new(code::COROSYNC_CONFIG_WRITTEN, text)
 }
 
 pub fn invalid_authkey(actual: usize, min: usize, max: usize) -> Message {
-    Message::new("INVALID_AUTHKEY", format!("an authkey has {min} to {max} bytes, this one has {actual}"))
+    Message::new(code::INVALID_AUTHKEY, format!("an authkey has {min} to {max} bytes, this one has {actual}"))
         .with("actual_length", actual)
         .with("min_length", min)
         .with("max_length", max)
@@ -128,19 +130,19 @@ pub fn invalid_authkey(actual: usize, min: usize, max: usize) -> Message {
 
 pub fn corosync_too_many_links_options(options: usize, links: usize) -> Message {
     let text = format!("Options are given for {options} links, but the nodes have addresses for {links}");
-    Message::new("COROSYNC_TOO_MANY_LINKS_OPTIONS", text)
+    Message::new(code::COROSYNC_TOO_MANY_LINKS_OPTIONS, text)
         .with("links_options_count", options)
         .with("links_count", links)
 }
 
 pub fn corosync_link_number_duplication(numbers: &[impl AsRef<str>]) -> Message {
     let text = format!("Link numbers must be unique, duplicate link numbers: {}", quoted(numbers));
-    Message::new("COROSYNC_LINK_NUMBER_DUPLICATION", text).with("link_number_list", list(numbers))
+    Message::new(code::COROSYNC_LINK_NUMBER_DUPLICATION, text).with("link_number_list", list(numbers))
 }
 
 pub fn corosync_link_already_exists_cannot_add(number: &str) -> Message {
     let text = format!("Cannot add link '{number}', it already exists");
-    Message::new("COROSYNC_LINK_ALREADY_EXISTS_CANNOT_ADD", text).with("link_number", number)
+    Message::new(code::COROSYNC_LINK_ALREADY_EXISTS_CANNOT_ADD, text).with("link_number", number)
 }
 
 pub fn corosync_link_does_not_exist_cannot_remove(
@@ -153,7 +155,7 @@ pub fn corosync_link_does_not_exist_cannot_remove(
         quoted(numbers),
         quoted(existing)
     );
-    Message::new("COROSYNC_LINK_DOES_NOT_EXIST_CANNOT_REMOVE", text)
+    Message::new(code::COROSYNC_LINK_DOES_NOT_EXIST_CANNOT_REMOVE, text)
         .with("link_list", list(numbers))
         .with("existing_link_list", list(existing))
 }
@@ -161,7 +163,7 @@ pub fn corosync_link_does_not_exist_cannot_remove(
 pub fn corosync_link_does_not_exist_cannot_update(number: &str, existing: &[impl AsRef<str>]) -> Message {
     let text =
         format!("Cannot set options for non-existent link '{number}', existing links: {}", quoted(existing));
-    Message::new("COROSYNC_LINK_DOES_NOT_EXIST_CANNOT_UPDATE", text)
+    Message::new(code::COROSYNC_LINK_DOES_NOT_EXIST_CANNOT_UPDATE, text)
         .with("link_number", number)
         .with("existing_link_list", list(existing))
 }
@@ -169,7 +171,7 @@ pub fn corosync_link_does_not_exist_cannot_update(number: &str, existing: &[impl
 pub fn corosync_cannot_add_remove_links_bad_transport(actual: &str, add: bool) -> Message {
     let doing = if add { "adding" } else { "removing" };
     let text = format!("Cluster is using {actual} transport which does not support {doing} links");
-    Message::new("COROSYNC_CANNOT_ADD_REMOVE_LINKS_BAD_TRANSPORT", text)
+    Message::new(code::COROSYNC_CANNOT_ADD_REMOVE_LINKS_BAD_TRANSPORT, text)
         .with("actual_transport", actual)
         .with("add_or_not_remove", add)
 }
@@ -193,7 +195,7 @@ pub fn corosync_cannot_add_remove_links_too_many_few_links(
         links(new),
         links(limit)
     );
-    Message::new("COROSYNC_CANNOT_ADD_REMOVE_LINKS_TOO_MANY_FEW_LINKS", text)
+    Message::new(code::COROSYNC_CANNOT_ADD_REMOVE_LINKS_TOO_MANY_FEW_LINKS, text)
         .with("links_change_count", change)
         .with("links_new_count", new)
         .with("links_limit_count", limit)
@@ -205,7 +207,7 @@ pub fn corosync_address_ip_version_wrong_for_link(address: &str, expected: &str,
     let text = format!(
         "Address '{address}' cannot be used in link '{link}' because the link uses {expected} addresses"
     );
-    Message::new("COROSYNC_ADDRESS_IP_VERSION_WRONG_FOR_LINK", text)
+    Message::new(code::COROSYNC_ADDRESS_IP_VERSION_WRONG_FOR_LINK, text)
         .with("address", address)
         .with("expected_address_type", expected)
         .with("link_number", link)
@@ -216,7 +218,7 @@ pub fn corosync_ip_version_mismatch_in_links(links: &[impl AsRef<str>]) -> Messa
         "All addresses of a link must be IPv4, or all IPv6; they are mixed on link(s): {}",
         quoted(links)
     );
-    Message::new("COROSYNC_IP_VERSION_MISMATCH_IN_LINKS", text).with("link_numbers", list(links))
+    Message::new(code::COROSYNC_IP_VERSION_MISMATCH_IN_LINKS, text).with("link_numbers", list(links))
 }
 
 /// `min` and `max`: how many addresses a node may have.
@@ -228,7 +230,7 @@ pub fn corosync_bad_node_addresses_count(node: &str, actual: usize, min: usize, 
     };
     let text =
         format!("{allowed} must be specified for a node, {} specified for node '{node}'", addresses(actual));
-    Message::new("COROSYNC_BAD_NODE_ADDRESSES_COUNT", text)
+    Message::new(code::COROSYNC_BAD_NODE_ADDRESSES_COUNT, text)
         .with("actual_count", actual)
         .with("min_count", min)
         .with("max_count", max)
@@ -249,28 +251,28 @@ pub fn corosync_node_address_count_mismatch(counts: &[(&str, usize)]) -> Message
     let groups: Vec<String> = groups.collect();
     let text = format!("All nodes must have the same number of addresses; {}", groups.join("; "));
     let counts: BTreeMap<&str, usize> = counts.iter().copied().collect();
-    Message::new("COROSYNC_NODE_ADDRESS_COUNT_MISMATCH", text).with("node_addr_count", counts)
+    Message::new(code::COROSYNC_NODE_ADDRESS_COUNT_MISMATCH, text).with("node_addr_count", counts)
 }
 
 // The quorum device.
 
 pub fn qdevice_already_defined() -> Message {
-    Message::new("QDEVICE_ALREADY_DEFINED", "quorum device is already defined")
+    Message::new(code::QDEVICE_ALREADY_DEFINED, "quorum device is already defined")
 }
 
 pub fn qdevice_not_defined() -> Message {
-    Message::new("QDEVICE_NOT_DEFINED", "no quorum device is defined in this cluster")
+    Message::new(code::QDEVICE_NOT_DEFINED, "no quorum device is defined in this cluster")
 }
 
 pub fn corosync_options_incompatible_with_qdevice(options: &[impl AsRef<str>]) -> Message {
     let text =
         format!("These options cannot be set when the cluster uses a quorum device: {}", quoted(options));
-    Message::new("COROSYNC_OPTIONS_INCOMPATIBLE_WITH_QDEVICE", text).with("options", list(options))
+    Message::new(code::COROSYNC_OPTIONS_INCOMPATIBLE_WITH_QDEVICE, text).with("options", list(options))
 }
 
 pub fn corosync_quorum_heuristics_enabled_with_no_exec() -> Message {
     let text = "The heuristics have no effect without an exec_NAME option";
-    Message::new("COROSYNC_QUORUM_HEURISTICS_ENABLED_WITH_NO_EXEC", text)
+    Message::new(code::COROSYNC_QUORUM_HEURISTICS_ENABLED_WITH_NO_EXEC, text)
 }
 
 // On its way to the nodes.
@@ -286,7 +288,7 @@ pub fn corosync_not_running_check_finished_running(
         list(changes).join(", "),
         listed(running)
     );
-    Message::new("COROSYNC_NOT_RUNNING_CHECK_FINISHED_RUNNING", text)
+    Message::new(code::COROSYNC_NOT_RUNNING_CHECK_FINISHED_RUNNING, text)
         .with("changes", list(changes))
         .with("node_list", list(running))
 }
@@ -297,7 +299,7 @@ pub fn corosync_config_differs_newer(host: &str) -> Message {
         "this node has a newer corosync.conf than {host}; \
          run 'rhapsody cluster sync corosync' on it, then repeat the command"
     );
-    Message::new("COROSYNC_CONFIG_DIFFERS", text).with("host", host)
+    Message::new(code::COROSYNC_CONFIG_DIFFERS, text).with("host", host)
 }
 
 /// The node has another file than `host`, and neither is newer.
@@ -306,45 +308,45 @@ pub fn corosync_config_differs(host: &str) -> Message {
         "corosync.conf differs between this node and {host}; run 'rhapsody cluster sync corosync' on the \
          node that has the right one, then repeat the command"
     );
-    Message::new("COROSYNC_CONFIG_DIFFERS", text).with("host", host)
+    Message::new(code::COROSYNC_CONFIG_DIFFERS, text).with("host", host)
 }
 
 /// The node keeps what it has got while the change was on its way.
 pub fn corosync_config_differs_meanwhile(reason: &str) -> Message {
-    unable_to_set("COROSYNC_CONFIG_DIFFERS", reason)
+    unable_to_set(code::COROSYNC_CONFIG_DIFFERS, reason)
 }
 
 pub fn corosync_config_distribution_started() -> Message {
-    Message::new("COROSYNC_CONFIG_DISTRIBUTION_STARTED", "Sending updated corosync.conf to nodes...")
+    Message::new(code::COROSYNC_CONFIG_DISTRIBUTION_STARTED, "Sending updated corosync.conf to nodes...")
 }
 
 pub fn corosync_config_accepted_by_node() -> Message {
-    Message::new("COROSYNC_CONFIG_ACCEPTED_BY_NODE", "Succeeded")
+    Message::new(code::COROSYNC_CONFIG_ACCEPTED_BY_NODE, "Succeeded")
 }
 
 pub fn corosync_config_distribution_node_error(reason: &str) -> Message {
-    unable_to_set("COROSYNC_CONFIG_DISTRIBUTION_NODE_ERROR", reason)
+    unable_to_set(code::COROSYNC_CONFIG_DISTRIBUTION_NODE_ERROR, reason)
 }
 
-fn unable_to_set(code: &str, reason: &str) -> Message {
+fn unable_to_set(code: Code, reason: &str) -> Message {
     Message::new(code, format!("Unable to set corosync config: {reason}")).with("reason", reason)
 }
 
 /// As [`corosync_config_distribution_node_error`], on the node itself.
 pub fn corosync_config_distribution_node_error_here(reason: &str) -> Message {
     let text = format!("Unable to write corosync.conf: {reason}");
-    Message::new("COROSYNC_CONFIG_DISTRIBUTION_NODE_ERROR", text).with("reason", reason)
+    Message::new(code::COROSYNC_CONFIG_DISTRIBUTION_NODE_ERROR, text).with("reason", reason)
 }
 
 pub fn corosync_config_distribution_failed() -> Message {
     let text = "nothing was changed: no node took the new corosync.conf";
-    Message::new("COROSYNC_CONFIG_DISTRIBUTION_FAILED", text)
+    Message::new(code::COROSYNC_CONFIG_DISTRIBUTION_FAILED, text)
 }
 
 /// The nodes that took the file got back what they had, but for those of `left`. `destroyed`: nodes that
 /// left the cluster before.
 pub fn corosync_config_distribution_failed_given_back(destroyed: &[String], left: &[String]) -> Message {
-    given_back("COROSYNC_CONFIG_DISTRIBUTION_FAILED", destroyed, left)
+    given_back(code::COROSYNC_CONFIG_DISTRIBUTION_FAILED, destroyed, left)
 }
 
 pub fn corosync_config_leaves_out_members(nodes: &[impl AsRef<str>]) -> Message {
@@ -353,11 +355,11 @@ pub fn corosync_config_leaves_out_members(nodes: &[impl AsRef<str>]) -> Message 
          file and use 'rhapsody cluster node remove'",
         quoted(nodes)
     );
-    Message::new("COROSYNC_CONFIG_LEAVES_OUT_MEMBERS", text).with("node_list", list(nodes))
+    Message::new(code::COROSYNC_CONFIG_LEAVES_OUT_MEMBERS, text).with("node_list", list(nodes))
 }
 
 pub fn corosync_config_reloaded() -> Message {
-    Message::new("COROSYNC_CONFIG_RELOADED", "Corosync configuration reloaded")
+    Message::new(code::COROSYNC_CONFIG_RELOADED, "Corosync configuration reloaded")
 }
 
 pub fn corosync_config_too_few_nodes(reached: &[impl AsRef<str>]) -> Message {
@@ -367,26 +369,26 @@ pub fn corosync_config_too_few_nodes(reached: &[impl AsRef<str>]) -> Message {
          cluster node remove'",
         quoted(reached)
     );
-    Message::new("COROSYNC_CONFIG_TOO_FEW_NODES", text).with("node_list", list(reached))
+    Message::new(code::COROSYNC_CONFIG_TOO_FEW_NODES, text).with("node_list", list(reached))
 }
 
 pub fn corosync_config_reload_error(reason: &str) -> Message {
     let text = format!("Unable to reload corosync configuration: {reason}");
-    Message::new("COROSYNC_CONFIG_RELOAD_ERROR", text).with("reason", reason)
+    Message::new(code::COROSYNC_CONFIG_RELOAD_ERROR, text).with("reason", reason)
 }
 
 pub fn corosync_config_reload_not_possible() -> Message {
     let text = "the new corosync.conf is on the nodes, but the running cluster has not taken it; \
                 repeat with 'rhapsody cluster reload corosync', otherwise it is taken at the next start of the whole cluster";
-    Message::new("COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE", text)
+    Message::new(code::COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE, text)
 }
 
 /// As [`corosync_config_distribution_failed_given_back`]; the running cluster did not take the file.
 pub fn corosync_config_reload_not_possible_given_back(destroyed: &[String], left: &[String]) -> Message {
-    given_back("COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE", destroyed, left)
+    given_back(code::COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE, destroyed, left)
 }
 
-fn given_back(code: &str, destroyed: &[String], left: &[String]) -> Message {
+fn given_back(code: Code, destroyed: &[String], left: &[String]) -> Message {
     let text = if !left.is_empty() {
         format!(
             "these nodes have the new corosync.conf, all others the old one: {}; \

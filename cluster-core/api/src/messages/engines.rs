@@ -1,24 +1,25 @@
 //! The switch between engines.
 
 use crate::Message;
+use crate::code::{self, Code};
 use std::fmt::Display;
 
-fn about(code: &str, engine: impl Display + Copy, text: String) -> Message {
+fn about(code: Code, engine: impl Display + Copy, text: String) -> Message {
     Message::new(code, text).with("engine", engine.to_string())
 }
 
 pub fn engine_switch_refused(engine: impl Display + Copy, reason: &str) -> Message {
-    about("ENGINE_SWITCH_REFUSED", engine, format!("Cannot switch to {engine}: {reason}"))
+    about(code::ENGINE_SWITCH_REFUSED, engine, format!("Cannot switch to {engine}: {reason}"))
         .with("reason", reason)
 }
 
 pub fn engine_switch_caveat(engine: impl Display + Copy, text: String) -> Message {
-    about("ENGINE_SWITCH_CAVEAT", engine, text)
+    about(code::ENGINE_SWITCH_CAVEAT, engine, text)
 }
 
 pub fn engine_switch_possible(engine: impl Display + Copy) -> Message {
     about(
-        "ENGINE_SWITCH_POSSIBLE",
+        code::ENGINE_SWITCH_POSSIBLE,
         engine,
         format!("All checks passed. The switch to {engine} would take these steps:"),
     )
@@ -30,7 +31,7 @@ pub fn engine_switch_step(
     count: usize,
     description: &str,
 ) -> Message {
-    about("ENGINE_SWITCH_STEP", engine, format!("[{number}/{count}] {description}")).with("step", number)
+    about(code::ENGINE_SWITCH_STEP, engine, format!("[{number}/{count}] {description}")).with("step", number)
 }
 
 pub fn engine_switch_unfinished(engine: impl Display + Copy, previous: impl Display + Copy) -> Message {
@@ -38,16 +39,16 @@ pub fn engine_switch_unfinished(engine: impl Display + Copy, previous: impl Disp
         "The switch is not finished, and resources may be unmanaged. Run 'rhapsody cluster engine switch {engine}' to continue, \
          or 'rhapsody cluster engine switch {previous}' to go back"
     );
-    about("ENGINE_SWITCH_UNFINISHED", engine, text)
+    about(code::ENGINE_SWITCH_UNFINISHED, engine, text)
 }
 
 pub fn engine_in_use(engine: impl Display + Copy) -> Message {
-    about("ENGINE_IN_USE", engine, format!("The cluster runs on the {engine} engine"))
+    about(code::ENGINE_IN_USE, engine, format!("The cluster runs on the {engine} engine"))
 }
 
 pub fn needs_pacemaker_engine(subject: &str, feature: &str) -> Message {
     let text = format!(
         "{subject} will not run: {feature} need the Pacemaker engine; see 'rhapsody cluster engine --help'"
     );
-    Message::new("NEEDS_PACEMAKER_ENGINE", text).with("feature", feature)
+    Message::new(code::NEEDS_PACEMAKER_ENGINE, text).with("feature", feature)
 }

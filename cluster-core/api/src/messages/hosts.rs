@@ -2,19 +2,20 @@
 
 use super::{because, listed, plural};
 use crate::Message;
+use crate::code;
 use std::fmt::Display;
 
 pub fn unable_to_read_known_hosts(reason: impl Display) -> Message {
-    because("UNABLE_TO_READ_KNOWN_HOSTS", "", reason)
+    because(code::UNABLE_TO_READ_KNOWN_HOSTS, "", reason)
 }
 
 pub fn unable_to_save_known_hosts(reason: impl Display) -> Message {
-    because("UNABLE_TO_SAVE_KNOWN_HOSTS", "", reason)
+    because(code::UNABLE_TO_SAVE_KNOWN_HOSTS, "", reason)
 }
 
 /// One node goes on with those that it has.
 pub fn unable_to_synchronize_known_hosts(reason: impl Display) -> Message {
-    because("UNABLE_TO_SYNCHRONIZE_KNOWN_HOSTS", "the known hosts were not sent to this node: ", reason)
+    because(code::UNABLE_TO_SYNCHRONIZE_KNOWN_HOSTS, "the known hosts were not sent to this node: ", reason)
 }
 
 pub fn host_not_found(hosts: &[&str]) -> Message {
@@ -25,27 +26,27 @@ pub fn host_not_found(hosts: &[&str]) -> Message {
         plural(hosts.len(), "is", "are"),
         hosts.join(" ")
     );
-    Message::new("HOST_NOT_FOUND", text).with("host_list", hosts)
+    Message::new(code::HOST_NOT_FOUND, text).with("host_list", hosts)
 }
 
 /// Hosts that are to be forgotten.
 pub fn host_not_found_to_deauth(hosts: &[&str], known: &[&str]) -> Message {
     let text =
         format!("Following hosts are not known: {}; known are: {}", hosts.join(", "), known.join(", "));
-    Message::new("HOST_NOT_FOUND", text).with("host_list", hosts).with("known", known)
+    Message::new(code::HOST_NOT_FOUND, text).with("host_list", hosts).with("known", known)
 }
 
 /// Nodes of the two sites of a disaster recovery.
 pub fn host_not_found_of_sites(hosts: &[&str]) -> Message {
     let hosts_ = hosts.join(", ");
     let text = format!("this host is not authenticated to: {hosts_}; run 'rhapsody host auth' for them");
-    Message::new("HOST_NOT_FOUND", text).with("host_list", hosts)
+    Message::new(code::HOST_NOT_FOUND, text).with("host_list", hosts)
 }
 
 /// A node that was to be asked for something.
 pub fn host_not_found_to_ask(host: &str) -> Message {
     let text = format!("this host is not authenticated to it; run 'rhapsody host auth {host}'");
-    Message::new("HOST_NOT_FOUND", text).with("host_list", [host])
+    Message::new(code::HOST_NOT_FOUND, text).with("host_list", [host])
 }
 
 // Authentication.
@@ -53,15 +54,15 @@ pub fn host_not_found_to_ask(host: &str) -> Message {
 /// None, or too many, to authenticate to at once.
 pub fn invalid_hosts(max: usize) -> Message {
     let text = format!("name between 1 and {max} hosts to authenticate");
-    Message::new("INVALID_HOSTS", text).with("max", max)
+    Message::new(code::INVALID_HOSTS, text).with("max", max)
 }
 
 pub fn authorization_successful() -> Message {
-    Message::new("AUTHORIZATION_SUCCESSFUL", "Authorized")
+    Message::new(code::AUTHORIZATION_SUCCESSFUL, "Authorized")
 }
 
 pub fn incorrect_credentials() -> Message {
-    Message::new("INCORRECT_CREDENTIALS", "Username and/or password is incorrect")
+    Message::new(code::INCORRECT_CREDENTIALS, "Username and/or password is incorrect")
 }
 
 /// `known` and `shown` are fingerprints.
@@ -72,81 +73,83 @@ pub fn host_certificate_changed(known: &str, shown: &str) -> Message {
          /var/lib/rhapsody/pcsd/pcsd.crt' says on that host; if it is the same, repeat the command with \
          --force"
     );
-    Message::new("HOST_CERTIFICATE_CHANGED", text).with("known", known).with("shown", shown)
+    Message::new(code::HOST_CERTIFICATE_CHANGED, text).with("known", known).with("shown", shown)
 }
 
 pub fn invalid_token(min: usize, max: usize) -> Message {
     let text = format!("a token has {min} to {max} printable characters, no spaces and no ';'");
-    Message::new("INVALID_TOKEN", text).with("min_length", min).with("max_length", max)
+    Message::new(code::INVALID_TOKEN, text).with("min_length", min).with("max_length", max)
 }
 
 pub fn token_not_found(tokens: &[String]) -> Message {
     let text = format!("Following tokens were not found: '{}'", tokens.join("', '"));
-    Message::new("TOKEN_NOT_FOUND", text).with("tokens", tokens)
+    Message::new(code::TOKEN_NOT_FOUND, text).with("tokens", tokens)
 }
 
 pub fn unable_to_save_tokens(reason: impl Display) -> Message {
-    because("UNABLE_TO_SAVE_TOKENS", "", reason)
+    because(code::UNABLE_TO_SAVE_TOKENS, "", reason)
 }
 
 // Certificates of pcsd.
 
 pub fn certificate_already_exists() -> Message {
-    Message::new("CERTIFICATE_ALREADY_EXISTS", "certificate and/or key already exists")
+    Message::new(code::CERTIFICATE_ALREADY_EXISTS, "certificate and/or key already exists")
 }
 
 pub fn invalid_certificate(reason: impl Display) -> Message {
-    because("INVALID_CERTIFICATE", "", reason)
+    because(code::INVALID_CERTIFICATE, "", reason)
 }
 
 pub fn pcsd_ssl_cert_and_key_set_success() -> Message {
-    Message::new("PCSD_SSL_CERT_AND_KEY_SET_SUCCESS", "Success")
+    Message::new(code::PCSD_SSL_CERT_AND_KEY_SET_SUCCESS, "Success")
 }
 
 pub fn pcsd_certificate_changed() -> Message {
     let text =
         "hosts and users outside of this cluster that know the old certificate must run 'host auth' again";
-    Message::new("PCSD_CERTIFICATE_CHANGED", text)
+    Message::new(code::PCSD_CERTIFICATE_CHANGED, text)
 }
 
 // Requests: `command` is what was asked for.
 
 pub fn node_communication_error_unable_to_connect(command: &str, reason: &str) -> Message {
-    because("NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT", "cannot connect: ", reason).with("command", command)
+    because(code::NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT, "cannot connect: ", reason)
+        .with("command", command)
 }
 
 pub fn node_communication_error_timed_out(command: &str, seconds: u64) -> Message {
     let reason = format!("no answer within {seconds} s");
-    because("NODE_COMMUNICATION_ERROR_TIMED_OUT", "", reason).with("command", command)
+    because(code::NODE_COMMUNICATION_ERROR_TIMED_OUT, "", reason).with("command", command)
 }
 
 pub fn node_communication_error_not_authorized(command: &str) -> Message {
     let reason = "it does not accept our token; run 'rhapsody host auth' for it again";
-    because("NODE_COMMUNICATION_ERROR_NOT_AUTHORIZED", "", reason).with("command", command)
+    because(code::NODE_COMMUNICATION_ERROR_NOT_AUTHORIZED, "", reason).with("command", command)
 }
 
 pub fn node_communication_error_permission_denied(command: &str) -> Message {
-    because("NODE_COMMUNICATION_ERROR_PERMISSION_DENIED", "", "permission denied").with("command", command)
+    because(code::NODE_COMMUNICATION_ERROR_PERMISSION_DENIED, "", "permission denied")
+        .with("command", command)
 }
 
 /// It answered, and what it was asked for failed there.
 pub fn node_communication_command_unsuccessful(command: &str, reason: &str) -> Message {
-    because("NODE_COMMUNICATION_COMMAND_UNSUCCESSFUL", "", reason.trim()).with("command", command)
+    because(code::NODE_COMMUNICATION_COMMAND_UNSUCCESSFUL, "", reason.trim()).with("command", command)
 }
 
 pub fn node_communication_error_certificate(command: &str) -> Message {
     let reason = "its certificate is not the one seen at 'host auth'; if the host was reinstalled, run \
                   'rhapsody host auth' for it again, otherwise another machine answers at its address";
-    because("NODE_COMMUNICATION_ERROR", "", reason).with("command", command)
+    because(code::NODE_COMMUNICATION_ERROR, "", reason).with("command", command)
 }
 
 pub fn node_communication_error_http(command: &str, status: u16) -> Message {
-    because("NODE_COMMUNICATION_ERROR", "", format!("unexpected answer (HTTP {status})"))
+    because(code::NODE_COMMUNICATION_ERROR, "", format!("unexpected answer (HTTP {status})"))
         .with("command", command)
         .with("status", status)
 }
 
 pub fn invalid_response_format(request: &str) -> Message {
-    Message::new("INVALID_RESPONSE_FORMAT", format!("unexpected answer to {request}"))
+    Message::new(code::INVALID_RESPONSE_FORMAT, format!("unexpected answer to {request}"))
         .with("command", request)
 }

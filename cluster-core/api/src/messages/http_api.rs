@@ -2,30 +2,31 @@
 
 use super::because;
 use crate::Message;
+use crate::code;
 use std::fmt::Display;
 
 pub fn not_authenticated() -> Message {
-    Message::new("NOT_AUTHENTICATED", "the token is missing, unknown, expired or revoked")
+    Message::new(code::NOT_AUTHENTICATED, "the token is missing, unknown, expired or revoked")
 }
 
 /// For faults at the level of HTTP: the path, the method, a header, the size.
 pub fn request_refused(reason: impl Display) -> Message {
-    because("REQUEST_REFUSED", "", reason)
+    because(code::REQUEST_REFUSED, "", reason)
 }
 
 pub fn config_version_mismatch(current: &str) -> Message {
     let text = format!(
         "the configuration is at version {current}, which If-Match does not name; nothing was changed"
     );
-    Message::new("CONFIG_VERSION_MISMATCH", text).with("current", current)
+    Message::new(code::CONFIG_VERSION_MISMATCH, text).with("current", current)
 }
 
 pub fn config_apply_failed(reason: impl Display) -> Message {
-    because("CONFIG_APPLY_FAILED", "the configuration cannot be applied: ", reason)
+    because(code::CONFIG_APPLY_FAILED, "the configuration cannot be applied: ", reason)
 }
 
 pub fn id_not_found_of_kind(kind: &str, id: &str) -> Message {
-    Message::new("ID_NOT_FOUND", format!("{kind} '{id}' does not exist"))
+    Message::new(code::ID_NOT_FOUND, format!("{kind} '{id}' does not exist"))
         .with("id", id)
         .with("expected_types", [kind])
 }
@@ -34,17 +35,17 @@ pub fn id_already_exists_with_other(id: &str, field: &str, current: &str) -> Mes
     let text = format!(
         "'{id}' already exists with the {field} '{current}', which cannot be changed; delete it first"
     );
-    Message::new("ID_ALREADY_EXISTS", text).with("id", id).with("option_name", field)
+    Message::new(code::ID_ALREADY_EXISTS, text).with("id", id).with("option_name", field)
 }
 
 pub fn id_already_exists_with_more_rules(id: &str) -> Message {
     let text = format!("constraint '{id}' has several rules or a lifetime, which replacing it removes");
-    Message::new("ID_ALREADY_EXISTS", text).with("id", id)
+    Message::new(code::ID_ALREADY_EXISTS, text).with("id", id)
 }
 
 pub fn id_already_exists_for_token(name: &str) -> Message {
     Message::new(
-        "ID_ALREADY_EXISTS",
+        code::ID_ALREADY_EXISTS,
         format!("token '{name}' already exists; revoke it, or use another name"),
     )
     .with("id", name)
@@ -62,9 +63,9 @@ pub fn token_revocation_failed(name: &str, nodes: &[&str]) -> Message {
          the revocation has arrived there",
         super::quoted(nodes)
     );
-    Message::new("TOKEN_REVOCATION_FAILED", text).with("id", name).with("node_list", nodes)
+    Message::new(code::TOKEN_REVOCATION_FAILED, text).with("id", name).with("node_list", nodes)
 }
 
 pub fn config_apply_warning(reason: &str) -> Message {
-    Message::new("CONFIG_APPLY_WARNING", reason).with("reason", reason)
+    Message::new(code::CONFIG_APPLY_WARNING, reason).with("reason", reason)
 }

@@ -5,6 +5,7 @@
 
 use super::{list, plural, quoted};
 use crate::Message;
+use crate::code;
 
 /// The word for an element, with its article.
 fn word(element: &str) -> (&'static str, &str) {
@@ -30,7 +31,7 @@ pub fn words(types: &[&str]) -> String {
 pub fn id_not_found(id: &str, types: &[&str]) -> Message {
     let words = words(types);
     let blank = if words.is_empty() { "" } else { " " };
-    Message::new("ID_NOT_FOUND", format!("{words}{blank}'{id}' does not exist"))
+    Message::new(code::ID_NOT_FOUND, format!("{words}{blank}'{id}' does not exist"))
         .with("id", id)
         .with("expected_types", types)
 }
@@ -39,25 +40,25 @@ pub fn id_not_found(id: &str, types: &[&str]) -> Message {
 pub fn id_belongs_to_unexpected_type(id: &str, types: &[&str], what: &str) -> Message {
     let first = types.iter().map(|element| word(element)).min_by_key(|(_, word)| *word);
     let article = first.map_or("a", |(article, _)| article);
-    Message::new("ID_BELONGS_TO_UNEXPECTED_TYPE", format!("'{id}' is not {article} {}", words(types)))
+    Message::new(code::ID_BELONGS_TO_UNEXPECTED_TYPE, format!("'{id}' is not {article} {}", words(types)))
         .with("id", id)
         .with("expected_types", types)
         .with("current_type", what)
 }
 
 pub fn id_already_exists(id: &str) -> Message {
-    Message::new("ID_ALREADY_EXISTS", format!("'{id}' already exists")).with("id", id)
+    Message::new(code::ID_ALREADY_EXISTS, format!("'{id}' already exists")).with("id", id)
 }
 
 /// `what` the id is meant to be: "resource name".
 pub fn invalid_id_is_empty(what: &str) -> Message {
-    Message::new("INVALID_ID_IS_EMPTY", format!("{what} cannot be empty")).with("id_description", what)
+    Message::new(code::INVALID_ID_IS_EMPTY, format!("{what} cannot be empty")).with("id_description", what)
 }
 
 pub fn invalid_id_bad_char(id: &str, what: &str, character: char, is_first: bool) -> Message {
     let first = if is_first { "first " } else { "" };
     let text = format!("invalid {what} '{id}', '{character}' is not a valid {first}character for a {what}");
-    Message::new("INVALID_ID_BAD_CHAR", text)
+    Message::new(code::INVALID_ID_BAD_CHAR, text)
         .with("id", id)
         .with("id_description", what)
         .with("invalid_character", character)
@@ -67,14 +68,14 @@ pub fn invalid_id_bad_char(id: &str, what: &str, character: char, is_first: bool
 /// A node that the configuration does not have.
 pub fn node_not_found(node: &str) -> Message {
     let text = format!("Node '{node}' does not appear to exist in configuration");
-    Message::new("NODE_NOT_FOUND", text).with("node", node)
+    Message::new(code::NODE_NOT_FOUND, text).with("node", node)
 }
 
 /// Several things where one was meant.
 pub fn multiple_results_found(what: &str, of: &str, found: &[impl AsRef<str>]) -> Message {
     let text = format!("more than one {what} for '{of}' found: {}", quoted(found));
     let found: Vec<&str> = found.iter().map(AsRef::as_ref).collect();
-    Message::new("MULTIPLE_RESULTS_FOUND", text)
+    Message::new(code::MULTIPLE_RESULTS_FOUND, text)
         .with("result_type", what)
         .with("search_description", of)
         .with("result_identifier_list", found)
@@ -83,23 +84,23 @@ pub fn multiple_results_found(what: &str, of: &str, found: &[impl AsRef<str>]) -
 /// A remote or guest node (`kind`) that the configuration does not have.
 pub fn node_not_found_of_kind(node: &str, kind: &str) -> Message {
     let text = format!("{kind} node '{node}' does not appear to exist in configuration");
-    Message::new("NODE_NOT_FOUND", text).with("node", node).with("searched_types", [kind])
+    Message::new(code::NODE_NOT_FOUND, text).with("node", node).with("searched_types", [kind])
 }
 
 /// A node that was to get an attribute.
 pub fn node_not_found_for_attribute(node: &str, attribute: &str) -> Message {
     let text = format!("unable to set attribute {attribute}: there is no node {node} in the configuration");
-    Message::new("NODE_NOT_FOUND", text).with("node", node).with("attribute", attribute)
+    Message::new(code::NODE_NOT_FOUND, text).with("node", node).with("attribute", attribute)
 }
 
 /// A node that was to get utilization attributes.
 pub fn node_not_found_for_utilization(node: &str) -> Message {
-    Message::new("NODE_NOT_FOUND", format!("Unable to find a node: {node}")).with("node", node)
+    Message::new(code::NODE_NOT_FOUND, format!("Unable to find a node: {node}")).with("node", node)
 }
 
 /// A resource that was to get utilization attributes.
 pub fn id_not_found_for_utilization(id: &str) -> Message {
-    Message::new("ID_NOT_FOUND", format!("Unable to find a resource: {id}"))
+    Message::new(code::ID_NOT_FOUND, format!("Unable to find a resource: {id}"))
         .with("id", id)
         .with("expected_types", ["primitive"])
 }
@@ -121,7 +122,7 @@ pub fn node_not_found_for_constraint(node: &str) -> Message {
 /// As `id_belongs_to_unexpected_type`; the type may be right, and it is in another section.
 pub fn id_belongs_to_unexpected_section(id: &str, what: &str, section: &str) -> Message {
     let text = format!("{what} '{id}' exists but does not belong to '{section}'");
-    Message::new("ID_BELONGS_TO_UNEXPECTED_TYPE", text)
+    Message::new(code::ID_BELONGS_TO_UNEXPECTED_TYPE, text)
         .with("id", id)
         .with("current_type", what)
         .with("expected_context_type", section)
@@ -198,5 +199,5 @@ pub fn id_already_exists_for_operation(id: &str) -> Message {
 
 pub fn cib_remove_resources(ids: &[impl AsRef<str>]) -> Message {
     let text = format!("Removing resource{}: {}", plural(ids.len(), "", "s"), quoted(ids));
-    Message::new("CIB_REMOVE_RESOURCES", text).with("id_list", list(ids))
+    Message::new(code::CIB_REMOVE_RESOURCES, text).with("id_list", list(ids))
 }

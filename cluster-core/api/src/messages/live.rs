@@ -4,6 +4,7 @@
 
 use super::{because, listed, plural, quoted};
 use crate::Message;
+use crate::code::{self, Code};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -14,7 +15,7 @@ fn on_nodes(nodes: &BTreeSet<String>) -> String {
 }
 
 /// A message whose first field is the resource.
-fn of_resource(code: &str, id: &str, text: impl Into<String>) -> Message {
+fn of_resource(code: Code, id: &str, text: impl Into<String>) -> Message {
     Message::new(code, text).with("resource_id", id)
 }
 
@@ -31,28 +32,34 @@ pub fn resource_running_on_nodes(id: &str, by_role: &[(&str, BTreeSet<String>)])
     let parts: Vec<String> = by_role.iter().map(part).collect();
     let by_role: BTreeMap<&str, &BTreeSet<String>> =
         by_role.iter().map(|(role, nodes)| (*role, nodes)).collect();
-    of_resource("RESOURCE_RUNNING_ON_NODES", id, format!("resource '{id}' is {}", parts.join("; ")))
+    of_resource(code::RESOURCE_RUNNING_ON_NODES, id, format!("resource '{id}' is {}", parts.join("; ")))
         .with("roles_with_nodes", by_role)
 }
 
 pub fn resource_does_not_run(id: &str) -> Message {
-    of_resource("RESOURCE_DOES_NOT_RUN", id, format!("resource '{id}' is not running on any node"))
+    of_resource(code::RESOURCE_DOES_NOT_RUN, id, format!("resource '{id}' is not running on any node"))
+}
+
+/// A wait has failed. `place` is the message that reports where the resource is.
+pub fn with_reason(mut place: Message, reason: &str) -> Message {
+    place.message = format!("{}: {reason}", place.message);
+    place.with("reason", reason)
 }
 
 pub fn cib_simulate_error(reason: impl Display) -> Message {
-    because("CIB_SIMULATE_ERROR", "Unable to simulate changes in CIB: ", reason)
+    because(code::CIB_SIMULATE_ERROR, "Unable to simulate changes in CIB: ", reason)
 }
 
 // Moving.
 
 pub fn resource_move_constraint_created_for_now(id: &str) -> Message {
     let text = format!("Location constraint to move resource '{id}' has been created");
-    of_resource("RESOURCE_MOVE_CONSTRAINT_CREATED_FOR_NOW", id, text)
+    of_resource(code::RESOURCE_MOVE_CONSTRAINT_CREATED_FOR_NOW, id, text)
 }
 
 pub fn resource_move_constraint_removed(id: &str) -> Message {
     let text = format!("Location constraint created to move resource '{id}' has been removed");
-    of_resource("RESOURCE_MOVE_CONSTRAINT_REMOVED", id, text)
+    of_resource(code::RESOURCE_MOVE_CONSTRAINT_REMOVED, id, text)
 }
 
 pub fn resource_move_did_not_succeed(id: &str, nodes: &BTreeSet<String>) -> Message {
@@ -61,17 +68,17 @@ pub fn resource_move_did_not_succeed(id: &str, nodes: &BTreeSet<String>) -> Mess
         _ => format!("running on {}", on_nodes(nodes)),
     };
     let text = format!("resource '{id}' is {place}; it did not stay where it was to go");
-    of_resource("RESOURCE_MOVE_DID_NOT_SUCCEED", id, text).with("nodes", nodes)
+    of_resource(code::RESOURCE_MOVE_DID_NOT_SUCCEED, id, text).with("nodes", nodes)
 }
 
 pub fn cannot_move_resource_not_running(id: &str) -> Message {
     let text = format!("It is not possible to move resource '{id}' as it is not running on any node");
-    of_resource("CANNOT_MOVE_RESOURCE_NOT_RUNNING", id, text)
+    of_resource(code::CANNOT_MOVE_RESOURCE_NOT_RUNNING, id, text)
 }
 
 pub fn resource_already_running_on_node(id: &str, nodes: &BTreeSet<String>) -> Message {
     let text = format!("resource '{id}' is already running on {}, nothing was changed", on_nodes(nodes));
-    of_resource("RESOURCE_ALREADY_RUNNING_ON_NODE", id, text).with("nodes", nodes)
+    of_resource(code::RESOURCE_ALREADY_RUNNING_ON_NODE, id, text).with("nodes", nodes)
 }
 
 pub fn resource_move_not_affecting_resource(id: &str) -> Message {
@@ -79,18 +86,18 @@ pub fn resource_move_not_affecting_resource(id: &str) -> Message {
         "A location constraint would not move resource '{id}': another constraint probably keeps it in \
          place"
     );
-    of_resource("RESOURCE_MOVE_NOT_AFFECTING_RESOURCE", id, text)
+    of_resource(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
 }
 
 pub fn resource_move_not_affecting_resource_again(id: &str) -> Message {
     let text =
         format!("there is a constraint that moves resource '{id}' already; see 'rhapsody resource clear'");
-    of_resource("RESOURCE_MOVE_NOT_AFFECTING_RESOURCE", id, text)
+    of_resource(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
 }
 
 pub fn resource_move_affects_other_resources(id: &str, others: &BTreeSet<String>) -> Message {
     let text = format!("Moving resource '{id}' affects resources: {}", quoted(others));
-    of_resource("RESOURCE_MOVE_AFFECTS_OTHER_RESOURCES", id, text).with("affected_resources", others)
+    of_resource(code::RESOURCE_MOVE_AFFECTS_OTHER_RESOURCES, id, text).with("affected_resources", others)
 }
 
 pub fn resource_move_autoclean_simulation_failure(id: &str) -> Message {
@@ -98,54 +105,53 @@ pub fn resource_move_autoclean_simulation_failure(id: &str) -> Message {
         "Resource '{id}' would move back once the temporary constraint is removed; 'rhapsody resource \
          move-with-constraint' moves it and keeps the constraint"
     );
-    of_resource("RESOURCE_MOVE_AUTOCLEAN_SIMULATION_FAILURE", id, text)
+    of_resource(code::RESOURCE_MOVE_AUTOCLEAN_SIMULATION_FAILURE, id, text)
 }
 
 pub fn resource_relocate_nothing_to_do() -> Message {
-    Message::new("RESOURCE_RELOCATE_NOTHING_TO_DO", "every resource is at its best node already")
+    Message::new(code::RESOURCE_RELOCATE_NOTHING_TO_DO, "every resource is at its best node already")
 }
 
 pub fn resource_relocate_constraint_created(id: &str, node: &str) -> Message {
     let text = format!("Creating location constraint: {id} prefers {node}=INFINITY");
-    of_resource("RESOURCE_RELOCATE_CONSTRAINT_CREATED", id, text).with("node", node)
+    of_resource(code::RESOURCE_RELOCATE_CONSTRAINT_CREATED, id, text).with("node", node)
 }
 
 // Restarting.
 
 pub fn resource_restarted(id: &str) -> Message {
-    of_resource("RESOURCE_RESTARTED", id, format!("{id} successfully restarted"))
+    of_resource(code::RESOURCE_RESTARTED, id, format!("{id} successfully restarted"))
 }
 
 /// Nowhere, or not on the one node where it was to be restarted.
 pub fn resource_not_running(id: &str, node: Option<&str>) -> Message {
     let place = node.map(|node| format!(" on node '{node}'")).unwrap_or_default();
     let text = format!("resource '{id}' is not running{place} and so cannot be restarted");
-    of_resource("RESOURCE_NOT_RUNNING", id, text).with("node", node)
+    of_resource(code::RESOURCE_NOT_RUNNING, id, text).with("node", node)
 }
 
 pub fn resource_restart_error_not_stopped(id: &str, nodes: &BTreeSet<String>) -> Message {
     let text = format!("resource '{id}' did not stop on {}; nothing was restarted", on_nodes(nodes));
-    of_resource("RESOURCE_RESTART_ERROR", id, text).with("nodes", nodes)
+    of_resource(code::RESOURCE_RESTART_ERROR, id, text).with("nodes", nodes)
 }
 
 pub fn resource_restart_error_not_started(id: &str) -> Message {
-    let text =
-        format!("resource '{id}' was stopped and did not start again; 'rhapsody status --full' says why");
-    of_resource("RESOURCE_RESTART_ERROR", id, text)
+    let text = format!("resource '{id}' was stopped and did not start again");
+    of_resource(code::RESOURCE_RESTART_ERROR, id, text)
 }
 
 pub fn resource_restart_node_is_for_multiinstance_only() -> Message {
     let text = "can only restart on a specific node for a clone or bundle resource";
-    Message::new("RESOURCE_RESTART_NODE_IS_FOR_MULTIINSTANCE_ONLY", text)
+    Message::new(code::RESOURCE_RESTART_NODE_IS_FOR_MULTIINSTANCE_ONLY, text)
 }
 
 pub fn resource_restart_using_parent_resource(id: &str, parent: &str) -> Message {
     let text = format!("using '{parent}', because '{id}' runs in it as one of several instances");
-    of_resource("RESOURCE_RESTART_USING_PARENT_RESOURCE", id, text).with("parent_id", parent)
+    of_resource(code::RESOURCE_RESTART_USING_PARENT_RESOURCE, id, text).with("parent_id", parent)
 }
 
 pub fn invalid_option_value_timeout(value: &Value) -> Message {
-    Message::new("INVALID_OPTION_VALUE", "'timeout' must be a number of seconds, at most a day")
+    Message::new(code::INVALID_OPTION_VALUE, "'timeout' must be a number of seconds, at most a day")
         .with("option_name", "timeout")
         .with("option_value", value)
 }
@@ -164,7 +170,7 @@ pub fn resource_disable_affects_other_resources(
         listed(affected),
         simulated.trim_end()
     );
-    Message::new("RESOURCE_DISABLE_AFFECTS_OTHER_RESOURCES", text)
+    Message::new(code::RESOURCE_DISABLE_AFFECTS_OTHER_RESOURCES, text)
         .with("disabled_resource_list", disabled)
         .with("affected_resource_list", affected)
         .with("plaintext_output", simulated)
@@ -172,7 +178,7 @@ pub fn resource_disable_affects_other_resources(
 
 pub fn stopping_resources_before_deleting(ids: &[String]) -> Message {
     let text = format!("Stopping resource{} {} before deleting", plural(ids.len(), "", "s"), listed(ids));
-    Message::new("STOPPING_RESOURCES_BEFORE_DELETING", text).with("resource_id_list", ids)
+    Message::new(code::STOPPING_RESOURCES_BEFORE_DELETING, text).with("resource_id_list", ids)
 }
 
 pub fn cannot_remove_resources_not_stopped(ids: &BTreeSet<String>, nodes: &BTreeSet<String>) -> Message {
@@ -183,7 +189,7 @@ pub fn cannot_remove_resources_not_stopped(ids: &BTreeSet<String>, nodes: &BTree
         plural(ids.len(), "is", "are"),
         on_nodes(nodes)
     );
-    Message::new("CANNOT_REMOVE_RESOURCES_NOT_STOPPED", text)
+    Message::new(code::CANNOT_REMOVE_RESOURCES_NOT_STOPPED, text)
         .with("resource_id_list", ids)
         .with("nodes", nodes)
 }
@@ -191,21 +197,21 @@ pub fn cannot_remove_resources_not_stopped(ids: &BTreeSet<String>, nodes: &BTree
 // Cleaning up: of one resource or of all, on some nodes or (where none is named) on all.
 
 pub fn resource_cleanup_done(resource: Option<&str>, nodes: &[String]) -> Message {
-    cleaned_up("RESOURCE_CLEANUP_DONE", resource, nodes)
+    cleaned_up(code::RESOURCE_CLEANUP_DONE, resource, nodes)
 }
 
 pub fn resource_refresh_done(resource: Option<&str>, nodes: &[String]) -> Message {
-    cleaned_up("RESOURCE_REFRESH_DONE", resource, nodes)
+    cleaned_up(code::RESOURCE_REFRESH_DONE, resource, nodes)
 }
 
-fn cleaned_up(code: &str, resource: Option<&str>, nodes: &[String]) -> Message {
+fn cleaned_up(code: Code, resource: Option<&str>, nodes: &[String]) -> Message {
     let where_ = if nodes.is_empty() { "all nodes".to_owned() } else { nodes.join(", ") };
     let text = format!("Cleaned up {} on {where_}", resource.unwrap_or("all resources"));
     Message::new(code, text).with("resource", resource).with("nodes", nodes)
 }
 
 pub fn invalid_option_value_interval(interval: &str) -> Message {
-    Message::new("INVALID_OPTION_VALUE", format!("'{interval}' is not an interval; write it as '10s'"))
+    Message::new(code::INVALID_OPTION_VALUE, format!("'{interval}' is not an interval; write it as '10s'"))
         .with("option_name", "interval")
         .with("option_value", interval)
 }
@@ -213,7 +219,7 @@ pub fn invalid_option_value_interval(interval: &str) -> Message {
 pub fn changed_before_quorum() -> Message {
     let text = "the cluster has no quorum yet, so the change is only on the disk of each node that is online. It reaches \
                 the others when they join, unless they were configured too";
-    Message::new("CHANGED_WITHOUT_QUORUM", text)
+    Message::new(code::CHANGED_WITHOUT_QUORUM, text)
 }
 
 #[cfg(test)]

@@ -1,11 +1,10 @@
-//! What happened, as data and as one sentence: a function for each thing that can be told.
+//! A function for each message, which returns its code, its fields and one sentence.
 //!
-//! Its parameters are the fields of the report, which programs read, and the sentence is made of them. So
-//! who raises a report never words it, and the same thing is told in the same words everywhere. Codes and
-//! fields are those of pcs where it has them. How bad it is ([`Report::error`](crate::Report::error), ...)
-//! and which node it is about is said where it is raised.
+//! The parameters are the fields, and the sentence is made of them, so a fault has the same wording everywhere.
+//! Codes and fields are those of pcs where it has them. The caller chooses the severity
+//! ([`Report::error`](crate::Report::error), ...) and the node. A new code needs a row in [`crate::code`].
 //!
-//! The files are topics, as those with the explanations for `rhapsody explain` (`cli/src/explain`) are.
+//! The files are topics, like those of `rhapsody explain` (`cli/src/explain`).
 
 mod agents;
 mod booth;
@@ -52,6 +51,7 @@ pub use stonith::*;
 pub use tags::*;
 
 use crate::Message;
+use crate::code::Code;
 use std::fmt::Display;
 
 /// Names quoted and joined as sentences list them, sorted.
@@ -68,7 +68,7 @@ pub fn plural<'a>(count: usize, one: &'a str, more: &'a str) -> &'a str {
 }
 
 /// What happened, and why: `reason` ends the sentence, or is all of it.
-pub(super) fn because(code: &str, what: &str, reason: impl Display) -> Message {
+pub(super) fn because(code: Code, what: &str, reason: impl Display) -> Message {
     // An anyhow::Error tells its causes only so.
     let reason = format!("{reason:#}");
     Message::new(code, format!("{what}{reason}")).with("reason", reason)

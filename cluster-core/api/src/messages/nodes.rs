@@ -2,16 +2,17 @@
 
 use super::{list, listed, plural, quoted};
 use crate::Message;
+use crate::code::{self, Code};
 
 // Names and addresses.
 
 pub fn corosync_nodes_missing() -> Message {
-    Message::new("COROSYNC_NODES_MISSING", "No nodes have been specified")
+    Message::new(code::COROSYNC_NODES_MISSING, "No nodes have been specified")
 }
 
 pub fn node_names_duplication(names: &[impl AsRef<str>]) -> Message {
     let text = format!("Node names must be unique, duplicate names: {}", quoted(names));
-    Message::new("NODE_NAMES_DUPLICATION", text).with("name_list", list(names))
+    Message::new(code::NODE_NAMES_DUPLICATION, text).with("name_list", list(names))
 }
 
 pub fn node_names_already_exist(names: &[impl AsRef<str>]) -> Message {
@@ -19,17 +20,17 @@ pub fn node_names_already_exist(names: &[impl AsRef<str>]) -> Message {
     let are = plural(names.len(), "is", "are");
     let text =
         format!("Node name{s} {} {are} already used by existing nodes; use other names", quoted(names));
-    Message::new("NODE_NAMES_ALREADY_EXIST", text).with("name_list", list(names))
+    Message::new(code::NODE_NAMES_ALREADY_EXIST, text).with("name_list", list(names))
 }
 
 pub fn node_addresses_cannot_be_empty(node: &str) -> Message {
     let text = format!("Empty address set for node '{node}', an address cannot be empty");
-    Message::new("NODE_ADDRESSES_CANNOT_BE_EMPTY", text).with("node_name_list", [node])
+    Message::new(code::NODE_ADDRESSES_CANNOT_BE_EMPTY, text).with("node_name_list", [node])
 }
 
 pub fn node_addresses_duplication(addresses: &[impl AsRef<str>]) -> Message {
     let text = format!("Node addresses must be unique, duplicate addresses: {}", quoted(addresses));
-    Message::new("NODE_ADDRESSES_DUPLICATION", text).with("address_list", list(addresses))
+    Message::new(code::NODE_ADDRESSES_DUPLICATION, text).with("address_list", list(addresses))
 }
 
 pub fn node_addresses_already_exist(addresses: &[impl AsRef<str>]) -> Message {
@@ -37,42 +38,42 @@ pub fn node_addresses_already_exist(addresses: &[impl AsRef<str>]) -> Message {
         "Node addresses {} are already used by existing nodes; use other addresses",
         quoted(addresses)
     );
-    Message::new("NODE_ADDRESSES_ALREADY_EXIST", text).with("address_list", list(addresses))
+    Message::new(code::NODE_ADDRESSES_ALREADY_EXIST, text).with("address_list", list(addresses))
 }
 
 /// As [`node_addresses_already_exist`], of the one address of a remote or guest node.
 pub fn node_addresses_already_exist_remote(address: &str) -> Message {
     let text =
         format!("Node address '{address}' is already used by existing nodes; please, use other address");
-    Message::new("NODE_ADDRESSES_ALREADY_EXIST", text).with("address_list", [address])
+    Message::new(code::NODE_ADDRESSES_ALREADY_EXIST, text).with("address_list", [address])
 }
 
 pub fn node_addresses_unresolvable(addresses: &[impl AsRef<str>]) -> Message {
     let text = format!("Unable to resolve addresses: {}", quoted(addresses));
-    Message::new("NODE_ADDRESSES_UNRESOLVABLE", text).with("address_list", list(addresses))
+    Message::new(code::NODE_ADDRESSES_UNRESOLVABLE, text).with("address_list", list(addresses))
 }
 
 pub fn using_default_address_for_host(host: &str, address: &str) -> Message {
     let text = format!("No addresses specified for host '{host}', using '{address}'");
-    Message::new("USING_DEFAULT_ADDRESS_FOR_HOST", text).with("host_name", host).with("address", address)
+    Message::new(code::USING_DEFAULT_ADDRESS_FOR_HOST, text).with("host_name", host).with("address", address)
 }
 
 // Nodes that come and go.
 
 pub fn cluster_destroy_started(hosts: &[impl AsRef<str>]) -> Message {
     let text = format!("Destroying cluster on hosts: {}...", listed(hosts));
-    Message::new("CLUSTER_DESTROY_STARTED", text).with("host_name_list", list(hosts))
+    Message::new(code::CLUSTER_DESTROY_STARTED, text).with("host_name_list", list(hosts))
 }
 
 pub fn files_distribution_started(files: &[impl AsRef<str>], nodes: &[impl AsRef<str>]) -> Message {
-    Message::new("FILES_DISTRIBUTION_STARTED", format!("Sending {} to {}", listed(files), listed(nodes)))
+    Message::new(code::FILES_DISTRIBUTION_STARTED, format!("Sending {} to {}", listed(files), listed(nodes)))
         .with("file_list", list(files))
         .with("node_list", list(nodes))
 }
 
 /// This node cannot read what it is to send.
 pub fn file_distribution_error_unreadable(path: &str, reason: &str) -> Message {
-    Message::new("FILE_DISTRIBUTION_ERROR", format!("Unable to read {path}: {reason}"))
+    Message::new(code::FILE_DISTRIBUTION_ERROR, format!("Unable to read {path}: {reason}"))
         .with("file_path", path)
         .with("reason", reason)
 }
@@ -85,11 +86,11 @@ pub fn cluster_node_add_failed(left: &[impl AsRef<str>]) -> Message {
             format!("no node was added, but run 'rhapsody cluster destroy' on: {}", list(left).join(", "))
         }
     };
-    Message::new("CLUSTER_NODE_ADD_FAILED", text).with("nodes_left", list(left))
+    Message::new(code::CLUSTER_NODE_ADD_FAILED, text).with("nodes_left", list(left))
 }
 
 pub fn cannot_remove_all_cluster_nodes() -> Message {
-    Message::new("CANNOT_REMOVE_ALL_CLUSTER_NODES", "No nodes would be left in the cluster")
+    Message::new(code::CANNOT_REMOVE_ALL_CLUSTER_NODES, "No nodes would be left in the cluster")
 }
 
 pub fn node_to_remove_runs_unmanaged(node: &str, resources: &[impl AsRef<str>]) -> Message {
@@ -100,7 +101,7 @@ pub fn node_to_remove_runs_unmanaged(node: &str, resources: &[impl AsRef<str>]) 
         plural(resources.len(), "runs", "run"),
         plural(resources.len(), "it", "them"),
     );
-    Message::new("NODE_TO_REMOVE_RUNS_UNMANAGED", text)
+    Message::new(code::NODE_TO_REMOVE_RUNS_UNMANAGED, text)
         .with("node", node)
         .with("resource_ids", list(resources))
 }
@@ -111,7 +112,7 @@ pub fn nodes_to_remove_run_alone(nodes: &[impl AsRef<str>]) -> Message {
          Start one of those first",
         quoted(nodes)
     );
-    Message::new("NODES_TO_REMOVE_RUN_ALONE", text).with("node_list", list(nodes))
+    Message::new(code::NODES_TO_REMOVE_RUN_ALONE, text).with("node_list", list(nodes))
 }
 
 pub fn nodes_to_remove_unreachable(nodes: &[impl AsRef<str>]) -> Message {
@@ -120,29 +121,29 @@ pub fn nodes_to_remove_unreachable(nodes: &[impl AsRef<str>]) -> Message {
          before it is used again",
         list(nodes).join(", ")
     );
-    Message::new("NODES_TO_REMOVE_UNREACHABLE", text).with("node_list", list(nodes))
+    Message::new(code::NODES_TO_REMOVE_UNREACHABLE, text).with("node_list", list(nodes))
 }
 
 /// Nobody is there who could be told that nodes go.
 pub fn nodes_to_remove_unreachable_as_all_others() -> Message {
-    Message::new("NODES_TO_REMOVE_UNREACHABLE", "none of the nodes that stay answers")
+    Message::new(code::NODES_TO_REMOVE_UNREACHABLE, "none of the nodes that stay answers")
 }
 
 /// What the node that was to do it says.
 pub fn node_remove_in_pacemaker_failed(reason: &str) -> Message {
-    Message::new("NODE_REMOVE_IN_PACEMAKER_FAILED", reason).with("reason", reason)
+    Message::new(code::NODE_REMOVE_IN_PACEMAKER_FAILED, reason).with("reason", reason)
 }
 
 /// No node could do it.
 pub fn node_remove_in_pacemaker_failed_everywhere(nodes: &[impl AsRef<str>]) -> Message {
-    still_in_cib("NODE_REMOVE_IN_PACEMAKER_FAILED", nodes)
+    still_in_cib(code::NODE_REMOVE_IN_PACEMAKER_FAILED, nodes)
 }
 
 pub fn node_remove_in_pacemaker_skipped(nodes: &[impl AsRef<str>]) -> Message {
-    still_in_cib("NODE_REMOVE_IN_PACEMAKER_SKIPPED", nodes)
+    still_in_cib(code::NODE_REMOVE_IN_PACEMAKER_SKIPPED, nodes)
 }
 
-fn still_in_cib(code: &str, nodes: &[impl AsRef<str>]) -> Message {
+fn still_in_cib(code: Code, nodes: &[impl AsRef<str>]) -> Message {
     let text = format!(
         "the CIB still lists {}; when the cluster runs, remove it with 'rhapsody cluster node clear'",
         list(nodes).join(", ")
@@ -157,18 +158,18 @@ pub fn node_remove_in_pacemaker_skipped_not_live(nodes: &[impl AsRef<str>]) -> M
         plural(nodes.len(), "", "s"),
         quoted(nodes)
     );
-    Message::new("NODE_REMOVE_IN_PACEMAKER_SKIPPED", text).with("node_list_to_remove", list(nodes))
+    Message::new(code::NODE_REMOVE_IN_PACEMAKER_SKIPPED, text).with("node_list_to_remove", list(nodes))
 }
 
 pub fn node_to_clear_is_still_in_cluster(node: &str) -> Message {
     let text = format!("node '{node}' is still in the cluster; remove it before you clear it");
-    Message::new("NODE_TO_CLEAR_IS_STILL_IN_CLUSTER", text).with("node", node)
+    Message::new(code::NODE_TO_CLEAR_IS_STILL_IN_CLUSTER, text).with("node", node)
 }
 
 /// As [`node_to_clear_is_still_in_cluster`]; it even runs.
 pub fn node_to_clear_is_still_in_cluster_online(node: &str) -> Message {
     let text = format!("node '{node}' is a member of the cluster: stop it and remove it first");
-    Message::new("NODE_TO_CLEAR_IS_STILL_IN_CLUSTER", text).with("node", node)
+    Message::new(code::NODE_TO_CLEAR_IS_STILL_IN_CLUSTER, text).with("node", node)
 }
 
 /// `element`: what had the old name (`rsc_location`), and its id.
@@ -178,7 +179,7 @@ pub fn cib_node_rename_element_updated(element: &str, id: &str, old: &str, new: 
         "fencing-level" => format!("Fencing level '{id}': target"),
         _ => format!("Rule '{id}': #uname expression"),
     };
-    Message::new("CIB_NODE_RENAME_ELEMENT_UPDATED", format!("{what} updated from '{old}' to '{new}'"))
+    Message::new(code::CIB_NODE_RENAME_ELEMENT_UPDATED, format!("{what} updated from '{old}' to '{new}'"))
         .with("element_type", element)
         .with("element_id", id)
         .with("old_name", old)
@@ -186,7 +187,7 @@ pub fn cib_node_rename_element_updated(element: &str, id: &str, old: &str, new: 
 }
 
 pub fn cib_node_rename_no_change() -> Message {
-    Message::new("CIB_NODE_RENAME_NO_CHANGE", "No CIB configuration changes needed for node rename")
+    Message::new(code::CIB_NODE_RENAME_NO_CHANGE, "No CIB configuration changes needed for node rename")
 }
 
 // Remote and guest nodes.
@@ -194,7 +195,7 @@ pub fn cib_node_rename_no_change() -> Message {
 pub fn corosync_node_conflict_check_skipped() -> Message {
     let text = "Without a live cluster, the name and address are not compared with the nodes in \
                 corosync.conf";
-    Message::new("COROSYNC_NODE_CONFLICT_CHECK_SKIPPED", text)
+    Message::new(code::COROSYNC_NODE_CONFLICT_CHECK_SKIPPED, text)
 }
 
 /// Why nothing is sent to a node and nothing started there.
@@ -209,7 +210,7 @@ fn not_done(live: bool) -> &'static str {
 pub fn files_distribution_skipped(files: &[&str], nodes: &[impl AsRef<str>], live: bool) -> Message {
     let reason = not_done(live);
     let text = format!("Copy {} to {} yourself: {reason}", quoted(files), quoted(nodes));
-    Message::new("FILES_DISTRIBUTION_SKIPPED", text)
+    Message::new(code::FILES_DISTRIBUTION_SKIPPED, text)
         .with("reason", reason)
         .with("file_list", files)
         .with("node_list", list(nodes))
@@ -219,7 +220,7 @@ pub fn files_distribution_skipped(files: &[&str], nodes: &[impl AsRef<str>], liv
 pub fn files_remove_from_nodes_skipped(files: &[&str], nodes: &[impl AsRef<str>], live: bool) -> Message {
     let reason = not_done(live);
     let text = format!("Delete {} from {} yourself: {reason}", quoted(files), quoted(nodes));
-    Message::new("FILES_REMOVE_FROM_NODES_SKIPPED", text)
+    Message::new(code::FILES_REMOVE_FROM_NODES_SKIPPED, text)
         .with("reason", reason)
         .with("file_list", files)
         .with("node_list", list(nodes))
@@ -229,7 +230,7 @@ pub fn files_remove_from_nodes_skipped(files: &[&str], nodes: &[impl AsRef<str>]
 pub fn service_commands_on_nodes_skipped(actions: &[&str], nodes: &[impl AsRef<str>], live: bool) -> Message {
     let reason = not_done(live);
     let text = format!("Run {} on {} yourself: {reason}", quoted(actions), quoted(nodes));
-    Message::new("SERVICE_COMMANDS_ON_NODES_SKIPPED", text)
+    Message::new(code::SERVICE_COMMANDS_ON_NODES_SKIPPED, text)
         .with("reason", reason)
         .with("action_list", actions)
         .with("node_list", list(nodes))
@@ -237,17 +238,17 @@ pub fn service_commands_on_nodes_skipped(actions: &[&str], nodes: &[impl AsRef<s
 
 pub fn resource_is_guest_node_already(resource: &str) -> Message {
     let text = format!("the resource '{resource}' is already a guest node");
-    Message::new("RESOURCE_IS_GUEST_NODE_ALREADY", text).with("resource_id", resource)
+    Message::new(code::RESOURCE_IS_GUEST_NODE_ALREADY, text).with("resource_id", resource)
 }
 
 // What is said of nodes in the CIB.
 
 pub fn attribute_does_not_exist(attribute: &str, node: &str) -> Message {
     let text = format!("attribute: '{attribute}' doesn't exist for node: '{node}'");
-    Message::new("ATTRIBUTE_DOES_NOT_EXIST", text).with("attribute", attribute).with("node", node)
+    Message::new(code::ATTRIBUTE_DOES_NOT_EXIST, text).with("attribute", attribute).with("node", node)
 }
 
 pub fn invalid_utilization(name: &str, value: &str) -> Message {
     let text = format!("Value of utilization attribute must be integer: '{name}={value}'");
-    Message::new("INVALID_UTILIZATION", text).with("option_name", name).with("option_value", value)
+    Message::new(code::INVALID_UTILIZATION, text).with("option_name", name).with("option_value", value)
 }

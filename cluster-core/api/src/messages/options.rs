@@ -4,6 +4,7 @@
 
 use super::{list, quoted};
 use crate::Message;
+use crate::code::{self, Code};
 use serde::Serialize;
 use std::borrow::Cow;
 
@@ -57,7 +58,7 @@ pub fn invalid_options(kind: &str, invalid: &[impl AsRef<str>], allowed: &[impl 
         1 => format!("{begin}, allowed option is {}", quoted(allowed)),
         _ => format!("{begin}, allowed options are: {}", quoted(allowed)),
     };
-    Message::new("INVALID_OPTIONS", text)
+    Message::new(code::INVALID_OPTIONS, text)
         .with("option_names", list(invalid))
         .with("allowed", list(allowed))
         .with("option_type", kind)
@@ -83,7 +84,7 @@ pub fn invalid_userdefined_options(kind: &str, names: &[impl AsRef<str>]) -> Mes
         "invalid {kind} option{s}{colon} {}, {kind} options may contain {characters} characters only",
         quoted(names)
     );
-    Message::new("INVALID_USERDEFINED_OPTIONS", text)
+    Message::new(code::INVALID_USERDEFINED_OPTIONS, text)
         .with("option_names", list(names))
         .with("allowed_characters", characters)
         .with("option_type", kind)
@@ -119,7 +120,7 @@ pub fn option_cannot_contain(name: &str, value: &str, characters: &str) -> Messa
 
 /// For the few values whose sentence is of its own kind.
 fn invalid_value_text(name: &str, value: &str, text: String) -> Message {
-    Message::new("INVALID_OPTION_VALUE", text).with("option_name", name).with("option_value", value)
+    Message::new(code::INVALID_OPTION_VALUE, text).with("option_name", name).with("option_value", value)
 }
 
 pub fn required_options_are_missing(kind: &str, names: &[impl AsRef<str>]) -> Message {
@@ -128,7 +129,7 @@ pub fn required_options_are_missing(kind: &str, names: &[impl AsRef<str>]) -> Me
         1 => format!("required {kind_}option {} is missing", quoted(names)),
         _ => format!("required {kind_}options {} are missing", quoted(names)),
     };
-    Message::new("REQUIRED_OPTIONS_ARE_MISSING", text)
+    Message::new(code::REQUIRED_OPTIONS_ARE_MISSING, text)
         .with("option_names", list(names))
         .with("option_type", kind)
 }
@@ -141,7 +142,7 @@ pub fn required_option_of_alternatives_is_missing(
 ) -> Message {
     let old: Vec<String> = deprecated.iter().map(|old| format!("'{}' (deprecated)", old.as_ref())).collect();
     let text = format!("{}option '{name}' or {} has to be specified", before(kind), old.join(" or "));
-    Message::new("REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING", text)
+    Message::new(code::REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING, text)
         .with("option_names", [name])
         .with("deprecated_names", list(deprecated))
         .with("option_type", kind)
@@ -149,7 +150,7 @@ pub fn required_option_of_alternatives_is_missing(
 
 pub fn mutually_exclusive_options(kind: &str, names: &[impl AsRef<str>]) -> Message {
     let text = format!("Only one of {}options {} can be used", before(kind), quoted(names));
-    Message::new("MUTUALLY_EXCLUSIVE_OPTIONS", text)
+    Message::new(code::MUTUALLY_EXCLUSIVE_OPTIONS, text)
         .with("option_names", list(names))
         .with("option_type", kind)
 }
@@ -160,7 +161,7 @@ pub fn deprecated_option(kind: &str, name: &str, replaced_by: &[impl AsRef<str>]
         _ => format!(", use {} instead", quoted(replaced_by)),
     };
     let text = format!("{}option '{name}' is deprecated{instead}", before(kind));
-    Message::new("DEPRECATED_OPTION", text)
+    Message::new(code::DEPRECATED_OPTION, text)
         .with("option_name", name)
         .with("replaced_by", list(replaced_by))
         .with("option_type", kind)
@@ -168,7 +169,7 @@ pub fn deprecated_option(kind: &str, name: &str, replaced_by: &[impl AsRef<str>]
 
 pub fn invalid_score(score: &str) -> Message {
     let text = format!("invalid score '{score}', use integer or INFINITY or -INFINITY");
-    Message::new("INVALID_SCORE", text).with("score", score)
+    Message::new(code::INVALID_SCORE, text).with("score", score)
 }
 
 /// As [`invalid_option_value`], in the words of the commands for two resources.
@@ -191,7 +192,7 @@ pub fn mutually_exclusive_pair(kind: &str, one: &str, other: &str) -> Message {
 /// A role as it was called before Pacemaker 2.1.
 pub fn deprecated_option_value_role(role: &str, replaced_by: &str) -> Message {
     let text = format!("role '{role}' is the old name of '{replaced_by}', please use '{replaced_by}'");
-    Message::new("DEPRECATED_OPTION_VALUE", text)
+    Message::new(code::DEPRECATED_OPTION_VALUE, text)
         .with("option_name", "role")
         .with("deprecated_value", role)
         .with("replaced_by", replaced_by)
@@ -199,19 +200,21 @@ pub fn deprecated_option_value_role(role: &str, replaced_by: &str) -> Message {
 
 pub fn deprecated_option_value_to_be_removed(name: &str, value: &str) -> Message {
     let text = format!("Value '{value}' of option {name} is deprecated");
-    Message::new("DEPRECATED_OPTION_VALUE", text).with("option_name", name).with("deprecated_value", value)
+    Message::new(code::DEPRECATED_OPTION_VALUE, text)
+        .with("option_name", name)
+        .with("deprecated_value", value)
 }
 
 /// The device has a model of its own; the generic options cannot name another.
 pub fn invalid_options_generic_model() -> Message {
-    Message::new("INVALID_OPTIONS", "Model cannot be specified in generic options")
+    Message::new(code::INVALID_OPTIONS, "Model cannot be specified in generic options")
         .with("option_names", ["model"])
         .with("option_type", "quorum device")
 }
 
 pub fn prerequisite_option_is_missing(kind: &str, name: &str, prerequisite: &str) -> Message {
     prerequisite_option(
-        "PREREQUISITE_OPTION_IS_MISSING",
+        code::PREREQUISITE_OPTION_IS_MISSING,
         ["specified", "specified as well"],
         kind,
         name,
@@ -221,7 +224,7 @@ pub fn prerequisite_option_is_missing(kind: &str, name: &str, prerequisite: &str
 
 pub fn prerequisite_option_must_be_disabled(kind: &str, name: &str, prerequisite: &str) -> Message {
     prerequisite_option(
-        "PREREQUISITE_OPTION_MUST_BE_DISABLED",
+        code::PREREQUISITE_OPTION_MUST_BE_DISABLED,
         ["enabled", "disabled"],
         kind,
         name,
@@ -231,7 +234,7 @@ pub fn prerequisite_option_must_be_disabled(kind: &str, name: &str, prerequisite
 
 pub fn prerequisite_option_must_be_enabled_as_well(kind: &str, name: &str, prerequisite: &str) -> Message {
     prerequisite_option(
-        "PREREQUISITE_OPTION_MUST_BE_ENABLED_AS_WELL",
+        code::PREREQUISITE_OPTION_MUST_BE_ENABLED_AS_WELL,
         ["enabled", "enabled as well"],
         kind,
         name,
@@ -239,7 +242,7 @@ pub fn prerequisite_option_must_be_enabled_as_well(kind: &str, name: &str, prere
     )
 }
 
-fn prerequisite_option(code: &str, [is, must]: [&str; 2], kind: &str, name: &str, other: &str) -> Message {
+fn prerequisite_option(code: Code, [is, must]: [&str; 2], kind: &str, name: &str, other: &str) -> Message {
     let text = format!("If {kind} option '{name}' is {is}, {kind} option '{other}' must be {must}");
     Message::new(code, text)
         .with("option_name", name)
@@ -250,21 +253,21 @@ fn prerequisite_option(code: &str, [is, must]: [&str; 2], kind: &str, name: &str
 
 /// The address of a site or an arbitrator, with what is odd in it made visible.
 pub fn invalid_option_value_no_address(address: &str) -> Message {
-    Message::new("INVALID_OPTION_VALUE", format!("'{}' is not an address", address.escape_debug()))
+    Message::new(code::INVALID_OPTION_VALUE, format!("'{}' is not an address", address.escape_debug()))
         .with("option_name", "address")
         .with("option_value", address)
 }
 
 /// A value that nobody can say a better one for.
 pub fn invalid_option_value_without_hint(name: &str, value: &str) -> Message {
-    Message::new("INVALID_OPTION_VALUE", format!("'{value}' is not a valid {name} value"))
+    Message::new(code::INVALID_OPTION_VALUE, format!("'{value}' is not a valid {name} value"))
         .with("option_name", name)
         .with("option_value", value)
 }
 
 pub fn deprecated_option_value(name: &str, value: &str, replaced_by: &str) -> Message {
     let text = format!("Value '{value}' of option {name} is deprecated, use '{replaced_by}'");
-    Message::new("DEPRECATED_OPTION_VALUE", text)
+    Message::new(code::DEPRECATED_OPTION_VALUE, text)
         .with("option_name", name)
         .with("deprecated_value", value)
         .with("replaced_by", replaced_by)
@@ -273,7 +276,7 @@ pub fn deprecated_option_value(name: &str, value: &str, replaced_by: &str) -> Me
 /// One of several has to be there, whichever.
 pub fn required_options_of_alternatives_missing(kind: &str, names: &[&str]) -> Message {
     let text = format!("exactly one of {kind} options {} has to be specified", quoted(names));
-    Message::new("REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING", text)
+    Message::new(code::REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING, text)
         .with("option_names", names)
         .with("option_type", kind)
 }
@@ -281,10 +284,10 @@ pub fn required_options_of_alternatives_missing(kind: &str, names: &[&str]) -> M
 /// `name` cannot be set beside `other`.
 pub fn prerequisite_option_must_not_be_set(kind: &str, name: &str, other: &str) -> Message {
     let text = format!("Cannot set {kind} option '{name}' because {kind} option '{other}' is already set");
-    prerequisite("PREREQUISITE_OPTION_MUST_NOT_BE_SET", text, kind, name, other)
+    prerequisite(code::PREREQUISITE_OPTION_MUST_NOT_BE_SET, text, kind, name, other)
 }
 
-fn prerequisite(code: &str, text: String, kind: &str, name: &str, prerequisite: &str) -> Message {
+fn prerequisite(code: Code, text: String, kind: &str, name: &str, prerequisite: &str) -> Message {
     Message::new(code, text)
         .with("option_name", name)
         .with("option_type", kind)

@@ -4,6 +4,7 @@
 
 use super::{listed, plural, quoted, words};
 use crate::Message;
+use crate::code;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ pub fn resource_does_not_accept_stonith(instead: Option<&str>) -> Message {
             )
         }
     };
-    Message::new("RESOURCE_DOES_NOT_ACCEPT_STONITH", text).with("command_to_use_instead", instead)
+    Message::new(code::RESOURCE_DOES_NOT_ACCEPT_STONITH, text).with("command_to_use_instead", instead)
 }
 
 /// `resources` have the same values for `options`, which the agent wants to be unique together.
@@ -27,7 +28,7 @@ pub fn resource_instance_attr_value_not_unique(
     resources: &[String],
 ) -> Message {
     let message = |text: String| {
-        Message::new("RESOURCE_INSTANCE_ATTR_VALUE_NOT_UNIQUE", text + &quoted(resources))
+        Message::new(code::RESOURCE_INSTANCE_ATTR_VALUE_NOT_UNIQUE, text + &quoted(resources))
             .with("agent_name", agent)
             .with("resource_id_list", resources)
     };
@@ -49,13 +50,13 @@ pub fn resource_instance_attr_value_not_unique(
 /// Of resources of these types nobody knows which meta attributes there are.
 pub fn meta_attrs_not_validated_unsupported_type(types: &[&str]) -> Message {
     let text = format!("Meta attributes of {} are not validated", words(types));
-    Message::new("META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE", text).with("types", types)
+    Message::new(code::META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE, text).with("types", types)
 }
 
 /// `noun` is `resource` or `stonith`: whose command checks them.
 pub fn meta_attrs_not_validated_by_command(noun: &str) -> Message {
     let text = format!("This command does not check meta attributes; 'rhapsody {noun} meta' does");
-    Message::new("META_ATTRS_NOT_VALIDATED_BY_COMMAND", text).with("command", format!("{noun} meta"))
+    Message::new(code::META_ATTRS_NOT_VALIDATED_BY_COMMAND, text).with("command", format!("{noun} meta"))
 }
 
 /// Pacemaker takes them and does nothing with them.
@@ -75,7 +76,7 @@ pub fn meta_attrs_unknown_to_pcmk(
         plural(unknown.len(), "has", "have"),
         quoted(known)
     );
-    Message::new("META_ATTRS_UNKNOWN_TO_PCMK", text)
+    Message::new(code::META_ATTRS_UNKNOWN_TO_PCMK, text)
         .with("types", types)
         .with("unknown_meta_attributes", unknown)
         .with("known_meta_attributes", known)
@@ -84,23 +85,23 @@ pub fn meta_attrs_unknown_to_pcmk(
 pub fn use_command_node_add_remote() -> Message {
     let text = "a remote node also needs a key and a service, which 'rhapsody cluster node add-remote' \
                 sets up";
-    Message::new("USE_COMMAND_NODE_ADD_REMOTE", text)
+    Message::new(code::USE_COMMAND_NODE_ADD_REMOTE, text)
 }
 
 pub fn use_command_node_add_guest() -> Message {
     let text = "a guest node also needs a key and a service, which 'rhapsody cluster node add-guest' sets up";
-    Message::new("USE_COMMAND_NODE_ADD_GUEST", text)
+    Message::new(code::USE_COMMAND_NODE_ADD_GUEST, text)
 }
 
 pub fn use_command_node_remove_guest() -> Message {
     let text = "the guest node would keep its key and its service; 'rhapsody cluster node remove-guest' removes \
          them too";
-    Message::new("USE_COMMAND_NODE_REMOVE_GUEST", text)
+    Message::new(code::USE_COMMAND_NODE_REMOVE_GUEST, text)
 }
 
 pub fn guest_node_name_already_exists(node: &str) -> Message {
     let text = format!("The guest node cannot be named '{node}': the configuration already uses that id");
-    Message::new("GUEST_NODE_NAME_ALREADY_EXISTS", text).with("node_name", node)
+    Message::new(code::GUEST_NODE_NAME_ALREADY_EXISTS, text).with("node_name", node)
 }
 
 // Operations.
@@ -126,7 +127,7 @@ pub fn operation_already_exists(resource: &str, name: &str, same: &[OpAttributes
         "operation {name} already specified for {resource}, use --force to override:\n{}",
         operations(same)
     );
-    Message::new("OPERATION_ALREADY_EXISTS", text)
+    Message::new(code::OPERATION_ALREADY_EXISTS, text)
         .with("resource_id", resource)
         .with("operation_name", name)
         .with("operations", same)
@@ -150,7 +151,7 @@ pub fn operation_already_exists_with_interval(
 pub fn operation_not_found(resource: &str, name: &str, options: &[(&str, &str)]) -> Message {
     let options_ = options.iter().map(|(name, value)| format!(" {name}={value}"));
     let text = format!("Unable to find operation matching: {name}{}", options_.collect::<String>());
-    Message::new("OPERATION_NOT_FOUND", text)
+    Message::new(code::OPERATION_NOT_FOUND, text)
         .with("resource_id", resource)
         .with("operation_name", name)
         .with("options", options.iter().copied().collect::<BTreeMap<_, _>>())
@@ -164,14 +165,14 @@ pub fn resource_operation_interval_duplication(repeated: &[(String, Vec<String>)
         text += &format!("\n{name} with intervals {}", intervals.join(", "));
         duplications.entry(name).or_default().push(intervals);
     }
-    Message::new("RESOURCE_OPERATION_INTERVAL_DUPLICATION", text).with("duplications", duplications)
+    Message::new(code::RESOURCE_OPERATION_INTERVAL_DUPLICATION, text).with("duplications", duplications)
 }
 
 pub fn resource_operation_interval_adapted(operation: &str, original: &str, adapted: &str) -> Message {
     let text = format!(
         "changing a {operation} operation interval from {original} to {adapted} to make the operation unique"
     );
-    Message::new("RESOURCE_OPERATION_INTERVAL_ADAPTED", text)
+    Message::new(code::RESOURCE_OPERATION_INTERVAL_ADAPTED, text)
         .with("operation_name", operation)
         .with("original_interval", original)
         .with("adapted_interval", adapted)
@@ -180,29 +181,29 @@ pub fn resource_operation_interval_adapted(operation: &str, original: &str, adap
 // Switching and moving.
 
 pub fn resource_is_unmanaged(id: &str) -> Message {
-    Message::new("RESOURCE_IS_UNMANAGED", format!("'{id}' is unmanaged")).with("resource_id", id)
+    Message::new(code::RESOURCE_IS_UNMANAGED, format!("'{id}' is unmanaged")).with("resource_id", id)
 }
 
 pub fn resource_managed_no_monitor_enabled(id: &str) -> Message {
     let text = format!("All monitors of resource '{id}' are disabled; add '--monitor' to enable them");
-    Message::new("RESOURCE_MANAGED_NO_MONITOR_ENABLED", text).with("resource_id", id)
+    Message::new(code::RESOURCE_MANAGED_NO_MONITOR_ENABLED, text).with("resource_id", id)
 }
 
 pub fn cannot_move_resource_stopped_no_node_specified(id: &str) -> Message {
     let text = "You must specify a node when moving/banning a stopped resource";
-    Message::new("CANNOT_MOVE_RESOURCE_STOPPED_NO_NODE_SPECIFIED", text).with("resource_id", id)
+    Message::new(code::CANNOT_MOVE_RESOURCE_STOPPED_NO_NODE_SPECIFIED, text).with("resource_id", id)
 }
 
 /// `action` is `ban` or `move`.
 pub fn cannot_ban_resource_master_resource_not_promotable(id: &str, action: &str) -> Message {
     let text = format!("when specifying promoted you must use the promotable clone id, to {action} '{id}'");
-    Message::new("CANNOT_BAN_RESOURCE_MASTER_RESOURCE_NOT_PROMOTABLE", text)
+    Message::new(code::CANNOT_BAN_RESOURCE_MASTER_RESOURCE_NOT_PROMOTABLE, text)
         .with("resource_id", id)
         .with("action", action)
 }
 
 pub fn resource_constraint_lifetime(end: &str) -> Message {
-    Message::new("RESOURCE_CONSTRAINT_LIFETIME", format!("Migration will take effect until: {end}"))
+    Message::new(code::RESOURCE_CONSTRAINT_LIFETIME, format!("Migration will take effect until: {end}"))
         .with("end", end)
 }
 
@@ -213,7 +214,7 @@ pub fn resource_ban_constraint_created(id: &str, node: &str, constraint: &str, p
         "Constraint '{constraint}' (score -INFINITY) now keeps {id} from {what} on {node}, even if no \
          other node is left.\n\tRemove it with: rhapsody resource clear {id} {node}"
     );
-    Message::new("RESOURCE_BAN_CONSTRAINT_CREATED", text)
+    Message::new(code::RESOURCE_BAN_CONSTRAINT_CREATED, text)
         .with("resource_id", id)
         .with("node", node)
         .with("constraint_id", constraint)
@@ -223,11 +224,11 @@ pub fn resource_ban_constraint_created(id: &str, node: &str, constraint: &str, p
 pub fn resource_move_constraint_created(id: &str) -> Message {
     let text =
         format!("Resource '{id}' now has a move constraint; other constraints may still keep it in place");
-    Message::new("RESOURCE_MOVE_CONSTRAINT_CREATED", text).with("resource_id", id)
+    Message::new(code::RESOURCE_MOVE_CONSTRAINT_CREATED, text).with("resource_id", id)
 }
 
 pub fn resource_unmove_unban_pcmk_success(id: &str, constraint: &str) -> Message {
-    Message::new("RESOURCE_UNMOVE_UNBAN_PCMK_SUCCESS", format!("Removing constraint: {constraint}"))
+    Message::new(code::RESOURCE_UNMOVE_UNBAN_PCMK_SUCCESS, format!("Removing constraint: {constraint}"))
         .with("resource_id", id)
         .with("constraint_id", constraint)
 }

@@ -2,14 +2,15 @@
 
 use super::{because, listed};
 use crate::Message;
+use crate::code;
 use std::fmt::Display;
 
 pub fn not_there_yet_setup_without_keys() -> Message {
-    Message::new("NOT_THERE_YET", "setup without keys is not there yet; leave --no-keys-sync out")
+    Message::new(code::NOT_THERE_YET, "setup without keys is not there yet; leave --no-keys-sync out")
 }
 
 pub fn corosync_nodes_missing_or_too_many(max: usize) -> Message {
-    Message::new("COROSYNC_NODES_MISSING", format!("name between 1 and {max} nodes")).with("max", max)
+    Message::new(code::COROSYNC_NODES_MISSING, format!("name between 1 and {max} nodes")).with("max", max)
 }
 
 // What a host lacks, or has too much.
@@ -17,12 +18,12 @@ pub fn corosync_nodes_missing_or_too_many(max: usize) -> Message {
 /// The addresses in corosync.conf are not those of the host.
 pub fn node_addresses_elsewhere(addresses: &[&str]) -> Message {
     let text = format!("The host does not have the address {}", addresses.join(", "));
-    Message::new("NODE_ADDRESSES_ELSEWHERE", text).with("address_list", addresses)
+    Message::new(code::NODE_ADDRESSES_ELSEWHERE, text).with("address_list", addresses)
 }
 
 pub fn service_not_installed(services: &[&str]) -> Message {
     let text = format!("Required cluster services not installed: {}", listed(services));
-    Message::new("SERVICE_NOT_INSTALLED", text).with("service_list", services)
+    Message::new(code::SERVICE_NOT_INSTALLED, text).with("service_list", services)
 }
 
 pub fn host_already_in_cluster_services(services: &[&str]) -> Message {
@@ -31,39 +32,39 @@ pub fn host_already_in_cluster_services(services: &[&str]) -> Message {
          the command",
         listed(services)
     );
-    Message::new("HOST_ALREADY_IN_CLUSTER_SERVICES", text).with("service_list", services)
+    Message::new(code::HOST_ALREADY_IN_CLUSTER_SERVICES, text).with("service_list", services)
 }
 
 pub fn host_already_in_cluster_config() -> Message {
     let text = "The host already has a cluster configuration. If that is a leftover, delete it there \
                 with 'rhapsody cluster destroy'";
-    Message::new("HOST_ALREADY_IN_CLUSTER_CONFIG", text)
+    Message::new(code::HOST_ALREADY_IN_CLUSTER_CONFIG, text)
 }
 
 pub fn cluster_will_be_destroyed() -> Message {
     let text = "Some hosts belong to a cluster, which would be destroyed on them. To keep that cluster \
                 intact, first remove them from it";
-    Message::new("CLUSTER_WILL_BE_DESTROYED", text)
+    Message::new(code::CLUSTER_WILL_BE_DESTROYED, text)
 }
 
 // How it goes.
 
 /// `key`: `corosync authkey`
 pub fn unable_to_make_key(key: &str, reason: impl Display) -> Message {
-    because("UNABLE_TO_MAKE_KEY", &format!("no random numbers for the {key}: "), reason).with("key", key)
+    because(code::UNABLE_TO_MAKE_KEY, &format!("no random numbers for the {key}: "), reason).with("key", key)
 }
 
 pub fn cluster_setup_success() -> Message {
-    Message::new("CLUSTER_SETUP_SUCCESS", "Cluster has been successfully set up.")
+    Message::new(code::CLUSTER_SETUP_SUCCESS, "Cluster has been successfully set up.")
 }
 
 pub fn cluster_setup_rollback_started() -> Message {
     let text = "Setup failed; removing its files from all nodes...";
-    Message::new("CLUSTER_SETUP_ROLLBACK_STARTED", text)
+    Message::new(code::CLUSTER_SETUP_ROLLBACK_STARTED, text)
 }
 
 pub fn cluster_setup_rollback_success() -> Message {
-    Message::new("CLUSTER_SETUP_ROLLBACK_SUCCESS", "the files of this setup were removed")
+    Message::new(code::CLUSTER_SETUP_ROLLBACK_SUCCESS, "the files of this setup were removed")
 }
 
 /// `left` are the nodes that have still files of it.
@@ -75,5 +76,5 @@ pub fn cluster_setup_failed(left: &[String]) -> Message {
             left.join(", ")
         ),
     };
-    Message::new("CLUSTER_SETUP_FAILED", text).with("nodes_left", left)
+    Message::new(code::CLUSTER_SETUP_FAILED, text).with("nodes_left", left)
 }

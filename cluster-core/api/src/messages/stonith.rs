@@ -2,41 +2,48 @@
 
 use super::{deprecated_option, listed};
 use crate::Message;
+use crate::code::{self, Code};
 
 pub fn no_stonith_means_would_be_left() -> Message {
     let text = "No enabled fence device would be left, so the cluster could not recover from a lost node \
                 or a failed stop";
-    Message::new("NO_STONITH_MEANS_WOULD_BE_LEFT", text)
+    Message::new(code::NO_STONITH_MEANS_WOULD_BE_LEFT, text)
 }
 
 pub fn fencing_test_failed(node: &str, reason: &str) -> Message {
     let text = format!("Fencing test of node '{node}' failed: {reason}");
-    Message::new("FENCING_TEST_FAILED", text).with("node", node).with("reason", reason)
+    Message::new(code::FENCING_TEST_FAILED, text).with("node", node).with("reason", reason)
 }
 
 pub fn fencing_test_refused(reason: &str) -> Message {
-    Message::new("FENCING_TEST_REFUSED", format!("No node was fenced: {reason}")).with("reason", reason)
+    Message::new(code::FENCING_TEST_REFUSED, format!("No node was fenced: {reason}")).with("reason", reason)
 }
 
 /// `kind` is `race`, `timeout`, `device` or `quorum`.
 pub fn fencing_at_risk(kind: &str, text: String) -> Message {
-    Message::new("FENCING_AT_RISK", text).with("kind", kind)
+    Message::new(code::FENCING_AT_RISK, text).with("kind", kind)
 }
 
 /// Setting `action` makes every fence action the same.
 pub fn stonith_deprecated_action() -> Message {
     let message = deprecated_option("stonith", "action", &["pcmk_off_action", "pcmk_reboot_action"]);
-    Message { code: "STONITH_DEPRECATED_ACTION".to_owned(), ..message }
+    Message { code: code::STONITH_DEPRECATED_ACTION.as_str().to_owned(), ..message }
 }
 
 pub fn stonith_resources_do_not_exist(ids: &[String]) -> Message {
     let text = format!("Stonith resource(s) {} do not exist", listed(ids));
-    Message::new("STONITH_RESOURCES_DO_NOT_EXIST", text).with("stonith_ids", ids)
+    Message::new(code::STONITH_RESOURCES_DO_NOT_EXIST, text).with("stonith_ids", ids)
 }
 
 /// `target` is its type (`node`, `pattern`, `attribute`) and its value.
 pub fn cib_fencing_level_already_exists(level: &str, target: (&str, &str), devices: &[String]) -> Message {
-    fencing_level("CIB_FENCING_LEVEL_ALREADY_EXISTS", Some(level), Some(target), devices, "already exists")
+    fencing_level(
+        code::CIB_FENCING_LEVEL_ALREADY_EXISTS,
+        Some(level),
+        Some(target),
+        devices,
+        "already exists",
+    )
 }
 
 /// With what was asked for.
@@ -45,11 +52,11 @@ pub fn cib_fencing_level_does_not_exist(
     target: Option<(&str, &str)>,
     devices: &[String],
 ) -> Message {
-    fencing_level("CIB_FENCING_LEVEL_DOES_NOT_EXIST", level, target, devices, "does not exist")
+    fencing_level(code::CIB_FENCING_LEVEL_DOES_NOT_EXIST, level, target, devices, "does not exist")
 }
 
 fn fencing_level(
-    code: &str,
+    code: Code,
     level: Option<&str>,
     target: Option<(&str, &str)>,
     devices: &[String],

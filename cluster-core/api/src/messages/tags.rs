@@ -2,53 +2,54 @@
 
 use super::{plural, quoted};
 use crate::Message;
+use crate::code;
 
 /// `verb` is `add` or `remove`.
 pub fn tag_add_remove_ids_duplication(ids: &[&String], add: bool) -> Message {
     let verb = if add { "add" } else { "remove" };
     let text = format!("Ids to {verb} must be unique, duplicate ids: {}", quoted(ids));
-    Message::new("TAG_ADD_REMOVE_IDS_DUPLICATION", text)
+    Message::new(code::TAG_ADD_REMOVE_IDS_DUPLICATION, text)
         .with("duplicate_ids_list", ids)
         .with("add_or_not_remove", add)
 }
 
 pub fn tag_adjacent_reference_id_not_in_the_tag(adjacent: &str, tag: &str) -> Message {
     let text = format!("Tag '{tag}' does not contain '{adjacent}', so nothing can be placed next to it");
-    Message::new("TAG_ADJACENT_REFERENCE_ID_NOT_IN_THE_TAG", text)
+    Message::new(code::TAG_ADJACENT_REFERENCE_ID_NOT_IN_THE_TAG, text)
         .with("adjacent_id", adjacent)
         .with("tag_id", tag)
 }
 
 pub fn tag_cannot_add_and_remove_ids_at_the_same_time(ids: &[&String]) -> Message {
     let text = format!("Ids cannot be added and removed at the same time: {}", quoted(ids));
-    Message::new("TAG_CANNOT_ADD_AND_REMOVE_IDS_AT_THE_SAME_TIME", text).with("idref_list", ids)
+    Message::new(code::TAG_CANNOT_ADD_AND_REMOVE_IDS_AT_THE_SAME_TIME, text).with("idref_list", ids)
 }
 
 pub fn tag_cannot_add_reference_ids_already_in_the_tag(tag: &str, ids: &[&String]) -> Message {
     let word = plural(ids.len(), "id", "ids");
     let text = format!("Cannot add reference {word} already in the tag '{tag}': {}", quoted(ids));
-    Message::new("TAG_CANNOT_ADD_REFERENCE_IDS_ALREADY_IN_THE_TAG", text)
+    Message::new(code::TAG_CANNOT_ADD_REFERENCE_IDS_ALREADY_IN_THE_TAG, text)
         .with("tag_id", tag)
         .with("idref_list", ids)
 }
 
 pub fn tag_cannot_contain_itself() -> Message {
-    Message::new("TAG_CANNOT_CONTAIN_ITSELF", "Tag cannot contain itself")
+    Message::new(code::TAG_CANNOT_CONTAIN_ITSELF, "Tag cannot contain itself")
 }
 
 pub fn tag_cannot_put_id_next_to_itself(adjacent: &str) -> Message {
     let text = format!("Cannot put id '{adjacent}' next to itself.");
-    Message::new("TAG_CANNOT_PUT_ID_NEXT_TO_ITSELF", text).with("adjacent_id", adjacent)
+    Message::new(code::TAG_CANNOT_PUT_ID_NEXT_TO_ITSELF, text).with("adjacent_id", adjacent)
 }
 
 pub fn tag_cannot_remove_adjacent_id(adjacent: &str) -> Message {
     let text = format!("Cannot remove id '{adjacent}' next to which ids are being added");
-    Message::new("TAG_CANNOT_REMOVE_ADJACENT_ID", text).with("adjacent_id", adjacent)
+    Message::new(code::TAG_CANNOT_REMOVE_ADJACENT_ID, text).with("adjacent_id", adjacent)
 }
 
 pub fn tag_cannot_remove_references_without_removing_tag(tag: &str) -> Message {
     let text = format!("Tag '{tag}' would be empty; to delete it, run 'rhapsody tag remove {tag}'");
-    Message::new("TAG_CANNOT_REMOVE_REFERENCES_WITHOUT_REMOVING_TAG", text).with("tag_id", tag)
+    Message::new(code::TAG_CANNOT_REMOVE_REFERENCES_WITHOUT_REMOVING_TAG, text).with("tag_id", tag)
 }
 
 pub fn tag_cannot_remove_tag_referenced_in_constraints(tag: &str, constraints: &[String]) -> Message {
@@ -56,28 +57,28 @@ pub fn tag_cannot_remove_tag_referenced_in_constraints(tag: &str, constraints: &
         "Tag '{tag}' cannot be removed because it is referenced in constraints {}",
         quoted(constraints)
     );
-    Message::new("TAG_CANNOT_REMOVE_TAG_REFERENCED_IN_CONSTRAINTS", text)
+    Message::new(code::TAG_CANNOT_REMOVE_TAG_REFERENCED_IN_CONSTRAINTS, text)
         .with("tag_id", tag)
         .with("constraint_id_list", constraints)
 }
 
 pub fn tag_ids_not_in_the_tag(tag: &str, ids: &[&String]) -> Message {
     let text = format!("Tag '{tag}' does not contain {}: {}", plural(ids.len(), "id", "ids"), quoted(ids));
-    Message::new("TAG_IDS_NOT_IN_THE_TAG", text).with("tag_id", tag).with("id_list", ids)
+    Message::new(code::TAG_IDS_NOT_IN_THE_TAG, text).with("tag_id", tag).with("id_list", ids)
 }
 
 // Access control lists. A target is a user or a group.
 
 pub fn cib_acl_role_is_already_assigned_to_target(role: &str, target: &str) -> Message {
     let text = format!("Role '{role}' is already assigned to '{target}'");
-    Message::new("CIB_ACL_ROLE_IS_ALREADY_ASSIGNED_TO_TARGET", text)
+    Message::new(code::CIB_ACL_ROLE_IS_ALREADY_ASSIGNED_TO_TARGET, text)
         .with("role_id", role)
         .with("target_id", target)
 }
 
 pub fn cib_acl_role_is_not_assigned_to_target(role: &str, target: &str) -> Message {
     let text = format!("Role '{role}' is not assigned to '{target}'");
-    Message::new("CIB_ACL_ROLE_IS_NOT_ASSIGNED_TO_TARGET", text)
+    Message::new(code::CIB_ACL_ROLE_IS_NOT_ASSIGNED_TO_TARGET, text)
         .with("role_id", role)
         .with("target_id", target)
 }
@@ -86,10 +87,12 @@ pub fn cib_acl_role_is_not_assigned_to_target(role: &str, target: &str) -> Messa
 
 pub fn cib_alert_recipient_already_exists(alert: &str, recipient: &str) -> Message {
     let text = format!("Recipient '{recipient}' in alert '{alert}' already exists");
-    Message::new("CIB_ALERT_RECIPIENT_ALREADY_EXISTS", text).with("alert", alert).with("recipient", recipient)
+    Message::new(code::CIB_ALERT_RECIPIENT_ALREADY_EXISTS, text)
+        .with("alert", alert)
+        .with("recipient", recipient)
 }
 
 pub fn cib_alert_recipient_value_invalid(recipient: &str) -> Message {
     let text = format!("Recipient value '{recipient}' is not valid.");
-    Message::new("CIB_ALERT_RECIPIENT_VALUE_INVALID", text).with("recipient", recipient)
+    Message::new(code::CIB_ALERT_RECIPIENT_VALUE_INVALID, text).with("recipient", recipient)
 }

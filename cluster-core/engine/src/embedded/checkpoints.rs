@@ -1,10 +1,10 @@
 //! Earlier configurations of this node: the files that the core keeps in its store, by number.
 
 use anyhow::{Context, bail};
+use rhapsody_api::engine::Checkpoint;
 use rhapsody_cib::Cib;
 use rhapsody_cib::stored::{Stored, StoredError};
 use rhapsody_host::{Paths, files};
-use rhapsody_rest::files::Checkpoint;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 

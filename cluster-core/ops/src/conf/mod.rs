@@ -1,13 +1,14 @@
 //! Operations on corosync.conf: `(file, request) -> reports`, for `--corosync_conf FILE` and for
 //! the file of a cluster.
 //!
-//! [`run`] is the door, as `rhapsody_ops::run` is for the CIB. An operation that fails leaves the
+//! [`run`] is the entry point, as `rhapsody_ops::run` is for the CIB. An operation that fails leaves the
 //! file as it was. What an operation needs from the outside (addresses of hosts, a random number)
 //! is in [`Env`].
 
 pub mod tables;
 
-use crate::call::{Call, Permission, Schemas, Signature};
+use crate::call::{Permission, Signature};
+use crate::declaration::{Declaration, Effect};
 use crate::reports::Reports;
 use crate::work::Stop;
 use crate::{Outcome, cluster, quorum};
@@ -36,41 +37,40 @@ pub struct ConfWork<'a> {
 }
 
 struct Row {
-    signature: Signature,
+    declaration: Declaration,
     run: fn(&mut ConfWork<'_>, Value) -> Result<Value, Stop>,
 }
 
-/// `NAME "name of the API" Permission function: request => answer;`
+/// The rows of [`crate::commands!`], with the operation's function before the colon.
 macro_rules! operations {
-    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $answer:ty;)*) => {
-        $(pub const $id: Call<$request, $answer> = Call::new($name);)*
-        pub static SCHEMAS: &[Schemas] = &[$(Schemas::of($id)),*];
-        const OPERATIONS: &[Row] = &[$(Row {
-            signature: Signature::of($id, Permission::$permission),
+    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $answer:ty { $($declared:tt)* };)*) => {
+        crate::commands!(SCHEMAS, mod declared; $($id $name $permission: $request => $answer { $($declared)* };)*);
+        static OPERATIONS: &[Row] = &[$(Row {
+            declaration: declared::$id,
             run: |work, params| typed::<$request, $answer, _>(work, params, $run),
         }),*];
     };
 }
 
 operations! {
-    CLUSTER_GET_COROSYNC_CONF_STRUCT "cluster.get_corosync_conf_struct" Read cluster::config::run: cluster::config::Request => cluster::config::CorosyncConf;
-    CLUSTER_GENERATE_CLUSTER_UUID "cluster.generate_cluster_uuid" Full cluster::uuid::run: cluster::uuid::Request => ();
-    CLUSTER_RENAME "cluster.rename" Full cluster::rename::cluster: cluster::rename::Cluster => ();
-    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Write cluster::rename::node: cluster::rename::Node => ();
-    CLUSTER_CONFIG_REPLACE "rhapsody.cluster.config_replace" Full cluster::config_replace::run: cluster::config_replace::Request => ();
-    CLUSTER_CONFIG_UPDATE "rhapsody.cluster.config_update" Full cluster::config_update::run: cluster::config_update::Request => ();
-    CLUSTER_LINK_ADD "rhapsody.cluster.link_add" Full cluster::link::add: cluster::link::Add => ();
-    CLUSTER_LINK_REMOVE "rhapsody.cluster.link_remove" Full cluster::link::remove: cluster::link::Remove => ();
-    CLUSTER_LINK_UPDATE "rhapsody.cluster.link_update" Full cluster::link::update: cluster::link::Update => ();
-    CLUSTER_NODE_ADD "rhapsody.cluster.node_add" Full cluster::nodes::add: cluster::nodes::Add => ();
-    CLUSTER_NODE_REMOVE "rhapsody.cluster.node_remove" Full cluster::nodes::remove: cluster::nodes::Remove => ();
-    CLUSTER_SETUP_FILE "rhapsody.cluster.setup_file" Full cluster::setup::run: cluster::setup::Request => ();
-    QUORUM_CONFIG "rhapsody.quorum.config" Read quorum::config::run: quorum::config::Request => quorum::config::QuorumConfig;
-    QUORUM_UPDATE "rhapsody.quorum.update" Write quorum::update::run: quorum::update::Request => ();
-    QUORUM_DEVICE_ADD "rhapsody.quorum.device_add" Write quorum::device::add: quorum::device::Add => ();
-    QUORUM_DEVICE_REMOVE "rhapsody.quorum.device_remove" Write quorum::device::remove: quorum::device::Remove => ();
-    QUORUM_DEVICE_UPDATE "rhapsody.quorum.device_update" Write quorum::device::update: quorum::device::Update => ();
-    QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Write quorum::device::heuristics_remove: quorum::device::Remove => ();
+    CLUSTER_GET_COROSYNC_CONF_STRUCT "cluster.get_corosync_conf_struct" Read cluster::config::run: cluster::config::Request => cluster::config::CorosyncConf { effect: Read };
+    CLUSTER_GENERATE_CLUSTER_UUID "cluster.generate_cluster_uuid" Full cluster::uuid::run: cluster::uuid::Request => () { effect: Conf };
+    CLUSTER_RENAME "cluster.rename" Full cluster::rename::cluster: cluster::rename::Cluster => () { effect: Conf };
+    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Write cluster::rename::node: cluster::rename::Node => () { effect: Conf };
+    CLUSTER_CONFIG_REPLACE "rhapsody.cluster.config_replace" Full cluster::config_replace::run: cluster::config_replace::Request => () { effect: Conf };
+    CLUSTER_CONFIG_UPDATE "rhapsody.cluster.config_update" Full cluster::config_update::run: cluster::config_update::Request => () { effect: Conf };
+    CLUSTER_LINK_ADD "rhapsody.cluster.link_add" Full cluster::link::add: cluster::link::Add => () { effect: Conf };
+    CLUSTER_LINK_REMOVE "rhapsody.cluster.link_remove" Full cluster::link::remove: cluster::link::Remove => () { effect: Conf };
+    CLUSTER_LINK_UPDATE "rhapsody.cluster.link_update" Full cluster::link::update: cluster::link::Update => () { effect: Conf };
+    CLUSTER_NODE_ADD "rhapsody.cluster.node_add" Full cluster::nodes::add: cluster::nodes::Add => () { effect: Conf };
+    CLUSTER_NODE_REMOVE "rhapsody.cluster.node_remove" Full cluster::nodes::remove: cluster::nodes::Remove => () { effect: Conf };
+    CLUSTER_SETUP_FILE "rhapsody.cluster.setup_file" Full cluster::setup::run: cluster::setup::Request => () { effect: Conf, file_only };
+    QUORUM_CONFIG "rhapsody.quorum.config" Read quorum::config::run: quorum::config::Request => quorum::config::QuorumConfig { effect: Read };
+    QUORUM_UPDATE "rhapsody.quorum.update" Write quorum::update::run: quorum::update::Request => () { effect: Conf };
+    QUORUM_DEVICE_ADD "rhapsody.quorum.device_add" Write quorum::device::add: quorum::device::Add => () { effect: Conf };
+    QUORUM_DEVICE_REMOVE "rhapsody.quorum.device_remove" Write quorum::device::remove: quorum::device::Remove => () { effect: Conf };
+    QUORUM_DEVICE_UPDATE "rhapsody.quorum.device_update" Write quorum::device::update: quorum::device::Update => () { effect: Conf };
+    QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Write quorum::device::heuristics_remove: quorum::device::Remove => () { effect: Conf };
 }
 
 fn typed<R, T, F>(work: &mut ConfWork<'_>, params: Value, run: F) -> Result<Value, Stop>
@@ -89,29 +89,31 @@ where
         .or_else(|error| work.reports.stop(messages::api_invalid_result(&error.to_string())))
 }
 
-/// Who may call an operation; None for a name that is not one.
+/// `None` if there is no such operation.
+pub fn declaration(name: &str) -> Option<&'static Declaration> {
+    OPERATIONS.iter().map(|operation| &operation.declaration).find(|command| command.name() == name)
+}
+
+/// The permission that an operation needs; `None` if there is no such operation.
 pub fn permission(name: &str) -> Option<Permission> {
-    OPERATIONS
-        .iter()
-        .find(|operation| operation.signature.name == name)
-        .map(|operation| operation.signature.permission)
+    declaration(name).map(|command| command.signature.permission)
 }
 
 /// All operations, for the documentation and for tests that look for gaps.
 pub fn signatures() -> impl Iterator<Item = Signature> {
-    OPERATIONS.iter().map(|operation| operation.signature)
+    OPERATIONS.iter().map(|operation| operation.declaration.signature)
 }
 
 /// Runs the operation called `name`; `conf` is changed only when it succeeds.
 pub fn run(name: &str, params: Value, conf: &mut Conf, env: &Env<'_>) -> Outcome {
     let refused = |reports| Outcome { done: false, changed: false, reports, result: Value::Null };
-    let Some(operation) = OPERATIONS.iter().find(|operation| operation.signature.name == name) else {
+    let Some(operation) = OPERATIONS.iter().find(|operation| operation.declaration.name() == name) else {
         return refused(vec![Report::error(messages::api_unknown_command(name))]);
     };
     let mut work = ConfWork { conf: conf.clone(), env, reports: Reports::default() };
     match (operation.run)(&mut work, params) {
         Ok(result) if !work.reports.failed() => {
-            let changed = operation.signature.permission != Permission::Read && work.conf != *conf;
+            let changed = operation.declaration.effect != Effect::Read && work.conf != *conf;
             std::mem::swap(conf, &mut work.conf);
             Outcome { done: true, changed, reports: work.reports.into_list(), result }
         }

@@ -198,6 +198,11 @@ fn create_location(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpe
     let resource = resource_pattern.or(resource).unwrap_or_default();
     if let Some(rule) = rule {
         let attribute = options.shift_remove("score-attribute");
+        // A ban with a lifetime has the role Started, which only the constraint can hold.
+        let (of_constraint, role) = match role.as_deref().and_then(values::role) {
+            Some("Started") => (role, None),
+            _ => (None, role),
+        };
         options.insert("id".to_owned(), target.id.to_owned());
         let request = rule::Request {
             resource_id_type: if is_pattern { "REGEX" } else { "PLAIN" }.to_owned(),
@@ -208,7 +213,8 @@ fn create_location(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpe
             force_flags: target.flags.clone(),
             add_to: None,
         };
-        return rule::create(work, request);
+        rule::create(work, request)?;
+        return set_role(work, target, of_constraint);
     }
     let resource_discovery = options.shift_remove("resource-discovery");
     if let Some(name) = options.keys().next() {
@@ -221,6 +227,10 @@ fn create_location(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpe
         work,
         location::Request { resource, is_pattern, preferences, id, resource_discovery, force },
     )?;
+    set_role(work, target, role)
+}
+
+fn set_role(work: &mut Work<'_>, target: &Target<'_>, role: Option<String>) -> Result<(), Stop> {
     if let Some(role) = role {
         let Some(role) = values::role(&role) else {
             return work.stop(messages::invalid_option_value_allowed("role", &role, values::ROLES));

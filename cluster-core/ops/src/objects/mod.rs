@@ -179,8 +179,7 @@ pub fn patch(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
 
 pub(crate) fn awaits(request: &Request, cib: &Cib) -> Vec<Awaited> {
     match request.kind {
-        Kind::Resource | Kind::FenceDevice => awaited::started(&request.id, cib),
-        Kind::Group | Kind::Clone => awaited::any(&request.id),
+        Kind::Resource | Kind::FenceDevice | Kind::Group | Kind::Clone => awaited::started(&request.id, cib),
         _ => Vec::new(),
     }
 }

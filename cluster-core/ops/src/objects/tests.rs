@@ -130,3 +130,20 @@ fn a_changed_operation_keeps_what_is_nested_in_it_and_brings_no_defaults() {
     let op = cib.by_id("a-stop-interval-0s").unwrap();
     assert_eq!(crate::nvset::value(cib, op, "meta_attributes", "on-fail"), Some("block"));
 }
+
+#[test]
+fn the_spec_of_a_ban_or_move_with_a_lifetime_can_be_changed() {
+    use crate::table::{RESOURCE_BAN, RESOURCE_MOVE};
+    for (call, id) in [(RESOURCE_BAN, "cli-ban-a-on-n1"), (RESOURCE_MOVE, "cli-prefer-a")] {
+        let mut cib = cluster();
+        let env = Env { agents: &NoAgents, now: 0, live: false, nodes: Vec::new() };
+        let request = json!({"resource_id": "a", "node": "n1", "lifetime": "PT1H"});
+        assert!(crate::run(call.name, request, &mut cib, &env).done);
+        let mut spec = Kind::Constraint.get(&cib, id).unwrap();
+        spec["score"] = "-100".into();
+        let outcome = run(OBJECT_PUT, &mut cib, Kind::Constraint, id, &spec);
+        assert!(outcome.done, "{spec}: {:?}", outcome.reports);
+        assert_eq!(Kind::Constraint.get(&cib, id).unwrap(), spec);
+        assert_eq!(crate::resource::move_constraints::find(&cib, Some("a"), Some("n1")).len(), 1);
+    }
+}

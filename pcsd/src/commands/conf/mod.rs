@@ -7,7 +7,6 @@ pub mod whole;
 
 use super::{Ctx, Done, Stop};
 use crate::known_hosts::Host;
-use crate::permissions::{Access, Permission};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_ops::Outcome;
@@ -16,25 +15,11 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::ToSocketAddrs;
 
-/// What an operation demands; `None` when there is no such operation. Making a file without a cluster
-/// is for the command line.
-pub fn access(name: &str) -> Option<Access> {
-    if name == rhapsody_ops::conf::CLUSTER_SETUP_FILE.name {
-        return None;
-    }
-    rhapsody_ops::conf::permission(name).map(Access::Needs)
-}
-
-/// Whether an operation does more than read the file.
-pub fn changes(name: &str) -> bool {
-    access(name).is_some_and(|access| access != Access::Needs(Permission::Read))
-}
-
 /// Runs an operation on the file; what it changed goes to all nodes. `skip_offline` is taken out of
 /// its parameters, for operations that know no flags.
 pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
-    let taken = params.as_object_mut().and_then(|params| params.shift_remove("skip_offline"));
-    let skip_offline = taken == Some(Value::Bool(true)) || has_flag(&params, "SKIP_OFFLINE_NODES");
+    let skip_offline = skips_offline(&params);
+    params.as_object_mut().and_then(|params| params.shift_remove("skip_offline"));
     let before = read(ctx)?;
     let (after, outcome) = operate(ctx, name, params, before.clone()).await?;
     let Outcome { done, changed, reports, result } = outcome;
@@ -45,10 +30,19 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
     if changed {
         push::to_all(ctx, &before, after, skip_offline).await?;
     }
-    if name == rhapsody_ops::conf::QUORUM_DEVICE_UPDATE.name {
-        super::quorum_device::renew_certificates(ctx, &read(ctx)?, skip_offline).await?;
-    }
     Ok(result)
+}
+
+/// A quorum device on another host needs new certificates.
+pub async fn update_quorum_device(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
+    let skip_offline = skips_offline(&params);
+    let result = run(ctx, name, params).await?;
+    super::quorum_device::renew_certificates(ctx, &read(ctx)?, skip_offline).await?;
+    Ok(result)
+}
+
+fn skips_offline(params: &Value) -> bool {
+    params["skip_offline"] == true || has_flag(params, "SKIP_OFFLINE_NODES")
 }
 
 pub fn has_flag(params: &Value, wanted: &str) -> bool {

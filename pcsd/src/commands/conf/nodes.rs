@@ -77,7 +77,7 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
         Err(NotTaken::Refused) => return Err(taken_back(ctx, &new).await),
         Err(NotTaken::Unknown) => return Err(Stop),
     }
-    ctx.others_go_on();
+    ctx.unlock_cluster();
     lifecycle::enable_and_start(ctx, &new, params.enable, params.start, params.wait).await
 }
 
@@ -281,7 +281,7 @@ pub async fn clear(ctx: &Ctx, params: ClearNode) -> Done {
     stops_all(ctx, std::slice::from_ref(name), params.force_flags.force()).await?;
     let forget = table::CLUSTER_NODE_FORGET;
     let request = node_forget::Request { node_list: vec![params.node_name] };
-    live::run(ctx, forget.name, forget.params(&request)).await.map(drop)
+    live::forget_nodes(ctx, forget.name, forget.params(&request)).await.map(drop)
 }
 
 /// A new name in corosync.conf; the hosts know whom it means before they get it.

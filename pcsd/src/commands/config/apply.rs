@@ -3,6 +3,7 @@
 //! The planner of `rhapsody apply` works in terms of command lines, so that program runs on a copy of the CIB.
 
 use crate::commands::live::{ATTEMPTS_MAX, apply};
+use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, Stop, cib, resource};
 use anyhow::{Context, bail};
 use indexmap::IndexSet;
@@ -27,13 +28,17 @@ pub async fn run(ctx: &Ctx, wanted: impl Into<PutConfiguration>) -> Done {
         let primitives = tree::primitives(&old).into_iter().map(|primitive| tree::id(&old, primitive));
         let ids: Vec<String> = primitives.filter(|id| tree::find(&new, id).is_none()).collect();
         if !ids.is_empty() {
-            resource::remove::stop_these(ctx, Removed { ids }).await?;
+            return resource::remove::stop_and_apply(ctx, Removed { ids }, &old, &new).await;
         }
         if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
             return Ok(());
         }
     }
     Err(Stop)
+}
+
+pub async fn preview(ctx: &Ctx, old: &Cib, wanted: impl Into<PutConfiguration>) -> Done<Scenario> {
+    plan(ctx, old, &wanted.into()).await.map(Scenario::of)
 }
 
 /// `old` with the wanted configuration, and with its version unchanged.

@@ -1,120 +1,217 @@
-//! What became of a resource after `--wait`: where it is now, and whether that is what was asked.
+//! Decides whether a change has taken effect, and if not, why. Every wait, move and restart ends here.
 
-use super::{inside, nodes_of};
+mod placement;
+#[cfg(test)]
+mod tests;
+
+use super::Step;
 use crate::commands::cib::current;
-use crate::commands::{Ctx, Stop};
-use rhapsody_api::{Report, messages};
+use crate::commands::{Ctx, Done, Stop, wait};
+use placement::{Nodes, Placement};
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::Cib;
-use rhapsody_host::unix_seconds;
-use rhapsody_ops::awaited::Wish;
-use rhapsody_status::Status;
-use serde_json::Value;
-use std::collections::BTreeSet;
+use rhapsody_ops::awaited::{Awaited, Wish};
+use rhapsody_ops::resource::tree;
+use rhapsody_rest::wait::Wait;
+use std::collections::HashMap;
+use std::time::Duration;
+use tokio::time::Instant;
 
-/// Where a resource is to be, by what is known of where it was.
-#[derive(Debug, PartialEq, Eq)]
-enum Place {
-    Anywhere,
-    Somewhere,
-    Nowhere,
-    On(String),
-    Beside(BTreeSet<String>),
+/// How often the roles are read while a promotion may still come.
+const POLL: Duration = Duration::from_millis(500);
+/// Each explanation takes a run of the scheduler.
+const EXPLAINED_MAX: usize = 5;
+
+/// The state that a change requests for some resources.
+pub struct Expectation {
+    /// The CIB before the change.
+    old: Cib,
+    resources: Vec<Awaited>,
+    /// The command names them, so their place is reported also on success.
+    are_named: bool,
 }
 
-/// The resources that a command is about; none for commands on anything else.
-pub struct Awaited(Vec<(String, Place)>);
+/// How a resource differs from the requested state.
+#[derive(Debug, PartialEq, Eq)]
+enum Shortfall {
+    /// This primitive does not run, or not on a node where it should.
+    Stopped(String),
+    /// This primitive is still active where it should not be.
+    Active(String),
+    /// No instance of this primitive is promoted, or not the right one.
+    Unpromoted(String),
+}
 
-impl Awaited {
-    /// `old` and `new` are the CIB before and after the command.
-    pub fn of(name: &str, params: &Value, old: &Cib, new: &Cib) -> Awaited {
-        let awaited = rhapsody_ops::awaited(name, params.clone(), new);
-        Awaited(
-            awaited
-                .into_iter()
-                .map(|one| (place(&one, old), one.resource))
-                .map(|(at, id)| (id, at))
-                .collect(),
-        )
+/// The outcome for one resource.
+struct Finding {
+    /// Reports where it runs.
+    place: Message,
+    /// Why that is not what was requested.
+    reason: Option<String>,
+}
+
+impl Expectation {
+    /// Needs only an idle cluster.
+    pub fn nothing() -> Expectation {
+        Expectation { old: Cib::empty(), resources: Vec::new(), are_named: false }
     }
 
-    /// Tells where they are; fails when one is not where it was to be.
-    pub async fn tell(self, ctx: &Ctx) -> Result<(), Stop> {
-        if self.0.is_empty() {
+    /// For a command that turns `old` into `new`.
+    pub fn of_command(step: &Step, old: &Cib, new: &Cib) -> Expectation {
+        if rhapsody_rest::declaration(&step.command).is_some_and(|command| command.replaces_cib) {
+            return Expectation::of_difference(old, new);
+        }
+        let resources = rhapsody_ops::awaited(&step.command, step.params.clone(), new);
+        Expectation { old: old.clone(), resources, are_named: true }
+    }
+
+    pub fn of_resource(id: &str, wish: Wish, old: &Cib) -> Expectation {
+        Expectation {
+            old: old.clone(),
+            resources: vec![Awaited { resource: id.to_owned(), wish }],
+            are_named: true,
+        }
+    }
+
+    /// Only the members of `id` that ran in `old` are restarted.
+    pub fn of_restart(id: &str, wish: Wish, old: &Cib) -> Expectation {
+        let before = Placement::new(old);
+        let running = before.primitives(id).into_iter().filter(|id| !before.active(id, false).is_empty());
+        let resources = running.map(|resource| Awaited { resource, wish: wish.clone() }).collect();
+        Expectation { old: old.clone(), resources, are_named: true }
+    }
+
+    /// For the resources that `new` adds or changes.
+    pub fn of_difference(old: &Cib, new: &Cib) -> Expectation {
+        let definitions = |cib: &Cib| -> Vec<(String, String)> {
+            let all = cib.resources().into_iter().flat_map(|section| cib.children(section));
+            all.map(|resource| (tree::id(cib, resource), cib.compact(resource))).collect()
+        };
+        let before: HashMap<String, String> = definitions(old).into_iter().collect();
+        let changed = definitions(new).into_iter().filter(|(id, text)| before.get(id) != Some(text));
+        let resources = changed.map(|(resource, _)| Awaited { resource, wish: Wish::Any }).collect();
+        Expectation { old: old.clone(), resources, are_named: false }
+    }
+
+    /// Waits for an idle cluster and reports where the resources are. Fails if one is not in its requested state.
+    pub async fn wait(self, ctx: &Ctx, wait: Wait) -> Done {
+        if wait == Wait::No {
             return Ok(());
         }
-        let cib = current(ctx).await?;
-        let mut met = true;
-        for (id, place) in self.0 {
-            let now = nodes_of(&cib, &id, false);
-            let places = places(&cib, &id);
-            let good = match place {
-                Place::Anywhere => true,
-                Place::Somewhere => !now.is_empty() && !places.is_empty(),
-                Place::Nowhere => now.is_empty(),
-                Place::On(node) => now.contains(&node),
-                Place::Beside(left) => !now.is_empty() && now != left,
-            };
-            met &= good;
-            let message = match places.is_empty() {
-                true => messages::resource_does_not_run(&id),
-                false => messages::resource_running_on_nodes(&id, &places),
-            };
-            ctx.report(if good { Report::info(message) } else { Report::error(message) });
+        let deadline = Instant::now() + wait::at_most(wait);
+        wait::idle(ctx, wait).await?;
+        let (are_named, mut done) = (self.are_named, Ok(()));
+        for Finding { place, reason } in self.findings(ctx, deadline).await? {
+            match reason {
+                Some(reason) => done = Err(ctx.stop(messages::with_reason(place, &reason))),
+                None if are_named => ctx.report(Report::info(place)),
+                None => {}
+            }
         }
-        if met { Ok(()) } else { Err(Stop) }
+        done
     }
-}
 
-fn place(awaited: &rhapsody_ops::awaited::Awaited, old: &Cib) -> Place {
-    let (promoted, node) = match &awaited.wish {
-        Wish::Any => return Place::Anywhere,
-        Wish::Running => return Place::Somewhere,
-        Wish::Stopped => return Place::Nowhere,
-        Wish::Moved { promoted, to } => (*promoted, to),
-        Wish::Banned { promoted, from } => (*promoted, from),
-    };
-    let before = nodes_of(old, &awaited.resource, promoted);
-    match (node, &awaited.wish) {
-        _ if before.is_empty() => Place::Anywhere,
-        (Some(node), Wish::Moved { .. }) => Place::On(node.clone()),
-        (Some(node), _) => Place::Beside(BTreeSet::from([node.clone()])),
-        (None, _) => Place::Beside(before),
+    /// For a command that has waited already and has its own message: the first reason for a failure.
+    pub async fn unmet(self, ctx: &Ctx, wait: Wait) -> Done<Option<String>> {
+        let findings = self.findings(ctx, Instant::now() + wait::at_most(wait)).await?;
+        Ok(findings.into_iter().find_map(|finding| finding.reason))
     }
-}
 
-/// The nodes by role, where there are some. An instance that is blocked after a failure does not count as running.
-fn places(cib: &Cib, id: &str) -> Vec<(&'static str, BTreeSet<String>)> {
-    let status = Status::new(cib, unix_seconds() as i64);
-    let mut by_role = ["Promoted", "Unpromoted", "Started"].map(|role| (role, BTreeSet::new()));
-    for member in inside(cib, &[id.to_owned()]) {
-        for resource in
-            status.find(&member).into_iter().filter(|found| found.active && !(found.failed && found.blocked))
-        {
-            let at = by_role.iter().position(|(role, _)| *role == resource.role).unwrap_or(2);
-            by_role[at].1.extend(resource.nodes.iter().map(|node| node.name.clone()));
+    /// An agent may set its promotion score only in a later monitor, so a missing promotion gets that time.
+    async fn findings(mut self, ctx: &Ctx, deadline: Instant) -> Result<Vec<Finding>, Stop> {
+        if self.resources.is_empty() {
+            return Ok(Vec::new());
+        }
+        let idle_since = Instant::now();
+        loop {
+            let cib = current(ctx).await?;
+            let (findings, grace);
+            ((findings, grace), self) = super::simulate(ctx, move || Ok((self.evaluate(&cib), self))).await?;
+            if Instant::now() + POLL > deadline.min(idle_since + grace) {
+                return Ok(findings);
+            }
+            tokio::time::sleep(POLL).await;
         }
     }
-    by_role.into_iter().filter(|(_, nodes)| !nodes.is_empty()).collect()
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_failed_and_blocked_instance_is_not_running() {
-        let with_start = |rc: u8| {
-            Cib::parse(&format!(
-                "<cib have-quorum='1'><configuration><nodes><node id='1' uname='n1'/></nodes><resources>
-                 <primitive id='r' class='lsb' type='x'><operations>
-                 <op id='o' name='start' interval='0' on-fail='block'/></operations></primitive></resources></configuration>
-                 <status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'>
-                 <lrm><lrm_resources><lrm_resource id='r' class='lsb' type='x'>
-                 <lrm_rsc_op id='r_last_0' operation='start' call-id='2' interval='0' op-status='0' rc-code='{rc}'
-                 transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>"
-            ))
-            .unwrap()
+    /// The findings, and how long the cluster may need to correct all of them by itself.
+    fn evaluate(&self, cib: &Cib) -> (Vec<Finding>, Duration) {
+        let (before, now) = (Placement::new(&self.old), Placement::new(cib));
+        let mut graces = Vec::new();
+        let finding = |awaited: &Awaited| {
+            let reason = shortfall(awaited, &before, &now).map(|shortfall| {
+                graces.push(match &shortfall {
+                    Shortfall::Unpromoted(id) if !now.has_failed(id) => now.promotion_time(id),
+                    _ => Duration::ZERO,
+                });
+                now.reason(&shortfall, &awaited.resource, graces.len() <= EXPLAINED_MAX)
+            });
+            Finding { place: now.message(&awaited.resource), reason }
         };
-        assert_eq!([0, 1].map(|rc| places(&with_start(rc), "r").len()), [1, 0]);
+        let findings = self.resources.iter().map(finding).collect();
+        (findings, graces.into_iter().min().unwrap_or_default())
     }
+}
+
+fn shortfall(awaited: &Awaited, before: &Placement, now: &Placement) -> Option<Shortfall> {
+    now.primitives(&awaited.resource).into_iter().find_map(|id| match &awaited.wish {
+        Wish::Stopped => (!now.active(&id, false).is_empty()).then_some(Shortfall::Active(id)),
+        // A disabled member may stay stopped, unless nothing that was requested runs.
+        Wish::Running if now.is_disabled(&id) && now.runs(&awaited.resource) => None,
+        Wish::Running => not_running(id, now, true),
+        Wish::Any => after_update(id, before, now),
+        Wish::Moved { to, promoted } => {
+            let left = before.active(&id, *promoted);
+            after_move(id, now, *promoted, &left, |nodes| {
+                to.as_ref().map_or(*nodes != left, |to| nodes.contains(to))
+            })
+        }
+        Wish::Banned { from, promoted } => {
+            let left = before.active(&id, *promoted);
+            let has_left = |nodes: &Nodes| from.as_ref().map_or(*nodes != left, |from| !nodes.contains(from));
+            after_move(id, now, *promoted, &left, has_left)
+        }
+    })
+}
+
+fn not_running(id: String, now: &Placement, needs_promotion: bool) -> Option<Shortfall> {
+    if now.healthy(&id, false).is_empty() || now.lacks_failed_instance(&id) {
+        return Some(Shortfall::Stopped(id));
+    }
+    let lacks_promotion = needs_promotion && now.is_promotable(&id) && now.healthy(&id, true).is_empty();
+    lacks_promotion.then_some(Shortfall::Unpromoted(id))
+}
+
+/// A resource that stays stopped for a reason other than a failure, such as a ticket, is not the change's fault.
+fn after_update(id: String, before: &Placement, now: &Placement) -> Option<Shortfall> {
+    let is_new = !before.exists(&id);
+    if now.is_disabled(&id) {
+        let must_stop = !before.is_disabled(&id) && now.is_managed(&id);
+        return (must_stop && !now.active(&id, false).is_empty()).then_some(Shortfall::Active(id));
+    }
+    if !is_new && !now.is_managed(&id) {
+        return None;
+    }
+    let must_run = is_new || before.is_disabled(&id) || now.has_failed(&id);
+    let must_be_promoted = must_run || !before.is_promotable(&id) || !before.healthy(&id, true).is_empty();
+    (must_run || before.runs(&id)).then(|| not_running(id, now, must_be_promoted))?
+}
+
+/// A resource that did not run before the move has nothing to move.
+fn after_move(
+    id: String,
+    now: &Placement,
+    promoted: bool,
+    left: &Nodes,
+    has_moved: impl Fn(&Nodes) -> bool,
+) -> Option<Shortfall> {
+    let nodes = now.healthy(&id, promoted);
+    if left.is_empty() || (!nodes.is_empty() && has_moved(&nodes) && has_moved(&now.active(&id, promoted))) {
+        return None;
+    }
+    Some(match promoted {
+        true => Shortfall::Unpromoted(id),
+        false if nodes.is_empty() || now.has_failed(&id) => Shortfall::Stopped(id),
+        false => Shortfall::Active(id),
+    })
 }

@@ -1,9 +1,10 @@
 //! Commands on resources that look ahead with the scheduler, or take several changes to be done.
 //!
-//! Each asks the scheduler on a copy of the live CIB before anything is changed, and takes its own
-//! temporary changes back when a later step fails.
+//! Each asks the scheduler on a copy of the live CIB before anything is changed, and rolls back its own
+//! temporary changes when a later step fails.
 
 pub mod awaited;
+pub mod cleanup;
 pub mod moving;
 pub mod relocate;
 pub mod remove;
@@ -27,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An operation with its request, to be tried, repeated, or written down as owed.
+/// An operation with its request, to be tried, repeated, or kept in the undo log.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Step {
     pub command: String,
@@ -63,8 +64,9 @@ pub async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
     Ok(Trial { old, new, reports: outcome.reports })
 }
 
-/// Refuses a change that the user's permissions or the ACLs do not allow.
+/// Refuses what applying the change would refuse, so that a command can fail before it stops anything.
 pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(), Stop> {
+    super::sbd::safety::check_timeout(ctx, old, new).await?;
     if ctx.user.is_superuser() {
         return Ok(());
     }
@@ -74,7 +76,7 @@ pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(), 
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 
-/// Runs an operation on the live CIB; it tells something only when it is refused.
+/// Runs an operation on the live CIB; it reports only a refusal.
 async fn change(ctx: &Ctx, step: &Step) -> Result<(), Stop> {
     for n in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, step).await?;

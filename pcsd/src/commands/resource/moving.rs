@@ -1,13 +1,16 @@
 //! `resource.move_autoclean`: away from a node and stay away, without a constraint left behind.
 
+use super::awaited::Expectation;
 use super::undo_log::UndoEntry;
 use super::{Step, Trial, attempt, effects, inside, nodes_of, touched_by};
 use crate::commands::cib::current;
 use crate::commands::live::ATTEMPTS_MAX;
+use crate::commands::preview::Scenario;
 use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::resource::moving::Request;
 use rhapsody_ops::table;
 use rhapsody_rest::resource::Move;
@@ -19,6 +22,8 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     let wait = Wait::seconds(params.wait_timeout);
     let id = &params.resource_id;
     let step = step(&params);
+    let wish = Wish::Moved { to: params.node.clone(), promoted: params.master };
+    let expectation = Expectation::of_resource(id, wish, &current(ctx).await?);
     let mut undo = None;
     for n in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, &step).await?;
@@ -30,26 +35,29 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     }
     ctx.info(messages::resource_move_constraint_created_for_now(id));
     let arrived = wait::idle(ctx, wait).await;
-    // Taken back in any case: it was for the moment only.
+    // The constraint is temporary, so it is removed after a failure too.
     if let Some(undo) = undo {
         undo.roll_back(ctx).await?;
     }
     ctx.info(messages::resource_move_constraint_removed(id));
     arrived?;
     wait::idle(ctx, wait).await?;
+    let unmet = expectation.unmet(ctx, wait).await?;
     let now = nodes_of(&current(ctx).await?, id, params.master);
-    if params.node.as_ref().is_some_and(|node| !now.contains(node)) || now.is_empty() {
-        return Err(ctx.stop(messages::resource_move_did_not_succeed(id, &now)));
+    if let Some(reason) = unmet {
+        return Err(
+            ctx.stop(messages::with_reason(messages::resource_move_did_not_succeed(id, &now), &reason))
+        );
     }
     ctx.info(messages::resource_running_on_nodes(id, &[("Started", now)]));
     Ok(())
 }
 
 /// The CIB with the temporary constraint, if the move would succeed.
-pub async fn preview(ctx: &Ctx, params: &Move) -> Done<Cib> {
-    let trial = attempt(ctx, &step(params)).await?;
-    check(ctx, params, &trial).await?;
-    Ok(trial.new)
+pub async fn preview(ctx: &Ctx, _: &Cib, params: Move) -> Done<Scenario> {
+    let trial = attempt(ctx, &step(&params)).await?;
+    check(ctx, &params, &trial).await?;
+    Ok(Scenario::of(trial.new))
 }
 
 fn step(params: &Move) -> Step {
@@ -57,7 +65,7 @@ fn step(params: &Move) -> Step {
     Step::new(table::RESOURCE_MOVE, &Request { resource_id, node, master: params.master, lifetime: None })
 }
 
-/// Would it go, and stay? The id of the constraint that is to be made.
+/// Refuses unless the resource would move and stay. Returns the id of the temporary constraint.
 async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Result<String, Stop> {
     let id = &params.resource_id;
     let now = nodes_of(&trial.old, id, params.master);

@@ -4,28 +4,62 @@
 use super::stopping::Kept;
 use super::{Step, attempt, nodes_of};
 use crate::commands::cib::current;
-use crate::commands::{Ctx, Done, Stop};
+use crate::commands::{Ctx, Done, Stop, conf, live};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::{cib_elements, table};
 use rhapsody_rest::resource::Removed;
+use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// As long as pcs waits for an idle cluster.
 const TIME: Duration = Duration::from_secs(60 * 60);
 
-/// For who removes them by a change of the whole configuration, as crm, `batch` and `apply` do.
+/// `cib.remove_elements`. With `FORCE`, nothing is stopped first.
+pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
+    let request = live::Request::parse(ctx, name, params)?;
+    if !request.dry_run && !conf::has_flag(&request.step.params, "FORCE") {
+        stop_first(ctx, &request.step).await?;
+    }
+    request.run(ctx).await
+}
+
+/// For a removal by a change of the whole configuration, as crm, `batch` and `apply` make it.
 pub async fn stop_these(ctx: &Ctx, removed: Removed) -> Done {
     // Whether all else that hangs on them may go is not the question.
     let request = cib_elements::Request { ids: removed.ids, force_flags: vec!["FORCE"].into() };
-    stop_first(ctx, &Step::new(table::CIB_REMOVE_ELEMENTS, &request)).await
+    stop(ctx, &Step::new(table::CIB_REMOVE_ELEMENTS, &request)).await.map(drop)
 }
 
-/// Stops what is to be removed and runs; refuses when it does not stop. The configuration stays as it is.
-pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Result<(), Stop> {
+/// Applies a whole configuration that removes these primitives.
+///
+/// Stopping takes time, and a change that arrives meanwhile must neither be undone nor cause a 412. So only the
+/// difference between `old` and `new` is applied.
+pub async fn stop_and_apply(ctx: &Ctx, removed: Removed, old: &Cib, new: &Cib) -> Done {
+    ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
+    ctx.reports.versions().required = None;
+    stop_these(ctx, removed).await?;
+    let request =
+        cib_push::Request { cib: new.to_xml(), diff_against: Some(old.to_xml()), ..Default::default() };
+    let push = table::CLUSTER_CIB_PUSH;
+    super::change(ctx, &Step { command: push.name.to_owned(), params: push.params(&request) }).await
+}
+
+/// Stops what a command will remove. `If-Match` is decided first: a 412 later would deny that anything has happened.
+pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Done {
+    if stop(ctx, removal).await? {
+        ctx.reports.versions().required = None;
+    }
+    Ok(())
+}
+
+/// Returns whether anything ran. Refuses if something does not stop. The configuration stays as it is.
+async fn stop(ctx: &Ctx, removal: &Step) -> Done<bool> {
     let trial = attempt(ctx, removal).await?;
+    ctx.reports.versions().check(&trial.old).map_err(|mismatch| ctx.stop(mismatch))?;
     let running: Vec<String> = tree::gone(&trial.old, &trial.new)
         .into_iter()
         .flat_map(|element| tree::primitives_in(&trial.old, element))
@@ -34,7 +68,7 @@ pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Result<(), Stop> {
         .filter(|id| !nodes_of(&trial.old, id, false).is_empty())
         .collect();
     if running.is_empty() {
-        return Ok(());
+        return Ok(false);
     }
     // Found out later, the refusal would have restarted all the others.
     let status = rhapsody_status::Status::new(&trial.old, rhapsody_host::unix_seconds() as i64);
@@ -47,7 +81,7 @@ pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Result<(), Stop> {
     let kept = Kept::new(all(&trial.old, &trial.new));
     let left = kept.stop(ctx, &running, TIME).await?;
     if left.is_empty() {
-        return Ok(());
+        return Ok(true);
     }
     // It is not removed, so nothing keeps it stopped any longer.
     kept.release(ctx).await?;
@@ -59,7 +93,7 @@ fn refuse(ctx: &Ctx, cib: &Cib, active: &BTreeSet<String>) -> Stop {
     ctx.fail(Report::error(messages::cannot_remove_resources_not_stopped(active, &nodes)).forceable("FORCE"))
 }
 
-/// These and all that is in them: a part may have been told to run.
+/// These and all that is in them: a member may have its own target role.
 fn all(old: &Cib, new: &Cib) -> Vec<String> {
     let whole = tree::gone(old, new);
     let parts = whole.iter().flat_map(|whole| tree::primitives_in(old, *whole));

@@ -1,13 +1,16 @@
 //! `resource.restart`: stop and start, everywhere or on one node, and leave the configuration as it was.
 
+use super::awaited::Expectation;
 use super::stopping::Kept;
 use super::undo_log::UndoEntry;
 use super::{Step, attempt, nodes_of};
 use crate::commands::cib::{self, current};
+use crate::commands::preview::Scenario;
 use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl};
+use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::resource::moving::Request;
 use rhapsody_ops::resource::{switch, tree};
 use rhapsody_ops::table;
@@ -17,16 +20,8 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 pub async fn run(ctx: &Ctx, params: Restart) -> Done {
-    let timeout = params.timeout.clone().unwrap_or(Value::Bool(true));
-    let wait =
-        Wait::parse(&timeout).ok_or_else(|| ctx.stop(messages::invalid_option_value_timeout(&timeout)))?;
     let cib = current(ctx).await?;
-    let id = whole(ctx, &cib, &params)?;
-    let before = nodes_of(&cib, &id, false);
-    let here = params.node.as_ref().is_none_or(|node| before.contains(node));
-    if before.is_empty() || !here {
-        return Err(ctx.stop(messages::resource_not_running(&id, params.node.as_deref())));
-    }
+    let (id, wait) = check(ctx, &cib, &params).await?;
     let left = match &params.node {
         None => stop_everywhere(ctx, &cib, &id, wait).await?,
         Some(node) => stop_on(ctx, &id, node, wait).await?,
@@ -35,12 +30,45 @@ pub async fn run(ctx: &Ctx, params: Restart) -> Done {
         return Err(ctx.stop(messages::resource_restart_error_not_stopped(&id, &left)));
     }
     wait::quietly(ctx, wait).await?;
-    let after = nodes_of(&current(ctx).await?, &id, false);
-    if after.is_empty() || params.node.as_ref().is_some_and(|node| !after.contains(node)) {
-        return Err(ctx.stop(messages::resource_restart_error_not_started(&id)));
+    let wish = params.node.map_or(Wish::Any, |node| Wish::Moved { to: Some(node), promoted: false });
+    if let Some(reason) = Expectation::of_restart(&id, wish, &cib).unmet(ctx, wait).await? {
+        return Err(
+            ctx.stop(messages::with_reason(messages::resource_restart_error_not_started(&id), &reason))
+        );
     }
     ctx.info(messages::resource_restarted(&id));
     Ok(())
+}
+
+pub async fn preview(ctx: &Ctx, old: &Cib, params: Restart) -> Done<Scenario> {
+    let (id, _) = check(ctx, old, &params).await?;
+    Ok(match &params.node {
+        Some(node) => Scenario::of(attempt(ctx, &ban(&id, node)).await?.new),
+        None => Scenario { restarted: Some(id), ..Scenario::of(old.clone()) },
+    })
+}
+
+/// The resource to restart, and the timeout.
+async fn check(ctx: &Ctx, cib: &Cib, params: &Restart) -> Done<(String, Wait)> {
+    let timeout = params.timeout.clone().unwrap_or(Value::Bool(true));
+    let wait =
+        Wait::parse(&timeout).ok_or_else(|| ctx.stop(messages::invalid_option_value_timeout(&timeout)))?;
+    let id = whole(ctx, cib, params)?;
+    let nodes = nodes_of(cib, &id, false);
+    if !params.node.as_ref().map_or(!nodes.is_empty(), |node| nodes.contains(node)) {
+        return Err(ctx.stop(messages::resource_not_running(&id, params.node.as_deref())));
+    }
+    if params.node.is_none() && acl::concern(&cib::whole(ctx).await?, &ctx.user.name) {
+        // The core sees no change to check against the ACLs, so the user needs the right to disable it.
+        let disable = switch::Request { resource_or_tag_ids: vec![id.clone()], ..Default::default() };
+        attempt(ctx, &Step::new(table::RESOURCE_DISABLE, &disable)).await?;
+    }
+    Ok((id, wait))
+}
+
+fn ban(id: &str, node: &str) -> Step {
+    let request = Request { resource_id: id.to_owned(), node: Some(node.to_owned()), ..Request::default() };
+    Step::new(table::RESOURCE_BAN, &request)
 }
 
 /// The resource that can be restarted as a whole: a member of a clone or bundle stands for that.
@@ -65,13 +93,8 @@ fn whole(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop> {
     Ok(id.clone())
 }
 
-/// Where it is still active after that.
+/// Returns the nodes where it is still active.
 async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
-    if acl::concern(&cib::whole(ctx).await?, &ctx.user.name) {
-        // The core sees no change to judge: he may if he might disable it.
-        let disable = switch::Request { resource_or_tag_ids: vec![id.to_owned()], ..Default::default() };
-        attempt(ctx, &Step::new(table::RESOURCE_DISABLE, &disable)).await?;
-    }
     let inner: Vec<String> = tree::find(cib, id)
         .into_iter()
         .flat_map(|resource| tree::primitives_in(cib, resource))
@@ -85,11 +108,9 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<B
     if left?.is_empty() { Ok(BTreeSet::new()) } else { Ok(nodes_of(&current(ctx).await?, id, false)) }
 }
 
-/// By a ban that is taken back, whatever comes of it.
+/// Stops one instance by a ban, which is always rolled back.
 async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
-    let ban = Request { resource_id: id.to_owned(), node: Some(node.to_owned()), ..Request::default() };
-    let (step, name) = (Step::new(table::RESOURCE_BAN, &ban), format!("cli-ban-{id}-on-{node}"));
-    let undo = UndoEntry::by(ctx, &step, &name).await?;
+    let undo = UndoEntry::by(ctx, &ban(id, node), &format!("cli-ban-{id}-on-{node}")).await?;
     let stopped = wait::quietly(ctx, wait).await;
     let left = current(ctx).await.map(|cib| nodes_of(&cib, id, false));
     undo.roll_back(ctx).await?;

@@ -1,15 +1,13 @@
 //! `resource.disable_safe`, `resource.disable_simulate`: disable only what nothing else needs.
 
-use super::awaited::Awaited;
+use super::awaited::Expectation;
 use super::{Step, Trial, attempt, inside, touched_by};
 use crate::commands::live::{ATTEMPTS_MAX, apply};
-use crate::commands::wait;
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
 use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::table;
 use rhapsody_rest::resource::{Disable, Simulated};
-use rhapsody_rest::wait::Wait;
 
 /// What disabling would do.
 struct Look {
@@ -44,15 +42,10 @@ pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
                 ctx.stop(messages::resource_disable_affects_other_resources(disabled, &others, &text))
             );
         }
-        let step = step(&params);
-        let awaited = Awaited::of(&step.command, &step.params, &trial.old, &trial.new);
+        let expectation = Expectation::of_command(&step(&params), &trial.old, &trial.new);
         if apply(ctx, &trial.old, trial.new, false, n < ATTEMPTS_MAX).await? {
             trial.reports.into_iter().for_each(|report| ctx.report(report));
-            if params.wait != Wait::No {
-                wait::idle(ctx, params.wait).await?;
-                awaited.tell(ctx).await?;
-            }
-            break;
+            return expectation.wait(ctx, params.wait).await;
         }
     }
     Ok(())

@@ -6,7 +6,6 @@ mod resources;
 use super::v0_command::context;
 use crate::commands::cib;
 use crate::http::{Call, Reply};
-use crate::permissions::{Access, Permission};
 use crate::{cluster_files, daemons, host_info};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
@@ -28,7 +27,7 @@ pub async fn status(call: Call) -> Reply {
     if form.get("brief").is_some() {
         return Reply::v0(&json!({"node": node}));
     }
-    let _permit = app.request_limits.acquire(&call.user, &call.path, Access::Needs(Permission::Read)).await;
+    let _permit = app.request_limits.acquire(&call.user, &rhapsody_rest::declared::STATUS).await;
     let cib = cib::current(&context(&call)).await.unwrap_or_else(|_| Cib::empty());
     let with_operations = form.get("operations") == Some("1");
     let built = tokio::task::spawn_blocking(move || {

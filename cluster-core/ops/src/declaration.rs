@@ -1,0 +1,138 @@
+//! The declaration of a command: everything that a front end needs to know about it besides its types.
+//!
+//! All tables are written with [`commands!`](crate::commands). Code that treats some commands differently reads a
+//! field of their [`Declaration`], and never compares names.
+
+use crate::call::Signature;
+
+/// What a command changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Effect {
+    /// Nothing, so it is cancelled when its client disconnects.
+    Read,
+    /// The CIB, in one change. Implies `audited` and `preview`.
+    Cib,
+    /// corosync.conf. Implies `audited` and `alone`.
+    Conf,
+    /// Hosts, services or the state of the running cluster. Implies `audited`.
+    Action,
+    /// Depends on the request, which comes from another node or from a low-level tool.
+    Internal,
+}
+
+/// What a command waits for before it answers. The CLI shows the matching progress.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Waits {
+    /// For an idle cluster, if the request has `wait`.
+    OnRequest,
+    /// For an idle cluster, or for an action of the cluster.
+    Idle,
+    Start,
+    /// For the cluster to start, if the request has `wait`.
+    StartOnRequest,
+    Stop,
+    FencingTest,
+}
+
+/// Generates [`Declaration`], with a method for each flag.
+macro_rules! declaration {
+    ($($(#[$doc:meta])* $flag:ident,)*) => {
+        #[derive(Clone, Copy)]
+        #[non_exhaustive]
+        pub struct Declaration {
+            pub signature: Signature,
+            pub effect: Effect,
+            pub waits: Waits,
+            /// The fields of the request, at any depth, that are hidden when the request is shown again.
+            pub secret: &'static [&'static str],
+            $($(#[$doc])* pub $flag: bool,)*
+        }
+
+        impl Declaration {
+            const fn without_flags(signature: Signature, effect: Effect) -> Declaration {
+                Declaration { signature, effect, waits: Waits::OnRequest, secret: &[], $($flag: false),* }
+            }
+
+            $(pub const fn $flag(self) -> Declaration {
+                Declaration { $flag: true, ..self }
+            })*
+        }
+    };
+}
+
+declaration! {
+    /// It has a dry run. pcsd does not compile without the function for it.
+    preview,
+    /// Each call is written to the audit log.
+    audited,
+    /// It changes what all nodes share, so it holds the cluster lock.
+    alone,
+    /// It may create an object, which `/v1` answers with 201.
+    creates,
+    /// The request is a whole configuration. A wait checks the resources that it adds or changes.
+    replaces_cib,
+    /// The answer is a configuration that may be applied again, so the reports list what is hidden in it.
+    exports,
+    /// A read that runs agents, as root, for their metadata.
+    runs_agents,
+    /// The answer is an agent or a list of agents.
+    describes_agents,
+    /// A read that serves another request of the same user, and must not queue behind it.
+    nested,
+    /// Only the CLI runs it, on a file.
+    file_only,
+}
+
+impl Declaration {
+    pub const fn new(signature: Signature, effect: Effect) -> Declaration {
+        let plain = Declaration::without_flags(signature, effect);
+        match effect {
+            Effect::Read | Effect::Internal => plain,
+            Effect::Cib => plain.audited().preview(),
+            Effect::Conf => plain.audited().alone(),
+            Effect::Action => plain.audited(),
+        }
+    }
+
+    pub const fn waits(self, waits: Waits) -> Declaration {
+        Declaration { waits, ..self }
+    }
+
+    pub const fn secret(self, secret: &'static [&'static str]) -> Declaration {
+        Declaration { secret, ..self }
+    }
+
+    pub const fn name(&self) -> &'static str {
+        self.signature.name
+    }
+}
+
+/// Declares commands. The header names the list of their schemas, and the module that gets a [`Declaration`] for
+/// each, with the list `ALL`. A row is
+///
+/// ```text
+/// CONSTANT "name in the API" Permission: Request => Answer { effect: Action, waits: Idle, preview };
+/// ```
+///
+/// `effect` comes first and has no default. The rest are methods of [`Declaration`].
+#[macro_export]
+macro_rules! commands {
+    ($schemas:ident, $visibility:vis mod $module:ident;
+     $($id:ident $name:literal $permission:ident: $request:ty => $answer:ty
+        { effect: $effect:ident $(, $key:ident $(: $value:expr)?)* };)*) => {
+        $(pub const $id: $crate::Call<$request, $answer> = $crate::Call::new($name);)*
+        pub static $schemas: &[$crate::Schemas] = &[$($crate::Schemas::of($id)),*];
+        $visibility mod $module {
+            #[allow(unused_imports)]
+            use $crate::Waits::*;
+            use $crate::{Declaration, Effect, Permission, Signature};
+
+            $(pub const $id: Declaration =
+                Declaration::new(Signature::of(super::$id, Permission::$permission), Effect::$effect)
+                    $(.$key($($value)?))*;)*
+            #[allow(dead_code)]
+            pub const ALL: &[Declaration] = &[$($id),*];
+        }
+    };
+}

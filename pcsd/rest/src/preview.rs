@@ -1,0 +1,23 @@
+//! The dry run of a command.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Request {
+    /// The name of a command that has a dry run.
+    pub command: String,
+    /// Its request.
+    #[serde(default)]
+    pub params: Map<String, Value>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Preview {
+    /// The change of the configuration, as lines that begin with `+`, `-` or a space.
+    pub diff: Vec<String>,
+    /// What the cluster would do, such as `Move vip ( n1 -> n2 )`.
+    pub actions: Vec<String>,
+}

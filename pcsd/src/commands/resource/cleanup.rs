@@ -1,0 +1,100 @@
+//! `resource cleanup` and `resource refresh`.
+
+use crate::commands::cluster::{check_acls, refused};
+use crate::commands::preview::Scenario;
+use crate::commands::{Ctx, Done};
+use rhapsody_api::messages;
+use rhapsody_cib::{Cib, Element, duration};
+use rhapsody_engine::Scope;
+use rhapsody_ops::objects::Kind;
+use rhapsody_ops::resource::tree;
+use rhapsody_rest::resource::{Cleaned, Cleanup, Refresh};
+
+pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
+    let interval_ms = interval_ms(ctx, &params)?;
+    let Cleanup { resource, node, operation, strict, .. } = params;
+    check_acls(ctx).await?;
+    let done = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
+    ctx.app
+        .engine()
+        .cleanup(Scope { resource, node, strict }, operation, interval_ms)
+        .await
+        .map_err(|error| refused(ctx, &error))?;
+    let text = Cleaned { text: done.message.clone() };
+    ctx.info(done);
+    Ok(text)
+}
+
+/// The nodes that a cleanup reaches; empty if it reaches all.
+async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
+    if let Some(node) = node {
+        return vec![node.to_owned()];
+    }
+    let Ok(known) = ctx.app.engine().members().await else { return Vec::new() };
+    let is_whole = known.members.iter().all(|member| member.online);
+    let online = known.members.into_iter().filter(|member| member.online && !is_whole);
+    online.map(|member| member.name).collect()
+}
+
+pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
+    let Refresh { resource, node, strict } = params;
+    check_acls(ctx).await?;
+    let done = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
+    ctx.app.engine().refresh(Scope { resource, node, strict }).await.map_err(|error| refused(ctx, &error))?;
+    let text = Cleaned { text: done.message.clone() };
+    ctx.info(done);
+    Ok(text)
+}
+
+pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
+    let interval_ms = interval_ms(ctx, &params)?;
+    if let Some(id) = params.resource.as_deref().filter(|id| tree::find(old, id).is_none()) {
+        return Err(ctx.stop(Kind::Resource.not_found(id)));
+    }
+    if let Some(node) = params.node.as_deref().filter(|node| old.node_state(node).is_none()) {
+        return Err(ctx.stop(messages::node_not_found(node)));
+    }
+    check_acls(ctx).await?;
+    let mut new = old.clone();
+    forget_failures(&mut new, &params, interval_ms);
+    Ok(Scenario::of(new))
+}
+
+fn interval_ms(ctx: &Ctx, params: &Cleanup) -> Done<Option<u64>> {
+    let parse = |text| {
+        duration::parse_ms(text).ok_or_else(|| ctx.stop(messages::invalid_option_value_interval(text)))
+    };
+    params.interval.as_deref().map(parse).transpose()
+}
+
+/// Removes the fail counts and failure records that a cleanup covers.
+fn forget_failures(cib: &mut Cib, cleanup: &Cleanup, interval_ms: Option<u64>) {
+    let named = cleanup.resource.as_deref().and_then(|id| tree::find(cib, id));
+    let covered = named.map(|resource| if cleanup.strict { resource } else { tree::top(cib, resource) });
+    let primitives =
+        covered.map_or_else(|| tree::primitives(cib), |resource| tree::primitives_in(cib, resource));
+    let ids: Vec<String> = primitives.into_iter().map(|primitive| tree::id(cib, primitive)).collect();
+    let is_failure = |element: &Element| {
+        let count = || {
+            let (rest, interval) =
+                cib.attr(*element, "name")?.strip_prefix("fail-count-")?.rsplit_once('_')?;
+            Some((rest.split_once('#')?, interval))
+        };
+        let record = || {
+            let instance = cib.attr(*element, "id")?.strip_suffix("_last_failure_0")?;
+            Some((
+                (instance, cib.attr(*element, "operation")?),
+                cib.attr(*element, "interval").unwrap_or("0"),
+            ))
+        };
+        count().or_else(record).is_some_and(|((instance, operation), interval)| {
+            ids.iter().any(|id| instance.split(':').next() == Some(id))
+                && cleanup.operation.as_deref().is_none_or(|wanted| wanted == operation)
+                && interval_ms.is_none_or(|wanted| interval.parse() == Ok(wanted))
+        })
+    };
+    let within = cleanup.node.as_deref().map_or(cib.status(), |node| cib.node_state(node));
+    let failures: Vec<_> =
+        within.into_iter().flat_map(|state| cib.descendants(state)).filter(is_failure).collect();
+    failures.into_iter().for_each(|failure| cib.remove(failure));
+}
