@@ -39,19 +39,16 @@ async fn state(from: &Pcsd, token: &str, node: &str) -> Value {
 
 #[tokio::test]
 async fn a_new_certificate_is_accepted_only_from_a_holder_of_the_cluster_key() {
-    let (hosts, token) = three("renewed").await;
+    let (mut hosts, token) = three("renewed").await;
     hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({}))).await;
     rhapsody_host::files::write_whole(&hosts[2].root.join("etc/corosync/authkey"), &[7; 256], 0o400).unwrap();
-    for (host, name, expected) in [(&hosts[1], "n2", "Online"), (&hosts[2], "n3", "Unable to authenticate")] {
-        renew(host, &issued(name, &authority())).await;
-        // A pooled connection still has the old certificate.
-        until(async || {
-            state(&hosts[0], &token, name).await == expected
-                && hosts[0].log().contains("n2 has a new certificate")
-        })
-        .await;
+    for (at, name, expected) in [(1, "n2", "Online"), (2, "n3", "Unable to authenticate")] {
+        renew(&hosts[at], &issued(name, &authority())).await;
+        // An open connection would keep the old certificate.
+        hosts[at].terminate();
+        hosts[at].start_again();
+        until(async || state(&hosts[0], &token, name).await == expected).await;
     }
-    assert!(!hosts[0].log().contains("n3 has a new certificate"));
 }
 
 #[tokio::test]

@@ -134,6 +134,39 @@ def other_actions(page: Page, lab: Lab) -> None:
         assert re.search(expected, text), f"{dialog}: {text}"
 
 
+def settings(page: Page, lab: Lab) -> None:
+    page.goto("/ui/settings")
+    press(page, "Edit properties")
+    page.get_by_label("no-quorum-policy").select_option("stop")
+    audit(page)
+    lab.shell("rhapsody property set batch-limit=7", "n2")
+    expect(page.locator("#properties")).to_contain_text("batch-limit")
+    press(page, "Review")
+    confirm(page, "Save")
+    expect(page.locator("#properties")).to_contain_text(re.compile("batch-limit.*7.*no-quorum-policy.*stop"))
+    press(page, "Add fencing level")
+    page.get_by_label("Target", exact=True).fill("n3")
+    page.get_by_label("Level", exact=True).select_option("1")
+    page.get_by_label("Devices").fill("power")
+    press(page, "Review")
+    confirm(page, "Create")
+    expect(page.locator("#levels tbody")).to_contain_text("n31power")
+    audit(page)
+    press(page, "Delete")
+    confirm(page, "Delete", "fl-n3-1")
+    expect(page.locator("#levels")).to_contain_text("No fencing levels")
+
+
+def stop_and_start_a_node(page: Page, lab: Lab) -> None:
+    page.goto("/ui/node?id=n2")
+    press(page, "Stop node")
+    confirm(page, "Stop", "n2")
+    press(page, "Start node")
+    confirm(page, "Start")
+    expect(page.locator(".heading .badge")).to_have_text("Online")
+    lab.shell("rhapsody status wait")
+
+
 def tokens(page: Page, _: Lab) -> None:
     page.goto("/ui/tokens")
     press(page, "Add token")
@@ -237,6 +270,8 @@ STEPS = [
     move_by_keyboard,
     outdated_preview,
     other_actions,
+    settings,
+    stop_and_start_a_node,
     tokens,
     access,
     crash_and_timeline,

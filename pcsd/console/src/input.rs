@@ -22,6 +22,11 @@ impl Input {
         self.get(name).filter(|value| !value.is_empty())
     }
 
+    pub(crate) fn filter(&self, keep: impl Fn(&str, &str) -> bool) -> Input {
+        let kept = self.iter().filter(|(name, value)| keep(name, value));
+        Input(kept.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }

@@ -51,6 +51,7 @@ pub fn frame(context: &Context, section: &str, title: &str, content: Markup) -> 
         ("Overview", "/"),
         ("Resources", "/ui/resources"),
         ("Constraints", "/ui/constraints"),
+        ("Settings", "/ui/settings"),
         ("History", "/ui/failovers"),
     ];
     sections.extend(session.may_manage_tokens.then_some(("Tokens", "/ui/tokens")));

@@ -11,6 +11,7 @@ mod context;
 mod dialogs;
 mod input;
 mod layout;
+mod levels;
 mod pages;
 mod problems;
 mod state;

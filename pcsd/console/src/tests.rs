@@ -147,18 +147,52 @@ fn an_edit_keeps_the_rest_of_the_object() {
     assert_eq!(console.spec(Kind::Resource, "web"), Some(expected));
 }
 
+/// The hidden field with the values that a form was opened with.
+fn fingerprint(form: &str) -> String {
+    let value = form.split(r#"name="fingerprint" value=""#).nth(1).unwrap().split('"').next().unwrap();
+    crate::input::encode(&[("fingerprint", &value.replace("&amp;", "&"))])
+}
+
 #[test]
-fn a_concurrent_edit_is_pointed_out() {
+fn a_form_keeps_a_concurrent_edit_and_asks_before_it_replaces_one() {
+    for (dialog, kind, id, [first, second], group) in [
+        ("resource", Kind::Resource, "web", ["resource-stickiness", "migration-threshold"], "meta"),
+        ("properties", Kind::Properties, "", ["batch-limit", "migration-limit"], "properties"),
+    ] {
+        let console = Console::new();
+        let save = |values: [&str; 2], opened: &str| {
+            let fields = format!("{group}.{first}={}&{group}.{second}={}", values[0], values[1]);
+            console.request(dialog, &format!("id={id}&{fields}&{opened}&step=apply"))
+        };
+        let saved = || {
+            let spec = console.spec(kind, id).unwrap();
+            [first, second].map(|name| spec.get(group).unwrap_or(&spec)[name].as_str().unwrap().to_owned())
+        };
+        assert_eq!(save(["1", "1"], "").status, 200);
+        let opened = fingerprint(&console.request(dialog, &format!("id={id}")).html);
+        save(["2", "1"], "");
+        assert_eq!(save(["1", "3"], &opened).status, 200);
+        assert_eq!(saved(), ["2", "3"]);
+
+        let conflict = save(["4", "3"], &opened);
+        assert!(conflict.status == 422 && conflict.html.contains("changed this to '2'"), "{}", conflict.html);
+        assert_eq!(saved(), ["2", "3"]);
+        save(["4", "3"], &fingerprint(&conflict.html));
+        assert_eq!(saved(), ["4", "3"]);
+    }
+}
+
+#[test]
+fn fencing_levels_are_added_listed_and_deleted() {
     let console = Console::new();
-    let form = console.request("constraint", "id=home").html;
-    let fingerprint = form.split(r#"name="fingerprint" value=""#).nth(1).unwrap().split('"').next().unwrap();
-    let is_warned = || {
-        console
-            .request("constraint", &format!("id=home&step=review&fingerprint={fingerprint}"))
-            .html
-            .contains("Somebody changed")
-    };
-    assert!(!is_warned());
-    console.request("constraint", "id=home&score=7&step=apply");
-    assert!(is_warned());
+    let fields =
+        "target=rack%3D1&target_type=a+node+attribute,+as+name%3Dvalue&level=2&devices=a%0Ab&step=apply";
+    let refused = console.request("level", fields);
+    assert!(refused.status == 422 && refused.html.contains("Override these errors"), "{}", refused.html);
+    assert_eq!(console.request("level", &format!("{fields}&force=on")).status, 200);
+    let is_listed =
+        || console.request("/ui/settings", "").html.contains("<td>nodes with rack=1</td><td>2</td>");
+    assert!(is_listed());
+    assert_eq!(console.request("delete-level", "id=fl-rack-2&confirm=fl-rack-2&step=apply").status, 200);
+    assert!(!is_listed());
 }

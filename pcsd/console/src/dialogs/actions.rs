@@ -1,12 +1,18 @@
 //! The dialogs that run one command on a resource, a node or the cluster.
 
 use super::field::Field;
-use super::form::Form;
+use super::form::{Form, force_flags};
 use crate::{Context, Error, Input};
-use rhapsody_ops::table as ops;
+use rhapsody_ops::cluster::cib_push;
+use rhapsody_ops::node::standby::{MaintenanceList, StandbyList};
+use rhapsody_ops::resource::{moving, switch, unclone};
+use rhapsody_ops::{cib_elements, property, table as ops};
 use rhapsody_rest as rest;
+use rhapsody_rest::cluster::Where;
+use rhapsody_rest::fencing::{Confirm, Fence};
 use rhapsody_rest::files::CheckpointOf;
-use serde_json::json;
+use rhapsody_rest::resource::{Cleanup, Move, Restart};
+use rhapsody_rest::tokens::{Create, Revoke, Scope};
 
 pub fn form(context: &Context, name: &str, input: &Input) -> Result<Form, Error> {
     let id = input.text("id");
@@ -14,60 +20,78 @@ pub fn form(context: &Context, name: &str, input: &Input) -> Result<Form, Error>
         "move" => move_resource(context, id, input),
         "restore" => restore(context, id),
         "token" => Ok(token(input)),
-        "revoke-token" => Ok(named("Revoke", id, rest::TOKEN_REVOKE, json!({"name": id}))
+        "revoke-token" => Ok(named("Revoke", id, rest::TOKEN_REVOKE, &Revoke { name: id.to_owned() })
             .note("Programs that use this token lose their access on every node.")
             .without_dry_run()
             .destructive()),
         _ => on_resource(name, id, input)
-            .or_else(|| on_node(name, id))
+            .or_else(|| on_node(name, id, input))
             .or_else(|| on_cluster(name))
             .ok_or_else(|| Error::not_found("action", name)),
     }
 }
 
-fn named<R, T>(verb: &'static str, id: &str, call: rest::Call<R, T>, params: serde_json::Value) -> Form {
-    Form::new(format!("{verb} {id}"), verb, call, params)
+fn named<R: serde::Serialize, T>(verb: &'static str, id: &str, call: rest::Call<R, T>, request: &R) -> Form {
+    Form::new(format!("{verb} {id}"), verb, call, request)
 }
 
 fn on_resource(name: &str, id: &str, input: &Input) -> Option<Form> {
-    let ids = json!({"resource_or_tag_ids": [id]});
+    let (resource_id, ids) = (id.to_owned(), vec![id.to_owned()]);
+    let switch = switch::Request { resource_or_tag_ids: ids.clone(), ..Default::default() };
+    let manage = switch::ManageRequest { resource_or_tag_ids: ids.clone(), with_monitor: false };
     Some(match name {
-        "enable" => named("Enable", id, ops::RESOURCE_ENABLE, ids),
-        "disable" => named("Disable", id, ops::RESOURCE_DISABLE, ids),
-        "manage" => named("Manage", id, ops::RESOURCE_MANAGE, ids),
-        "unmanage" => named("Unmanage", id, ops::RESOURCE_UNMANAGE, ids)
+        "enable" => named("Enable", id, ops::RESOURCE_ENABLE, &switch),
+        "disable" => named("Disable", id, ops::RESOURCE_DISABLE, &switch),
+        "manage" => named("Manage", id, ops::RESOURCE_MANAGE, &manage),
+        "unmanage" => named("Unmanage", id, ops::RESOURCE_UNMANAGE, &manage)
             .note("The cluster will not start, stop or recover it."),
-        "restart" => named("Restart", id, rest::RESOURCE_RESTART, json!({"resource_id": id})),
+        "restart" => {
+            named("Restart", id, rest::RESOURCE_RESTART, &Restart { resource_id, ..Default::default() })
+        }
         "cleanup" => {
             let (resource, node) = (input.non_empty("id"), input.non_empty("node"));
             let scope = format!("{} on {}", resource.unwrap_or("all resources"), node.unwrap_or("all nodes"));
-            named("Clean up", &scope, rest::RESOURCE_CLEANUP, json!({"resource": resource, "node": node}))
-                .note("The cluster forgets the failures and checks the state again.")
+            let (resource, node) = (resource.map(str::to_owned), node.map(str::to_owned));
+            named(
+                "Clean up",
+                &scope,
+                rest::RESOURCE_CLEANUP,
+                &Cleanup { resource, node, ..Default::default() },
+            )
+            .note("The cluster forgets the failures and checks the state again.")
         }
-        "ungroup" => named("Ungroup", id, ops::RESOURCE_UNGROUP, json!({"group_id": id}))
-            .note("The group is deleted, with its constraints and meta attributes. Its members stay.")
-            .destructive(),
-        "unclone" => named("Unclone", id, ops::RESOURCE_UNCLONE, json!({"resource_id": id}))
+        "ungroup" => {
+            let request = unclone::UngroupRequest { group_id: resource_id, resource_ids: Vec::new() };
+            named("Ungroup", id, ops::RESOURCE_UNGROUP, &request)
+                .note("The group is deleted, with its constraints and meta attributes. Its members stay.")
+                .destructive()
+        }
+        "unclone" => named("Unclone", id, ops::RESOURCE_UNCLONE, &unclone::Request { resource_id })
             .note("The clone is deleted, with its constraints and meta attributes. Its resource stays.")
             .destructive(),
-        "delete" => named("Delete", id, ops::CIB_REMOVE_ELEMENTS, json!({"ids": [id]}))
-            .note("Everything that it contains, and every reference to it, is deleted too.")
-            .destructive(),
+        "delete" => {
+            let request = cib_elements::Request { ids, ..Default::default() };
+            named("Delete", id, ops::CIB_REMOVE_ELEMENTS, &request)
+                .note("Everything that it contains, and every reference to it, is deleted too.")
+                .destructive()
+        }
         _ => return None,
     })
 }
 
-fn on_node(name: &str, node: &str) -> Option<Form> {
-    let standby = |title, verb, on: bool| {
-        Form::new(title, verb, ops::NODE_STANDBY_UNSTANDBY_LIST, json!({"node_names": [node], "standby": on}))
-    };
-    let maintenance = |title, verb, on: bool| {
+fn on_node(name: &str, node: &str, input: &Input) -> Option<Form> {
+    let nodes = || vec![node.to_owned()];
+    let standby = |title, verb, standby| {
         Form::new(
             title,
             verb,
-            ops::NODE_MAINTENANCE_UNMAINTENANCE_LIST,
-            json!({"node_names": [node], "maintenance": on}),
+            ops::NODE_STANDBY_UNSTANDBY_LIST,
+            &StandbyList { standby, node_names: nodes() },
         )
+    };
+    let maintenance = |title, verb, maintenance| {
+        let request = MaintenanceList { maintenance, node_names: nodes() };
+        Form::new(title, verb, ops::NODE_MAINTENANCE_UNMAINTENANCE_LIST, &request)
     };
     Some(match name {
         "standby" => standby(format!("Put {node} in standby"), "Put in standby", true),
@@ -76,21 +100,29 @@ fn on_node(name: &str, node: &str) -> Option<Form> {
             maintenance(format!("Put {node} in maintenance"), "Start maintenance", true).note(MAINTENANCE)
         }
         "end-maintenance" => maintenance(format!("End maintenance of {node}"), "End maintenance", false),
-        "fence" => named("Fence", node, rest::STONITH_FENCE, json!({"node": node}))
+        "fence" => named("Fence", node, rest::STONITH_FENCE, &Fence { node: node.to_owned(), action: None })
             .note("The node is cut off at once. Its resources are not stopped first.")
             .destructive(),
-        "confirm-off" => Form::new(
-            format!("Confirm that {node} is off"),
-            "Confirm",
-            rest::STONITH_CONFIRM,
-            json!({"node": node}),
-        )
-        .note("Its resources will start elsewhere. If the node still runs, this can corrupt shared data.")
-        .without_dry_run()
-        .destructive(),
-        "start-node" => named("Start", node, rest::CLUSTER_START, json!({"nodes": [node]}))
-            .note("The node joins the cluster, and resources may move to it. Its machine must be on.")
-            .without_dry_run(),
+        "confirm-off" => {
+            let request = Confirm { node: node.to_owned(), ..Default::default() };
+            Form::new(format!("Confirm that {node} is off"), "Confirm", rest::STONITH_CONFIRM, &request)
+                .note("Its resources will start elsewhere. If the node still runs, this can corrupt shared data.")
+                .without_dry_run()
+                .destructive()
+        }
+        "start-node" => {
+            named("Start", node, rest::CLUSTER_START, &Where { nodes: nodes(), ..Default::default() })
+                .note("The node joins the cluster, and resources may move to it. Its machine must be on.")
+                .without_dry_run()
+        }
+        "stop-node" => {
+            let request = Where { nodes: nodes(), force_flags: force_flags(input), ..Default::default() };
+            named("Stop", node, rest::CLUSTER_STOP, &request)
+                .note("Its resources stop or move, and the node leaves the cluster. Its machine stays on.")
+                .without_dry_run()
+                .forceable()
+                .destructive()
+        }
         _ => return None,
     })
 }
@@ -98,13 +130,10 @@ fn on_node(name: &str, node: &str) -> Option<Form> {
 const MAINTENANCE: &str = "Resources keep running, but are not monitored or recovered.";
 
 fn on_cluster(name: &str) -> Option<Form> {
-    let set = |verb: &'static str, property: &str, value: &str| {
-        Form::new(
-            verb.to_owned(),
-            verb,
-            ops::CLUSTER_PROPERTY_SET_PROPERTIES,
-            json!({"cluster_properties": {property: value}}),
-        )
+    let set = |verb: &'static str, name: &str, value: &str| {
+        let cluster_properties = [(name.to_owned(), value.to_owned())].into();
+        let request = property::set::Request { cluster_properties, ..Default::default() };
+        Form::new(verb.to_owned(), verb, ops::CLUSTER_PROPERTY_SET_PROPERTIES, &request)
     };
     Some(match name {
         "cluster-maintenance" => set("Start maintenance mode", "maintenance-mode", "true").note(MAINTENANCE),
@@ -125,7 +154,7 @@ fn move_resource(context: &Context, id: &str, input: &Input) -> Result<Form, Err
         .iter()
         .filter(|node| node.online && !node.standby && !node.maintenance && !is_current(&node.name));
     let targets: Vec<&str> = targets.map(|node| node.name.as_str()).collect();
-    let params = json!({"resource_id": id, "node": input.non_empty("node"), "master": promoted});
+    let (resource_id, node) = (id.to_owned(), input.non_empty("node").map(str::to_owned));
     let fields = vec![
         Field::new("node", "To node", "").select(&targets).default_is("the best other node"),
         Field::new("pin", "Afterwards", "Without a constraint or stickiness, the scores may move it back.")
@@ -134,9 +163,13 @@ fn move_resource(context: &Context, id: &str, input: &Input) -> Result<Form, Err
     ];
     let form = match input.non_empty("pin") {
         Some(_) => {
-            named("Move", id, ops::RESOURCE_MOVE, params).note("The constraint stays until you delete it.")
+            let request = moving::Request { resource_id, node, master: promoted, lifetime: None };
+            named("Move", id, ops::RESOURCE_MOVE, &request).note("The constraint stays until you delete it.")
         }
-        None => named("Move", id, rest::RESOURCE_MOVE_AUTOCLEAN, params),
+        None => {
+            let request = Move { resource_id, node, master: promoted, ..Default::default() };
+            named("Move", id, rest::RESOURCE_MOVE_AUTOCLEAN, &request)
+        }
     };
     Ok(Form { fields, ..form })
 }
@@ -144,8 +177,8 @@ fn move_resource(context: &Context, id: &str, input: &Input) -> Result<Form, Err
 fn restore(context: &Context, id: &str) -> Result<Form, Error> {
     let number = id.parse().map_err(|_| Error::not_found("checkpoint", id))?;
     let cib = context.query(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
-    let params = json!({"cib": cib, "scope": "configuration"});
-    Ok(named("Restore", &format!("checkpoint {id}"), ops::CLUSTER_CIB_PUSH, params)
+    let request = cib_push::Request { cib, scope: Some("configuration".to_owned()), ..Default::default() };
+    Ok(named("Restore", &format!("checkpoint {id}"), ops::CLUSTER_CIB_PUSH, &request)
         .note("Every later change to the configuration is undone.")
         .destructive())
 }
@@ -161,7 +194,12 @@ fn token(input: &Input) -> Form {
             ..Field::new("expires", "Lifetime", "Such as 12h or 30d.").required()
         },
     ];
-    let params = fields.iter().map(|field| (field.name.clone(), field.value(input))).collect();
-    let form = Form::new("Add token".to_owned(), "Create", rest::TOKEN_CREATE, params);
+    let [name, scope, expires] = [0, 1, 2].map(|at| fields[at].value(input).to_owned());
+    let scope = Scope::parse(&scope);
+    let request = Create { name, scope: scope.unwrap_or_default(), expires: Some(expires) };
+    let mut form = Form::new("Add token".to_owned(), "Create", rest::TOKEN_CREATE, &request);
+    if scope.is_none() {
+        form.errors.add("scope", "This must be read, write or full.".to_owned());
+    }
     Form { fields, ..form.note("The token will be valid on every node.").without_dry_run() }
 }

@@ -1,10 +1,13 @@
 //! The description of a dialog, and the assignment of errors to its fields.
 
+use super::baseline;
 use super::field::Field;
 use crate::Input;
 use maud::Markup;
 use rhapsody_api::Report;
 use rhapsody_ops::Call;
+use rhapsody_ops::work::ForceFlags;
+use serde::Serialize;
 use serde_json::Value;
 
 pub struct Command {
@@ -27,7 +30,9 @@ pub struct Form {
     pub has_dry_run: bool,
     /// The user must type the `id` to confirm.
     pub asks_for_name: bool,
-    /// Identifies the state of the edited object, to detect a concurrent edit.
+    /// The request has [`force_flags`], so the form may offer to override errors.
+    pub takes_force: bool,
+    /// The [`baseline`] of a form that edits something which exists.
     pub fingerprint: Option<String>,
     pub errors: Errors,
 }
@@ -64,12 +69,16 @@ pub fn is_agent_objection(report: &Report) -> bool {
     report.message.code == "AGENT_SELF_VALIDATION_RESULT"
 }
 
+pub fn force_flags(input: &Input) -> ForceFlags {
+    Vec::from_iter(input.get("force").map(|_| "FORCE")).into()
+}
+
 impl Form {
-    pub fn new<R, T>(title: String, verb: &'static str, call: Call<R, T>, params: Value) -> Form {
+    pub fn new<R: Serialize, T>(title: String, verb: &'static str, call: Call<R, T>, request: &R) -> Form {
         Form {
             title,
             verb,
-            command: Some(Command { name: call.name, params }),
+            command: Some(Command { name: call.name, params: call.params(request) }),
             has_dry_run: true,
             ..Form::default()
         }
@@ -77,6 +86,16 @@ impl Form {
 
     pub fn note(self, note: &'static str) -> Form {
         Form { note, ..self }
+    }
+
+    pub fn forceable(self) -> Form {
+        Form { takes_force: true, ..self }
+    }
+
+    /// Sets fields whose initial values come from the configuration.
+    pub fn editing(mut self, fields: Vec<Field>, input: &Input) -> Form {
+        baseline::add_conflicts(&fields, input, &mut self.errors);
+        Form { fingerprint: Some(baseline::of(&fields)), fields, ..self }
     }
 
     pub fn destructive(self) -> Form {
@@ -101,9 +120,7 @@ impl Form {
     }
 
     pub fn assign(&self, reports: &[Report], input: &Input) -> Errors {
-        let takes_force =
-            self.command.as_ref().is_some_and(|command| command.params.get("force_flags").is_some());
-        let mut errors = Errors { can_be_forced: takes_force, ..Errors::default() };
+        let mut errors = Errors { can_be_forced: self.takes_force, ..Errors::default() };
         for report in reports.iter().filter(|report| report.is_error() || is_agent_objection(report)) {
             errors.can_be_forced &= report.severity.force_code.is_some() || is_agent_objection(report);
             for field in self.fields_of(report, input) {

@@ -3,11 +3,13 @@
 //! The server keeps nothing between the steps. Each request has all values, and `step` says what to do with them.
 
 mod actions;
+mod baseline;
 mod field;
 mod form;
 mod objects;
 mod primitive;
 mod render;
+mod settings;
 mod spec;
 
 use crate::{Context, Error, Input, Mode, Reply};
@@ -15,6 +17,7 @@ use form::{Command, Errors, Form};
 
 /// The content of the dialog `name` after this submission.
 pub fn dialog(context: &Context, name: &str, input: &Input) -> Reply {
+    let input = &baseline::edits(input);
     match build(context, name, input) {
         Ok(form) => advance(context, &form, input),
         Err(error) => Reply::new(error.status, render::failure(&error)),
@@ -34,6 +37,9 @@ fn build(context: &Context, name: &str, input: &Input) -> Result<Form, Error> {
         "group" => objects::group(context, input),
         "clone" => objects::clone(context, input),
         "constraint" => objects::constraint(context, input),
+        "properties" => settings::properties(context, input),
+        "level" => settings::add_level(context, input),
+        "delete-level" => settings::delete_level(context, input.text("id")),
         _ => actions::form(context, name, input),
     }
 }

@@ -1,5 +1,6 @@
 //! The markup of a dialog's steps.
 
+use super::baseline;
 use super::field::{Control, Field};
 use super::form::{Errors, Form};
 use crate::state::Tone;
@@ -57,9 +58,9 @@ pub fn edit(form: &Form, input: &Input, errors: &Errors) -> Markup {
     let body = html! {
         (general(errors))
         (form.introduction)
-        (hidden(input, |name| name == "force" || form.fields.iter().any(|field| field.name == name)))
-        @if let (Some(fingerprint), None) = (&form.fingerprint, input.get("fingerprint")) {
-            input type="hidden" name="fingerprint" value=(fingerprint);
+        (hidden(input, |name| matches!(name, "force" | baseline::FIELD) || form.fields.iter().any(|field| field.name == name)))
+        @if let Some(fingerprint) = &form.fingerprint {
+            input type="hidden" name=(baseline::FIELD) value=(fingerprint);
         }
         @for field in fields(None) { (field.render(input, errors)) }
         @for section in form.fields.iter().filter_map(|field| field.section).filter(|section| seen.insert(*section)) {
@@ -89,8 +90,8 @@ pub fn review(
         (general(errors))
         (hidden(input, |_| false))
         input type="hidden" name="version" value=(version);
-        @if input.get("fingerprint").is_some_and(|opened| Some(opened) != form.fingerprint.as_deref()) {
-            p.notice.warn { "Somebody changed this while you were editing it. Check below that you do not undo their change." }
+        @if input.get(baseline::FIELD).is_some_and(|opened| Some(opened) != form.fingerprint.as_deref()) {
+            p.notice.warn { "Somebody changed this while you were editing it. Only the fields that you edited are saved." }
         }
         @if !form.note.is_empty() { p { (form.note) } }
         @if let Some(outcome) = dry_run { (preview(form, input, outcome)) }

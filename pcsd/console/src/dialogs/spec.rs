@@ -1,13 +1,12 @@
 //! Binds a form to the spec of an object. Only edited fields are written, so what a form cannot express is kept.
 
 use super::field::{Control, Field};
-use super::form::{Errors, Form};
+use super::form::{Errors, Form, force_flags};
 use crate::{Context, Error, Input};
 use rhapsody_cib::{Cib, secrets};
-use rhapsody_ops::objects::Kind;
+use rhapsody_ops::objects::{Kind, Request};
 use rhapsody_ops::{ids, table};
 use serde_json::{Map, Value, json};
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 pub struct Editor<'a> {
     pub cib: &'a Cib,
@@ -45,8 +44,6 @@ impl<'a> Editor<'a> {
 
     pub fn form(self, noun: &str, mut fields: Vec<Field>) -> Form {
         let Editor { cib, mut spec, id, kind, input } = self;
-        let mut hasher = DefaultHasher::new();
-        spec.to_string().hash(&mut hasher);
         let mut errors = Errors::default();
         for field in &mut fields {
             field.initial = read(&spec, &field.name);
@@ -64,11 +61,10 @@ impl<'a> Editor<'a> {
                 errors.add("name", format!("'{name}' already exists."));
             }
         }
-        let flags = Vec::from_iter(input.get("force").map(|_| "FORCE"));
-        let params = json!({"kind": kind, "id": name, "spec": spec, "force_flags": flags});
+        let request = Request { kind, id: name.to_owned(), spec, force_flags: force_flags(input) };
         let (title, verb) = id.map_or((format!("Add {noun}"), "Create"), |id| (format!("Edit {id}"), "Save"));
-        let fingerprint = id.map(|_| hasher.finish().to_string());
-        Form { fields, errors, fingerprint, ..Form::new(title, verb, table::OBJECT_PUT, params) }
+        let form = Form { errors, ..Form::new(title, verb, table::OBJECT_PUT, &request).forceable() };
+        if id.is_some() { form.editing(fields, input) } else { Form { fields, ..form } }
     }
 }
 

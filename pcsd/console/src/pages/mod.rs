@@ -10,6 +10,7 @@ mod node;
 mod overview;
 mod placement;
 mod resource;
+mod settings;
 
 use crate::widgets::{self, button};
 use crate::{Context, Error, Input, Reply, layout};
@@ -27,6 +28,7 @@ pub fn page(context: &Context, path: &str, query: &Input) -> Reply {
         "/ui/resources" => ("Resources", lists::resources(context)),
         "/ui/resource" => ("Resources", resource::page(context, query.text("id"))),
         "/ui/constraints" => ("Constraints", lists::constraints(context)),
+        "/ui/settings" => ("Settings", settings::page(context)),
         "/ui/failovers" => ("History", failovers::page(context)),
         "/ui/failures" => ("History", log::failures(context)),
         "/ui/changes" => ("History", log::changes(context)),

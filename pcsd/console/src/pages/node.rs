@@ -70,6 +70,7 @@ pub fn buttons(context: &Context, node: &Node) -> Markup {
         @if node.maintenance { (action("End maintenance", "end-maintenance")) }
         @else if node.online { (action("Maintenance", "maintenance")) }
         @if !node.online && !node.is_remote() { (action("Start node", "start-node")) }
+        @if node.online && !node.is_remote() { (action("Stop node", "stop-node")) }
         (action("Fence", "fence"))
     }
 }

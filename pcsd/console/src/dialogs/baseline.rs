@@ -1,0 +1,54 @@
+//! Keeps a form from undoing a change that was made while it was open.
+//!
+//! A browser submits every field, edited or not. So a form carries a hash of each value that it was opened with, and
+//! only the fields that differ from that count as edited.
+
+use super::field::{Control, Field};
+use super::form::Errors;
+use crate::Input;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+/// The hidden field with the hashes.
+pub const FIELD: &str = "fingerprint";
+
+fn hash(value: &str) -> String {
+    let mut hasher = DefaultHasher::new();
+    // Browsers differ in the line breaks that they send.
+    value.replace('\r', "").hash(&mut hasher);
+    format!("{:x}", hasher.finish())
+}
+
+/// The hashes of the present values.
+pub fn of(fields: &[Field]) -> String {
+    let pairs = fields.iter().map(|field| (&field.name, hash(&field.initial)));
+    form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
+}
+
+fn opened(input: &Input) -> Input {
+    Input::parse(input.text(FIELD).as_bytes())
+}
+
+/// Without the fields that the user has left alone, which then have their present values.
+pub fn edits(input: &Input) -> Input {
+    let opened = opened(input);
+    input.filter(|name, value| opened.get(name) != Some(&hash(value)))
+}
+
+/// Marks each field that the user and somebody else have changed in different ways. The form that shows these errors
+/// has the present hashes, so submitting it again replaces the other value.
+pub fn add_conflicts(fields: &[Field], edits: &Input, errors: &mut Errors) {
+    let opened = opened(edits);
+    for field in fields.iter().filter(|field| field.value(edits) != field.initial) {
+        if opened.get(&field.name).is_some_and(|was| was != hash(&field.initial)) {
+            let now = match field.control {
+                _ if field.initial.is_empty() => "removed this".to_owned(),
+                Control::Password => "changed this".to_owned(),
+                _ => format!("changed this to '{}'", field.initial),
+            };
+            errors.add(
+                &field.name,
+                format!("Somebody {now} while you were editing. Review again to replace it."),
+            );
+        }
+    }
+}
