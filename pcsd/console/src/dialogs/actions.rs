@@ -22,7 +22,6 @@ pub fn form(context: &Context, name: &str, input: &Input) -> Result<Form, Error>
         "token" => Ok(token(input)),
         "revoke-token" => Ok(named("Revoke", id, rest::TOKEN_REVOKE, &Revoke { name: id.to_owned() })
             .note("Programs that use this token lose their access on every node.")
-            .without_dry_run()
             .destructive()),
         _ => on_resource(name, id, input)
             .or_else(|| on_node(name, id, input))
@@ -107,19 +106,16 @@ fn on_node(name: &str, node: &str, input: &Input) -> Option<Form> {
             let request = Confirm { node: node.to_owned(), ..Default::default() };
             Form::new(format!("Confirm that {node} is off"), "Confirm", rest::STONITH_CONFIRM, &request)
                 .note("Its resources will start elsewhere. If the node still runs, this can corrupt shared data.")
-                .without_dry_run()
                 .destructive()
         }
         "start-node" => {
             named("Start", node, rest::CLUSTER_START, &Where { nodes: nodes(), ..Default::default() })
                 .note("The node joins the cluster, and resources may move to it. Its machine must be on.")
-                .without_dry_run()
         }
         "stop-node" => {
             let request = Where { nodes: nodes(), force_flags: force_flags(input), ..Default::default() };
             named("Stop", node, rest::CLUSTER_STOP, &request)
                 .note("Its resources stop or move, and the node leaves the cluster. Its machine stays on.")
-                .without_dry_run()
                 .forceable()
                 .destructive()
         }
@@ -201,5 +197,5 @@ fn token(input: &Input) -> Form {
     if scope.is_none() {
         form.errors.add("scope", "This must be read, write or full.".to_owned());
     }
-    Form { fields, ..form.note("The token will be valid on every node.").without_dry_run() }
+    Form { fields, ..form.note("The token will be valid on every node.") }
 }

@@ -75,11 +75,13 @@ pub fn force_flags(input: &Input) -> ForceFlags {
 
 impl Form {
     pub fn new<R: Serialize, T>(title: String, verb: &'static str, call: Call<R, T>, request: &R) -> Form {
+        let declaration =
+            rhapsody_rest::declaration(call.name).or(rhapsody_ops::table::declaration(call.name));
         Form {
             title,
             verb,
             command: Some(Command { name: call.name, params: call.params(request) }),
-            has_dry_run: true,
+            has_dry_run: declaration.is_some_and(|declaration| declaration.preview),
             ..Form::default()
         }
     }
@@ -100,10 +102,6 @@ impl Form {
 
     pub fn destructive(self) -> Form {
         Form { asks_for_name: true, ..self }
-    }
-
-    pub fn without_dry_run(self) -> Form {
-        Form { has_dry_run: false, ..self }
     }
 
     /// Whether an agent's parameter may be empty is left to the command: it knows the deprecated alternatives.
