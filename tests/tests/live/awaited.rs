@@ -55,7 +55,7 @@ fn a_member_that_cannot_start_fails_the_wait(c: &Cluster) {
     c.refused(
         "n1",
         &format!("echo '{create}' | rhapsody batch --wait=30"),
-        &["'pair'", "of 'broken' failed on n"],
+        &["'broken' is not running", "of 'broken' failed on n"],
     );
     c.refused("n1", "rhapsody resource enable pair --wait=30", &["of 'broken' failed on n"]);
     c.shows("n1", "rhapsody resource cleanup broken --dry-run", &["Transition Summary:"]);
@@ -64,8 +64,7 @@ fn a_member_that_cannot_start_fails_the_wait(c: &Cluster) {
 }
 
 fn actions_have_a_dry_run(c: &Cluster) {
-    let state =
-        || c.ok("n1", "rhapsody status wait 20 >/dev/null 2>&1; rhapsody cluster cib | sed '/<status/,$d'");
+    let state = || c.ok("n1", "rhapsody cluster cib scope=configuration");
     let (before, home) = (state(), c.view("n1").expect("status").running("a").remove(0));
     let other = c.other_than(&[&home]);
     c.shows("n1", "rhapsody resource restart g --dry-run", &[&format!("* Stop a ( {home} )")]);

@@ -139,14 +139,21 @@ impl Expectation {
         let (before, now) = (Placement::new(&self.old), Placement::new(cib));
         let mut graces = Vec::new();
         let finding = |awaited: &Awaited| {
-            let reason = shortfall(awaited, &before, &now).map(|shortfall| {
+            let shortfall = shortfall(awaited, &before, &now);
+            // An error must not report a group as running when it is about a member that is not.
+            let subject = match &shortfall {
+                Some(Shortfall::Stopped(member)) if now.runs(&awaited.resource) => member,
+                _ => &awaited.resource,
+            };
+            let place = now.message(subject);
+            let reason = shortfall.map(|shortfall| {
                 graces.push(match &shortfall {
                     Shortfall::Unpromoted(id) if !now.has_failed(id) => now.promotion_time(id),
                     _ => Duration::ZERO,
                 });
                 now.reason(&shortfall, &awaited.resource, graces.len() <= EXPLAINED_MAX)
             });
-            Finding { place: now.message(&awaited.resource), reason }
+            Finding { place, reason }
         };
         let findings = self.resources.iter().map(finding).collect();
         (findings, graces.into_iter().min().unwrap_or_default())
