@@ -2,7 +2,7 @@
 
 use crate::acl_filter;
 use crate::commands::{Ctx, Done, cib};
-use rhapsody_api::core::Event;
+use rhapsody_api::core::{Event, EventData};
 use rhapsody_api::messages;
 use rhapsody_cib::secrets;
 use rhapsody_ops::cib_diff::masked;
@@ -45,15 +45,13 @@ impl EventFilter {
 /// Masks the value of a secret node attribute, for every user: events end up in other systems' logs. It goes by the
 /// attribute's name, so it also covers values that the CIB no longer has. Returns whether the event changed.
 pub fn mask_attribute(event: &mut Event) -> bool {
-    let field = |name: &str| event.fields.get(name).and_then(Value::as_str);
-    let (Some(name), Some(value)) = (field("name"), field("value")) else { return false };
-    let shown = masked(name, value);
+    let EventData::Attribute { node, name, value: Some(value), .. } = event.data() else { return false };
+    let shown = masked(&name, &value);
     if shown == value {
         return false;
     }
-    event.text = format!("{name} of {} is {shown} now", field("node").unwrap_or_default());
-    event.fields["value"] = shown.into();
-    event.fields.as_object_mut().map(|fields| fields.shift_remove("threshold"));
+    event.text = format!("{name} of {node} is {shown} now");
+    event.set_data(EventData::Attribute { node, name, value: Some(shown), threshold: None });
     true
 }
 

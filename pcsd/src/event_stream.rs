@@ -35,6 +35,7 @@ fn head(response: &Response<Body>) -> Vec<u8> {
     for (name, value) in response.headers().iter().filter(|(name, _)| **name != header::CONNECTION) {
         head.extend([name.as_str().as_bytes(), b": ", value.as_bytes(), b"\r\n"].concat());
     }
-    head.extend(b"connection: close\r\n\r\n");
+    // Without this header, nginx holds events back until its buffer is full.
+    head.extend(b"x-accel-buffering: no\r\nconnection: close\r\n\r\n");
     head
 }

@@ -6,7 +6,7 @@ use crate::compat::store::Store;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_file::now;
-use rhapsody_api::core::Event;
+use rhapsody_api::core::{Event, EventData, Topic};
 use rhapsody_cib::time::{civil, local_offset_s, parse_local};
 use rhapsody_cib::{Cib, duration};
 use rhapsody_engine::session::Session;
@@ -41,7 +41,7 @@ const SAME_MS: u64 = 5_000;
 
 /// A line as it is shown.
 #[derive(Serialize)]
-struct Told<'a> {
+struct JsonLine<'a> {
     wall_ms: u64,
     node: &'a str,
     priority: &'a str,
@@ -153,19 +153,18 @@ fn parts(cib: &Cib, id: &str) -> Option<Vec<String>> {
 impl Wanted {
     /// As it is printed; none if it was not asked for.
     fn shown(&self, node: &str, event: &Event, line: &Line) -> Option<String> {
-        let is_about =
-            |field: &str, wanted: &str| match event.fields.get(field).and_then(|value| value.as_str()) {
-                // `web:1` is an instance of `web`.
-                Some(name) => name == wanted || name.split(':').next() == Some(wanted),
-                // These are about many at once; each line names its own.
-                None if matches!(event.code.as_str(), "view_installed" | "transition" | "change") => {
-                    line.text.split(' ').any(|word| word.trim_end_matches(['.', ',']) == wanted)
-                }
-                None => false,
-            };
+        let is_about = |subject: Option<&str>, wanted: &str| match subject {
+            // `web:1` is an instance of `web`.
+            Some(name) => name == wanted || name.split(':').next() == Some(wanted),
+            None if has_several_subjects(event) => {
+                line.text.split(' ').any(|word| word.trim_end_matches(['.', ',']) == wanted)
+            }
+            None => false,
+        };
         let of_resource =
-            self.resources.as_ref().is_none_or(|ids| ids.iter().any(|id| is_about("resource", id)));
-        let of_node = self.node.as_deref().is_none_or(|wanted| wanted == node || is_about("node", wanted));
+            self.resources.as_ref().is_none_or(|ids| ids.iter().any(|id| is_about(event.resource(), id)));
+        let of_node =
+            self.node.as_deref().is_none_or(|wanted| wanted == node || is_about(event.node(), wanted));
         if !(of_resource && of_node) {
             return None;
         }
@@ -173,7 +172,7 @@ impl Wanted {
             false => line.logged(event.wall_ms, node),
             true => {
                 let (priority, text) = (line.priority.as_str(), line.text.as_str());
-                let told = Told {
+                let json = JsonLine {
                     wall_ms: event.wall_ms,
                     node,
                     priority,
@@ -181,14 +180,21 @@ impl Wanted {
                     event: &event.code,
                     fields: &event.fields,
                 };
-                serde_json::to_string(&told).unwrap_or_default()
+                serde_json::to_string(&json).unwrap_or_default()
             }
         })
     }
 }
 
-/// The stories of all nodes as one, by time; what several have to say is said once. `first`: the story of
-/// the first, which may go on.
+/// Each line of such an event names its own nodes or resources.
+fn has_several_subjects(event: &Event) -> bool {
+    let data = event.data();
+    matches!(data, EventData::ViewInstalled { .. } | EventData::Change { .. })
+        || data.topic() == Topic::Transition
+}
+
+/// Merges the logs of all nodes by time, and prints a line that several have once. `first` receives the formatter
+/// of the first node, for `--follow`.
 fn merge(found: &[OfNode], first: &mut Story, mut tell: impl FnMut(&str, &Event, &Line)) {
     let mut stories: Vec<Story> = found.iter().map(|_| Story::default()).collect();
     let mut events: Vec<(usize, &Event)> = found
@@ -196,13 +202,14 @@ fn merge(found: &[OfNode], first: &mut Story, mut tell: impl FnMut(&str, &Event,
         .enumerate()
         .flat_map(|(at, of)| of.events.iter().map(move |event| (at, event)))
         .collect();
-    // Each tells of its own; what the others have heard counts where it does not answer.
+    // A node's own record is used. Other nodes' copies of its operations count only if it does not answer.
     events.retain(|(_, event)| {
-        let is_missing = event.code == "operation" && found.iter().all(|of| event.fields["node"] != *of.node);
-        event.fields["elsewhere"] != true || found.len() == 1 || is_missing
+        let is_missing =
+            || event.resource().is_some() && found.iter().all(|of| event.node() != Some(&of.node));
+        !event.is_elsewhere() || found.len() == 1 || is_missing()
     });
     events.sort_by_key(|(_, event)| event.wall_ms);
-    // Who said it first, and when.
+    // The node that logged a line first, and when.
     let mut said: BTreeMap<String, (usize, u64)> = BTreeMap::new();
     for (at, event) in events {
         for (other, story) in stories.iter_mut().enumerate() {
@@ -235,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn all_nodes_tell_one_story() {
+    fn the_logs_of_all_nodes_are_merged() {
         let view = |at: u64, members: &[&str]| event(at, "view_installed", json!({ "members": members }));
         let started = json!({"node": "n3", "resource": "web", "operation": "start", "phase": "done", "rc": 0, "exec_ms": 5});
         let found = [
@@ -244,6 +251,7 @@ mod tests {
                 events: vec![
                     view(0, &["n1", "n2", "n3"]),
                     view(10_000, &["n1", "n3"]),
+                    event(10_100, "transition", json!({"phase": "start"})),
                     event(10_500, "transition", json!({"phase": "end"})),
                 ],
             },
@@ -267,7 +275,7 @@ mod tests {
                 "n1 Node n2 is lost.",
                 "n1 Start fail-over: node n2 is lost.",
                 "n3 Resource web started on n3. (rc=0, 0.005 s)",
-                "n1 Fail-over is complete after 0.500 s: web on n3.",
+                "n1 Fail-over is complete after 0.200 s: web on n3.",
             ]
         );
     }

@@ -4,12 +4,12 @@
 //! a part never sees the result of an effect within the call that emits it.
 
 use crate::config::CorosyncConf;
-use crate::journal::EventKind;
+use crate::journal;
 use crate::replica::entry::Entry;
 use crate::replica::status::Status;
 use crate::wire::Message;
 use crate::{Cib, Config, NodeId, Now, Output};
-use serde_json::Value;
+use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
@@ -133,8 +133,8 @@ impl<R, E> PartContext<R, E> {
         self.output(Output::Remember { value, key: key.into() });
     }
 
-    pub fn event(&mut self, kind: EventKind, text: impl Into<String>, fields: Value) {
-        self.output(kind.at(self.now, text.into(), fields));
+    pub fn event(&mut self, text: impl Into<String>, data: EventData) {
+        self.output(Output::Event(journal::event_at(self.now, text.into(), data)));
     }
 
     pub fn emitted(&self) -> &[Emitted<E>] {

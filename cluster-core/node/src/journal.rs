@@ -7,56 +7,20 @@ use crate::context::Env;
 use crate::ocf::Task;
 use crate::replica::entry::{Entry, Intent, Outcome};
 use crate::{NodeId, Now, Output};
-use rhapsody_protocol::Event;
-use serde::Serialize;
-use serde_json::{Value, json};
+use rhapsody_protocol::{Event, EventData};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum EventKind {
-    Adopted,
-    Attribute,
-    Config,
-    ConfigConflict,
-    CorosyncConf,
-    Dc,
-    Detached,
-    Disk,
-    EarlyMonitor,
-    Fence,
-    FenceHistoryCleaned,
-    Fenced,
-    Late,
-    Left,
-    Lost,
-    Operation,
-    PeerSuspected,
-    PowerCheck,
-    PowerDevice,
-    Quorum,
-    Refused,
-    Shutdown,
-    Started,
-    Ticket,
-    Transition,
-    View,
-    ViewInstalled,
-}
-
-impl EventKind {
-    pub fn at(self, now: Now, text: String, fields: Value) -> Output {
-        let code = json!(self).as_str().unwrap_or_default().to_owned();
-        Output::Event(Event { number: 0, wall_ms: now.wall_ms, mono_ms: now.mono_ms, code, text, fields })
-    }
+pub(crate) fn event_at(now: Now, text: String, data: EventData) -> Event {
+    Event { wall_ms: now.wall_ms, mono_ms: now.mono_ms, ..Event::new(text, data) }
 }
 
 impl Env {
     /// An event that happened on `node`.
-    pub fn event_of(&self, node: NodeId, kind: EventKind, text: String, mut fields: Value) -> Output {
+    pub fn event_of(&self, node: NodeId, text: String, data: EventData) -> Output {
+        let mut event = event_at(self.now, text, data);
         if node != self.me() {
-            fields["elsewhere"] = true.into();
+            event.mark_elsewhere();
         }
-        kind.at(self.now, text, fields)
+        Output::Event(event)
     }
 
     /// The event for another member's operation. Notifications and uneventful monitors are too many to log everywhere.
@@ -82,35 +46,45 @@ impl Env {
 
     pub fn operation_start_event(&self, view: u64, intent: &Intent, task: &Task, interval_ms: u64) -> Output {
         let node = self.name(intent.node);
-        let fields = json!({
-            "node": node, "resource": intent.resource.id, "operation": task, "phase": "start",
-            "interval_ms": interval_ms, "view": view,
-        });
-        self.event_of(intent.node, EventKind::Operation, format!("{} on {node}", intent.key), fields)
+        let text = format!("{} on {node}", intent.key);
+        let data = EventData::OperationStarted {
+            node,
+            resource: intent.resource.id.clone(),
+            operation: task.to_string(),
+            interval_ms: Some(interval_ms),
+            view: Some(view),
+        };
+        self.event_of(intent.node, text, data)
     }
 
     pub fn operation_event(&self, outcome: &Outcome) -> Output {
         let (r, node) = (&outcome.record, self.name(outcome.node));
-        let mut fields = json!({
-            "node": node, "resource": outcome.resource.id, "operation": r.task, "phase": "done",
-            "interval_ms": r.interval_ms, "rc": r.rc, "target_rc": r.target_rc(), "status": r.status,
-            "exec_ms": r.exec_ms, "failed": r.has_failed(), "reason": r.exit_reason,
-        });
-        if !r.stderr.is_empty() {
-            fields["stderr"] = r.stderr.as_str().into();
-        }
         let text = format!("{} on {node}: rc {} after {} ms", r.key, r.rc, r.exec_ms);
-        self.event_of(outcome.node, EventKind::Operation, text, fields)
+        let data = EventData::OperationDone {
+            node,
+            resource: outcome.resource.id.clone(),
+            operation: r.task.to_string(),
+            interval_ms: Some(r.interval_ms),
+            rc: r.rc.into(),
+            target_rc: Some(r.target_rc()),
+            status: Some(r.status.into()),
+            exec_ms: Some(r.exec_ms),
+            failed: r.has_failed(),
+            reason: Some(r.exit_reason.clone()),
+            stderr: (!r.stderr.is_empty()).then(|| r.stderr.clone()),
+        };
+        self.event_of(outcome.node, text, data)
     }
 
     pub fn transition_event(&self, dc: NodeId, number: u32, actions: usize, ended: bool) -> Output {
-        let (text, fields) = if ended {
+        let transition = Some(number);
+        let (text, data) = if ended {
             let text = format!("transition {number} is complete, {actions} left over");
-            (text, json!({"transition": number, "phase": "end", "left_over": actions}))
+            (text, EventData::TransitionEnded { transition, left_over: Some(actions) })
         } else {
             let text = format!("transition {number}: {actions} actions");
-            (text, json!({"transition": number, "phase": "start", "actions": actions}))
+            (text, EventData::TransitionStarted { transition, actions: Some(actions) })
         };
-        self.event_of(dc, EventKind::Transition, text, fields)
+        self.event_of(dc, text, data)
     }
 }

@@ -151,6 +151,9 @@ changes! {
     FENCING_TOPOLOGY_ADD_LEVEL "fencing_topology.add_level" Write stonith::topology::add: stonith::topology::AddLevel => () { effect: Cib }, nothing;
     FENCING_TOPOLOGY_REMOVE_LEVELS_BY_PARAMS "fencing_topology.remove_levels_by_params" Write stonith::topology::remove: stonith::topology::RemoveLevels => () { effect: Cib }, nothing;
     FENCING_TOPOLOGY_REMOVE_ALL_LEVELS "fencing_topology.remove_all_levels" Write stonith::level::clear: Nothing => () { effect: Cib }, nothing;
+    ITEM_DELETE "rhapsody.item.delete" Write objects::items::delete: objects::items::ItemId => () { effect: Cib }, nothing;
+    ITEM_PATCH "rhapsody.item.patch" Write objects::items::patch: objects::items::ItemRequest => objects::Written { effect: Cib }, nothing;
+    ITEM_PUT "rhapsody.item.put" Write objects::items::put: objects::items::ItemRequest => objects::Written { effect: Cib, creates }, nothing;
     NODE_ATTRIBUTE "rhapsody.node.attribute" Write node::attribute::set: node::attribute::Request => () { effect: Cib }, nothing;
     NODE_MAINTENANCE_UNMAINTENANCE_ALL "node.maintenance_unmaintenance_all" Write node::standby::maintenance_all: node::standby::MaintenanceAll => () { effect: Cib }, nothing;
     NODE_MAINTENANCE_UNMAINTENANCE_LIST "node.maintenance_unmaintenance_list" Write node::standby::maintenance_list: node::standby::MaintenanceList => () { effect: Cib }, nothing;

@@ -7,6 +7,10 @@
 //! Unknown fields are ignored, an unknown request is answered with [`CoreError::Unsupported`], and
 //! a protocol one lower than ours is still understood.
 
+mod event;
+
+pub use event::{Detection, EventData, Topic};
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -308,6 +312,7 @@ pub struct AttributeValue {
 }
 
 /// One line of the journal.
+// Build it with `Event::new`, and read it with `Event::data`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Event {
     pub number: u64,

@@ -5,10 +5,11 @@ use crate::types::Failure;
 use crate::words;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_scheduler::observe::records_of;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The stderr of the last failed operation of one resource on one node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct AgentStderr {
     /// As the history names it: an instance of a unique clone has its number.
     pub resource: String,

@@ -398,6 +398,16 @@ pub struct Failure {
     pub task: String,
 }
 
+impl Failure {
+    /// The id of the primitive that failed, without the number of a clone instance.
+    pub fn resource(&self) -> &str {
+        let key = self.op_key.as_deref().unwrap_or(&self.id);
+        let suffix = format!("_{}_{}", self.task, self.interval_ms);
+        let id = key.strip_suffix(&suffix).or_else(|| key.strip_suffix("_last_failure_0")).unwrap_or(key);
+        id.split(':').next().unwrap_or(id)
+    }
+}
+
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "TicketStatus")]
 pub struct Ticket {

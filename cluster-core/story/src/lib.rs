@@ -1,17 +1,16 @@
-//! The cluster's journal as people read it: one short line an event, in whole sentences.
+//! Formats the journal as a log: one short line for an event, in whole sentences.
 //!
-//! The journal (`rhapsody_protocol::Event`) has every step with its fields; most are of interest only
-//! to whoever looks for a fault. [`Story`] tells what an operator is asked about in the morning. The
-//! system's journal, the `logfile` of corosync.conf and `rhapsody log` all have their lines from here.
+//! The journal (`rhapsody_protocol::Event`) has every step with its fields, and most matter only for debugging.
+//! [`Story`] picks those that an operator needs. The system's journal, the `logfile` of corosync.conf and
+//! `rhapsody log` all get their lines from here.
 
-mod failover;
+pub mod failover;
 mod operation;
 
-use failover::Failover;
+use failover::{Failover, Tracker};
 use jiff::Timestamp;
-use rhapsody_protocol::Event;
+use rhapsody_protocol::{Detection, Event, EventData, Topic};
 use rhapsody_text::printable;
-use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// Syslog's levels, as far as they are used.
@@ -54,48 +53,45 @@ fn line(priority: Priority, text: impl Into<String>) -> Line {
     Line { priority, text: printable::line(&text.into()).into_owned() }
 }
 
-/// What was told so far, as far as it matters for what comes next.
+/// The formatter of one node's events, with the state that later lines depend on.
 #[derive(Debug, Default)]
 pub struct Story {
     members: BTreeSet<String>,
-    /// They said that they would go.
+    /// Nodes that announced their shutdown.
     leaving: BTreeSet<String>,
-    /// Their fencing was told by who ordered it.
+    /// Nodes whose fencing the DC has reported already.
     fenced: BTreeSet<String>,
     quorate: Option<bool>,
     dc: Option<String>,
-    /// What the next command did was told.
+    /// The change that the next command made has been reported.
     changed: bool,
-    failover: Failover,
+    failovers: Tracker,
 }
 
-pub(crate) fn text<'a>(event: &'a Event, name: &str) -> &'a str {
-    event.fields.get(name).and_then(Value::as_str).unwrap_or_default()
-}
-
-pub(crate) fn number(event: &Event, name: &str) -> Option<u64> {
-    event.fields.get(name).and_then(Value::as_u64)
-}
-
-/// Whether [`Story`] makes anything of an event; the others need not travel.
+/// Whether [`Story`] or the failover tracker uses an event; the others need not be sent.
 pub fn concerns(event: &Event) -> bool {
-    match event.code.as_str() {
-        "operation" => operation::concerns(event),
-        "transition" => matches!(text(event, "phase"), "start" | "failed" | "end"),
-        "attribute" => attribute(event).is_some(),
-        "view" => false,
-        "config" => event.fields.get("epoch").is_none(),
+    match event.data() {
+        data @ (EventData::OperationStarted { .. } | EventData::OperationDone { .. }) => {
+            operation::summary(&data).is_some()
+        }
+        data @ EventData::Attribute { .. } => attribute(&data).is_some(),
+        EventData::ConfigVersion { num_updates, .. } => num_updates.is_none(),
+        EventData::TransitionAborted { .. } | EventData::UnknownAction { .. } | EventData::ViewFailed {} => {
+            false
+        }
         _ => true,
     }
 }
 
 impl Story {
-    /// What another node did: it is told there, but a fail-over may begin or end with it.
+    /// Takes an event from another node's journal. It has no line here, but may be a part of a failover.
     pub fn overhear(&mut self, event: &Event) {
-        match event.code.as_str() {
-            "operation" => drop(self.failover.operation(event)),
-            "fence" if matches!(text(event, "result"), "ok" | "confirmed") => {
-                self.fenced.insert(text(event, "node").to_owned());
+        match event.data() {
+            EventData::FenceSucceeded { node, .. } | EventData::FenceConfirmed { node } => {
+                _ = self.fenced.insert(node)
+            }
+            data if matches!(data.topic(), Topic::Resource | Topic::Transition) => {
+                _ = self.failovers.observe(event)
             }
             _ => {}
         }
@@ -103,108 +99,118 @@ impl Story {
 
     /// The lines for the next event: mostly one, or none.
     pub fn tell(&mut self, event: &Event) -> Vec<Line> {
-        use Priority::{Error, Info, Notice, Warning};
-        let node = text(event, "node");
-        let flag = |name: &str| event.fields.get(name).and_then(Value::as_bool);
-        let said = || sentence(&event.text);
-        let one = match event.code.as_str() {
-            "view_installed" => return self.view(event),
-            "operation" => {
-                let lines = operation::tell(event);
-                return lines
-                    .into_iter()
-                    .chain(operation::stderr(event))
-                    .chain(self.failover.operation(event))
-                    .collect();
+        let data = event.data();
+        let ends_transition = matches!(data, EventData::TransitionEnded { .. });
+        let mut lines = match data {
+            EventData::ViewInstalled { members, before, anew, .. } => {
+                self.view(members, before, anew.unwrap_or_default())
             }
-            "transition" => return self.failover.transition(event).into_iter().collect(),
-            "fence" => self.fence(event),
-            "started" => {
-                // Another life: nothing of the one before counts.
-                *self = Story::default();
-                Some(line(Notice, "The cluster starts on this node."))
+            EventData::OperationStarted { .. } | EventData::OperationDone { .. } => {
+                operation::summary(&data).into_iter().chain(operation::stderr(&data)).collect()
             }
-            "peer_suspected" => Some(line(
-                Warning,
-                match text(event, "ended_by") {
-                    "power_off" => format!("Node {node} does not answer, and its power is off."),
-                    "new_boot" => format!("Node {node} has rebooted without leaving the cluster."),
-                    _ => format!("Node {node} does not answer."),
-                },
-            )),
-            "power_check" => Some(line(Info, format!("Node {}.", event.text))),
-            "power_device" => (flag("trusted") != Some(true)).then(|| line(Warning, said())),
-            "left" => {
-                self.leaving.insert(node.to_owned());
-                None
-            }
-            "quorum" => match flag("quorate") {
-                None => Some(line(Notice, said())),
-                Some(quorate) if self.quorate == Some(quorate) => None,
-                Some(quorate) => {
-                    self.quorate = Some(quorate);
-                    Some(match quorate {
-                        true => line(Notice, "The cluster has quorum."),
-                        false => line(Warning, "The cluster has no quorum."),
-                    })
-                }
-            },
-            "dc" if self.dc.as_deref() == Some(node) => None,
-            "dc" => {
-                self.dc = Some(node.to_owned());
-                Some(line(Info, format!("Node {node} is the DC.")))
-            }
-            "fenced" => (!self.fenced.remove(node)).then(|| line(Notice, format!("Node {node} was fenced."))),
-            "change" => {
-                self.changed = true;
-                let (user, changes) = (text(event, "user"), text(event, "changes"));
-                Some(line(Info, format!("User {user} changed the configuration: {changes}.")))
-            }
-            "command" if std::mem::take(&mut self.changed) => None,
-            "command" => {
-                Some(line(Info, format!("User {} ran {}.", text(event, "user"), text(event, "command"))))
-            }
-            "attribute" => {
-                self.failover.attribute(event);
-                attribute(event)
-            }
-            // The change itself was told.
-            "config" if event.fields.get("epoch").is_some() => None,
-            "config_damaged" | "config" if flag("forced") != Some(true) => Some(line(Error, said())),
-            "disk" if flag("ok") == Some(false) => Some(line(Error, said())),
-            "link" if flag("up") == Some(false) => Some(line(Warning, said())),
-            "config_conflict" | "config" | "late" | "lost" | "refused" => Some(line(Warning, said())),
-            // Tried again at once.
-            "view" => None,
-            _ => Some(line(Notice, said())),
+            data => Vec::from_iter(self.single_line(data, &event.text)),
         };
-        one.into_iter().collect()
+        // Only the end of a transition is the time at which a failover ended, so other ends have no line.
+        self.failovers.expire(event.wall_ms);
+        for failover in self.failovers.observe(event) {
+            match failover.duration_ms {
+                None => {
+                    lines.push(line(Priority::Notice, format!("Start fail-over: {}.", failover.reason())))
+                }
+                Some(duration_ms) if ends_transition => lines.push(failover_end(&failover, duration_ms)),
+                Some(_) => {}
+            }
+        }
+        lines
     }
 
-    fn view(&mut self, event: &Event) -> Vec<Line> {
-        let names = |field: &str| -> BTreeSet<String> {
-            let names = event.fields.get(field).and_then(Value::as_array).into_iter().flatten();
-            names.filter_map(Value::as_str).map(str::to_owned).collect()
-        };
-        let mut before = std::mem::replace(&mut self.members, names("members"));
-        // Whoever reads on from here has not heard who was there.
-        if event.fields.get("before").is_some() {
-            before = names("before");
-        }
-        let anew = names("anew");
-        let mut lines = Vec::new();
-        for node in before.iter().filter(|node| anew.contains(*node) || !self.members.contains(*node)) {
-            if self.leaving.remove(node) {
-                lines.push(line(Priority::Notice, format!("Node {node} has left the cluster.")));
-            } else if anew.contains(node) {
-                // What it runs went on.
-                lines.push(line(Priority::Warning, format!("The core of node {node} was restarted.")));
-            } else {
-                lines.push(line(Priority::Warning, format!("Node {node} is lost.")));
-                lines.extend(self.failover.begins(event.wall_ms, &format!("node {node} is lost")));
+    fn single_line(&mut self, data: EventData, text: &str) -> Option<Line> {
+        use Priority::{Error, Info, Notice, Warning};
+        let as_written = |priority| line(priority, sentence(text));
+        Some(match data {
+            EventData::Started { .. } => {
+                *self = Story::default();
+                line(Notice, "The cluster starts on this node.")
             }
+            EventData::PeerSuspected { node, ended_by, .. } => line(
+                Warning,
+                match ended_by {
+                    Some(Detection::PowerOff) => {
+                        format!("Node {node} does not answer, and its power is off.")
+                    }
+                    Some(Detection::NewBoot) => {
+                        format!("Node {node} has rebooted without leaving the cluster.")
+                    }
+                    Some(Detection::Timeout) | None => format!("Node {node} does not answer."),
+                },
+            ),
+            EventData::PowerCheck { .. } => line(Info, format!("Node {text}.")),
+            EventData::Left { node } => {
+                self.leaving.insert(node);
+                return None;
+            }
+            EventData::Quorum { quorate, .. } if self.quorate == Some(quorate) => return None,
+            EventData::Quorum { quorate, .. } => {
+                self.quorate = Some(quorate);
+                match quorate {
+                    true => line(Notice, "The cluster has quorum."),
+                    false => line(Warning, "The cluster has no quorum."),
+                }
+            }
+            EventData::Dc { node } if self.dc.as_ref() == Some(&node) => return None,
+            EventData::Dc { node } => line(Info, format!("Node {} is the DC.", self.dc.insert(node))),
+            EventData::Change { user, changes, .. } => {
+                self.changed = true;
+                line(Info, format!("User {user} changed the configuration: {changes}."))
+            }
+            EventData::Command { .. } if std::mem::take(&mut self.changed) => return None,
+            EventData::Command { user, command } => line(Info, format!("User {user} ran {command}.")),
+            EventData::Attribute { .. } => return attribute(&data),
+            EventData::ConfigDamaged
+            | EventData::ConfigUnreadable {}
+            | EventData::Disk { ok: false }
+            | EventData::SchedulerFailed {} => as_written(Error),
+            EventData::CallRefused { .. }
+            | EventData::ConfigConflict { .. }
+            | EventData::ConfigForced {}
+            | EventData::JoinRefused { .. }
+            | EventData::Link { up: false, .. }
+            | EventData::Lost { .. }
+            | EventData::OperationLost { .. }
+            | EventData::PowerDevice { trusted: None | Some(false), .. }
+            | EventData::Stalled { .. }
+            | EventData::WrongAuthkey {} => as_written(Warning),
+            // A new version has its `Change`, and a failed view is tried again at once.
+            EventData::ConfigVersion { .. } | EventData::PowerDevice { .. } | EventData::ViewFailed {} => {
+                return None;
+            }
+            _ if data.topic() == Topic::Transition => return None,
+            _ if data.topic() == Topic::Fence => return self.fence(data, text),
+            _ => as_written(Notice),
+        })
+    }
+
+    fn view(
+        &mut self,
+        members: Vec<String>,
+        before: Option<Vec<String>>,
+        restarted: Vec<String>,
+    ) -> Vec<Line> {
+        let previous = std::mem::replace(&mut self.members, BTreeSet::from_iter(members));
+        // A reader that starts at this event has not seen the previous view.
+        let mut before = before.map_or(previous, BTreeSet::from_iter);
+        let mut lines = Vec::new();
+        for node in before.iter().filter(|node| restarted.contains(*node) || !self.members.contains(*node)) {
+            lines.push(if self.leaving.remove(node) {
+                line(Priority::Notice, format!("Node {node} has left the cluster."))
+            } else if restarted.contains(node) {
+                // Its resources kept running.
+                line(Priority::Warning, format!("The core of node {node} was restarted."))
+            } else {
+                line(Priority::Warning, format!("Node {node} is lost."))
+            });
         }
-        before.retain(|node| !anew.contains(node));
+        before.retain(|node| !restarted.contains(node));
         for node in self.members.difference(&before) {
             self.leaving.remove(node);
             lines.push(line(Priority::Notice, format!("Node {node} is online.")));
@@ -212,52 +218,61 @@ impl Story {
         lines
     }
 
-    fn fence(&mut self, event: &Event) -> Option<Line> {
-        let (node, action) = (text(event, "node"), text(event, "action"));
-        Some(match (text(event, "phase"), text(event, "result")) {
-            ("start", _) | (_, "ok") if action == "on" => line(Priority::Notice, sentence(&event.text)),
-            ("start", _) => {
-                let why = match text(event, "reason") {
-                    "" => String::new(),
-                    reason => format!(": {reason}"),
-                };
-                line(Priority::Warning, format!("Node {node} is to be fenced ({action}){why}."))
+    fn fence(&mut self, data: EventData, text: &str) -> Option<Line> {
+        use Priority::{Error, Notice, Warning};
+        Some(match data {
+            EventData::FenceStarted { action, .. } | EventData::FenceSucceeded { action, .. }
+                if action == "on" =>
+            {
+                line(Notice, sentence(text))
             }
-            (_, "ok") => {
-                self.fenced.insert(node.to_owned());
-                let took = seconds(number(event, "exec_ms").unwrap_or(0));
-                let device = text(event, "device");
-                line(Priority::Notice, format!("Node {node} was fenced by {device}. ({action}, {took})"))
+            EventData::FenceStarted { node, action, reason, .. } => {
+                let reason = reason.filter(|reason| !reason.is_empty());
+                let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
+                line(Warning, format!("Node {node} is to be fenced ({action}){reason}."))
             }
-            (_, "failed") => line(Priority::Error, sentence(&event.text)),
-            (_, "confirmed") => {
-                self.fenced.insert(node.to_owned());
-                line(Priority::Notice, sentence(&event.text))
+            EventData::FenceSucceeded { node, device, action, exec_ms } => {
+                let text = format!("Node {node} was fenced by {device}. ({action}, {})", seconds(exec_ms));
+                self.fenced.insert(node);
+                line(Notice, text)
             }
-            _ => line(Priority::Warning, sentence(&event.text)),
+            EventData::FenceConfirmed { node } => {
+                self.fenced.insert(node);
+                line(Notice, sentence(text))
+            }
+            EventData::Fenced { node } if self.fenced.remove(&node) => return None,
+            EventData::Fenced { node } => line(Notice, format!("Node {node} was fenced.")),
+            EventData::FenceHistoryCleaned { .. } => line(Notice, sentence(text)),
+            _ if data.is_failure() => line(Error, sentence(text)),
+            _ => line(Warning, sentence(text)),
         })
     }
 }
 
-/// Those of agents and administrators; the cluster's own go with what was told already.
-fn attribute(event: &Event) -> Option<Line> {
-    let (node, name) = (text(event, "node"), text(event, "name"));
+fn failover_end(failover: &Failover, duration_ms: u64) -> Line {
+    let place = |(resource, node): (&String, &String)| {
+        let role = if failover.promoted.contains(resource) { " promoted" } else { "" };
+        format!("{resource}{role} on {node}")
+    };
+    let places: Vec<String> = failover.recovered.iter().map(place).collect();
+    let places = if places.is_empty() { String::new() } else { format!(": {}", places.join(", ")) };
+    line(Priority::Notice, format!("Fail-over is complete after {}{places}.", seconds(duration_ms)))
+}
+
+/// The cluster's own attributes have no line, because they follow from events that have one.
+fn attribute(data: &EventData) -> Option<Line> {
+    let EventData::Attribute { node, name, value, threshold } = data else { return None };
     let own = ["fail-count-", "last-failure-", "#"].iter().any(|own| name.starts_with(own));
-    if own || matches!(name, "shutdown" | "probe_complete") {
+    if own || matches!(name.as_str(), "shutdown" | "probe_complete") {
         return None;
     }
-    if let Some(threshold) = event.fields.get("threshold").and_then(Value::as_str) {
-        let value = text(event, "value");
-        let text = format!(
-            "Attribute {name} of node {node} is {value}, which bans resources from it. ({threshold})"
-        );
-        return Some(line(Priority::Warning, text));
-    }
-    let text = match event.fields.get("value").and_then(Value::as_str) {
-        Some(value) => format!("Attribute {name} of node {node} is {value}."),
-        None => format!("Attribute {name} of node {node} is gone."),
-    };
-    Some(line(Priority::Info, text))
+    let state = format!("Attribute {name} of node {node} is {}", value.as_deref().unwrap_or("gone"));
+    Some(match threshold {
+        Some(threshold) => {
+            line(Priority::Warning, format!("{state}, which bans resources from it. ({threshold})"))
+        }
+        None => line(Priority::Info, format!("{state}.")),
+    })
 }
 
 /// With a capital letter and a full stop. Names at its beginning stay as they are written.

@@ -1,7 +1,7 @@
 use super::*;
-use serde_json::json;
+use serde_json::{Value, json};
 
-fn told(events: &[(&str, &str, Value)]) -> Vec<String> {
+fn logged(events: &[(&str, &str, Value)]) -> Vec<String> {
     let mut story = Story::default();
     let event = |(at, (code, text, fields)): (usize, &(&str, &str, Value))| Event {
         number: at as u64 + 1,
@@ -31,7 +31,7 @@ fn operation(
 fn a_lost_node_is_one_block() {
     let view = |members: &[&str]| ("view_installed", "", json!({"members": members}));
     let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
-    let seen = told(&[
+    let seen = logged(&[
         ("started", "n1 begins", json!({"incarnation": 1})),
         view(&["n1", "n2", "n3"]),
         ("quorum", "quorum", json!({"quorate": true})),
@@ -69,7 +69,7 @@ fn a_lost_node_is_one_block() {
             "notice Node n2 was fenced by ipmi. (reboot, 0.076 s)",
             "info Resource web tries to start on n3.",
             "info Resource web started on n3. (rc=0, 0.118 s)",
-            "notice Fail-over is complete after 9.000 s: web on n3.",
+            "notice Fail-over is complete after 8.000 s: web on n3.",
         ]
     );
 }
@@ -78,7 +78,7 @@ fn a_lost_node_is_one_block() {
 fn failures_changes_and_attributes() {
     let attribute =
         |name: &str, value: Value| ("attribute", "", json!({"node": "n1", "name": name, "value": value}));
-    let seen = told(&[
+    let seen = logged(&[
         ("change", "", json!({"user": "ann", "changes": "primitive web made"})),
         ("config", "configuration 0.2", json!({"epoch": 2})),
         ("command", "", json!({"user": "ann", "command": "resource.create"})),
@@ -117,10 +117,10 @@ fn failures_changes_and_attributes() {
 
 /// Another node answered the first loss, and never told us how that ended.
 #[test]
-fn a_new_coordinator_counts_from_what_it_answers() {
+fn a_new_dc_counts_from_the_latest_loss() {
     let view = |members: &[&str]| ("view_installed", "", json!({"members": members}));
     let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
-    let seen = told(&[
+    let seen = logged(&[
         view(&["n1", "n2", "n3", "n4"]),
         view(&["n1", "n2", "n3"]),
         operation("done", "start", 0, 0, false),
@@ -128,7 +128,7 @@ fn a_new_coordinator_counts_from_what_it_answers() {
         transition("start"),
         transition("end"),
     ]);
-    assert_eq!(seen.last().map(String::as_str), Some("notice Fail-over is complete after 2.000 s."));
+    assert_eq!(seen.last().map(String::as_str), Some("notice Fail-over is complete after 1.000 s."));
 }
 
 /// Where nothing ran on the lost node no transition answers it, and the next one is somebody's change.
@@ -139,15 +139,15 @@ fn a_change_long_after_a_loss_ends_no_failover() {
     let mut events = vec![view(&["n1", "n2"]), view(&["n1"])];
     events.extend((0..20).map(|_| ("quorum", "quorum", json!({"quorate": true}))));
     events.extend([transition("start"), transition("end")]);
-    let seen = told(&events);
+    let seen = logged(&events);
     assert!(!seen.iter().any(|line| line.contains("Fail-over is complete")), "{seen:#?}");
 }
 
 /// It was back before there was a view without it: a later crash is none that was announced.
 #[test]
-fn a_quick_restart_is_told_as_any_other() {
+fn a_quick_restart_is_logged_as_any_other() {
     let view = |anew: &[&str]| ("view_installed", "", json!({"members": ["n1", "n2"], "anew": anew}));
-    let seen = told(&[
+    let seen = logged(&[
         view(&[]),
         ("left", "n2 leaves", json!({"node": "n2"})),
         view(&["n2"]),
@@ -165,10 +165,10 @@ fn a_quick_restart_is_told_as_any_other() {
 }
 
 #[test]
-fn who_begins_to_read_at_a_loss_is_told_of_it() {
+fn a_reader_that_starts_at_a_loss_sees_it() {
     let view = json!({"members": ["n1"], "before": ["n1", "n2"]});
     assert_eq!(
-        told(&[("view_installed", "", view)]),
+        logged(&[("view_installed", "", view)]),
         ["warning Node n2 is lost.", "notice Start fail-over: node n2 is lost."]
     );
 }
@@ -179,21 +179,21 @@ fn a_lost_network_begins_a_failover_if_the_cluster_answers_it() {
         || ("attribute", "", json!({"node": "n1", "name": "ping", "value": "0", "threshold": "ping lt 100"}));
     let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
     assert_eq!(
-        told(&[lost(), transition("start"), transition("end")]),
+        logged(&[lost(), transition("start"), transition("end")]),
         [
             "warning Attribute ping of node n1 is 0, which bans resources from it. (ping lt 100)",
             "notice Start fail-over: ping lt 100 on n1.",
-            "notice Fail-over is complete after 2.000 s.",
+            "notice Fail-over is complete after 1.000 s.",
         ]
     );
     let mut events = vec![lost()];
     events.extend((0..9).map(|_| ("view", "", Value::Null)));
     events.extend([transition("start"), transition("end")]);
-    assert_eq!(told(&events).len(), 1);
+    assert_eq!(logged(&events).len(), 1);
 }
 
 #[test]
-fn the_coordinator_ends_a_failover_that_began_on_another_node() {
+fn the_dc_ends_a_failover_that_began_on_another_node() {
     let event = |(code, text, fields): (&str, &str, Value)| Event {
         number: 1,
         wall_ms: 0,
@@ -214,7 +214,7 @@ fn what_is_degraded_has_not_failed() {
     let monitor = |target_rc: i32| {
         let mut event = operation("done", "monitor", 10_000, 190, true);
         event.2["target_rc"] = target_rc.into();
-        told(&[event]).join("\n")
+        logged(&[event]).join("\n")
     };
     assert_eq!(monitor(0), "warning Resource web runs degraded on n3. (monitor, rc=190)");
     assert!(monitor(8).contains("has failed"), "it should be promoted");
@@ -232,7 +232,7 @@ fn a_value_makes_no_line_and_no_escape_sequence() {
 fn stderr_follows_the_failure() {
     let mut failure = operation("done", "start", 0, 1, true);
     failure.2["stderr"] = "one\ntwo".into();
-    let seen = told(&[failure]);
+    let seen = logged(&[failure]);
     let want = ["one", "two"].map(|line| format!("warning Resource web start on n3, stderr: {line}"));
     assert!(seen[0].starts_with("error Resource web could not start"), "{seen:?}");
     assert_eq!(seen[1..], want);

@@ -58,12 +58,12 @@ impl Error {
 
 pub struct Failover {
     pub node: String,
-    /// The resource that failed; `None` if the node was lost.
+    /// The resource that failed, if that is the cause.
     pub resource: Option<String>,
     pub started_ms: u64,
     /// `None` while it is in progress.
     pub duration_ms: Option<u64>,
-    /// What ended the wait for a lost node, as the API names it.
+    /// What ended the wait for a lost node, as the API names it; `threshold` if an attribute is the cause.
     pub detected_by: Option<String>,
     pub phases: Vec<Phase>,
     /// The new node of each resource.

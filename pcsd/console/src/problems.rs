@@ -1,7 +1,7 @@
 //! What needs attention, in words, each with its next step.
 
 use crate::state::{State, Tone};
-use crate::widgets::{base_id, button, node_url, resource_url};
+use crate::widgets::{button, node_url, resource_url};
 use crate::{Cluster, Context};
 use maud::{Markup, Render, html};
 use rhapsody_api::core::FenceState;
@@ -151,7 +151,7 @@ fn of_resource(context: &Context, entry: &Entry) -> Option<Problem> {
 }
 
 fn of_failure(context: &Context, failure: &Failure) -> Problem {
-    let id = failed_resource(failure);
+    let id = failure.resource();
     let next = html! {
         a href=(resource_url(id)) { "Details" }
         (button(context, "Clean up", "cleanup", &[("id", id), ("node", &failure.node)]))
@@ -159,21 +159,10 @@ fn of_failure(context: &Context, failure: &Failure) -> Problem {
     Problem { tone: Tone::Warn, text: failure_text(failure), next }
 }
 
-pub fn failed_resource(failure: &Failure) -> &str {
-    let key = failure.op_key.as_deref().unwrap_or(&failure.id);
-    let suffix = format!("_{}_{}", failure.task, failure.interval_ms);
-    base_id(key.strip_suffix(&suffix).or_else(|| key.strip_suffix("_last_failure_0")).unwrap_or(key))
-}
-
 pub fn failure_text(failure: &Failure) -> String {
     // The exit status is the agent's only if it ran to its end.
     let result = if failure.status_code == 0 { failure.rc_text } else { failure.status }.to_lowercase();
     let reason =
         if failure.exit_reason.is_empty() { String::new() } else { format!(" ({})", failure.exit_reason) };
-    format!(
-        "The {} of {} failed on {}: {result}{reason}.",
-        failure.task,
-        failed_resource(failure),
-        failure.node
-    )
+    format!("The {} of {} failed on {}: {result}{reason}.", failure.task, failure.resource(), failure.node)
 }

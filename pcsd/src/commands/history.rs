@@ -1,7 +1,7 @@
 //! `stonith history`. The core keeps the history for the whole cluster.
 
 use super::{Ctx, Done, cluster};
-use rhapsody_api::core::{Event, FenceEvent};
+use rhapsody_api::core::{Event, EventData, FenceEvent};
 use rhapsody_api::messages;
 use rhapsody_host::fence_marks::FenceMarks;
 use rhapsody_rest::Nothing;
@@ -38,9 +38,17 @@ pub async fn part(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
         return Ok(Vec::new());
     };
     let is_listed = move |event: &Event| {
-        let is_end = event.code == "fenced" || (event.code == "fence" && event.fields["result"].is_string());
+        let is_end = matches!(
+            event.data(),
+            EventData::Fenced { .. }
+                | EventData::FenceSucceeded { .. }
+                | EventData::FenceFailed { .. }
+                | EventData::FenceDeviceFailed { .. }
+                | EventData::FenceConfirmed { .. }
+                | EventData::FencedWhileRunning { .. }
+        );
         let matches = |(target, at): &(String, u64)| {
-            event.fields["node"] == target.as_str() && at.abs_diff(event.wall_ms / 1000) <= SKEW_S
+            event.node() == Some(target) && at.abs_diff(event.wall_ms / 1000) <= SKEW_S
         };
         is_end && ended.iter().any(matches)
     };

@@ -4,10 +4,16 @@ use rhapsody_api::core::ConfigVersion;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 
+pub type Condition = Box<dyn Fn(&Cib) -> Result<(), Message> + Send>;
+
 #[derive(Default)]
 pub struct Versions {
     /// The first change must be made from one of these.
     pub required: Option<Vec<String>>,
+    /// Must hold for the CIB that the first change is made from.
+    pub condition: Option<Condition>,
+    /// The error of `condition`, once it has refused a change.
+    pub unmet: Option<Message>,
     /// The hash of the configuration that had a required version.
     matched: Option<String>,
     /// The version after the last change, including one that turned out to be empty.
@@ -19,6 +25,9 @@ impl Versions {
     /// Once a version has matched, later ones with the same content do too: on Pacemaker, stopping a resource
     /// before its deletion raises the version.
     pub fn check(&mut self, base: &Cib) -> Result<(), Message> {
+        if let Some(condition) = self.condition.as_ref().filter(|_| !self.changed) {
+            condition(base).inspect_err(|unmet| self.unmet = Some(unmet.clone()))?;
+        }
         let Some(required) = self.required.as_ref().filter(|_| !self.changed) else { return Ok(()) };
         let content = base.configuration().map(|section| base.compact(section)).unwrap_or_default();
         let content = Some(rhapsody_tls::fingerprint(content.as_bytes()));

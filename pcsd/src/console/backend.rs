@@ -7,10 +7,11 @@ use crate::auth::User;
 use crate::cluster_files;
 use crate::permissions::{Access, Permission};
 use crate::v1::problem::Problem;
-use crate::v1::{events, execute, failovers, view};
+use crate::v1::{events, execute, view};
 use axum::response::{Html, IntoResponse, Response};
 use rhapsody_api::messages;
 use rhapsody_console::{Backend, Cluster, Context, Error, Failover, Mode, Outcome, Phase, Reply};
+use rhapsody_story::failover;
 use serde_json::Value;
 use std::sync::Arc;
 use tokio::runtime::Handle;
@@ -83,8 +84,8 @@ impl Backend for Commands {
     }
 
     fn failovers(&self) -> Result<Vec<Failover>, Error> {
-        let phase = |failovers::Phase { name, start_ms, duration_ms }| Phase { name, start_ms, duration_ms };
-        let convert = |failovers::Failover {
+        let phase = |failover::Phase { name, start_ms, duration_ms }| Phase { name, start_ms, duration_ms };
+        let convert = |failover::Failover {
                            node,
                            resource,
                            started_ms,
@@ -92,6 +93,7 @@ impl Backend for Commands {
                            detected_by,
                            phases,
                            recovered,
+                           threshold,
                            ..
                        }| {
             Failover {
@@ -99,7 +101,7 @@ impl Backend for Commands {
                 resource,
                 started_ms,
                 duration_ms,
-                detected_by,
+                detected_by: threshold.map(|_| "threshold".to_owned()).or(detected_by),
                 phases: phases.into_iter().map(phase).collect(),
                 recovered,
             }

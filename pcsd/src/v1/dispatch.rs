@@ -1,5 +1,6 @@
 //! The one handler of all routes: authenticate, authorise, validate, and then do what the row says.
 
+use super::conditions::{self, Conditions};
 use super::execute::{self, Options};
 use super::problem::Problem;
 use super::query::{ASYNC, DRY_RUN, FORCE, Query};
@@ -18,7 +19,8 @@ use axum::body::Bytes;
 use axum::extract::{FromRequestParts, RawPathParams, Request, State};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodFilter, on};
+use axum::routing::{MethodFilter, on, options};
+use futures_util::TryFutureExt;
 use rhapsody_api::messages;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::resource::tree;
@@ -56,13 +58,18 @@ impl Call {
 pub fn router() -> Router<Arc<App>> {
     let add = |router: Router<Arc<App>>, route: &'static Route| {
         let method = MethodFilter::try_from(route.method.clone()).expect("the table has standard methods");
+        let method = if route.is_health_check() { method.or(MethodFilter::OPTIONS) } else { method };
         router.route(&route.path, on(method, move |State(app), request| handle(app, route, request)))
     };
     let no_method =
         async |method: Method| Problem::refused(405, &format!("Method {method} is not allowed here"));
     let no_path =
         async |uri: Uri| Problem::refused(404, &format!("There is no '{}' here; see /docs", uri.path()));
-    table::ROUTES.iter().fold(Router::new(), add).method_not_allowed_fallback(no_method).fallback(no_path)
+    let router = table::ROUTES.iter().fold(Router::new(), add).method_not_allowed_fallback(no_method);
+    // HAProxy's `option httpchk` without arguments sends `OPTIONS /`.
+    let health =
+        table::ROUTES.iter().find(|route| route.path == "/health").expect("the table has this route");
+    router.route("/", options(move |State(app), request| handle(app, health, request))).fallback(no_path)
 }
 
 async fn handle(app: Arc<App>, route: &'static Route, request: Request) -> Response {
@@ -88,14 +95,18 @@ async fn answer(app: Arc<App>, route: &'static Route, request: Request) -> Answe
     let segments = segments.map_err(|error| Problem::refused(400, &error.body_text()))?;
     let id = segments.iter().next().map(|(_, id)| id.to_owned()).unwrap_or_default();
     let query = Query::parse(head.uri.query().unwrap_or_default(), &route.query)?;
+    let conditions = Conditions::of(&head.headers);
     let call = Call { app, user, peer, id, query, headers: head.headers };
-    match route.action {
-        Action::List(kind) => read(&call, route, &|view| Ok(reads::list(view, kind))).await,
-        Action::Get(kind) => read(&call, route, &|view| reads::object(view, kind, &call.id)).await,
-        Action::View(render, _) => read(&call, route, &render).await,
-        Action::Serve(handler, ..) => handler(call).await,
-        Action::Run(command) => Box::pin(run(call, route, command, body)).await,
-    }
+    let response = match route.action {
+        Action::List(kind) => read(&call, route, &|view| Ok(reads::list(view, kind))).await?,
+        Action::Get(kind) => read(&call, route, &|view| reads::object(view, kind, &call.id)).await?,
+        Action::ListItems(kind) => read(&call, route, &|view| Ok(reads::items(view, kind))).await?,
+        Action::GetItem(kind) => read(&call, route, &|view| reads::item(view, kind, &call.id)).await?,
+        Action::View(render, _) => read(&call, route, &render).await?,
+        Action::Serve(handler, ..) => handler(call).await?,
+        Action::Run(command) => Box::pin(run(call, route, command, body)).await?,
+    };
+    if matches!(head.method, Method::GET | Method::HEAD) { conditions.read(response) } else { Ok(response) }
 }
 
 async fn read(
@@ -104,14 +115,17 @@ async fn read(
     render: &(dyn Fn(&View) -> Result<Value, Problem> + Sync),
 ) -> Answer {
     let view = view::get(&call.app, &call.user).await?;
-    let body = view.rendered(&[&*route.path, &call.id].concat(), || Ok(render(&view)?.to_string().into()))?;
-    Ok(with_etag(call.reply(200, JSON, body), Some(&view.version)))
+    let (body, etag) = view.rendered(&[&*route.path, &call.id].concat(), || {
+        let value = render(&view)?;
+        let body = Bytes::from(value.to_string());
+        let etag = conditions::etag(&view.version, reads::has_status(&value).then_some(&body[..]));
+        Ok((body, etag))
+    })?;
+    Ok(view.mark_if_stale(with_etag(call.reply(200, JSON, body), etag)))
 }
 
-fn with_etag(mut response: Response, version: Option<&str>) -> Response {
-    if let Some(Ok(etag)) = version.map(|version| format!("\"{version}\"").try_into()) {
-        response.headers_mut().insert(header::ETAG, etag);
-    }
+fn with_etag(mut response: Response, etag: Option<HeaderValue>) -> Response {
+    response.headers_mut().extend(etag.map(|etag| (header::ETAG, etag)));
     response
 }
 
@@ -119,17 +133,20 @@ async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Ans
     let received = admission::read_body(&call.app, Some(&call.user), &call.headers, body).await;
     let (bytes, room) = received.map_err(|(status, reason)| Problem::refused(status, &reason))?;
     let params = params(&call, run, parse(&call, route, bytes)?);
-    require(&call, run.subject, 404).await?;
+    require(&call, run.subject).await?;
+    let conditions = Conditions::of(&call.headers);
     let options = Options {
         dry_run: call.query.has(DRY_RUN),
-        if_match: if_match(&call, run).await?,
+        if_match: conditions.required_versions(),
         wait: call.query.wait(),
     };
     // Dropped when the client disconnects.
     let (_connected, client) = tokio::sync::watch::channel(());
     let sink = if call.query.has(ASYNC) { Sink::default() } else { Sink::read_by(client) };
+    conditions.guard(&call, route, &sink).await?;
+    let guarded = sink.clone();
     let work = execute::run(call.app.clone(), call.user.clone(), run.command, params, options, sink.clone());
-    let work = room.hold_during(Box::pin(work));
+    let work = room.hold_during(Box::pin(work.map_err(move |problem| conditions::refine(problem, &guarded))));
     if call.query.has(ASYNC) {
         return tasks::start(&call, run.command, sink, work);
     }
@@ -139,7 +156,8 @@ async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Ans
         false => tokio::spawn(work).await.map_err(|_| messages::internal_error())??,
     };
     let created = route.creates() && outcome.preview.is_none() && outcome.result["created"] != false;
-    Ok(with_etag(call.json(if created { 201 } else { 200 }, &outcome), outcome.version.as_deref()))
+    let etag = outcome.version.as_deref().and_then(|version| conditions::etag(version, None));
+    Ok(with_etag(call.json(if created { 201 } else { 200 }, &outcome), etag))
 }
 
 fn parse(call: &Call, route: &Route, bytes: Bytes) -> Result<Value, Problem> {
@@ -164,6 +182,7 @@ fn parse(call: &Call, route: &Route, bytes: Bytes) -> Result<Value, Problem> {
 
 fn params(call: &Call, run: Run, body: Value) -> Value {
     let mut params = match run.body {
+        Body::ItemSpec(kind) => json!({"kind": kind, "spec": body}),
         Body::Spec(kind) => json!({"kind": kind, "spec": body}),
         Body::Configuration => json!({"configuration": body}),
         Body::Fields | Body::None => body,
@@ -177,24 +196,17 @@ fn params(call: &Call, run: Run, body: Value) -> Value {
     params
 }
 
-/// Fails with `status` unless the subject exists.
-async fn require(call: &Call, subject: Subject, status: u16) -> Result<(), Problem> {
+/// Fails with 404 unless the subject exists.
+async fn require(call: &Call, subject: Subject) -> Result<(), Problem> {
     let view = || view::get(&call.app, &call.user);
     let (kind, found) = match subject {
         Subject::Unchecked => return Ok(()),
         Subject::Object(kind) => (kind, kind.find(&view().await?.cib, &call.id)),
+        Subject::Item(kind) => {
+            let view = view().await?;
+            return reads::item(&view, kind, &call.id).map(drop);
+        }
         Subject::AnyResource => (Kind::Resource, tree::find(&view().await?.cib, &call.id)),
     };
-    found.map(drop).ok_or_else(|| Problem::new(status, kind.not_found(&call.id)))
-}
-
-/// The versions that `If-Match` lists. `*` only requires that the object exists.
-async fn if_match(call: &Call, run: Run) -> Result<Option<Vec<String>>, Problem> {
-    match (header_text(&call.headers, header::IF_MATCH), run.body) {
-        (Some("*"), Body::Spec(kind)) => require(call, Subject::Object(kind), 412).await.map(|()| None),
-        (None | Some("*"), _) => Ok(None),
-        (Some(tags), _) => {
-            Ok(Some(tags.split(',').map(|tag| tag.trim().trim_matches('"').to_owned()).collect()))
-        }
-    }
+    found.map(drop).ok_or_else(|| Problem::new(404, kind.not_found(&call.id)))
 }

@@ -16,7 +16,7 @@ pub struct HealthCheck {
 pub async fn node(call: Call) -> Answer {
     check(&call, |view| {
         let local = view.status.nodes.iter().find(|node| node.name == view.members.local);
-        view.quorum.quorate && local.is_some_and(|node| node.online)
+        local.is_some_and(|node| node.online)
     })
     .await
 }
@@ -37,7 +37,10 @@ pub async fn resource(call: Call) -> Answer {
     .await
 }
 
+/// A node without quorum is never healthy: the others may promote or start elsewhere before it has stopped anything.
 async fn check(call: &Call, is_healthy: impl FnOnce(&View) -> bool) -> Answer {
-    let healthy = view::get(&call.app, &User::superuser()).await.is_ok_and(|view| is_healthy(&view));
+    let healthy = view::get(&call.app, &User::superuser())
+        .await
+        .is_ok_and(|view| view.quorum.quorate && is_healthy(&view));
     Ok(call.json(if healthy { 200 } else { 503 }, &HealthCheck { healthy }))
 }

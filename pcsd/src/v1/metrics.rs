@@ -19,7 +19,7 @@ use rhapsody_status::{Entry, Instance, Resource};
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-/// Browsers and generated clients know only this type, and the text is valid in both formats.
+/// Browsers and generated clients know only this type.
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -95,11 +95,23 @@ pub async fn scrape(call: Call) -> Answer {
     registry.register("rhapsody_api_responses", "Responses by HTTP status", requests.responses.clone());
     encode(&mut text, &registry).map_err(|_| messages::internal_error())?;
     let accepted = header_text(&call.headers, header::ACCEPT).unwrap_or_default();
-    Ok(call.reply(
-        200,
-        if accepted.contains("openmetrics") { OPEN_METRICS } else { CONTENT_TYPE },
-        text.into(),
-    ))
+    Ok(match accepted.contains("openmetrics") {
+        true => call.reply(200, OPEN_METRICS, text.into()),
+        false => call.reply(200, CONTENT_TYPE, to_text_format(text).into()),
+    })
+}
+
+/// Format 0.0.4 names a counter with `_total` also in its `HELP` and `TYPE`, and OpenMetrics does not.
+fn to_text_format(text: String) -> String {
+    let counter = |line: &str| Some(line.strip_prefix("# TYPE ")?.strip_suffix(" counter")?.to_owned());
+    let counters: Vec<String> = text.lines().filter_map(counter).collect();
+    counters.iter().fold(text, |text, name| {
+        text.replacen(&format!("# HELP {name} "), &format!("# HELP {name}_total "), 1).replacen(
+            &format!("# TYPE {name} "),
+            &format!("# TYPE {name}_total "),
+            1,
+        )
+    })
 }
 
 /// A score or fail count, where a million is infinite.

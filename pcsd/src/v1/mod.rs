@@ -3,11 +3,11 @@
 //! [`table`] has a row for each route. The router, the validation of requests and the OpenAPI document are all
 //! made from those rows, so they cannot disagree. Every change is a command of the tables, run by [`execute`].
 
+mod conditions;
 mod dispatch;
 mod docs_page;
 pub mod events;
 pub mod execute;
-pub mod failovers;
 mod health;
 mod metrics;
 mod openapi;
@@ -20,6 +20,7 @@ mod table;
 mod tasks;
 mod validation;
 pub mod view;
+mod why;
 
 pub use dispatch::router;
 

@@ -3,7 +3,7 @@
 use super::dispatch::{Answer, Call};
 use super::problem::{self, Problem};
 use super::route::{Action, Route};
-use super::{events, schema, table, tasks::Task};
+use super::{events, schema, table, tasks::Task, view};
 use crate::http::JSON;
 use crate::permissions::Access;
 use axum::http::Method;
@@ -76,7 +76,7 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
     let mut responses = json!({"200": response("Success", content_type, body.clone())});
     match route.action {
         Action::Run(_) => {
-            parameters.push(text("If-Match", "header"));
+            parameters.extend([text("If-Match", "header"), text("If-None-Match", "header")]);
             if route.creates() {
                 responses["201"] = response("Created", JSON, body);
             }
@@ -88,13 +88,18 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
             responses["200"]["content"][content_type]["x-data-schema"] =
                 schema::of::<events::ClusterEvent>(generator);
         }
-        Action::Serve(..) if route.path.ends_with("/health") => {
+        Action::Serve(..) if route.is_health_check() => {
             responses["503"] = response("Not healthy", JSON, body)
         }
         Action::Serve(..) => {}
-        Action::List(_) | Action::Get(_) | Action::View(..) => {
-            responses["200"]["headers"]["ETag"] =
-                json!({"description": "The configuration's version", "schema": {"type": "string"}});
+        Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) | Action::View(..) => {
+            let header = |description| json!({"description": description, "schema": {"type": "string"}});
+            parameters.push(text("If-None-Match", "header"));
+            responses["200"]["headers"] = json!({
+                "ETag": header("The configuration's version, followed by a hash if the body has status"),
+                view::STALE: header("`no-quorum` if this node has no quorum, so that the body may be out of date"),
+            });
+            responses["304"] = json!({"description": "`If-None-Match` names the current ETag"});
         }
     }
     responses["default"] = json!({"$ref": "#/components/responses/Problem"});

@@ -6,9 +6,10 @@ use rhapsody_agents_catalog::NoAgents;
 use rhapsody_api::core::{Member, Quorum};
 use rhapsody_api::messages;
 use rhapsody_ops::objects::Kind;
+use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::{Env, configuration};
-use rhapsody_status::{Entry, Node, Resource, Status};
+use rhapsody_status::{Entry, Failure, Node, Resource, Status};
 use rhapsody_xml::Element;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde::Serialize;
@@ -54,12 +55,15 @@ pub struct Placement<'a> {
     /// The group, clone or bundle that contains it.
     parent: Option<String>,
     instances: Vec<&'a Resource>,
+    /// Its failed operations, until they are cleaned up or expire.
+    failures: Vec<&'a Failure>,
 }
 
-/// The instances of each primitive.
+/// The instances and failures of each primitive.
 pub struct Instances<'a> {
     view: &'a View,
     by_id: HashMap<&'a str, Vec<&'a Resource>>,
+    failures: HashMap<&'a str, Vec<&'a Failure>>,
 }
 
 impl<'a> Instances<'a> {
@@ -68,7 +72,11 @@ impl<'a> Instances<'a> {
         for instance in view.status.resources.iter().flat_map(Entry::primitives) {
             by_id.entry(instance.id.split(':').next().unwrap_or_default()).or_default().push(instance);
         }
-        Instances { view, by_id }
+        let mut failures: HashMap<_, Vec<_>> = HashMap::new();
+        for failure in &view.status.failures {
+            failures.entry(failure.resource()).or_default().push(failure);
+        }
+        Instances { view, by_id, failures }
     }
 
     pub fn placement(&self, resource: Element) -> Placement<'a> {
@@ -85,10 +93,12 @@ impl<'a> Instances<'a> {
             places.filter(|node| node.online && !node.unclean).map(|node| node.name.as_str()).collect()
         };
         let cib = &self.view.cib;
-        let instances_of =
-            |primitive| self.by_id.get(tree::id(cib, primitive).as_str()).cloned().unwrap_or_default();
+        let ids: Vec<String> = tree::primitives_in(cib, resource)
+            .into_iter()
+            .map(|primitive| tree::id(cib, primitive))
+            .collect();
         let members: Vec<Vec<&Resource>> =
-            tree::primitives_in(cib, resource).into_iter().map(instances_of).collect();
+            ids.iter().map(|id| self.by_id.get(id.as_str()).cloned().unwrap_or_default()).collect();
         let of_all = |role| {
             members.iter().map(|member| nodes(member, role)).reduce(|a, b| &a & &b).unwrap_or_default()
         };
@@ -97,6 +107,7 @@ impl<'a> Instances<'a> {
             promoted_on: of_all(Some("Promoted")),
             parent: tree::parent(cib, resource).map(|parent| tree::id(cib, parent)),
             instances: members.concat(),
+            failures: ids.iter().filter_map(|id| self.failures.get(id.as_str())).flatten().copied().collect(),
         }
     }
 
@@ -120,6 +131,28 @@ pub fn list(view: &View, kind: Kind) -> Value {
 pub fn object(view: &View, kind: Kind, id: &str) -> Result<Value, Problem> {
     let element = kind.find(&view.cib, id).ok_or_else(|| Problem::new(404, kind.not_found(id)))?;
     Ok(Instances::of(view).object(kind, id, element))
+}
+
+pub fn items(view: &View, kind: ItemKind) -> Value {
+    let item = |(id, element)| json!({"id": id, "spec": kind.spec(&view.cib, element)});
+    kind.elements(&view.cib).into_iter().map(item).collect()
+}
+
+pub fn item(view: &View, kind: ItemKind, id: &str) -> Result<Value, Problem> {
+    let element = kind.find(&view.cib, id).ok_or_else(|| Problem::new(404, kind.not_found(id)))?;
+    Ok(json!({"id": id, "spec": kind.spec(&view.cib, element)}))
+}
+
+/// The schema of what [`item`] returns.
+pub fn item_schema(generator: &mut SchemaGenerator, kind: ItemKind) -> Value {
+    let fields = json!({"id": {"type": "string"}, "spec": kind.schema(generator)});
+    let schema = json!({"type": "object", "properties": fields, "required": ["id", "spec"]});
+    super::schema::define(generator, &format!("{kind:?}Object"), schema)
+}
+
+/// Whether a representation, or the items of a list, can change while the configuration does not.
+pub fn has_status(value: &Value) -> bool {
+    value.get(0).unwrap_or(value).get("status").is_some()
 }
 
 /// The schema of what [`object`] returns.

@@ -11,6 +11,7 @@ use crate::permissions::{Access, Permission};
 use axum::http::Method;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::Kind;
+use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::{Declaration, Effect, Schemas, conf, table};
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
@@ -33,6 +34,8 @@ pub struct Route {
 pub enum Action {
     List(Kind),
     Get(Kind),
+    ListItems(ItemKind),
+    GetItem(ItemKind),
     View(fn(&View) -> Result<Value, Problem>, SchemaFn),
     Run(Run),
     /// A handler with the content type and the schema of its response.
@@ -54,6 +57,7 @@ pub struct Run {
 pub enum Subject {
     Unchecked,
     Object(Kind),
+    Item(ItemKind),
     /// A primitive, group, clone or bundle.
     AnyResource,
 }
@@ -64,6 +68,7 @@ pub enum Body {
     /// The command's other fields.
     Fields,
     Spec(Kind),
+    ItemSpec(ItemKind),
     /// The command's field `configuration`.
     Configuration,
 }
@@ -128,6 +133,10 @@ impl Route {
                 schema::resolve(&kind.schema(generator).into(), generator.definitions()).clone(),
             ),
             Body::Spec(kind) => kind.schema(generator).into(),
+            Body::ItemSpec(kind) if self.method == Method::PATCH => schema::merge_patch(
+                schema::resolve(&kind.schema(generator).into(), generator.definitions()).clone(),
+            ),
+            Body::ItemSpec(kind) => kind.schema(generator).into(),
             Body::Configuration => Configuration::json_schema(generator).into(),
             Body::Fields => {
                 let (mut schema, bound) =
@@ -154,10 +163,12 @@ impl Route {
         match self.action {
             Action::List(kind) => json!({"type": "array", "items": reads::object_schema(generator, kind)}),
             Action::Get(kind) => reads::object_schema(generator, kind),
+            Action::ListItems(kind) => json!({"type": "array", "items": reads::item_schema(generator, kind)}),
+            Action::GetItem(kind) => reads::item_schema(generator, kind),
             Action::View(_, schema) | Action::Serve(_, _, schema) => schema(generator),
             Action::Run(run) => {
                 let mut result = Value::from((schemas(run.command).result)(generator));
-                if result["type"] == "null" || matches!(run.body, Body::Spec(_)) {
+                if result["type"] == "null" || matches!(run.body, Body::Spec(_) | Body::ItemSpec(_)) {
                     return schema::of::<Outcome>(generator);
                 }
                 if declaration(run.command).preview {
@@ -168,6 +179,11 @@ impl Route {
                 outcome
             }
         }
+    }
+
+    /// A health check also answers OPTIONS, which is HAProxy's default method.
+    pub fn is_health_check(&self) -> bool {
+        self.path.ends_with("/health")
     }
 
     /// Whether a PUT or POST may answer 201.

@@ -3,23 +3,25 @@
 use super::dispatch::{Answer, Call};
 use super::problem::Problem;
 use super::route::{Action, Body, Route, Run, Subject, all_commands};
-use super::{
-    docs_page, events, execute, failovers::Failover, health, metrics, openapi, query, reads, schema, tasks,
-};
+use super::{docs_page, events, execute, health, metrics, openapi, query, reads, schema, tasks, why};
 use crate::http::{HTML, JSON};
 use axum::http::Method;
 use rhapsody_api::messages;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::objects::Kind;
+use rhapsody_ops::objects::items::ItemKind;
 use rhapsody_ops::{conf, table as ops};
 use rhapsody_rest as rest;
 use rhapsody_rest::tokens::Token;
+use rhapsody_status::why::Explanation;
+use rhapsody_story::failover::Failover;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-pub static ROUTES: LazyLock<Vec<Route>> =
-    LazyLock::new(|| [objects(), changes(), other_reads(), commands()].into_iter().flatten().collect());
+pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
+    [objects(), items(), changes(), other_reads(), commands()].into_iter().flatten().collect()
+});
 
 fn run(command: &'static str, subject: Subject, body: Body, bound: fn(&str) -> Value) -> Action {
     Action::Run(Run { command, subject, bound, body })
@@ -63,6 +65,38 @@ fn objects() -> Vec<Route> {
         }
     }
     routes
+}
+
+fn items() -> Vec<Route> {
+    let routes = |all: &str, kind: ItemKind, bound: fn(&str) -> Value| {
+        let (one, noun, name) = (format!("{all}/{{id}}"), kind.noun(), kind.noun().replace(' ', "_"));
+        let write = |command, subject| run(command, subject, Body::ItemSpec(kind), |id| json!({"id": id}));
+        let list = Route::new(
+            Method::GET,
+            all,
+            &format!("list_{name}s"),
+            &format!("List the {noun}s"),
+            Action::ListItems(kind),
+        );
+        let of_one = [
+            (Method::GET, "Show", Action::GetItem(kind)),
+            (Method::PUT, "Create or replace", write(ops::ITEM_PUT.name, Subject::Unchecked)),
+            (Method::PATCH, "Change a part of", write(ops::ITEM_PATCH.name, Subject::Item(kind))),
+            (Method::DELETE, "Delete", run(ops::ITEM_DELETE.name, Subject::Item(kind), Body::None, bound)),
+        ];
+        let of_one = of_one.map(|(method, verb, action)| {
+            let name = format!("{}_{name}", method.as_str().to_lowercase());
+            Route::new(method, &one, &name, &format!("{verb} the {noun}"), action)
+        });
+        [list].into_iter().chain(of_one)
+    };
+    let alerts = routes("/v1/alerts", ItemKind::Alert, |id| json!({"kind": ItemKind::Alert, "id": id}));
+    let levels = routes(
+        "/v1/fencing-levels",
+        ItemKind::FencingLevel,
+        |id| json!({"kind": ItemKind::FencingLevel, "id": id}),
+    );
+    alerts.chain(levels).collect()
 }
 
 /// `METHOD "path" name "summary": command, subject, body, fields from the path;`
@@ -142,17 +176,18 @@ fn other_reads() -> Vec<Route> {
     vec![
         get("/v1/cluster", "get_cluster", "Show the state of the whole cluster", Action::View(reads::cluster, schema::of::<reads::Cluster>)),
         get("/v1/config", "get_config", "Show the whole configuration", Action::View(reads::config, schema::of::<Configuration>)),
+        get("/v1/resources/{id}/why", "explain_resource", "Explain where a resource, group or clone runs, or why it does not", serve!(why::get, JSON, Vec<Explanation>)),
         get("/v1/events", "watch_events", "Stream events, resuming after `Last-Event-ID`", serve!(events::stream, events::CONTENT_TYPE, String)).with(query::KIND),
         get("/v1/failovers", "list_failovers", "List recent failovers, the newest first", serve!(failovers, JSON, Vec<Failover>)),
         get("/v1/failovers/{id}", "get_failover", "Show the failover", serve!(failovers, JSON, Failover)),
         get("/v1/tokens", "list_tokens", "List the tokens", serve!(tokens, JSON, Vec<Token>)),
         get("/v1/tokens/{id}", "get_token", "Show the token", serve!(tokens, JSON, Token)),
         get("/v1/tasks", "list_tasks", "List the caller's tasks on this node", serve!(tasks::list, JSON, Vec<tasks::Task>)),
-        get("/v1/tasks/{id}", "get_task", "Poll or await the task", serve!(tasks::get, JSON, tasks::Task)).with(query::AWAIT),
+        get("/v1/tasks/{id}", "get_task", "Poll or await the task, which may run on any node", serve!(tasks::get, JSON, tasks::Task)).with(query::AWAIT),
         Route::new(Method::DELETE, "/v1/tasks/{id}", "cancel_task", "Cancel the task; its changes so far stay", serve!(tasks::cancel, JSON, tasks::Task)),
 
         get("/health", "get_health", "200 if this node is online in a quorate cluster", serve!(health::node, JSON, health::HealthCheck)).public(),
-        get("/v1/resources/{id}/health", "get_resource_health", "200 if it is active, or promoted, on this node", serve!(health::resource, JSON, health::HealthCheck)).public().with(query::ROLE),
+        get("/v1/resources/{id}/health", "get_resource_health", "200 if it is active, or promoted, on this node, which has quorum", serve!(health::resource, JSON, health::HealthCheck)).public().with(query::ROLE),
         get("/metrics", "get_metrics", "Metrics for Prometheus", serve!(metrics::scrape, metrics::CONTENT_TYPE, String)),
         get("/openapi.json", "get_openapi", "The OpenAPI document", serve!(openapi::serve, JSON, Value)).public(),
         get("/docs", "get_docs", "The OpenAPI document as a page", serve!(docs_page::serve, HTML, String)).public(),

@@ -1,20 +1,32 @@
 //! `?async=true` and `/v1/tasks`, on the store that `/api/v2` uses.
+//!
+//! A task stays in the pcsd that started it. Other nodes reach it through that node's `/api/v2`, which answers only for
+//! its own tasks, also in older releases.
 
+use super::conditions::Conditions;
 use super::dispatch::{Answer, Call};
 use super::execute::Outcome;
 use super::problem::Problem;
 use crate::commands::Sink;
+use crate::peers::{self, Ask, PeerError};
+use crate::{cluster_files, http};
 use axum::http::header;
 use axum::response::IntoResponse;
-use rhapsody_api::task::{Command, TaskFinish};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use rhapsody_api::task::{Command, TaskFinish, TaskResult};
 use rhapsody_api::{Report, messages};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// For clients that poll rarely.
 const KEPT: Duration = Duration::from_secs(3600);
+/// A node that is off delays only the answer that no node has the task.
+const PEER_TIME: Duration = Duration::from_secs(5);
+/// The interval at which `?wait` polls another node.
+const POLL: Duration = Duration::from_millis(250);
 
 #[derive(Serialize, JsonSchema)]
 pub struct Task {
@@ -54,43 +66,117 @@ pub fn start(
         Command { command_name: command.to_owned(), params: Value::Null, options: Default::default() };
     let id = call.app.tasks.spawn(&call.user, command, sink, KEPT, work);
     let id = id.ok_or_else(|| Problem::refused(429, "too many tasks are running; try again later"))?;
-    Ok(([(header::LOCATION, format!("/v1/tasks/{id}"))], call.json(202, &find(call, &id)?)).into_response())
+    let task = call.app.tasks.result(&call.user, &id).ok_or_else(messages::internal_error)?;
+    Ok(([(header::LOCATION, format!("/v1/tasks/{id}"))], call.json(202, &Task::from(task))).into_response())
 }
 
-fn find(call: &Call, id: &str) -> Result<Task, Problem> {
-    let task = call.app.tasks.result(&call.user, id);
-    let task = task.ok_or_else(|| Problem::new(404, messages::id_not_found_of_kind("task", id)))?;
-    Ok(Task {
-        id: task.task_ident,
-        command: task.command.command_name,
-        state: match task.task_finish_type {
-            TaskFinish::Unfinished => TaskProgress::Running,
-            TaskFinish::Success => TaskProgress::Succeeded,
-            TaskFinish::Fail | TaskFinish::UnhandledException => TaskProgress::Failed,
-            TaskFinish::Kill => TaskProgress::Cancelled,
-        },
-        reports: task.reports,
-        outcome: Outcome::deserialize(&task.result).ok(),
-        problem: Problem::deserialize(&task.result).ok(),
-    })
+impl From<TaskResult> for Task {
+    fn from(task: TaskResult) -> Task {
+        Task {
+            id: task.task_ident,
+            command: task.command.command_name,
+            state: match task.task_finish_type {
+                TaskFinish::Unfinished => TaskProgress::Running,
+                TaskFinish::Success => TaskProgress::Succeeded,
+                TaskFinish::Fail | TaskFinish::UnhandledException => TaskProgress::Failed,
+                TaskFinish::Kill => TaskProgress::Cancelled,
+            },
+            reports: task.reports,
+            outcome: Outcome::deserialize(&task.result).ok(),
+            problem: Problem::deserialize(&task.result).ok(),
+        }
+    }
 }
 
 /// Without the outcomes, each of which may hold a whole CIB.
 pub async fn list(call: Call) -> Answer {
-    let tasks = call.app.tasks.of_user(&call.user).into_iter().filter_map(|id| find(&call, &id).ok());
-    Ok(call.json(200, &tasks.map(|task| Task { outcome: None, ..task }).collect::<Vec<_>>()))
+    let tasks = &call.app.tasks;
+    let own = tasks.of_user(&call.user).into_iter().filter_map(|id| tasks.result(&call.user, &id));
+    Ok(call.json(200, &own.map(|task| Task { outcome: None, ..task.into() }).collect::<Vec<_>>()))
 }
 
 pub async fn get(call: Call) -> Answer {
-    if let Some(seconds) = call.query.wait() {
-        let _ =
-            tokio::time::timeout(Duration::from_secs(seconds), call.app.tasks.ended(&call.user, &call.id))
-                .await;
+    let deadline = Instant::now() + Duration::from_secs(call.query.wait().unwrap_or(0));
+    let (node, mut task) = find(&call).await?;
+    while task.task_finish_type == TaskFinish::Unfinished && Instant::now() < deadline {
+        match node {
+            Some(_) => tokio::time::sleep(POLL).await,
+            None => {
+                _ = tokio::time::timeout_at(deadline.into(), call.app.tasks.ended(&call.user, &call.id)).await
+            }
+        }
+        task = read_again(&call, node.as_deref()).await?;
     }
-    Ok(call.json(200, &find(&call, &call.id)?))
+    Ok(call.json(200, &Task::from(task)))
 }
 
 pub async fn cancel(call: Call) -> Answer {
-    call.app.tasks.kill(&call.user, &call.id);
-    get(call).await
+    let (node, _) = find(&call).await?;
+    Conditions::of(&call.headers).write_untagged()?;
+    if let Some(node) = &node {
+        let form = Some(json!({"task_ident": call.id}).to_string());
+        let kill = Ask { form, content_type: http::JSON, ..Ask::get("api/v2/task/kill", &call.user) };
+        ask(&call, node, kill).await.map_err(|error| peer_problem(&call, node, &error))?;
+    } else {
+        call.app.tasks.kill(&call.user, &call.id);
+    }
+    Ok(call.json(200, &Task::from(read_again(&call, node.as_deref()).await?)))
+}
+
+/// The task, and its node if that is not this one.
+async fn find(call: &Call) -> Result<(Option<String>, TaskResult), Problem> {
+    if let Some(task) = call.app.tasks.result(&call.user, &call.id) {
+        return Ok((None, task));
+    }
+    // Anything else is no task's id, and must not become a part of a URL.
+    if !uuid::Uuid::try_parse(&call.id).is_ok_and(|id| id.to_string() == call.id) {
+        return Err(not_found(call));
+    }
+    let (mut responses, mut unreachable) = (FuturesUnordered::new(), Vec::new());
+    for node in cluster_files::other_names(&call.app) {
+        responses.push(async move { (read_on(call, &node).await, node) });
+    }
+    while let Some((response, node)) = responses.next().await {
+        match response {
+            Ok(task) => return Ok((Some(node), task)),
+            Err(PeerError::Odd(404)) => {}
+            Err(_) => unreachable.push(node),
+        }
+    }
+    let mut problem = not_found(call);
+    if !unreachable.is_empty() {
+        unreachable.sort();
+        problem.detail += &format!("; it may be on a node that did not answer: {}", unreachable.join(", "));
+    }
+    Err(problem)
+}
+
+async fn read_again(call: &Call, node: Option<&str>) -> Result<TaskResult, Problem> {
+    match node {
+        Some(node) => read_on(call, node).await.map_err(|error| peer_problem(call, node, &error)),
+        None => call.app.tasks.result(&call.user, &call.id).ok_or_else(|| not_found(call)),
+    }
+}
+
+async fn read_on(call: &Call, node: &str) -> Result<TaskResult, PeerError> {
+    let text =
+        ask(call, node, Ask::get(&format!("api/v2/task/result?task_ident={}", call.id), &call.user)).await?;
+    serde_json::from_str(&text).map_err(|error| PeerError::Refused(format!("unrecognized response: {error}")))
+}
+
+async fn ask(call: &Call, node: &str, request: Ask) -> Result<String, PeerError> {
+    let mut responses = peers::ask_all(&call.app, &[node.to_owned()], &request.within(PEER_TIME)).await;
+    responses.pop().map_or_else(|| Err(PeerError::Unknown(node.to_owned())), |(_, response)| response)
+}
+
+fn not_found(call: &Call) -> Problem {
+    Problem::new(404, messages::id_not_found_of_kind("task", &call.id))
+}
+
+fn peer_problem(call: &Call, node: &str, error: &PeerError) -> Problem {
+    if *error == PeerError::Odd(404) {
+        return not_found(call);
+    }
+    let problem = Problem::new(424, error.message("task"));
+    Problem { detail: format!("{node}: {}", problem.detail), ..problem }
 }

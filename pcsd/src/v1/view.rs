@@ -7,6 +7,8 @@ use crate::app::App;
 use crate::auth::User;
 use crate::commands::versions;
 use axum::body::Bytes;
+use axum::http::{HeaderName, HeaderValue};
+use axum::response::Response;
 use rhapsody_api::core::Quorum;
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl, secrets};
@@ -20,13 +22,18 @@ use std::time::{Duration, Instant};
 /// Rules and link states change without a change of the CIB.
 const AGE_MAX: Duration = Duration::from_secs(1);
 const VIEWS_MAX: usize = 4;
+/// The header on reads from a node without quorum.
+pub const STALE: &str = "Rhapsody-Stale";
+
+/// A response body and its ETag.
+type Rendered = (Bytes, Option<HeaderValue>);
 
 pub struct View {
     pub cib: Cib,
     pub status: Status,
     pub quorum: Quorum,
     pub members: Members,
-    /// Of the configuration: the ETag without its quotes.
+    /// The version of the configuration.
     pub version: String,
     /// ACLs hide a part of the CIB from this user.
     pub is_partial: bool,
@@ -38,15 +45,25 @@ pub struct View {
     /// Set while ACLs are enabled, because each user then has another view.
     only_for: Option<User>,
     /// Response bodies by path.
-    rendered: Mutex<HashMap<String, Bytes>>,
+    rendered: Mutex<HashMap<String, Rendered>>,
 }
 
 impl View {
+    /// Without quorum, other nodes may have changed the cluster without this node's knowledge.
+    pub(super) fn mark_if_stale(&self, mut response: Response) -> Response {
+        if !self.quorum.quorate
+            && let Ok(name) = HeaderName::try_from(STALE)
+        {
+            response.headers_mut().insert(name, HeaderValue::from_static("no-quorum"));
+        }
+        response
+    }
+
     pub(super) fn rendered(
         &self,
         path: &str,
-        render: impl FnOnce() -> Result<Bytes, Problem>,
-    ) -> Result<Bytes, Problem> {
+        render: impl FnOnce() -> Result<Rendered, Problem>,
+    ) -> Result<Rendered, Problem> {
         let mut rendered = lock(&self.rendered);
         if let Some(body) = rendered.get(path) {
             return Ok(body.clone());

@@ -2,6 +2,8 @@
 
 mod access;
 mod changes;
+mod http;
+mod items;
 mod security;
 
 use crate::common::*;

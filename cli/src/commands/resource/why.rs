@@ -10,7 +10,8 @@ use rhapsody_cib::Score;
 use rhapsody_scheduler::config::Role;
 use rhapsody_scheduler::explain::{NodeReasons, Part, Reasons, explain};
 use rhapsody_scheduler::summary::ResourceChange;
-use serde_json::{Value, json};
+use rhapsody_status::why::explanations;
+use serde_json::json;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let (id, node) = match words {
@@ -28,8 +29,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         all.iter_mut().for_each(|r| r.nodes.retain(|n| n.node == node));
     }
     if format == "json" {
-        let value = Value::Array(all.iter().map(as_json).collect());
-        context.line(json::line(&super::why_stderr::with_json(value, &cib, node)));
+        context.line(json::line(&json!(explanations(&all, &cib, node.map(String::as_str)))));
         return Ok(());
     }
     for (i, reasons) in all.iter().enumerate() {
@@ -121,56 +121,4 @@ fn node_lines(n: &NodeReasons, lines: &mut Vec<String>) {
         }
     }
     lines.extend(told);
-}
-
-fn part_json(part: &Part) -> Value {
-    let mut value = json!({
-        "score": score_text(part.score),
-        "kind": part.cause.kind(),
-        "id": part.cause.id(),
-        "text": part.text,
-    });
-    if let Some(other) = &part.other {
-        let origins = part.origins.iter().map(
-            |origin| json!({"resource": origin.resource.as_str(), "contribution": part_json(&origin.part)}),
-        );
-        value["other_resource"] = json!(other.as_str());
-        value["origins"] = origins.collect();
-    }
-    value
-}
-
-fn as_json(r: &Reasons) -> Value {
-    let node = |n: &NodeReasons| {
-        json!({
-            "node": n.node.as_str(),
-            "score": n.score.map(score_text),
-            "chosen": n.is_chosen,
-            "contributions": n.parts.iter().map(part_json).collect::<Vec<_>>(),
-            "obstacles": n.obstacles,
-            "failures": n.failures.iter().map(super::why_stderr::failure_json).collect::<Vec<_>>(),
-        })
-    };
-    let change = r.change.as_ref().map(|c| {
-        json!({
-            "action": c.change,
-            "from": c.from.as_deref(),
-            "to": c.to.as_deref(),
-            "reason": c.reason,
-            "blocked": c.is_blocked,
-        })
-    });
-    json!({
-        "id": r.id.as_str(),
-        "agent": r.agent,
-        "active_on": r.active_on.iter().map(|n| n.as_str()).collect::<Vec<_>>(),
-        "role": r.role.as_str(),
-        "next_role": r.next_role.as_str(),
-        "assigned": r.assigned.as_deref(),
-        "promotion_score": r.promotion_score.map(score_text),
-        "conditions": r.conditions,
-        "role_reason": r.role_reason,
-        "change": change,
-        "nodes": r.nodes.iter().map(node).collect::<Vec<_>>(),
-    })
 }

@@ -1,7 +1,7 @@
-//! Alerts: programs that hear of what happens, in the form of /usr/share/pacemaker/alerts.
+//! Alerts: programs that are run for events, in the form of /usr/share/pacemaker/alerts.
 //!
-//! As with Pacemaker each node tells of its own operations, every member of nodes and fencings, and
-//! the coordinator of attributes. The programs run as hacluster, by way of the executor. For each
+//! As with Pacemaker each node reports its own operations, every member reports nodes and fencing, and
+//! the DC reports attributes. The programs run as hacluster, by way of the executor. For each
 //! recipient they are started in the order of events, one after the other; one that hangs holds up
 //! the next for ten seconds.
 
@@ -15,8 +15,7 @@ use rhapsody_agents_run::exec::{Command, End, Finished};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_cib::Cib;
-use rhapsody_protocol::Event;
-use serde_json::Value;
+use rhapsody_protocol::{Event, EventData};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Runs of alerts have this bit, those of fence agents the one above it, and operations none.
@@ -89,25 +88,15 @@ impl Alerts {
     }
 
     fn news(&mut self, event: &Event, ids: impl Fn(&str) -> Option<u32>) -> Vec<News> {
-        let fields = &event.fields;
-        let text = |name: &str| match &fields[name] {
-            Value::String(text) => text.clone(),
-            Value::Null => String::new(),
-            other => other.to_string(),
-        };
         let node_id = |node: &str| ids(node).map(|id| id.to_string()).unwrap_or_default();
         let one = |kind, facts| vec![News { kind, name: None, facts }];
-        match event.code.as_str() {
-            _ if fields["elsewhere"] == true => Vec::new(),
-            "view_installed" => {
-                let names = |field: &str| -> BTreeSet<String> {
-                    let names = fields[field].as_array().into_iter().flatten().filter_map(Value::as_str);
-                    names.map(str::to_owned).collect()
-                };
-                let (members, anew) = (names("members"), names("anew"));
-                // Who was there before us is no news.
+        match event.data() {
+            _ if event.is_elsewhere() => Vec::new(),
+            EventData::ViewInstalled { members, anew, .. } => {
+                let (members, restarted) = (BTreeSet::from_iter(members), anew.unwrap_or_default());
+                // Members that were there before this node cause no alert.
                 let Some(before) = self.members.replace(members.clone()) else { return Vec::new() };
-                let told = |node: &String, state: &str| News {
+                let news = |node: &String, state: &str| News {
                     kind: Kind::Node,
                     name: None,
                     facts: vec![
@@ -116,56 +105,65 @@ impl Alerts {
                         ("desc", state.to_owned()),
                     ],
                 };
-                let lost = before.iter().filter(|node| anew.contains(*node) || !members.contains(*node));
-                let come = members.iter().filter(|node| anew.contains(*node) || !before.contains(*node));
-                lost.map(|node| told(node, "lost")).chain(come.map(|node| told(node, "member"))).collect()
+                let lost = before.iter().filter(|node| restarted.contains(*node) || !members.contains(*node));
+                let joined =
+                    members.iter().filter(|node| restarted.contains(*node) || !before.contains(*node));
+                lost.map(|node| news(node, "lost")).chain(joined.map(|node| news(node, "member"))).collect()
             }
-            "operation" if fields["phase"] == "done" => {
-                let (rc, target_rc, interval) = (text("rc"), text("target_rc"), text("interval_ms"));
-                let is_probe = fields["operation"] == "monitor" && interval == "0";
-                if is_probe && rc == target_rc {
+            EventData::OperationDone {
+                node,
+                resource,
+                operation,
+                interval_ms,
+                rc,
+                target_rc,
+                status,
+                exec_ms,
+                ..
+            } => {
+                let is_probe = operation == "monitor" && interval_ms == Some(0);
+                if is_probe && Some(rc) == target_rc {
                     return Vec::new();
                 }
-                let desc =
-                    described(fields["status"].as_i64().unwrap_or(0), fields["rc"].as_i64().unwrap_or(0));
                 one(
                     Kind::Resource,
                     vec![
-                        ("node", text("node")),
-                        ("rsc", text("resource")),
-                        ("task", text("operation")),
-                        ("interval", interval),
-                        ("desc", desc.to_owned()),
-                        ("status", text("status")),
-                        ("target_rc", target_rc),
-                        ("rc", rc),
-                        ("exec_time", text("exec_ms")),
+                        ("node", node),
+                        ("rsc", resource),
+                        ("task", operation),
+                        ("interval", or_empty(interval_ms)),
+                        ("desc", described(status.unwrap_or(0), rc).to_owned()),
+                        ("status", or_empty(status)),
+                        ("target_rc", or_empty(target_rc)),
+                        ("rc", rc.to_string()),
+                        ("exec_time", or_empty(exec_ms)),
                     ],
                 )
             }
-            "fence" if fields["phase"] == "start" => {
-                self.fencings.insert(text("node"), text("action"));
+            EventData::FenceStarted { node, action, .. } => {
+                self.fencings.insert(node, action);
                 Vec::new()
             }
-            // All members hear of a success by "fenced".
-            "fence"
-                if fields["result"] == "failed" || (fields["result"] == "ok" && fields["action"] == "on") =>
-            {
-                let rc = if fields["result"] == "ok" { "0" } else { "1" };
-                one(Kind::Fencing, fencing(&text("node"), &text("action"), rc, &text("reason")))
+            EventData::FenceFailed { node, action, reason, .. } => {
+                one(Kind::Fencing, fencing(&node, &or_empty(action), "1", &or_empty(reason)))
             }
-            "fenced" => {
-                let node = text("node");
+            EventData::FenceDeviceFailed { node, reason, .. } => {
+                one(Kind::Fencing, fencing(&node, "", "1", &reason))
+            }
+            // Any other success reaches all members as `Fenced`.
+            EventData::FenceSucceeded { node, action, .. } if action == "on" => {
+                one(Kind::Fencing, fencing(&node, &action, "0", ""))
+            }
+            EventData::Fenced { node } => {
                 let action = self.fencings.remove(&node).unwrap_or_else(|| "reboot".to_owned());
                 one(Kind::Fencing, fencing(&node, &action, "0", ""))
             }
-            "attribute" => {
-                let (node, name) = (text("node"), text("name"));
+            EventData::Attribute { node, name, value, .. } => {
                 let facts = vec![
                     ("nodeid", node_id(&node)),
                     ("node", node),
                     ("attribute_name", name.clone()),
-                    ("attribute_value", text("value")),
+                    ("attribute_value", or_empty(value)),
                 ];
                 vec![News { kind: Kind::Attribute, name: Some(name), facts }]
             }
@@ -263,6 +261,10 @@ impl Queue {
     }
 }
 
+fn or_empty(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
+}
+
 fn fencing(node: &str, action: &str, rc: &str, reason: &str) -> Vec<(&'static str, String)> {
     let end = if rc == "0" { "OK".to_owned() } else { format!("Error occurred ({reason})") };
     vec![
@@ -274,7 +276,7 @@ fn fencing(node: &str, action: &str, rc: &str, reason: &str) -> Vec<(&'static st
 }
 
 /// Pacemaker's words for how an operation ended.
-fn described(status: i64, rc: i64) -> &'static str {
+fn described(status: i32, rc: i32) -> &'static str {
     match (status, rc) {
         (0, 0) => "ok",
         (0, 1) => "error",

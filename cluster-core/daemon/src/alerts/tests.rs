@@ -1,6 +1,6 @@
 use super::*;
 use rhapsody_host::Paths;
-use serde_json::json;
+use serde_json::{Value, json};
 
 const CIB: &str = r#"<cib><configuration><alerts><alert id="a" path="/x/agent">
     <select><select_nodes/><select_fencing/><select_resources/><select_attributes/></select>

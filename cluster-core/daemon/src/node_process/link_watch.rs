@@ -5,7 +5,7 @@ use super::Shell;
 use crate::links::interfaces::interface_of;
 use crate::links::packet::Dropped;
 use rhapsody_node::NodeId;
-use serde_json::json;
+use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
@@ -117,7 +117,7 @@ impl Shell {
         if self.link_watch.hears_strangers(now_ms, strange) {
             let text = "another node does not have the authkey of this one, and they cannot connect: copy \
                         /etc/corosync/authkey from a node that works, and start the cluster there again";
-            self.tell("refused", text.to_owned(), json!({"dropped": "wrong_key"}));
+            self.event(text.to_owned(), EventData::WrongAuthkey {});
         }
         let known = std::mem::replace(&mut self.link_watch.drop_long, state.drop_long.clone());
         for (peer, link) in state.drop_long.iter().filter(|link| !known.contains(link)) {
@@ -125,7 +125,7 @@ impl Shell {
             let text = format!(
                 "link {link} to {node} loses long datagrams and counts as down; check the MTU along its path"
             );
-            self.tell("link", text, json!({"node": node, "link": link, "up": false}));
+            self.event(text, EventData::Link { node: node.to_owned(), link: *link, up: false });
         }
         let mut up = state.up;
         let here = self.setup.written.get(&self.setup.id);
@@ -144,7 +144,7 @@ impl Shell {
                 true => format!("link {link} to {node} is up again"),
                 false => format!("link {link} to {node} is down (udp port {port})"),
             };
-            self.tell("link", text, json!({"node": node, "link": link, "up": change.up}));
+            self.event(text, EventData::Link { node: node.to_owned(), link, up: change.up });
         }
         let down: Vec<String> = self.link_watch.down().iter().map(usize::to_string).collect();
         let down = (!down.is_empty()).then(|| down.join(" "));

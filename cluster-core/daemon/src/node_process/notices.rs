@@ -5,6 +5,7 @@ use rhapsody_cib::sbd::{DISKS_ATTRIBUTE, MISFIT_ATTRIBUTE};
 use rhapsody_options::{
     AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE, WITNESS_DISK_ATTRIBUTE,
 };
+use rhapsody_protocol::EventData;
 
 /// Peers take a new key within a fraction of this time if they have it.
 const KEY_TIMEOUT_MS: u64 = 5000;
@@ -31,12 +32,10 @@ impl Shell {
             self.machine.witness_status().map_or_else(|| self.setup.witness_problem.clone(), |it| it.problem);
         match (std::mem::replace(&mut self.notices.witness_problem, problem.clone()), &problem) {
             (before, _) if before == problem => {}
-            (_, Some(text)) => self.own_event("witness", format!("the quorum device gives no vote: {text}")),
-            _ => self.tell(
-                "witness",
-                "the problem with the quorum device is over".to_owned(),
-                serde_json::Value::Null,
-            ),
+            (_, Some(text)) => {
+                self.warning_event(format!("the quorum device gives no vote: {text}"), EventData::Witness)
+            }
+            _ => self.event("the problem with the quorum device is over".to_owned(), EventData::Witness),
         }
         problem
     }

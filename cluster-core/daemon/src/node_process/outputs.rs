@@ -5,7 +5,7 @@ use super::{OPERATION_STEP, OWN, Shell, now, thresholds};
 use crate::{log, stand_in};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_node::{Exit, FenceResult, Input, Output};
-use rhapsody_protocol::Event;
+use rhapsody_protocol::{Event, EventData};
 
 impl Shell {
     /// One input, then everything that comes of it.
@@ -163,21 +163,23 @@ impl Shell {
         let Some(missed) = self.missed.take_if(|_| self.machine.is_quorate()) else { return };
         if self.machine.belief().config < missed {
             let version = format!("{}.{}", missed.0, missed.1);
-            self.own_event("config_damaged", format!("no member has the configuration {version} any more"));
+            self.warning_event(
+                format!("no member has the configuration {version} any more"),
+                EventData::ConfigDamaged,
+            );
             let input = self.own_attribute("#missed-configuration", Some(version));
             self.at_once.push_back(input);
         }
     }
 
-    /// An event of the shell itself.
-    pub(super) fn own_event(&mut self, code: &str, text: String) {
+    /// Publishes an event of the daemon itself, and also logs it as a warning.
+    pub(super) fn warning_event(&mut self, text: String, data: EventData) {
         log::warning(&text);
-        self.tell(code, text, serde_json::Value::Null);
+        self.event(text, data);
     }
 
-    pub(super) fn tell(&mut self, code: &str, text: String, fields: serde_json::Value) {
+    pub(super) fn event(&mut self, text: String, data: EventData) {
         let now = now();
-        let (wall_ms, mono_ms, code) = (now.wall_ms, now.mono_ms, code.to_owned());
-        self.publish(Event { number: 0, wall_ms, mono_ms, code, text, fields });
+        self.publish(Event { wall_ms: now.wall_ms, mono_ms: now.mono_ms, ..Event::new(text, data) });
     }
 }

@@ -4,7 +4,7 @@
 use super::{Shell, changes, now};
 use crate::node_process::socket::{Answer, ClientId};
 use rhapsody_node::Input;
-use rhapsody_protocol::{CoreError, Request, Response, ResponseFrame};
+use rhapsody_protocol::{CoreError, EventData, Request, Response, ResponseFrame};
 use std::collections::BTreeMap;
 
 /// More requests of one client that wait for their answers are refused.
@@ -53,19 +53,14 @@ impl Shell {
                 None
             }
             Request::Note { user, text } => {
-                self.tell(
-                    "command",
-                    format!("{user}: {text}"),
-                    serde_json::json!({"user": user, "command": text}),
-                );
+                self.event(format!("{user}: {text}"), EventData::Command { user, command: text });
                 self.answer(client, id, Response::Done);
                 None
             }
             Request::LogRefusedCall { resource, tool, reason } => {
-                self.tell(
-                    "refused",
+                self.event(
                     format!("a call of {tool} by the agent of {resource} was refused: {reason}"),
-                    serde_json::json!({"resource": resource, "tool": tool, "reason": reason}),
+                    EventData::CallRefused { resource, tool, reason },
                 );
                 self.answer(client, id, Response::Done);
                 None
@@ -163,8 +158,8 @@ impl Shell {
         }
         if let (Some((user, what)), Response::Applied { version }) = (open.change, &response) {
             let version = format!("{}.{}", version.admin_epoch, version.epoch);
-            let fields = serde_json::json!({"user": user, "version": version, "changes": what});
-            self.tell("change", format!("{user} changed the configuration ({version}): {what}"), fields);
+            let text = format!("{user} changed the configuration ({version}): {what}");
+            self.event(text, EventData::Change { user, version: Some(version), changes: what });
         }
         if let Response::Members { members, .. } = &mut response {
             let state = self.links.state();

@@ -25,7 +25,7 @@ use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_host::{Process, files};
 use rhapsody_node::{Config, Heartbeat, Input, Node, Start};
-use rhapsody_protocol::{Hello, PROTOCOL};
+use rhapsody_protocol::{EventData, Hello, PROTOCOL};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, TrySendError, sync_channel};
@@ -153,8 +153,10 @@ impl Shell {
             shell.setup.name, shell.setup.cluster_name
         ));
         for bad in found.set_aside {
-            shell
-                .own_event("config_damaged", format!("stored configuration was damaged: set aside as {bad}"));
+            shell.warning_event(
+                format!("stored configuration was damaged: set aside as {bad}"),
+                EventData::ConfigDamaged,
+            );
         }
         let stored = Start {
             document: found.document,

@@ -2,16 +2,14 @@
 //! drive resources off a node say it (`rule -inf: default_ping_set lt 100`).
 
 use rhapsody_cib::{Cib, Document, Element, RuleContext, Values, rules};
-use rhapsody_protocol::Event;
+use rhapsody_protocol::{Event, EventData};
 
 /// Gives the event of an attribute the field `threshold`, if its value is beyond one.
 pub fn note(event: &mut Event, cib: &Cib) {
-    let field = |name: &str| event.fields.get(name)?.as_str();
-    if event.code == "attribute"
-        && let Some((name, value)) = field("name").zip(field("value"))
-        && let Some(threshold) = crossed(cib, name, value)
+    if let EventData::Attribute { node, name, value: Some(value), .. } = event.data()
+        && let threshold @ Some(_) = crossed(cib, &name, &value)
     {
-        event.fields["threshold"] = threshold.into();
+        event.set_data(EventData::Attribute { node, name, value: Some(value), threshold });
     }
 }
 

@@ -9,7 +9,7 @@ use crate::store::told::Told;
 use crate::store::transitions::Inputs;
 use rhapsody_host::{Paths, files};
 use rhapsody_node::{Basis, Cib, Document, Picture, Runner};
-use rhapsody_protocol::Event;
+use rhapsody_protocol::{Event, EventData};
 use rhapsody_transition::Transition;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -174,12 +174,14 @@ fn write_lines(paths: &Paths, mut writer: Writer, mut told: Told, waiting: &Rece
     while let Ok(event) = waiting.recv() {
         let result = writer.write(&event);
         told.tell(&event);
-        match event.code.as_str() {
-            "fence_history_cleaned" => {
-                crate::store::fence_history::clean(paths, event.fields["node"].as_str())
+        match event.data() {
+            EventData::FenceHistoryCleaned { node } => {
+                crate::store::fence_history::clean(paths, node.as_deref())
             }
             // The daemon's own log is where an administrator looks when a node stays alone.
-            "refused" => log::warning(&event.text),
+            EventData::JoinRefused { .. } | EventData::WrongAuthkey {} | EventData::CallRefused { .. } => {
+                log::warning(&event.text)
+            }
             _ => {}
         }
         if let (Err(error), false) = (&result, failed) {

@@ -9,7 +9,7 @@ use rhapsody_host::fence_marks::FenceMarks;
 use rhapsody_host::{Paths, files, format};
 use rhapsody_node::Document;
 use rhapsody_node::replica::fencings::{KEPT, SAME_FENCING_S};
-use rhapsody_protocol::{Event, FenceEvent, FenceState};
+use rhapsody_protocol::{Event, EventData, FenceEvent, FenceState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -99,22 +99,31 @@ fn from_journal(paths: &Paths, node: &str) -> History {
 /// The entry for an event that ends a fencing operation. Only the DC knew the details; the entries of the other
 /// members have no delegate.
 fn entry(event: &Event, node: &str) -> Option<FenceEvent> {
-    let field = |name: &str| event.fields.get(name)?.as_str();
-    let (state, action, delegate) = match (event.code.as_str(), field("result")) {
-        ("fenced", _) => (FenceState::Success, "reboot", None),
-        ("fence", Some("ok")) => (FenceState::Success, "reboot", Some(node)),
-        ("fence", Some("failed")) => (FenceState::Failed, "reboot", Some(node)),
-        ("fence", Some("confirmed")) => (FenceState::Success, "off", Some("a human")),
+    let reboot = || "reboot".to_owned();
+    let (target, state, action, delegate, reason) = match event.data() {
+        EventData::Fenced { node: target } => (target, FenceState::Success, reboot(), None, None),
+        EventData::FenceSucceeded { node: target, action, .. } => {
+            (target, FenceState::Success, action, Some(node), None)
+        }
+        EventData::FenceFailed { node: target, action, reason, .. } => {
+            (target, FenceState::Failed, action.unwrap_or_else(reboot), Some(node), reason)
+        }
+        EventData::FenceDeviceFailed { node: target, reason, .. } => {
+            (target, FenceState::Failed, reboot(), Some(node), Some(reason))
+        }
+        EventData::FenceConfirmed { node: target } => {
+            (target, FenceState::Success, "off".to_owned(), Some("a human"), None)
+        }
         _ => return None,
     };
     Some(FenceEvent {
-        target: field("node")?.to_owned(),
-        action: field("action").unwrap_or(action).to_owned(),
+        target,
+        action,
         state,
         client: "rhapsody-core".to_owned(),
         origin: node.to_owned(),
         delegate: delegate.map(str::to_owned),
         completed: i64::try_from(event.wall_ms / 1000).ok(),
-        reason: field("reason").map(str::to_owned),
+        reason,
     })
 }

@@ -4,7 +4,7 @@
 use super::log_file::LogFile;
 use rhapsody_conf::{Conf, Logging};
 use rhapsody_host::Paths;
-use rhapsody_protocol::Event;
+use rhapsody_protocol::{Event, EventData};
 use rhapsody_story::{Line, Story};
 use rhapsody_text::printable;
 use serde_json::Value;
@@ -51,7 +51,7 @@ impl Told {
     }
 
     pub fn tell(&mut self, event: &Event) {
-        if event.code == "corosync_conf" {
+        if matches!(event.data(), EventData::CorosyncConf { .. }) {
             self.read_settings();
         }
         for line in self.story.tell(event) {

@@ -3,7 +3,7 @@
 
 use super::{Embedded, storage};
 use crate::Engine;
-use rhapsody_api::core::Event;
+use rhapsody_api::core::{Event, EventData};
 use rhapsody_status::Warning;
 
 /// Empty once the node has a view.
@@ -12,14 +12,21 @@ pub async fn warnings(engine: &Embedded) -> Vec<Warning> {
         return Vec::new();
     }
     let directory = engine.paths.log();
-    let is_relevant = |event: &Event| matches!(event.code.as_str(), "started" | "view_installed" | "refused");
+    let is_relevant = |event: &Event| {
+        is_refusal(event)
+            || matches!(event.data(), EventData::Started { .. } | EventData::ViewInstalled { .. })
+    };
     let read = move || storage::journal(&directory, &(0..=u64::MAX), is_relevant);
     current(tokio::task::spawn_blocking(read).await.unwrap_or_default())
 }
 
+fn is_refusal(event: &Event) -> bool {
+    matches!(event.data(), EventData::JoinRefused { .. } | EventData::WrongAuthkey {})
+}
+
 /// The refusals since the last start or view, each once.
 fn current(events: Vec<Event>) -> Vec<Warning> {
-    let refusals = events.into_iter().rev().take_while(|event| event.code == "refused");
+    let refusals = events.into_iter().rev().take_while(is_refusal);
     let texts: std::collections::BTreeSet<String> = refusals.map(|event| event.text).collect();
     texts.into_iter().map(|text| Warning { code: "CANNOT_JOIN", text }).collect()
 }

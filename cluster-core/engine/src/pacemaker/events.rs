@@ -1,9 +1,8 @@
-//! Describes how two states of the CIB differ, with the codes and fields of the embedded core's journal.
+//! Describes how two states of the CIB differ, with the events of the embedded core's journal.
 
 use crate::node_state;
-use rhapsody_api::core::Event;
+use rhapsody_api::core::{Event, EventData};
 use rhapsody_cib::{Cib, Document, Element, Version};
-use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A description of a change names no more elements than this.
@@ -34,8 +33,8 @@ struct Operation {
     task: String,
     interval_ms: i64,
     status: i64,
-    rc: i64,
-    target_rc: i64,
+    rc: i32,
+    target_rc: i32,
     exec_ms: i64,
     reason: String,
 }
@@ -96,7 +95,7 @@ impl Operation {
             task: text("operation").to_owned(),
             interval_ms: number("interval"),
             status: number("op-status"),
-            rc: number("rc-code"),
+            rc: text("rc-code").parse().unwrap_or(0),
             target_rc: text("transition-key").split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0),
             exec_ms: number("exec-time"),
             reason: text("exit-reason").to_owned(),
@@ -105,59 +104,75 @@ impl Operation {
 
     fn event(&self) -> Event {
         let Operation { node, resource, task, interval_ms, rc, target_rc, .. } = self;
-        let mut fields =
-            json!({"node": node, "resource": resource, "operation": task, "interval_ms": interval_ms});
+        let (operation, interval_ms) = (task.clone(), u64::try_from(*interval_ms).ok());
+        let (node, resource) = (node.clone(), resource.clone());
         if self.status == PENDING {
-            fields["phase"] = json!("start");
-            return event("operation", format!("{task} of {resource} begins on {node}"), fields);
+            let text = format!("{task} of {resource} begins on {node}");
+            return Event::new(
+                text,
+                EventData::OperationStarted { node, resource, operation, interval_ms, view: None },
+            );
         }
-        let is_probe_result = task == "monitor" && *interval_ms == 0 && matches!(rc, 0 | 7 | 8);
-        fields["phase"] = json!("done");
-        fields["rc"] = json!(rc);
-        fields["target_rc"] = json!(target_rc);
-        fields["exec_ms"] = json!(self.exec_ms);
-        fields["failed"] = json!(rc != target_rc && !is_probe_result);
-        fields["reason"] = json!(self.reason);
-        event("operation", format!("{task} of {resource} on {node} returned {rc}"), fields)
+        let is_probe_result = task == "monitor" && interval_ms == Some(0) && matches!(rc, 0 | 7 | 8);
+        Event::new(
+            format!("{task} of {resource} on {node} returned {rc}"),
+            EventData::OperationDone {
+                node,
+                resource,
+                operation,
+                interval_ms,
+                rc: *rc,
+                target_rc: Some(*target_rc),
+                status: None,
+                exec_ms: u64::try_from(self.exec_ms).ok(),
+                failed: rc != target_rc && !is_probe_result,
+                reason: Some(self.reason.clone()),
+                stderr: None,
+            },
+        )
     }
 }
 
-/// Without number and time.
-pub fn event(code: &str, text: impl Into<String>, fields: Value) -> Event {
-    Event { number: 0, wall_ms: 0, mono_ms: 0, code: code.to_owned(), text: text.into(), fields }
-}
-
 pub fn command(user: &str, command: &str) -> Event {
-    event("command", format!("{user}: {command}"), json!({"user": user, "command": command}))
+    Event::new(
+        format!("{user}: {command}"),
+        EventData::Command { user: user.to_owned(), command: command.to_owned() },
+    )
 }
 
 pub fn attribute(node: &str, name: &str, value: Option<&str>) -> Event {
     let text = format!("{name} of {node} is {}", value.unwrap_or("deleted"));
-    event("attribute", text, json!({"node": node, "name": name, "value": value}))
+    let (node, name, value) = (node.to_owned(), name.to_owned(), value.map(str::to_owned));
+    Event::new(text, EventData::Attribute { node, name, value, threshold: None })
 }
 
 pub fn quorum(quorate: bool) -> Event {
-    event("quorum", if quorate { "quorum gained" } else { "quorum lost" }, json!({"quorate": quorate}))
+    let text = if quorate { "quorum gained" } else { "quorum lost" };
+    Event::new(text, EventData::Quorum { quorate, votes: None, needed: None })
 }
 
 pub fn dc(node: &str) -> Event {
-    event("dc", format!("{node} is the DC"), json!({"node": node}))
+    Event::new(format!("{node} is the DC"), EventData::Dc { node: node.to_owned() })
 }
 
-pub fn transition(phase: &str) -> Event {
-    event("transition", format!("{phase} of a transition"), json!({"phase": phase}))
+pub fn transition_started(text: &str) -> Event {
+    Event::new(text, EventData::TransitionStarted { transition: None, actions: None })
+}
+
+pub fn transition_ended(text: &str) -> Event {
+    Event::new(text, EventData::TransitionEnded { transition: None, left_over: None })
 }
 
 pub fn left(node: &str) -> Event {
-    event("left", format!("{node} leaves"), json!({"node": node}))
+    Event::new(format!("{node} leaves"), EventData::Left { node: node.to_owned() })
 }
 
 pub fn view(before: &BTreeSet<String>, members: &BTreeSet<String>) -> Event {
-    let names: Vec<&str> = members.iter().map(String::as_str).collect();
-    event(
-        "view_installed",
-        format!("members: {}", names.join(" ")),
-        json!({"members": members, "before": before}),
+    let members: Vec<String> = members.iter().cloned().collect();
+    let before = Some(before.iter().cloned().collect());
+    Event::new(
+        format!("members: {}", members.join(" ")),
+        EventData::ViewInstalled { view: None, members, before, anew: None, dc: None, version: None },
     )
 }
 
@@ -174,7 +189,10 @@ pub fn change(user: Option<&str>, diff: Option<&Document>) -> Event {
     let changes: Vec<String> = all.take(CHANGES_MAX).collect();
     let changes = if changes.is_empty() { "a new version".to_owned() } else { changes.join(", ") };
     let user = user.unwrap_or("(unknown)");
-    event("change", format!("{user}: {changes}"), json!({"user": user, "changes": changes}))
+    Event::new(
+        format!("{user}: {changes}"),
+        EventData::Change { user: user.to_owned(), version: None, changes },
+    )
 }
 
 /// Of a path such as `/resources/primitive[@id='a']`; the path itself if it has none.
@@ -195,7 +213,7 @@ pub fn between(old: &State, new: &State) -> Vec<Event> {
         events.push(view(&old.online, &new.online));
     }
     for node in old.unclean.intersection(&new.leaving).filter(|node| !new.online.contains(*node)) {
-        events.push(event("fenced", format!("{node} was fenced"), json!({"node": node})));
+        events.push(Event::new(format!("{node} was fenced"), EventData::Fenced { node: node.clone() }));
     }
     if old.quorate != new.quorate {
         events.push(quorum(new.quorate));
@@ -210,8 +228,9 @@ pub fn between(old: &State, new: &State) -> Vec<Event> {
     }
     if events.is_empty() || old.version.base() != new.version.base() {
         let Version { admin_epoch, epoch, num_updates } = new.version;
-        let fields = json!({"admin_epoch": admin_epoch, "epoch": epoch, "num_updates": num_updates});
-        events.push(event("config", format!("the CIB is at {}", new.version), fields));
+        let data =
+            EventData::ConfigVersion { admin_epoch, epoch, digest: None, num_updates: Some(num_updates) };
+        events.push(Event::new(format!("the CIB is at {}", new.version), data));
     }
     events
 }
@@ -219,6 +238,7 @@ pub fn between(old: &State, new: &State) -> Vec<Event> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     fn state(attributes: &str, history: &str) -> State {
         let text = format!(

@@ -2,10 +2,9 @@
 //!
 //! Its messages are no stable interface. Errors are passed on as they are; other unknown lines are skipped.
 
-use super::events::{self, event};
-use rhapsody_api::core::Event;
+use super::events;
+use rhapsody_api::core::{Event, EventData};
 use rhapsody_cib::time;
-use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
 const MONTHS: [&str; 12] =
@@ -34,7 +33,11 @@ impl Reader {
                 && !line.contains("(rc=0,")
             {
                 let since = events.split_off(begin);
-                events.extend(since.into_iter().filter(|event| event.code != "configuration"));
+                events.extend(
+                    since
+                        .into_iter()
+                        .filter(|event| !matches!(event.data(), EventData::ElementChanged { .. })),
+                );
             }
             events.extend(self.read_line(line, written));
         }
@@ -68,30 +71,41 @@ impl Reader {
             capture(message, "Requesting local execution of * operation for * on *")
         {
             self.began_ms.insert(resource.to_owned(), wall_ms);
-            let fields = json!({"phase": "start", "operation": task, "resource": resource, "node": node});
-            return Some(event("operation", message, fields));
+            let (node, resource, operation) = (node.to_owned(), resource.to_owned(), task.to_owned());
+            return Some(Event::new(
+                message,
+                EventData::OperationStarted { node, resource, operation, interval_ms: None, view: None },
+            ));
         }
         let [task, resource, node, result] = capture(message, "Result of * operation for * on *: *")?;
         if result.starts_with("Cancelled") {
             return None;
         }
         let field = |name: &str| detail.split(' ').find_map(|word| word.strip_prefix(name));
-        let rc: i64 = field("rc=").and_then(|rc| rc.parse().ok()).unwrap_or(1);
+        let rc: i32 = field("rc=").and_then(|rc| rc.parse().ok()).unwrap_or(1);
         let interval_ms = field("key=").and_then(|key| key.rsplit('_').next()?.parse::<u64>().ok());
         let (task, target_rc) = if task == "probe" { ("monitor", 7) } else { (task, 0) };
         let failed = rc != 0 && rc != target_rc && (task, rc) != ("monitor", 8);
-        let fields = json!({
-            "phase": "done", "operation": task, "resource": resource, "node": node, "interval_ms": interval_ms,
-            "rc": rc, "target_rc": target_rc, "failed": failed, "reason": failed.then_some(result),
-            "exec_ms": self.began_ms.remove(resource).map(|began| wall_ms.saturating_sub(began)),
-        });
-        Some(event("operation", message, fields))
+        let data = EventData::OperationDone {
+            node: node.to_owned(),
+            resource: resource.to_owned(),
+            operation: task.to_owned(),
+            interval_ms,
+            rc,
+            target_rc: Some(target_rc),
+            status: None,
+            exec_ms: self.began_ms.remove(resource).map(|began| wall_ms.saturating_sub(began)),
+            failed,
+            reason: failed.then(|| result.to_owned()),
+            stderr: None,
+        };
+        Some(Event::new(message, data))
     }
 
     fn membership(&mut self, head: &str, message: &str) -> Option<Event> {
         if head.contains(" pacemakerd") && message.starts_with("Starting Pacemaker") {
             self.members.clear();
-            return Some(event("started", message, json!({})));
+            return Some(Event::new(message, EventData::Started { incarnation: None, epoch: None }));
         }
         // Every daemon logs it.
         let [node, state] =
@@ -109,24 +123,33 @@ impl Reader {
 }
 
 fn configured(id: &str, verb: &str) -> Event {
-    event("configuration", format!("Configuration: {id} was {verb}"), json!({"resource": id}))
+    Event::new(
+        format!("Configuration: {id} was {verb}"),
+        EventData::ElementChanged { resource: id.to_owned() },
+    )
 }
 
 fn other(level: &str, message: &str) -> Option<Event> {
-    let with = |code, fields| Some(event(code, message, fields));
+    let with = |data| Some(Event::new(message, data));
     if let Some([name, node, _, value]) = capture(message, "Setting *[*]* -> *") {
         let value = Some(value).filter(|value| *value != "(unset)");
         let is_leaving = name == "shutdown" && value.is_some_and(|time| time != "0");
         return Some(if is_leaving { events::left(node) } else { events::attribute(node, name, value) });
     }
     if let Some([action, node]) = capture(message, "Requesting peer fencing (*) targeting *") {
-        return with("fence", json!({"phase": "start", "node": node, "action": action}));
+        let (node, action) = (node.to_owned(), action.to_owned());
+        return with(EventData::FenceStarted { node, action, wait_ms: None, reason: None });
     }
     if let Some([node, _]) = capture(message, "Peer * was terminated *") {
-        return with("fenced", json!({"node": node}));
+        return with(EventData::Fenced { node: node.to_owned() });
     }
     if let Some([node, _]) = capture(message, "Peer * was not terminated *") {
-        return with("fence", json!({"result": "failed", "node": node}));
+        return with(EventData::FenceFailed {
+            node: node.to_owned(),
+            action: None,
+            attempt: None,
+            reason: None,
+        });
     }
     if let Some([node, _]) = capture(message, "Set DC to * *") {
         return Some(events::dc(node));
@@ -145,10 +168,10 @@ fn other(level: &str, message: &str) -> Option<Event> {
     match message {
         "Quorum acquired" => Some(events::quorum(true)),
         "Quorum lost" => Some(events::quorum(false)),
-        _ if message.starts_with("Calculated transition") => with("transition", json!({"phase": "start"})),
-        _ if message.ends_with("-> S_IDLE") => with("transition", json!({"phase": "end"})),
+        _ if message.starts_with("Calculated transition") => Some(events::transition_started(message)),
+        _ if message.ends_with("-> S_IDLE") => Some(events::transition_ended(message)),
         _ if matches!(level, "error" | "crit") => {
-            Some(event("engine", format!("Pacemaker {level}: {message}"), json!({})))
+            Some(Event::new(format!("Pacemaker {level}: {message}"), EventData::EngineError {}))
         }
         _ => None,
     }
@@ -180,6 +203,7 @@ fn timestamp(head: &str, written: i64) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     fn log() -> String {
         let messages = [

@@ -5,6 +5,7 @@ use super::cib_client::{CibClient, Header};
 use super::events::{self, State};
 use super::history::History;
 use crate::Result;
+use rhapsody_api::core::EventData;
 use rhapsody_cib::patch::Patch;
 use rhapsody_cib::{Cib, Version};
 use rhapsody_xml::Document;
@@ -102,12 +103,18 @@ async fn follow(
             history.publish(events::change(user, diff.as_ref()));
         }
         let events = events::between(&state, &next);
-        let is_active =
-            events.iter().any(|event| matches!(event.code.as_str(), "operation" | "view_installed"));
+        let is_active = events.iter().any(|event| {
+            matches!(
+                event.data(),
+                EventData::OperationStarted { .. }
+                    | EventData::OperationDone { .. }
+                    | EventData::ViewInstalled { .. }
+            )
+        });
         events.into_iter().for_each(|event| history.publish(event));
         // Pacemaker does not announce transitions, so one lasts from the first sign of work until none is left.
         if is_active && !std::mem::replace(&mut in_transition, true) {
-            history.publish(events::transition("start"));
+            history.publish(events::transition_started("start of a transition"));
         }
         if in_transition && !next.has_pending() && notifications.as_ref().is_none_or(mpsc::Receiver::is_empty)
         {
@@ -116,7 +123,7 @@ async fn follow(
                 .await
                 .unwrap_or(false);
             if !in_transition {
-                history.publish(events::transition("end"));
+                history.publish(events::transition_ended("end of a transition"));
             }
         }
         state = next;

@@ -4,13 +4,11 @@
 
 use super::{Clients, Context, Effect, Reads};
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
 use crate::{Exit, NodeId, Output, watchdog};
-use rhapsody_protocol::{CoreError, Response};
-use serde_json::json;
+use rhapsody_protocol::{CoreError, EventData, Response};
 use std::collections::BTreeSet;
 
 /// For the members to agree, and for local operations to finish.
@@ -97,11 +95,7 @@ impl Clients {
             cover!(DetachedPeerWaitsForAll);
             cx.emit(Effect::WaitForAllAgain);
         }
-        cx.event(
-            EventKind::Detached,
-            "this node leaves its resources running",
-            json!({"node": cx.name(cx.me())}),
-        );
+        cx.event("this node leaves its resources running", EventData::Detached { node: cx.name(cx.me()) });
         // Only to members: any other node would conclude that all resources were stopped.
         for peer in cx.other_members() {
             cx.send(peer, Message::Leave);

@@ -4,15 +4,13 @@ use super::{Context, Controller, Effect, Reads};
 use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::invariant::{Checked, ensure};
-use crate::journal::EventKind;
 use crate::membership::view::ViewId;
 use crate::replica::config::{Configuration, Stamp};
 use crate::replica::disk::{SLOW_MS, STALL_MS};
 use crate::replica::entry::{Change, Entry, Origin};
 use crate::{Cib, NodeId};
 use rhapsody_cib::{Version, patch, time, unsupported};
-use rhapsody_protocol::{ConfigVersion, CoreError, Response};
-use serde_json::json;
+use rhapsody_protocol::{ConfigVersion, CoreError, EventData, Response};
 use std::collections::{BTreeSet, VecDeque};
 
 const QUEUE_MAX: usize = 1000;
@@ -105,7 +103,7 @@ impl Controller {
             return;
         }
         if !cx.quorate() && wanted.force {
-            cx.event(EventKind::Config, "a change without quorum was forced", json!({"forced": true}));
+            cx.event("a change without quorum was forced", EventData::ConfigForced {});
         }
         self.changes.queue.push_back(wanted);
         self.next_change(cx);

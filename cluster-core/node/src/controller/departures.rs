@@ -6,12 +6,11 @@
 use super::{Context, Controller, Phase, Reads};
 use crate::NodeId;
 use crate::format::VERSION_0;
-use crate::journal::EventKind;
 use crate::ocf::Task;
 use crate::replica::absent::ABSENCE_MS;
 use crate::replica::entry::Entry;
+use rhapsody_protocol::EventData;
 use rhapsody_transition::{Action, ActionKind};
-use serde_json::json;
 use std::collections::BTreeMap;
 
 impl Controller {
@@ -55,7 +54,7 @@ impl Controller {
             self.detached_deadlines(cx).filter(|(_, at)| now >= *at).map(|(id, _)| id).collect();
         for node in late {
             let text = format!("{} detached and did not come back", cx.name(node));
-            cx.event(EventKind::Lost, text, json!({"node": cx.name(node)}));
+            cx.event(text, EventData::Lost { node: cx.name(node) });
             cx.sequence(Entry::Away { node, incarnation: absent[&node], detached: false });
         }
     }
@@ -96,7 +95,7 @@ impl Controller {
         let has_work = runner.waiting().any(|a| a.kind == ActionKind::Resource) || self.is_busy(cx, me);
         if may_go && !has_work && cx.fencer.may_drop_all() {
             let text = format!("{} may leave; {} is lost, and not fenced", cx.name(me), cx.name(peer));
-            cx.event(EventKind::Shutdown, text, json!({"node": cx.name(me)}));
+            cx.event(text, EventData::Shutdown { node: cx.name(me) });
             cx.sequence(Entry::Dismiss { node: me });
         }
     }

@@ -6,13 +6,12 @@ use crate::bugs::planted;
 use crate::context::Emitted;
 use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
-use crate::journal::EventKind;
 use crate::ocf::Task;
 use crate::replica::entry::{Entry, Intent};
 use crate::transition::op_key;
 use crate::transition::runner::Runner;
+use rhapsody_protocol::EventData;
 use rhapsody_transition::{Action, ActionKind};
-use serde_json::json;
 
 /// Added to an operation's timeout, for the network and the node's queue.
 pub(super) const GRACE_MS: u64 = 10_000;
@@ -67,7 +66,7 @@ impl Controller {
                 self.runner_do(|r| r.confirm(id));
                 if let Some(node) = node {
                     let text = format!("{} may leave", cx.name(node));
-                    cx.event(EventKind::Shutdown, text, json!({"node": cx.name(node)}));
+                    cx.event(text, EventData::Shutdown { node: cx.name(node) });
                     cx.sequence(Entry::Dismiss { node });
                 }
             }
@@ -133,9 +132,8 @@ impl Controller {
             _ => {
                 // An unknown cluster action must not be skipped silently.
                 cx.event(
-                    EventKind::Transition,
                     format!("{} is not known here", Task::of(action)),
-                    json!({"key": action.key}),
+                    EventData::UnknownAction { key: action.key.to_string() },
                 );
                 self.runner_do(|r| r.fail(id));
             }

@@ -5,7 +5,6 @@ use super::{Context, Controller, InFlightOp, Phase, Reads};
 use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
-use crate::journal::EventKind;
 use crate::ocf::Task;
 use crate::replica::attributes::DAMPENED;
 use crate::replica::entry::{Entry, Outcome, digest_of};
@@ -14,7 +13,7 @@ use crate::replica::provisional::PROVISIONAL;
 use crate::resources::is_configured;
 use crate::transition::op_key;
 use crate::{Incarnation, NodeId};
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 impl Controller {
     pub fn on_entry(&mut self, cx: &mut Context, number: u64, entry: &Entry) {
@@ -216,7 +215,7 @@ impl Controller {
             }
             self.term.in_flight.remove(&key);
             let text = format!("{} does not answer for {}", cx.name(key.0), key.1);
-            cx.event(EventKind::Operation, text.clone(), json!({"node": cx.name(key.0), "phase": "lost"}));
+            cx.event(text.clone(), EventData::OperationLost { node: cx.name(key.0) });
             self.abort_transition(cx, &text);
         }
     }

@@ -4,12 +4,10 @@ use super::cleanup::Cleanup;
 use super::{Context, Controller, Effect, changes};
 use crate::NodeId;
 use crate::fencing::wire::FenceAction;
-use crate::journal::EventKind;
 use crate::replica::config::Stamp;
 use crate::replica::entry::{Entry, Origin};
 use crate::replica::status::NodeState;
-use rhapsody_protocol::{CoreError, Request, Response};
-use serde_json::json;
+use rhapsody_protocol::{CoreError, EventData, Request, Response};
 
 impl Controller {
     pub fn handle_request(
@@ -103,7 +101,7 @@ impl Context<'_> {
             } else {
                 "cancelled wait_for_all"
             };
-            self.event(EventKind::Quorum, format!("an administrator {what}"), json!({"forced": true}));
+            self.event(format!("an administrator {what}"), EventData::QuorumForced {});
             let missing =
                 self.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| !self.is_member(*id));
             for id in missing.collect::<Vec<_>>() {
@@ -135,9 +133,8 @@ impl Context<'_> {
         let node = self.name(id);
         let incarnation = self.state_of(id).map_or(0, |p| p.incarnation);
         self.event(
-            EventKind::Fence,
             format!("an administrator confirmed that {node} is down"),
-            json!({"node": node, "result": "confirmed"}),
+            EventData::FenceConfirmed { node: node.clone() },
         );
         self.emit(Effect::FenceConfirmed { target: node, by: asked_on });
         self.sequence(Entry::Fenced { node: id, incarnation });

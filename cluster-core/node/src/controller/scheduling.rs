@@ -3,13 +3,12 @@
 use super::{Context, Controller, Effect, Phase, Reads};
 use crate::Output;
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::replica::render::Reader;
 use crate::replica::snapshot::CibSnapshot;
 use crate::transition::basis::Basis;
 use crate::transition::runner::Runner;
 use crate::wire::Message;
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 /// How long an aborted transition's operations are awaited before the scheduler is called anyway.
 const DRAIN_MS: u64 = 1000;
@@ -29,9 +28,8 @@ impl Controller {
             runner.abort(why);
             let number = runner.number;
             cx.event(
-                EventKind::Transition,
                 format!("transition {number} aborted: {why}"),
-                json!({"transition": number, "phase": "aborted", "reason": why}),
+                EventData::TransitionAborted { transition: number, reason: why.to_owned() },
             );
         }
     }
@@ -159,7 +157,7 @@ impl Controller {
             Ok(runner) => cx.output(Output::Spent(runner)),
             Err(text) if is_wanted => {
                 self.recheck_at = Some(cx.now.mono_ms + 10_000);
-                cx.event(EventKind::Transition, format!("no transition: {text}"), json!({"phase": "failed"}));
+                cx.event(format!("no transition: {text}"), EventData::SchedulerFailed {});
             }
             Err(_) => {}
         }

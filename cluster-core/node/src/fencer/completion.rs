@@ -5,11 +5,9 @@ use super::{Context, Effect, Fencer, SLOW_RETRY_MS};
 use crate::coverage::cover;
 use crate::fencing::wire::{End, FenceAction};
 use crate::fencing::{UNFENCED, UNFENCED_IN};
-use crate::journal::EventKind;
 use crate::replica::entry::Entry;
 use crate::{Incarnation, NodeId};
-use rhapsody_protocol::{CoreError, Response};
-use serde_json::json;
+use rhapsody_protocol::{CoreError, EventData, Response};
 
 /// The interval and the number of retries for a delegate that has not installed the view yet.
 const NOT_NOW_MS: u64 = 50;
@@ -34,8 +32,9 @@ impl Fencer {
             // Logged now, because the success of another device would hide it.
             let (target, device) = (op.target.clone(), &delegation.call.device);
             let text = format!("fence device {device} has failed for {target}: {why}");
-            let fields = json!({"node": target, "device": device, "phase": "device", "result": "failed", "reason": why});
-            cx.event(EventKind::Fence, text, fields);
+            let data =
+                EventData::FenceDeviceFailed { node: target, device: device.clone(), reason: why.to_owned() };
+            cx.event(text, data);
         }
         if self.operations[i].lost {
             self.note_possible_fabric_fencing(cx, &delegation.call, &end);
@@ -136,9 +135,13 @@ impl Fencer {
             failures.not_before = cx.now.mono_ms + if given_up { SLOW_RETRY_MS } else { wait };
         }
         cx.event(
-            EventKind::Fence,
             format!("{target} could not be {} (attempt {attempt}): {why}", op.action.done()),
-            json!({"node": target, "action": op.action.as_str(), "phase": "done", "result": "failed", "attempt": attempt, "reason": why}),
+            EventData::FenceFailed {
+                node: target.clone(),
+                action: Some(op.action.as_str().to_owned()),
+                attempt: Some(attempt),
+                reason: Some(why.to_owned()),
+            },
         );
         self.on_unfencing_failed(cx, &op);
         for origin in op.origins {

@@ -4,11 +4,9 @@ use super::operation::FenceOperation;
 use super::{Context, Fencer, Reads};
 use crate::NodeId;
 use crate::fencing::wire::{Call, FenceAction};
-use crate::journal::EventKind;
 use crate::replica::entry::Entry;
 use crate::replica::fencings::Key;
-use rhapsody_protocol::{FenceEvent, FenceState};
-use serde_json::json;
+use rhapsody_protocol::{EventData, FenceEvent, FenceState};
 
 /// The client, as Pacemaker's history shows it.
 const CLUSTER: &str = "rhapsody-core";
@@ -51,9 +49,13 @@ impl Fencer {
     ) {
         let done = action.done();
         cx.event(
-            EventKind::Fence,
             format!("{target} was {done} by {device} in {took_ms} ms"),
-            json!({"node": target, "device": device, "action": action.as_str(), "phase": "done", "result": "ok", "exec_ms": took_ms}),
+            EventData::FenceSucceeded {
+                node: target.to_owned(),
+                device: device.to_owned(),
+                action: action.as_str().to_owned(),
+                exec_ms: took_ms,
+            },
         );
     }
 

@@ -7,10 +7,9 @@ use crate::coverage::cover;
 use crate::fencing::topology::levels;
 use crate::fencing::wire::{Call, End, FenceAction};
 use crate::heartbeat::interval_ms;
-use crate::journal::EventKind;
 use crate::replica::entry::Origin;
 use crate::{Incarnation, NodeId};
-use serde_json::json;
+use rhapsody_protocol::EventData;
 use std::collections::BTreeSet;
 
 pub(super) struct Order {
@@ -171,9 +170,13 @@ impl Fencer {
         let text = action.as_str();
         let done = action.done();
         cx.event(
-            EventKind::Fence,
             format!("{target} is to be {done} ({text}): {reason}"),
-            json!({"node": target, "action": text, "phase": "start", "wait_ms": wait_ms, "reason": reason}),
+            EventData::FenceStarted {
+                node: target.to_owned(),
+                action: text.to_owned(),
+                wait_ms: Some(wait_ms),
+                reason: Some(reason.to_owned()),
+            },
         );
         let number = self.record_start(cx, target, text, origin.as_ref().map(|origin| origin.node));
         self.operations.push(FenceOperation {
@@ -311,9 +314,12 @@ impl Fencer {
         };
         let (target, action) = (op.target.clone(), op.action);
         cx.event(
-            EventKind::Fence,
             format!("{target} need not be fenced ({}): {why}", action.as_str()),
-            json!({"node": target, "action": action.as_str(), "phase": "done", "reason": why}),
+            EventData::FenceCancelled {
+                node: target.clone(),
+                action: action.as_str().to_owned(),
+                reason: why.to_owned(),
+            },
         );
         cx.emit(Effect::Finished { target, action, ok: false });
         true

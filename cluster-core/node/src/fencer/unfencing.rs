@@ -13,11 +13,10 @@ use crate::NodeId;
 use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
 use crate::fencing::{DIGESTS, UNFENCED, UNFENCING_FAILED};
-use crate::journal::EventKind;
 use crate::ocf::{OcfCode, Task};
 use crate::replica::entry::Entry;
 use crate::replica::status::{History, NodeState, Status};
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 /// How long transitions wait for unfencing.
 const TIMEOUT_MS: u64 = 10_000;
@@ -83,7 +82,7 @@ impl Fencer {
         if let Some((id, value, _)) = { self.awaited_unfencings(cx).find(|(_, _, at)| now >= *at) } {
             let node = cx.name(id);
             let text = format!("{node} is not unfenced yet: the other nodes continue without it");
-            cx.event(EventKind::Fence, text, json!({"node": node, "action": "on", "phase": "slow"}));
+            cx.event(text, EventData::UnfencingSlow { node, action: "on".to_owned() });
             return self.set_unfencing_marker(cx, id, Some(value));
         }
         let nodes = cx.status().nodes.iter();

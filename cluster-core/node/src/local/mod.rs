@@ -22,7 +22,6 @@ mod strays;
 
 use crate::context::{PartContext, extends};
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::membership::Cluster;
 use crate::membership::view::View;
 use crate::ocf::Task;
@@ -32,9 +31,8 @@ use crate::replica::migration::ARRIVING;
 use crate::replica::status::{NodeState, OpRecord};
 use crate::{Config, NodeId, OperationId, Output};
 use no_quorum::LocalStop;
-use rhapsody_protocol::REPORT_FAILURE;
+use rhapsody_protocol::{EventData, REPORT_FAILURE};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The timeout of a [blind](Job::blind) probe, for which starts on all nodes wait.
@@ -277,7 +275,7 @@ impl LocalOperations {
     pub fn begin_shutdown(&mut self, cx: &mut Context) {
         self.leaving = true;
         let value = cx.wall_s().to_string();
-        cx.event(EventKind::Shutdown, "this node was asked to leave", json!({"node": cx.name(cx.me())}));
+        cx.event("this node was asked to leave", EventData::Shutdown { node: cx.name(cx.me()) });
         self.publish_attribute(cx, "shutdown", Some(&value));
     }
 }

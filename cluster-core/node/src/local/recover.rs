@@ -3,11 +3,10 @@
 use super::recurring::Recurring;
 use super::{Context, Job, LocalOperations, Purpose};
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::ocf::{OcfCode, Task};
 use crate::replica::status::History;
 use crate::{Executed, OpStatus, OperationId, Start, kept};
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 impl LocalOperations {
     pub(super) fn remember_call_id(&mut self, cx: &mut Context) {
@@ -95,11 +94,7 @@ impl LocalOperations {
         }
         if !start.remembered.is_empty() {
             let n = self.running.len();
-            cx.event(
-                EventKind::Adopted,
-                format!("{n} running operations were adopted"),
-                json!({"operations": n}),
-            );
+            cx.event(format!("{n} running operations were adopted"), EventData::Adopted { operations: n });
         }
     }
 

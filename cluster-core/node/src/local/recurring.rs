@@ -3,12 +3,11 @@
 use super::early_monitor::Trigger;
 use super::{Context, Job, LocalOperations, Purpose, Reads};
 use crate::bugs::planted;
-use crate::journal::EventKind;
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::replica::entry::{Entry, Intent, Outcome};
 use crate::{Executed, OpStatus};
+use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 /// A unit is active as soon as its process is there. Pacemaker has every start wait this long and looks again; here
 /// the monitor does, and nothing waits.
@@ -109,13 +108,13 @@ impl LocalOperations {
         let waits = regular_at.is_some() && !self.only_restarts(cx, &outcome);
         // Events without an effect, such as the exit of an agent's helper process, are not logged.
         if let Some((reason, _)) = cause {
-            let fields = json!({"node": cx.name(cx.me()), "resource": key.0, "reason": reason});
+            let data = EventData::EarlyMonitor {
+                node: cx.name(cx.me()),
+                resource: key.0.clone(),
+                reason: reason.to_owned(),
+            };
             let rest = if waits { "; its failure counts only if the regular monitor agrees" } else { "" };
-            cx.event(
-                EventKind::EarlyMonitor,
-                format!("the monitor of {} ran early: {reason}{rest}", key.0),
-                fields,
-            );
+            cx.event(format!("the monitor of {} ran early: {reason}{rest}", key.0), data);
         }
         if waits {
             return;

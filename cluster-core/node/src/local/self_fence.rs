@@ -11,11 +11,10 @@ use super::{Context, Effect, LocalOperations, Mode, Purpose};
 use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::fencing::UNFENCED;
-use crate::journal::EventKind;
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::replica::status::OpRecord;
 use crate::{Exit, Output};
-use serde_json::json;
+use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 
 /// The interval for retrying failed stops.
@@ -35,7 +34,7 @@ impl LocalOperations {
             return;
         }
         let text = format!("{reason}: everything here is stopped");
-        cx.event(EventKind::Fence, text, json!({"node": cx.name(cx.me()), "result": "alive"}));
+        cx.event(text, EventData::FencedWhileRunning { node: cx.name(cx.me()) });
         cx.remember(KEY, Some(reason.clone().into_bytes()));
         cx.emit(Effect::LeaveView);
         self.stop_everything(reason);
@@ -94,7 +93,13 @@ impl LocalOperations {
             "this node was fenced but is still running, and cannot stop {}: it stays out of the cluster; switch it off",
             left.join(", ")
         );
-        cx.event(EventKind::Fence, text, json!({"node": cx.name(cx.me()), "resources": left}));
+        cx.event(
+            text,
+            EventData::SelfStopFailed {
+                node: cx.name(cx.me()),
+                resources: left.iter().map(|id| id.to_string()).collect(),
+            },
+        );
     }
 
     /// A fabric-fenced node needs unfencing again. Erasing the history causes probes, for which the scheduler unfences.

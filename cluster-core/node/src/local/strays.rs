@@ -2,13 +2,12 @@
 
 use super::early_monitor::Trigger;
 use super::{Context, LocalOperations, Reads};
-use crate::journal::EventKind;
 use crate::ocf::Task;
 use crate::replica::entry::{Intent, digest_of};
 use crate::resources::primitive;
 use crate::resources::settings::{parents, stop_timeout_ms};
+use rhapsody_protocol::EventData;
 use rhapsody_transition::ActionResource;
-use serde_json::json;
 
 /// Longer than the 90 s after which systemd kills a unit.
 const STOP_TIMEOUT_MS: u64 = 100_000;
@@ -62,7 +61,7 @@ impl LocalOperations {
         }
         let node = cx.name(cx.me());
         let text = format!("a second copy of {id} was started on {node} outside the cluster: {reason}");
-        cx.event(EventKind::EarlyMonitor, text, json!({"node": node, "resource": id, "reason": reason}));
+        cx.event(text, EventData::EarlyMonitor { node, resource: id.to_owned(), reason: reason.to_owned() });
         // The scheduler cannot tell which copy is the cluster's, and would restart both.
         if cx.meta(&id, "multiple-active").is_none_or(|policy| policy == "stop_unexpected") {
             let timeout_ms = stop_timeout_ms(cib, element).unwrap_or(STOP_TIMEOUT_MS);

@@ -8,12 +8,11 @@ use super::delta::Delta;
 use super::exchange::Known;
 use super::{Cluster, Context, Members, Membership, Reads};
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::replica::config::Stamp;
 use crate::wire::Message;
 use crate::{Incarnation, NodeId, format};
+use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The first protocol version with [`Message::CatchUp`] and [`Message::ViewPending`].
@@ -213,7 +212,10 @@ impl Membership {
     pub(super) fn fail_join(&mut self, cx: &mut Context, id: NodeId, why: &str) {
         *self.catch_up.failures.entry(id).or_default() += 1;
         let node = cx.name(id);
-        cx.event(EventKind::Refused, format!("{node} has not joined: {why}"), json!({"node": node}));
+        cx.event(
+            format!("{node} has not joined: {why}"),
+            EventData::JoinRefused { node, speaks: None, own: None },
+        );
     }
 }
 

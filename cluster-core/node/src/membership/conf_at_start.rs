@@ -10,8 +10,7 @@ use super::{Context, Effect, Membership};
 use crate::bugs::planted;
 use crate::config::CorosyncConf;
 use crate::coverage::cover;
-use crate::journal::EventKind;
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 /// An attribute: the node also needs quorum by its previous file.
 pub(super) const EDITED_CONF: &str = "#edited-corosync-conf";
@@ -43,11 +42,7 @@ impl Membership {
         if self.quorum.edited {
             cx.emit(Effect::Flag(EDITED_CONF, true));
             let text = "corosync.conf has manually edited quorum settings: they apply once the previous file also gives quorum";
-            cx.event(
-                EventKind::CorosyncConf,
-                text,
-                json!({"version": cx.config.corosync.version, "taken": false}),
-            );
+            cx.event(text, EventData::CorosyncConf { version: cx.config.corosync.version, taken: false });
         }
     }
 }

@@ -4,8 +4,7 @@ use super::{Context, Effect, Membership};
 use crate::NodeId;
 use crate::context::Env;
 use crate::heartbeat::{Connectivity, interval_ms, lost_after_ms};
-use crate::journal::EventKind;
-use serde_json::json;
+use rhapsody_protocol::EventData;
 use std::collections::BTreeSet;
 
 impl Membership {
@@ -84,7 +83,7 @@ impl Membership {
     /// A peer has announced that it leaves, so no timeout is needed.
     pub fn handle_leave(&mut self, cx: &mut Context, from: NodeId) {
         let incarnation = cx.transport.peer_incarnation(from);
-        cx.event(EventKind::Left, format!("{} leaves", cx.name(from)), json!({"node": cx.name(from)}));
+        cx.event(format!("{} leaves", cx.name(from)), EventData::Left { node: cx.name(from) });
         self.peers.excluded.insert(from, (self.out_of_matrix_at(cx), incarnation));
         self.peers.unresponsive.remove(&from);
         self.witness.seen_down.insert(from);
@@ -101,11 +100,7 @@ impl Membership {
 
     /// This process did not run for longer than `token`: the others may have gone on without it.
     pub fn handle_stall(&mut self, cx: &mut Context, late_ms: u64) {
-        cx.event(
-            EventKind::Late,
-            format!("this node did not run for {late_ms} ms"),
-            json!({"late_ms": late_ms}),
-        );
+        cx.event(format!("this node did not run for {late_ms} ms"), EventData::Stalled { late_ms });
         self.leave_view(cx);
         self.tenure.stalled = true;
         self.tenure.broken = true;

@@ -8,10 +8,9 @@ use super::{Cluster, Context, Effect, Membership, Phase, Reads};
 use crate::bugs::planted;
 use crate::config::CorosyncConf;
 use crate::heartbeat::interval_ms;
-use crate::journal::EventKind;
 use crate::wire::Message;
 use crate::{Config, NodeId, Output, quorum};
-use serde_json::json;
+use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 
 /// A peer that shows an older one is sent ours this often.
@@ -42,7 +41,7 @@ impl Membership {
     pub(super) fn apply_corosync_conf(&mut self, cx: &mut Context, corosync: &CorosyncConf) {
         if let Some(stays) = self.cluster(cx).blocked_removal(corosync) {
             let text = format!("corosync.conf is not applied: {}", stays.why());
-            cx.event(EventKind::CorosyncConf, text, json!({"version": corosync.version, "taken": false}));
+            cx.event(text, EventData::CorosyncConf { version: corosync.version, taken: false });
             return;
         }
         if corosync.version > cx.config.corosync.version {
@@ -92,7 +91,7 @@ impl Membership {
             // The view that is being made counts by the old one.
             self.phase = Phase::Out;
         }
-        cx.event(EventKind::CorosyncConf, text, json!({"version": corosync.version, "taken": true}));
+        cx.event(text, EventData::CorosyncConf { version: corosync.version, taken: true });
         cx.output(Output::CorosyncConf(Box::new(corosync.clone())));
     }
 

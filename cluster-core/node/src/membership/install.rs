@@ -3,13 +3,12 @@
 use super::view::{View, ViewId};
 use super::{Context, Effect, Members, Membership, Phase, Reads, witness};
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::replica::config::{Configuration, Stamp};
 use crate::replica::status::{NodeState, Status};
 use crate::replica::{merge, unconfirmed};
 use crate::wire::{FlushState, Install, Message};
 use crate::{NodeId, quorum};
-use serde_json::json;
+use rhapsody_protocol::EventData;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Membership {
@@ -89,7 +88,7 @@ impl Membership {
         ) {
             Ok(won) => won,
             Err(text) => {
-                cx.event(EventKind::View, format!("view {view} failed: {text}"), json!({}));
+                cx.event(format!("view {view} failed: {text}"), EventData::ViewFailed {});
                 self.phase = Phase::Out;
                 return;
             }

@@ -4,25 +4,21 @@ use super::view::View;
 use super::{Context, Membership};
 use crate::NodeId;
 use crate::coverage::cover;
-use crate::journal::EventKind;
-use serde_json::json;
+use rhapsody_protocol::{Detection, EventData};
 
 impl Membership {
     pub(super) fn log_loss(&self, cx: &mut Context, id: NodeId) {
         let last = self.net.last_heard.get(&id).copied().unwrap_or(0);
         let (node, silent_ms) = (cx.name(id), cx.now.mono_ms.saturating_sub(last));
         let (ended_by, why) = match self.net.powered_off.get(&id) {
-            Some(by) => {
-                ("power_off", format!("its fence device has told {} that the power is off", cx.name(*by)))
-            }
-            None => ("timeout", "the timeout has expired".to_owned()),
+            Some(by) => (
+                Detection::PowerOff,
+                format!("its fence device has told {} that the power is off", cx.name(*by)),
+            ),
+            None => (Detection::Timeout, "the timeout has expired".to_owned()),
         };
         let text = format!("{node} is silent for {silent_ms} ms, and {why}");
-        cx.event(
-            EventKind::PeerSuspected,
-            text,
-            json!({"node": node, "silent_ms": silent_ms, "ended_by": ended_by}),
-        );
+        cx.event(text, EventData::PeerSuspected { node, silent_ms, ended_by: Some(ended_by) });
     }
 
     /// Members of the previous view that are in the new one from a later boot, and did not announce a shutdown.
@@ -34,9 +30,8 @@ impl Membership {
                 let node = cx.name(*id);
                 let text = format!("{node} is heard from a new boot");
                 cx.event(
-                    EventKind::PeerSuspected,
                     text,
-                    json!({"node": node, "silent_ms": 0, "ended_by": "new_boot"}),
+                    EventData::PeerSuspected { node, silent_ms: 0, ended_by: Some(Detection::NewBoot) },
                 );
             }
         }

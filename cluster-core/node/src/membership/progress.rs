@@ -7,9 +7,8 @@ use super::catch_up::VERSION;
 use super::{Context, Members, Membership, Phase, Reads};
 use crate::NodeId;
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::wire::Message;
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 /// A node that leaves this many proposals unanswered is excluded.
 const ATTEMPTS_MAX: u32 = 3;
@@ -115,7 +114,7 @@ impl Membership {
             }
             if self.demand.timeouts >= ATTEMPTS_MAX {
                 let text = format!("{} is left out: it did not answer the proposals of a view", cx.name(id));
-                cx.event(EventKind::Refused, text, json!({"node": cx.name(id)}));
+                cx.event(text, EventData::JoinRefused { node: cx.name(id), speaks: None, own: None });
                 let until = cx.now.mono_ms + 2 * cx.token_ms();
                 self.peers.excluded.insert(id, (until, self.incarnation_of(cx, id)));
                 self.peers.unresponsive.insert(id);

@@ -7,8 +7,7 @@ use super::{Context, Members, Membership, Reads};
 use crate::NodeId;
 use crate::context::Env;
 use crate::format::VERSION_0;
-use crate::journal::EventKind;
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 impl Membership {
     /// The newest version that all of them understand.
@@ -52,8 +51,12 @@ impl Membership {
                 "{node} and this node cannot be in one cluster: it speaks version {theirs} of the protocol, \
                  this node {mine}; {remedy}"
             );
-            let fields = json!({"node": node, "speaks": theirs.to_string(), "own": mine.to_string()});
-            cx.event(EventKind::Refused, text, fields);
+            let data = EventData::JoinRefused {
+                node,
+                speaks: Some(theirs.to_string()),
+                own: Some(mine.to_string()),
+            };
+            cx.event(text, data);
         }
     }
 

@@ -4,13 +4,12 @@ use super::conf_at_start::EDITED_CONF;
 use super::view::{View, ViewId};
 use super::{Context, Demand, Early, Effect, Membership, Phase, Tenure};
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::quorum::standing;
 use crate::replica::config::PersistentState;
 use crate::replica::status::NodeState;
 use crate::wire::Install;
 use crate::{Incarnation, NodeId, quorum};
-use serde_json::json;
+use rhapsody_protocol::EventData;
 use std::collections::BTreeSet;
 
 /// What the other parts need to know about a new view, beyond the view itself.
@@ -120,24 +119,27 @@ impl Membership {
         let anew: Vec<String> =
             view.members.iter().filter(has_restarted).map(|(id, _)| cx.name(*id)).collect();
         let text = format!("view {}: {}", view.id, members.join(", "));
-        let fields = json!({
-            "view": view.id.to_string(), "members": members, "before": before, "anew": anew, "dc": dc,
-            "version": view.version,
-        });
-        cx.event(EventKind::ViewInstalled, text, fields);
+        let data = EventData::ViewInstalled {
+            view: Some(view.id.to_string()),
+            members,
+            before: Some(before),
+            anew: Some(anew),
+            dc: Some(dc.clone()),
+            version: Some(view.version),
+        };
+        cx.event(text, data);
         let was_held = was.and_then(|was| was.witness).is_some_and(|arbitration| arbitration.hold_ms > 0);
         let has_changed = was_held || was.is_none_or(|w| w.quorum.quorate != view.quorum.quorate);
         if has_changed && !self.cluster(cx).awaits_vote() {
             let text = if view.quorum.quorate { "quorum" } else { "no quorum" };
             let q = &view.quorum;
             cx.event(
-                EventKind::Quorum,
                 text,
-                json!({"quorate": q.quorate, "votes": q.total, "needed": q.quorum}),
+                EventData::Quorum { quorate: q.quorate, votes: Some(q.total), needed: Some(q.quorum) },
             );
         }
         if was.is_none_or(|w| w.dc != view.dc) {
-            cx.event(EventKind::Dc, format!("{dc} is the DC"), json!({"node": dc}));
+            cx.event(format!("{dc} is the DC"), EventData::Dc { node: dc });
         }
     }
 }

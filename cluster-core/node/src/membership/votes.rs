@@ -3,11 +3,10 @@
 use super::view::ViewId;
 use super::{Context, Effect, Membership, Reads};
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::quorum::{Memory, standing};
 use crate::{NodeId, Start, kept, quorum};
+use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use std::collections::BTreeSet;
 
 /// Remembered under `boot`.
@@ -66,7 +65,7 @@ impl Membership {
             "the lost nodes are dropped from the expected votes"
         };
         let text = format!("{what}: {expected} votes are expected");
-        cx.event(EventKind::Quorum, text, json!({"expected": expected, "needed": needed}));
+        cx.event(text, EventData::ExpectedVotes { expected, needed });
     }
 
     /// S2: quorum is lost as soon as the connected members lack it, without any agreement.
@@ -87,7 +86,7 @@ impl Membership {
             if self.await_vote(cx, &here) {
                 return;
             }
-            cx.event(EventKind::Quorum, "quorum lost", json!({"quorate": false}));
+            cx.event("quorum lost", EventData::Quorum { quorate: false, votes: None, needed: None });
             cx.emit(Effect::QuorumLost);
         }
     }

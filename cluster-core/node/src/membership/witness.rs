@@ -9,13 +9,12 @@ use super::{Cluster, Context, Effect, Membership, Reads};
 use crate::config::CorosyncConf;
 use crate::context::Env;
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::quorum::{self, DeviceVote, Verdict};
 use crate::wire::{Ballot, FlushState, Install};
 use crate::{Config, NodeId, Output};
+use rhapsody_protocol::EventData;
 use rhapsody_witness::client::{self, Answer, Client, Identity};
 use rhapsody_witness::{Grant, Need, Partition, Position, Revision};
-use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The first protocol version that counts a quorum device.
@@ -117,8 +116,8 @@ impl Membership {
         cover!(StalePartitionRefused, self.witness.client.answer() == Answer::Stale);
         cover!(WaitForVoteEnds);
         self.hold(cx, 0);
-        cx.event(EventKind::Quorum, reason, json!({}));
-        cx.event(EventKind::Quorum, "no quorum", json!({"quorate": false}));
+        cx.event(reason, EventData::WitnessVote {});
+        cx.event("no quorum", EventData::Quorum { quorate: false, votes: None, needed: None });
         cx.emit(Effect::QuorumLost);
     }
 
@@ -201,7 +200,7 @@ impl Membership {
 
     fn hold(&mut self, cx: &mut Context, for_ms: u64) {
         if for_ms > 0 && self.witness.hold_until.is_none() {
-            cx.event(EventKind::Quorum, "waiting for the vote of the witness", json!({}));
+            cx.event("waiting for the vote of the witness", EventData::WitnessVote {});
         }
         self.witness.was_quorate &= for_ms > 0;
         self.witness.hold_until =

@@ -26,7 +26,6 @@ use crate::context::Env;
 use crate::controller::Controller;
 use crate::fencer::Fencer;
 use crate::heartbeat::Beacon;
-use crate::journal::EventKind;
 use crate::local::LocalOperations;
 use crate::membership::view::{View, ViewId};
 use crate::membership::{Early, Membership, ViewInstalled};
@@ -41,8 +40,7 @@ use crate::transport::Transport;
 use crate::watchdog::Watchdog;
 use crate::wire::{Install, Message, Submission};
 use crate::{Config, Input, NodeId, Now, Output, Start};
-use rhapsody_protocol::{CoreError, Request, Response};
-use serde_json::json;
+use rhapsody_protocol::{CoreError, EventData, Request, Response};
 use std::collections::VecDeque;
 
 /// The attribute with the program's version, from which status reports mixed versions.
@@ -223,8 +221,12 @@ impl Node {
         self.publish_disk_health();
         self.local(|l, cx| l.set_attribute(cx, PROGRAM, Some(&cx.env.config.version)));
         let text = format!("{} begins", self.env.name(self.env.me()));
-        let fields = json!({"incarnation": self.env.config.incarnation, "epoch": self.replica.committed().stamp.epoch});
-        self.output(EventKind::Started.at(self.env.now, text, fields));
+        let (incarnation, epoch) = (self.env.config.incarnation, self.replica.committed().stamp.epoch);
+        self.output(self.env.event_of(
+            self.env.me(),
+            text,
+            EventData::Started { incarnation: Some(incarnation), epoch: Some(epoch) },
+        ));
     }
 
     fn tick(&mut self) {

@@ -9,12 +9,10 @@ use super::provisional::PROVISIONAL;
 use super::status::{NodeState, OpRecord};
 use super::{Context, Effect, Replica, Replicated};
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::{Cib, Incarnation, NodeId};
 use rhapsody_cib::{Version, patch};
-use rhapsody_protocol::REPORT_FAILURE;
-use serde_json::json;
+use rhapsody_protocol::{EventData, REPORT_FAILURE};
 
 impl Replica {
     pub fn on_entry(&mut self, cx: &mut Context, touched: Mark, dc: NodeId, entry: &Entry) {
@@ -59,9 +57,13 @@ impl Replica {
                     let text = format!("{name} of {node} is {} now", value.as_deref().unwrap_or("not set"));
                     cx.output(cx.event_of(
                         dc,
-                        EventKind::Attribute,
                         text,
-                        json!({"node": node, "name": name, "value": value}),
+                        EventData::Attribute {
+                            node,
+                            name: name.clone(),
+                            value: value.clone(),
+                            threshold: None,
+                        },
                     ));
                 }
             }
@@ -82,7 +84,7 @@ impl Replica {
                 if self.status.fencings.has_imported() {
                     let of = target.as_deref().unwrap_or("all nodes");
                     let text = format!("the fencing history of {of} was cleaned up");
-                    cx.event(EventKind::FenceHistoryCleaned, text, json!({"node": target}));
+                    cx.event(text, EventData::FenceHistoryCleaned { node: target.clone() });
                 }
                 self.status.fencings.clean(target.as_deref());
             }
@@ -154,9 +156,13 @@ impl Replica {
         self.prune_removed_nodes(cx);
         let text = format!("configuration {}.{}", stamp.admin_epoch, stamp.epoch);
         cx.event(
-            EventKind::Config,
             text,
-            json!({"admin_epoch": stamp.admin_epoch, "epoch": stamp.epoch, "digest": stamp.digest}),
+            EventData::ConfigVersion {
+                admin_epoch: stamp.admin_epoch,
+                epoch: stamp.epoch,
+                digest: Some(stamp.digest.clone()),
+                num_updates: None,
+            },
         );
     }
 
@@ -168,7 +174,7 @@ impl Replica {
         if self.status.fence(node, incarnation, touched) {
             self.spent.take(before, &self.status);
             let name = cx.name(node);
-            cx.event(EventKind::Fenced, format!("{name} is fenced"), json!({"node": name}));
+            cx.event(format!("{name} is fenced"), EventData::Fenced { node: name });
             // A fabric-fenced node keeps running, and may outlast every process that knows of its fencing.
             if (Replicated { env: cx.env, replica: self }).own_devices().iter().any(|device| device.unfences)
             {

@@ -4,10 +4,9 @@ use super::config::{Configuration, PersistentState, Stamp};
 use super::{Context, Effect, Reads, Replica};
 use crate::coverage::cover;
 use crate::invariant::{Checked, ensure};
-use crate::journal::EventKind;
 use crate::membership::view::ViewId;
 use crate::{Document, Output, Start, kept};
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 /// A disk that takes longer counts as failing, and is not waited for if the others are enough.
 pub const SLOW_MS: u64 = 2000;
@@ -141,9 +140,8 @@ impl Replica {
             }
             Err(text) => {
                 cx.event(
-                    EventKind::Config,
                     format!("the stored configuration is unreadable: {text}"),
-                    json!({}),
+                    EventData::ConfigUnreadable {},
                 );
                 ViewId::default()
             }
@@ -195,7 +193,7 @@ impl Replica {
                 disk.persisted = writing.persistent;
                 let healed = std::mem::replace(&mut disk.broken, false);
                 if healed {
-                    cx.event(EventKind::Disk, "the disk takes changes again", json!({"ok": true}));
+                    cx.event("the disk takes changes again", EventData::Disk { ok: true });
                     cx.emit(Effect::DiskHealthChanged);
                 }
                 cx.emit(Effect::Stored { stamp, ok: true });
@@ -205,9 +203,8 @@ impl Replica {
                 let first = !std::mem::replace(&mut disk.broken, true);
                 if first {
                     cx.event(
-                        EventKind::Disk,
                         format!("the configuration cannot be stored: {text}"),
-                        json!({"ok": false}),
+                        EventData::Disk { ok: false },
                     );
                     cx.emit(Effect::DiskHealthChanged);
                 }
@@ -253,11 +250,7 @@ impl Replica {
         if self.is_disk_slow(cx) && !self.disk.broken {
             self.disk.broken = true;
             self.report_slow_disk(cx);
-            cx.event(
-                EventKind::Disk,
-                format!("the disk did not answer for {SLOW_MS} ms"),
-                json!({"ok": false}),
-            );
+            cx.event(format!("the disk did not answer for {SLOW_MS} ms"), EventData::Disk { ok: false });
             cx.emit(Effect::DiskHealthChanged);
             self.after_write(cx);
         }

@@ -2,10 +2,10 @@
 
 use super::{Context, Replica};
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::membership::view::ViewId;
 use crate::{Cib, NodeId, kept};
 use rhapsody_cib::{Element, boolean};
+use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -118,13 +118,8 @@ impl Replica {
     /// Call it before the change is applied.
     pub(super) fn log_ticket(&self, cx: &mut Context, dc: NodeId, ticket: &str, values: Option<&Values>) {
         if !values.is_some_and(|values| self.status.tickets.is_renewal(ticket, values)) {
-            let fields = serde_json::json!({"ticket": ticket, "values": values});
-            cx.output(cx.event_of(
-                dc,
-                EventKind::Ticket,
-                format!("ticket {ticket} {}", told(values)),
-                fields,
-            ));
+            let data = EventData::Ticket { ticket: ticket.to_owned(), values: values.cloned() };
+            cx.output(cx.event_of(dc, format!("ticket {ticket} {}", told(values)), data));
         }
     }
 

@@ -5,9 +5,8 @@ use super::status::Status;
 use super::{Context, Replica};
 use crate::Output;
 use crate::coverage::cover;
-use crate::journal::EventKind;
 use crate::wire::Install;
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 impl Replica {
     /// Returns false, with nothing changed, if the view's configuration cannot be read.
@@ -37,8 +36,12 @@ impl Replica {
                 stamp.admin_epoch,
                 stamp.epoch
             );
-            let fields = json!({"node": cx.name(*id), "epoch": loser.epoch, "digest": loser.digest});
-            cx.event(EventKind::ConfigConflict, text, fields);
+            let data = EventData::ConfigConflict {
+                node: cx.name(*id),
+                epoch: loser.epoch,
+                digest: loser.digest.clone(),
+            };
+            cx.event(text, data);
         }
         let dropped = self.staged.as_ref().map(|s| s.stamp.clone()).filter(|staged| staged != stamp);
         let next = if offered == stamp {
@@ -55,9 +58,8 @@ impl Replica {
                 }
                 Err(e) => {
                     cx.event(
-                        EventKind::Config,
                         format!("the view's configuration is unreadable: {e}"),
-                        json!({}),
+                        EventData::ConfigUnreadable {},
                     );
                     return false;
                 }

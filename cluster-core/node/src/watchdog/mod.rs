@@ -12,16 +12,15 @@ mod tests;
 use crate::context::{PartContext, extends};
 use crate::coverage::cover;
 use crate::invariant::{Checked, ensure};
-use crate::journal::EventKind;
 use crate::local::LocalOperations;
 use crate::membership::Cluster;
 use crate::replica::absent::ABSENCE_MS;
 use crate::replica::watchdogs::Records;
 use crate::{Exit, NodeId, Output, Start};
 use confirmation::Confirmation;
+use rhapsody_protocol::EventData;
 use rhapsody_watchdog::feeder::Lease;
 use rhapsody_watchdog::{Announcement, LOST_DISKS_ATTRIBUTE, timing};
-use serde_json::json;
 
 /// The first protocol version whose nodes wait for two timeouts, and also after a pill in a two-node cluster.
 const VERSION: u16 = 3;
@@ -169,7 +168,7 @@ impl Watchdog {
         }
         cover!(MemberResetsItself);
         let text = format!("{} has ordered this node to reset itself", cx.name(from));
-        cx.event(EventKind::Fence, text, json!({"node": cx.name(cx.me())}));
+        cx.event(text, EventData::ResetOrdered { node: cx.name(cx.me()) });
         cx.remember(RESET, Some(b"1".to_vec()));
         self.grant(cx);
     }

@@ -5,6 +5,7 @@
 
 mod collections;
 mod constraint;
+pub mod items;
 mod resource;
 mod settings;
 #[cfg(test)]

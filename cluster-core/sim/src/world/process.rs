@@ -281,7 +281,7 @@ impl World {
                 };
             }
             Output::Reply { id, response } => self.reply(m, id, response),
-            Output::Event(event) if event.fields["elsewhere"] == true => {}
+            Output::Event(event) if event.is_elsewhere() => {}
             Output::Event(event) => {
                 self.say(m, || format!("{}: {}", event.code, event.text));
                 Checks::fences_once(self, m, &event);

@@ -25,6 +25,7 @@ pub fn timeline(failover: &Failover) -> Markup {
         div.heading {
             b {
                 @if let Some(resource) = &failover.resource { (resource) " failed on " (failover.node) }
+                @else if failover.detected_by.as_deref() == Some("threshold") { "An attribute banned resources from " (failover.node) }
                 @else { "Node " (failover.node) " was lost" }
             }
             @match failover.duration_ms {

@@ -5,6 +5,7 @@ use crate::state::Tone;
 use crate::widgets::{self, count, filter, time};
 use crate::{Context, Error};
 use maud::{Markup, html};
+use rhapsody_api::core::{EventData, Topic};
 use rhapsody_rest::journal::Log;
 use rhapsody_story::{Line, Priority, Story};
 use std::cmp::Reverse;
@@ -40,11 +41,13 @@ fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry
         entries.extend(journal.events.iter().filter_map(|event| {
             let lines = story.tell(event);
             let priority = lines.iter().map(|line| line.priority).min()?;
+            let data = event.data();
+            let is_start =
+                matches!(data, EventData::OperationStarted { .. } | EventData::FenceStarted { .. });
             Some(Entry {
                 time_ms: event.wall_ms,
-                is_progress: priority > Priority::Warning
-                    && (event.code == "transition" || event.fields["phase"] == "start"),
-                is_change: matches!(event.code.as_str(), "change" | "command" | "configuration"),
+                is_progress: priority > Priority::Warning && (is_start || data.topic() == Topic::Transition),
+                is_change: data.topic() == Topic::Audit || matches!(data, EventData::ElementChanged { .. }),
                 priority,
                 lines,
             })

@@ -1,7 +1,7 @@
 //! One resource, group or clone: its failures, placement, constraints and settings.
 
 use super::{Page, board, graph, lists, placement};
-use crate::problems::{failed_resource, failure_text};
+use crate::problems::failure_text;
 use crate::state::State;
 use crate::widgets::{base_id, button, commas, resource_link, time};
 use crate::{Cluster, Context, Error, constraints};
@@ -107,7 +107,7 @@ fn failures(cluster: Cluster, instances: &[&Resource]) -> Markup {
     let stderr =
         |output: &AgentStderr| html! { @if !output.lines.is_empty() { pre { (output.lines.join("\n")) } } };
     let list = html! {
-        @for failure in cluster.status.failures.iter().filter(|failure| is_own(failed_resource(failure))) {
+        @for failure in cluster.status.failures.iter().filter(|failure| is_own(failure.resource())) {
             div.heading {
                 p.mark.bad { (failure_text(failure)) }
                 @if let Some(seconds) = failure.last_rc_change { span.more { (time(seconds as u64)) } }

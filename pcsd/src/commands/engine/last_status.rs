@@ -4,7 +4,7 @@ use super::state;
 use crate::app::App;
 use crate::cluster_files;
 use anyhow::Context;
-use rhapsody_api::core::Event;
+use rhapsody_api::core::{Event, EventData};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{TicketValues, migration, node_state};
 use rhapsody_host::{Paths, files};
@@ -79,16 +79,18 @@ impl LastStatus {
     }
 
     fn apply(&mut self, event: &Event, node: &str) {
-        let field = |name: &str| event.fields[name].as_str().map(str::to_owned);
-        if event.code == "attribute" && event.fields["node"] == node {
+        match event.data() {
             // Events hide the values of secrets.
-            self.attributes
-                .extend(field("name").zip(field("value")).filter(|(_, value)| !value.contains("****")));
-        } else if let Some(ticket) = field("ticket") {
-            let revoked = || [("granted".to_owned(), Some("false".to_owned()))].into();
-            let values: TicketValues =
-                serde_json::from_value(event.fields["values"].clone()).unwrap_or_else(|_| revoked());
-            self.tickets.entry(ticket).or_default().extend(values);
+            EventData::Attribute { node: of, name, value: Some(value), .. }
+                if of == node && !value.contains("****") =>
+            {
+                self.attributes.insert(name, value);
+            }
+            EventData::Ticket { ticket, values } => {
+                let revoked = || [("granted".to_owned(), Some("false".to_owned()))].into();
+                self.tickets.entry(ticket).or_default().extend(values.unwrap_or_else(revoked));
+            }
+            _ => {}
         }
     }
 

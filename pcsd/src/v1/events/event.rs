@@ -1,8 +1,8 @@
 //! Events as the API sends them.
 
-use crate::v1::failovers::Failover;
-use rhapsody_api::core::Event;
+use rhapsody_api::core::{Event, Topic};
 use rhapsody_cib::secrets;
+use rhapsody_story::failover::Failover;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -32,19 +32,18 @@ impl EventKind {
         EventKind::deserialize(json!(name)).map_err(|error| error.to_string())
     }
 
-    fn of(code: &str) -> EventKind {
-        match code {
-            "operation" | "adopted" => EventKind::Resource,
-            "peer_suspected" | "view_installed" | "dc" | "left" | "lost" | "shutdown" | "started"
-            | "detached" | "power_check" | "power_device" => EventKind::Node,
-            "quorum" => EventKind::Quorum,
-            "link" => EventKind::Link,
-            "fence" | "fenced" | "fence_history_cleaned" => EventKind::Fence,
-            "transition" => EventKind::Transition,
-            "attribute" => EventKind::Attribute,
-            "config" | "config_conflict" | "config_damaged" | "corosync_conf" => EventKind::Config,
-            "change" | "command" => EventKind::Audit,
-            _ => EventKind::Other,
+    fn of(topic: Topic) -> EventKind {
+        match topic {
+            Topic::Resource => EventKind::Resource,
+            Topic::Node => EventKind::Node,
+            Topic::Quorum => EventKind::Quorum,
+            Topic::Link => EventKind::Link,
+            Topic::Fence => EventKind::Fence,
+            Topic::Transition => EventKind::Transition,
+            Topic::Attribute => EventKind::Attribute,
+            Topic::Config => EventKind::Config,
+            Topic::Audit => EventKind::Audit,
+            Topic::Other => EventKind::Other,
         }
     }
 }
@@ -81,12 +80,13 @@ pub struct ClusterEvent {
 
 impl From<Event> for ClusterEvent {
     fn from(event: Event) -> ClusterEvent {
+        let data = event.data();
         let Event { number, wall_ms, code, text, mut fields, .. } = event;
-        let failed = fields["failed"] == true || fields["result"] == "failed";
+        // The fields that many events share move to the top level, also for an event that this build does not know.
         let mut take = |name: &str| Some(fields.as_object_mut()?.shift_remove(name)?.as_str()?.to_owned());
         ClusterEvent {
             id: format!("{wall_ms}-{number}"),
-            kind: EventKind::of(&code),
+            kind: EventKind::of(data.topic()),
             code,
             time_ms: wall_ms,
             text,
@@ -94,7 +94,7 @@ impl From<Event> for ClusterEvent {
             resource: take("resource"),
             operation: take("operation"),
             phase: take("phase"),
-            failed,
+            failed: data.is_failure(),
             user: take("user"),
             failover: None,
             fields,
@@ -104,12 +104,9 @@ impl From<Event> for ClusterEvent {
 
 impl ClusterEvent {
     pub(super) fn of_failover(failover: Failover, time_ms: u64) -> ClusterEvent {
-        let (phase, text) = match (failover.duration_ms, &failover.resource) {
-            (Some(ms), _) => ("end", format!("the failover ended after {ms} ms")),
-            (None, Some(resource)) => {
-                ("start", format!("resource {resource} has failed on {}", failover.node))
-            }
-            (None, None) => ("start", format!("node {} is lost", failover.node)),
+        let (phase, text) = match failover.duration_ms {
+            Some(ms) => ("end", format!("the failover ended after {ms} ms")),
+            None => ("start", failover.reason()),
         };
         ClusterEvent {
             id: format!("{}-{phase}", failover.id),

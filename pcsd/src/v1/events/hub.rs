@@ -3,16 +3,18 @@
 use super::ClusterEvent;
 use super::log::Log;
 use crate::app::App;
-use crate::v1::failovers::{Failover, Tracker};
 use crate::v1::lock;
 use rhapsody_api::core::Event;
 use rhapsody_engine::Subscription;
+use rhapsody_story::failover::{Failover, Tracker};
 use std::cell::Cell;
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 use tokio::sync::watch;
 
 const TICK: Duration = Duration::from_secs(1);
+const FAILOVERS_MAX: usize = 100;
 
 /// The time and number of an event. Numbers alone do not order events across restarts.
 type Mark = (u64, u64);
@@ -21,8 +23,15 @@ pub struct Hub {
     pub(super) log: Mutex<Log>,
     /// Notifies of new events. True once the journal has been read.
     pub(super) published: watch::Sender<bool>,
-    tracker: Mutex<Tracker>,
+    failovers: Mutex<Failovers>,
     start: Once,
+}
+
+#[derive(Default)]
+struct Failovers {
+    tracker: Tracker,
+    /// The newest first.
+    ended: VecDeque<Failover>,
 }
 
 impl Default for Hub {
@@ -30,7 +39,7 @@ impl Default for Hub {
         Hub {
             log: Mutex::default(),
             published: Default::default(),
-            tracker: Mutex::default(),
+            failovers: Mutex::default(),
             start: Once::new(),
         }
     }
@@ -45,7 +54,8 @@ impl Hub {
     }
 
     pub fn failovers(&self) -> Vec<Failover> {
-        lock(&self.tracker).all()
+        let failovers = lock(&self.failovers);
+        failovers.tracker.current().into_iter().chain(&failovers.ended).cloned().collect()
     }
 
     pub fn listeners(&self) -> usize {
@@ -57,21 +67,28 @@ impl Hub {
         self.published.send_modify(|_| {});
     }
 
-    fn expire(&self, now_ms: u64) {
-        if let Some(failover) = lock(&self.tracker).expire(now_ms) {
-            self.push(ClusterEvent::of_failover(failover, now_ms));
+    /// Runs a step of the tracker, and returns an event for each failover that begins or ends in it.
+    fn track(&self, time_ms: u64, step: impl FnOnce(&mut Tracker) -> Vec<Failover>) -> Vec<ClusterEvent> {
+        let mut failovers = lock(&self.failovers);
+        let changes = step(&mut failovers.tracker);
+        for ended in changes.iter().filter(|failover| failover.duration_ms.is_some()) {
+            failovers.ended.push_front(ended.clone());
         }
+        failovers.ended.truncate(FAILOVERS_MAX);
+        changes.into_iter().map(|failover| ClusterEvent::of_failover(failover, time_ms)).collect()
+    }
+
+    fn expire(&self, now_ms: u64) {
+        let ended = self.track(now_ms, |tracker| Vec::from_iter(tracker.expire(now_ms)));
+        ended.into_iter().for_each(|event| self.push(event));
     }
 
     fn publish(&self, mut event: Event) {
         crate::event_filter::mask_attribute(&mut event);
-        let (time_ms, event) = (event.wall_ms, ClusterEvent::from(event));
-        self.expire(time_ms);
-        let failover = lock(&self.tracker).observe(&event);
-        self.push(event);
-        if let Some(failover) = failover {
-            self.push(ClusterEvent::of_failover(failover, time_ms));
-        }
+        self.expire(event.wall_ms);
+        let failovers = self.track(event.wall_ms, |tracker| tracker.observe(&event));
+        self.push(event.into());
+        failovers.into_iter().for_each(|event| self.push(event));
     }
 
     /// Publishes until the subscription ends, and returns the mark of its last event.

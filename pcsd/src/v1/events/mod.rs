@@ -9,7 +9,6 @@ pub use hub::Hub;
 pub use log::LISTENERS_MAX;
 
 use super::dispatch::{Answer, Call};
-use super::failovers::Failover;
 use super::problem::Problem;
 use super::{lock, view};
 use crate::admission::{self, header_text};
@@ -22,6 +21,7 @@ use axum::http::{HeaderName, header};
 use axum::response::IntoResponse;
 use futures_util::{StreamExt, stream};
 use rhapsody_api::messages;
+use rhapsody_story::failover::Failover;
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;

@@ -5,8 +5,7 @@ use crate::FenceResult;
 use crate::coverage::cover;
 use crate::fencer::{Context, Effect};
 use crate::fencing::agents::parse_list;
-use crate::journal::EventKind;
-use serde_json::json;
+use rhapsody_protocol::EventData;
 
 /// Verifications are repeated, because cables and virtual machines move.
 const VERIFY_MS: u64 = 600_000;
@@ -80,9 +79,13 @@ impl PowerCheck {
         if outlet.trusted != before {
             let verdict = if power == Power::On { "is" } else { "is not" };
             let text = format!("{}, and {verdict} used for its power check", power.describe(device, &node));
-            let fields =
-                json!({"node": node, "device": device, "power": power.as_str(), "trusted": outlet.trusted});
-            cx.event(EventKind::PowerDevice, text, fields);
+            let data = EventData::PowerDevice {
+                node,
+                device: device.to_owned(),
+                power: power.as_str().to_owned(),
+                trusted: outlet.trusted,
+            };
+            cx.event(text, data);
         }
     }
 
@@ -93,13 +96,13 @@ impl PowerCheck {
             .outlets
             .entry(device.to_owned())
             .and_modify(|outlet| outlet.answer = Some((silence, power == Power::Off)));
-        let fields =
-            json!({"node": node, "device": device, "power": power.as_str(), "exec_ms": now - query.began});
-        cx.event(
-            EventKind::PowerCheck,
-            format!("{node} misses heartbeats; {}", power.describe(device, "it")),
-            fields,
-        );
+        let data = EventData::PowerCheck {
+            node: node.clone(),
+            device: device.to_owned(),
+            power: power.as_str().to_owned(),
+            exec_ms: now - query.began,
+        };
+        cx.event(format!("{node} misses heartbeats; {}", power.describe(device, "it")), data);
         if !watch.is_off(silence) {
             cover!(PowerCheckInconclusive);
             return;

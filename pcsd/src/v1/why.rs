@@ -1,0 +1,43 @@
+//! `/v1/resources/{id}/why`: the scheduler's reasons for where a resource runs, or why it does not.
+
+use super::dispatch::{Answer, Call};
+use super::problem::Problem;
+use super::view;
+use rhapsody_api::messages;
+use rhapsody_cib::secrets;
+use rhapsody_ops::objects::Kind;
+use rhapsody_scheduler::explain::explain;
+use rhapsody_status::why::explanations;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use tokio::sync::Semaphore;
+
+/// Each request runs the scheduler, and readers must not take all cores with that.
+static SCHEDULING: Semaphore = Semaphore::const_new(1);
+
+pub async fn get(call: Call) -> Answer {
+    let permit = SCHEDULING.acquire().await;
+    let view = view::get(&call.app, &call.user).await?;
+    let (shared, id) = (view.clone(), call.id.clone());
+    let explained = tokio::task::spawn_blocking(move || {
+        // Held here, because the work goes on if the client disconnects.
+        let _permit = permit;
+        let reasons = explain(&shared.cib, rhapsody_host::unix_seconds() as i64, &id).ok()?;
+        let mut value = json!(explanations(&reasons, &shared.cib, None));
+        scrub(&mut value, &shared.hidden);
+        Some(value)
+    });
+    let value = explained.await.map_err(|_| messages::internal_error())?;
+    let value = value.ok_or_else(|| Problem::new(404, Kind::Resource.not_found(&call.id)))?;
+    Ok(view.mark_if_stale(call.json(200, &value)))
+}
+
+/// An agent may print a secret to stderr.
+fn scrub(value: &mut Value, hidden: &BTreeSet<String>) {
+    match value {
+        Value::String(text) => *text = secrets::scrub(std::mem::take(text), hidden),
+        Value::Array(items) => items.iter_mut().for_each(|item| scrub(item, hidden)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| scrub(field, hidden)),
+        _ => {}
+    }
+}
