@@ -96,6 +96,12 @@ test-twin:
 recipes: programs ## docs/recipes.md in labs, with a switchover, a power cut and a failed address each (root; ONLY='paf redis')
 	@tests/recipes/run $(BIN) $(ONLY)
 
+.PHONY: machines
+machines: $(if $(PROGRAMS),,build) ## docs/storage.md and the watchdog drivers in QEMU guests (root; ONLY='drbd itco' PROGRAMS=DIR ACCEL=kvm)
+	@tests/setup/packages --only mmdebstrap python3-pyghmi iproute2 util-linux e2fsprogs xz-utils dpkg-dev
+	@/usr/bin/python3 -m tests.machines --programs $(or $(PROGRAMS),$(RELEASE)) $(ACCEL:%=--accel %) \
+	  $(SLOWDOWN:%=--slowdown %) $(HOLD:%=--hold) $(ONLY)
+
 clients: programs ## Debian's pcs, crmsh and exporter, and Ansible, against a lab; installs them (root; ONLY='pcs ansible')
 	@tests/clients/run $(BIN) $(ONLY)
 
