@@ -135,6 +135,13 @@ impl LocalOperations {
                     started.give(job);
                 }
             }
+            // The agent was replaced in the configuration, and only the former one knows what runs. A result of the
+            // new one would also enter the history, and hide the change from the scheduler.
+            Task::Demote | Task::Promote | Task::Notify
+                if known.is_some_and(|started| !started.is_same_agent(&job.intent.resource)) =>
+            {
+                known.inspect(|started| started.give(job));
+            }
             // A deleted resource has no other parameters.
             Task::Demote if is_bare => {
                 if let Some(started) = known {

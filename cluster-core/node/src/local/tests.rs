@@ -46,6 +46,19 @@ fn deleted_resource_is_demoted_with_its_start_parameters() {
 }
 
 #[test]
+fn replaced_agent_handles_its_instance_until_it_is_stopped() {
+    let mut one = started("state=old");
+    for task in ["promote", "notify", "demote", "stop", "start", "promote"].into_iter().enumerate() {
+        let mut action = action(1, task.1, "a", "state=new");
+        action.resource.as_mut().unwrap().agent = "Other".into();
+        one.plan(vec![action]);
+        let operation = one.ends(0);
+        let expected = if task.0 < 4 { ("Dummy", Some("old")) } else { ("Other", Some("new")) };
+        assert_eq!((operation.resource.agent.as_str(), value(&operation, "state")), expected, "{task:?}");
+    }
+}
+
+#[test]
 fn a_stop_that_failed_is_repeated_with_the_same() {
     let mut one = started("address=old");
     one.plan(vec![action(1, "stop", "a", "address=new")]);
