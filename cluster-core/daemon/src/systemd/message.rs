@@ -142,6 +142,12 @@ impl Message {
         }
     }
 
+    /// The value at this position, if it is a string.
+    pub fn text_at(&self, position: usize) -> Option<&str> {
+        let Value::Structure(values) = self.body.as_deref()? else { return None };
+        values.fields().get(position)?.downcast_ref().ok()
+    }
+
     /// The first value, if it is an array of strings.
     pub fn texts(&self) -> Option<Vec<String>> {
         self.first()?.try_clone().ok()?.try_into().ok()

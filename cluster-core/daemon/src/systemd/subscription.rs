@@ -19,6 +19,7 @@ struct Unit {
     call: u32,
     /// Likewise of the question for its job, which goes before that for its state.
     job_call: Option<u32>,
+    /// It has a job, or one has ended since its state was last read.
     has_job: bool,
     phase: Phase,
 }
@@ -81,14 +82,18 @@ impl Subscription {
     pub fn receive(&mut self) -> anyhow::Result<Option<(String, Change)>> {
         let message = self.bus.next()?;
         let changed = (message.member == "PropertiesChanged").then_some(&message.path);
+        // A quick stop is over before systemd reads the request for its job.
+        let finished = message.text_at(2).filter(|_| message.member == "JobRemoved").map(object_path);
         for (name, unit) in &mut self.units {
+            unit.has_job |= finished.is_some() && finished == unit.path;
             if unit.job_call == Some(message.reply_serial) && message.error.is_none() {
-                unit.has_job = message.number().is_some_and(|job| job != 0);
+                unit.has_job |= message.number().is_some_and(|job| job != 0);
             }
             let is_reply = unit.call == message.reply_serial && message.error.is_none();
             if is_reply && unit.path.is_some() {
                 let state = message.text().unwrap_or_default();
-                return Ok(unit.phase.advance(&state, unit.has_job).map(|change| (name.clone(), change)));
+                let has_job = std::mem::take(&mut unit.has_job);
+                return Ok(unit.phase.advance(&state, has_job).map(|change| (name.clone(), change)));
             }
             if is_reply {
                 unit.path = message.text();
@@ -103,6 +108,15 @@ impl Subscription {
     }
 }
 
+/// The path of a unit's object, escaped as sd_bus_path_encode(3) describes.
+fn object_path(unit: &str) -> String {
+    let escape = |(position, byte): (usize, u8)| {
+        let is_plain = byte.is_ascii_alphabetic() || (position > 0 && byte.is_ascii_digit());
+        if is_plain { char::from(byte).to_string() } else { format!("_{byte:02x}") }
+    };
+    format!("{}/unit/{}", MANAGER.path, unit.bytes().enumerate().map(escape).collect::<String>())
+}
+
 impl AsFd for Subscription {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.bus.as_fd()
@@ -112,6 +126,11 @@ impl AsFd for Subscription {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_job_names_its_unit_by_an_escaped_path() {
+        assert_eq!(object_path("1a-b2.service"), "/org/freedesktop/systemd1/unit/_31a_2db2_2eservice");
+    }
 
     #[test]
     fn a_requested_or_clean_stop_is_no_failure() {
