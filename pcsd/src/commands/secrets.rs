@@ -1,6 +1,7 @@
 //! The commands behind `cibsecret`. The CIB refers to a secret only while every online node has its files.
 
 use super::{Ctx, Done, Stop, cib, cluster, live, resource};
+use crate::secrets::store::Store;
 use crate::secrets::{self, store};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_api::{Report, messages};
@@ -80,12 +81,13 @@ pub async fn delete(ctx: &Ctx, request: DeleteSecret) -> Done {
 pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     cluster::check_acls(ctx).await?;
     distribute(ctx).await?;
+    let put = writer(ctx).await?;
     let adopt = || {
         let mut store = ctx.app.secrets.store();
         store
             .names()
             .iter()
-            .try_for_each(|name| store.value(name).and_then(|value| store.put(name, Some(value))))
+            .try_for_each(|name| store.value(name).and_then(|value| put(&mut store, name, Some(value))))
     };
     checked(ctx, adopt())?;
     distribute(ctx).await.map(|absent| absent.into_iter().for_each(|report| ctx.report(report)))
@@ -101,8 +103,16 @@ async fn put(ctx: &Ctx, name: &SecretName, value: Option<String>) -> Done {
     cluster::check_acls(ctx).await?;
     // This finds the highest version, and an unreachable member before anything has changed.
     distribute(ctx).await?;
-    checked(ctx, ctx.app.secrets.store().put(name, value))?;
+    let put = writer(ctx).await?;
+    checked(ctx, put(&mut ctx.app.secrets.store(), name, value))?;
     distribute(ctx).await.map(|absent| absent.into_iter().for_each(|report| ctx.report(report)))
+}
+
+/// Records spread by themselves, so a minority must not write one that wins when the partitions join.
+async fn writer(ctx: &Ctx) -> Done<fn(&mut Store, &SecretName, Option<String>) -> anyhow::Result<()>> {
+    let lacks_quorum = ctx.app.engine().quorum().await.is_ok_and(|quorum| !quorum.quorate)
+        && cib::whole(ctx).await?.property("no-quorum-policy") != Some("ignore");
+    Ok(if lacks_quorum { Store::put_without_quorum } else { Store::put })
 }
 
 /// Fails if an online node is not reached. Returns a warning for each other one.

@@ -14,6 +14,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 const CHECKSUM: &str = ".sign";
 /// Pacemaker 2.1 cannot load a longer value.
 const VALUE_BYTES_MAX: usize = 254;
+/// Versions are microseconds since 1970. One from a node without quorum is in milliseconds, and so below this.
+const QUORATE_VERSION_MIN: u64 = 1_000_000_000_000_000;
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 struct Version {
@@ -107,7 +109,20 @@ impl Store {
 
     /// Sets or deletes a secret. The clock orders changes on nodes that have not seen each other's.
     pub fn put(&mut self, name: &SecretName, value: Option<String>) -> Result<()> {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_micros() as u64);
+        self.put_at(now_us(), name, value)
+    }
+
+    /// For the first node of a new cluster. It replaces no value of a quorate cluster, now or when the nodes meet.
+    pub fn put_without_quorum(&mut self, name: &SecretName, value: Option<String>) -> Result<()> {
+        let is_replaceable = match self.versions()?.get(name) {
+            Some(version) => version.number < QUORATE_VERSION_MIN,
+            None => !self.names().contains(name),
+        };
+        ensure!(is_replaceable, "this node has no quorum, so it cannot replace or delete a secret");
+        self.put_at(now_us() / 1000, name, value)
+    }
+
+    fn put_at(&mut self, now: u64, name: &SecretName, value: Option<String>) -> Result<()> {
         let version = self.versions()?.get(name).map_or(now, |old| now.max(old.number.saturating_add(1)));
         self.merge(vec![SecretRecord { name: name.clone(), version, value }])
     }
@@ -172,6 +187,10 @@ impl Store {
     }
 }
 
+fn now_us() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_micros() as u64)
+}
+
 fn first_line(path: &Path) -> Result<String> {
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
     Ok(text.lines().next().unwrap_or_default().trim_end().to_owned())
@@ -198,6 +217,22 @@ mod tests {
         store.put(&password, None).unwrap();
         store.merge(stale).unwrap();
         assert!(store.names().is_empty());
+    }
+
+    #[test]
+    fn a_node_without_quorum_replaces_no_value_of_the_others() {
+        let [mut quorate, mut alone] = ["secrets-quorate", "secrets-alone"]
+            .map(|name| Store::new(&Paths::below(crate::testing::folder(name))));
+        let password = name("db", "password");
+        quorate.put(&password, Some("real".into())).unwrap();
+        alone.put_without_quorum(&password, Some("typo".into())).unwrap();
+        alone.put_without_quorum(&password, Some("draft".into())).unwrap();
+        assert_eq!(alone.verified(&password).unwrap(), "draft");
+        quorate.merge(alone.records().unwrap()).unwrap();
+        alone.merge(quorate.records().unwrap()).unwrap();
+        assert!(alone.put_without_quorum(&password, Some("minority".into())).is_err());
+        assert!(alone.put_without_quorum(&password, None).is_err());
+        assert_eq!([quorate, alone].map(|store| store.verified(&password).unwrap()), ["real", "real"]);
     }
 
     #[test]
