@@ -3,7 +3,7 @@
 use crate::commands::{Ctx, Done, cib, resource};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, duration};
-use rhapsody_engine::EngineKind;
+use rhapsody_engine::{EngineKind, migration};
 use rhapsody_host::unix_seconds;
 use rhapsody_rest::resource::Restart;
 use rhapsody_status::{Resource, Status};
@@ -45,6 +45,32 @@ pub fn check(ctx: &Ctx, to: EngineKind, cib: &Cib, forced: bool) -> Done {
     Ok(())
 }
 
+/// Whether the engine would do nothing if this site still had its tickets. Such a plan must not wait for `--force`,
+/// because another site may be running the resources.
+pub async fn is_cause_of_plan(ctx: &Ctx, to: EngineKind, cib: &Cib) -> Done<bool> {
+    for granted in with_tickets_back(cib) {
+        if super::steps::planned(ctx, to, granted).await?.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// The CIB with each ticket granted that is not, and with all of them.
+fn with_tickets_back(cib: &Cib) -> Vec<Cib> {
+    let mut grants = migration::tickets(cib);
+    let granted = Some("true".to_owned());
+    grants
+        .retain_mut(|(_, values)| values.insert("granted".to_owned(), granted.clone()).flatten() != granted);
+    let choices = grants.chunks(1).chain((grants.len() > 1).then_some(&grants[..]));
+    let with = |choice: &[_]| {
+        let mut cib = cib.clone();
+        migration::update_tickets(&mut cib, choice.to_vec());
+        cib
+    };
+    choices.map(with).collect()
+}
+
 /// A restarted boothd finds its lease in the CIB.
 pub async fn restart(ctx: &Ctx) -> Done {
     let status = Status::new(&cib::whole(ctx).await?, unix_seconds() as i64);
@@ -52,4 +78,23 @@ pub async fn restart(ctx: &Ctx) -> Done {
         resource::restart::run(ctx, Restart { resource_id, ..Restart::default() }).await?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_lost_ticket_and_all_of_them_are_tried_as_the_cause_of_a_plan() {
+        let cib = Cib::parse(
+            "<cib><configuration/><status><tickets><ticket_state id='a' granted='false'/>\
+             <ticket_state id='b' granted='true'/><ticket_state id='c' granted='false'/></tickets></status></cib>",
+        );
+        let granted = |cib: &Cib| -> String {
+            let tickets = Status::new(cib, 0).tickets.into_iter();
+            tickets.filter(|ticket| ticket.granted).map(|ticket| ticket.id).collect()
+        };
+        let tried: Vec<_> = with_tickets_back(&cib.unwrap()).iter().map(granted).collect();
+        assert_eq!(tried, ["ab", "bc", "abc"]);
+    }
 }

@@ -135,13 +135,16 @@ async fn restore(ctx: &Ctx, state: &State) -> Done {
 
 async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
     let (maintenance, deadline) = (state.maintenance.as_deref(), Instant::now() + SETTLE_TIME);
-    let actions = loop {
+    let (actions, forced) = loop {
         wait::quietly(ctx, IDLE).await?;
         let mut cib = cib::whole(ctx).await?;
         migration::set_maintenance(&mut cib, maintenance);
-        let actions = planned(ctx, state.to, cib).await?;
+        let actions = planned(ctx, state.to, cib.clone()).await?;
         if actions.is_empty() || !state.left_out.is_empty() || Instant::now() >= deadline {
-            break actions;
+            break (actions, forced);
+        }
+        if super::booth::is_cause_of_plan(ctx, state.to, &cib).await? {
+            break (actions, true);
         }
         sleep(4 * POLL).await;
     };
