@@ -68,7 +68,7 @@ test-console: programs ## the web console in Chromium, with axe-core (root; ENGI
 screenshots: programs ## the web console in light, dark and narrow, to target/screenshots (root)
 	@tests/console/run screenshots $(BIN) target/screenshots
 
-bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery|detection|pauses|start; OLDER=PROGRAM SIZES=16x300)
+bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|check|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery|detection|pauses|start; OLDER=PROGRAM SIZES=16x300)
 	@tests/bench $(RELEASE) $(SHARED)
 
 conformance: programs ## scores by every yardstick that is beside this tree (ONLY='scheduler pcs tools crm live promises')

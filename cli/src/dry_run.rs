@@ -74,6 +74,7 @@ pub fn consequences(context: &Context) -> Vec<String> {
         }
         None => lines.extend(moves(after)),
     }
+    lines.extend(crate::commands::cluster::regressions(context, before, after));
     lines
 }
 

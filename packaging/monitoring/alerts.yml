@@ -68,3 +68,33 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "There was a failover in the last ten minutes"
+      - alert: ClusterNotReady
+        expr: min by (job) (rhapsody_ready) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A single failure would lose a service; run 'rhapsody cluster check'"
+      - alert: ClusterWitnessGivesNoVote
+        expr: max by (job) (rhapsody_witness_nodes_without_vote) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node gets no vote from the witness"
+      - alert: ClusterWatchdogNotArmed
+        expr: max by (job) (rhapsody_watchdogs_unarmed) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node has no armed watchdog"
+      - alert: ClusterSbdDiskUnreadable
+        expr: max by (job) (rhapsody_sbd_disks_unreadable) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node cannot read an sbd disk"
+      - alert: ClusterCertificateExpires
+        expr: rhapsody_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.name }} certificate of {{ $labels.instance }} expires within 30 days"

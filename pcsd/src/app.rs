@@ -42,6 +42,7 @@ pub struct App {
     pub changes: Arc<tokio::sync::Mutex<()>>,
     pub refusals: Refusals,
     pub status: crate::status::Cache,
+    pub readiness: crate::commands::readiness::Cache,
     /// Agents of this host and what they say about themselves.
     pub agents: Arc<rhapsody_agents_run::installed::Installed>,
 }
@@ -88,6 +89,7 @@ impl App {
             changes: Arc::default(),
             refusals: Refusals::default(),
             status: crate::status::Cache::default(),
+            readiness: Default::default(),
             agents: Arc::new(rhapsody_agents_run::installed::Installed::system()),
             known_hosts,
             paths,

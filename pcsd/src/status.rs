@@ -88,6 +88,7 @@ pub async fn get(
     let mut warnings = app.engine().warnings().await?;
     warnings.extend(crate::commands::engine::warning(app));
     warnings.extend(crate::auth::token_sync::warnings(app));
+    let mut not_ready = crate::commands::readiness::status_warning(app).await;
     let all_settings = app.engine().capabilities().all_settings;
     let (snapshot, fencing) = tokio::try_join!(app.engine().snapshot(), app.engine().fence_history())?;
     let quorum = if options.full { app.engine().quorum().await.ok() } else { None };
@@ -122,7 +123,9 @@ pub async fn get(
         status.warnings.splice(..0, warnings);
         if acl_filter::elements(&cib) < elements {
             status.seen_in_part();
+            not_ready = None;
         }
+        status.warnings.extend(not_ready);
         if options.full {
             around.agent_stderr = rhapsody_status::AgentStderr::all(&cib);
         }

@@ -105,6 +105,20 @@ def outdated_preview(page: Page, lab: Lab) -> None:
     audit(page)
 
 
+def readiness(page: Page, lab: Lab) -> None:
+    page.goto("/")
+    expect(page.locator("#readiness")).to_contain_text(re.compile(r"Ready.*If n\d fails.*vip starts on"))
+    lab.shell("rhapsody stonith disable power --force")
+    expect(page.locator("#problems")).to_contain_text("vip stays down")
+    expect(page.locator("#readiness")).to_contain_text(re.compile("Not ready.*rhapsody stonith enable power"))
+    audit(page)
+    lab.shell("rhapsody stonith enable power --wait")
+    expect(page.locator("h1")).to_have_text("No problems")
+    page.locator("#readiness").get_by_role("link", name="n1").click()
+    expect(page.locator("#without")).to_contain_text(re.compile("The cluster without n1.*vip"))
+    audit(page)
+
+
 def other_actions(page: Page, lab: Lab) -> None:
     """Their dialogs work like the ones above, so only the requests are made."""
     csrf = csrf_token(page)
@@ -269,6 +283,7 @@ STEPS = [
     move_by_drag,
     move_by_keyboard,
     outdated_preview,
+    readiness,
     other_actions,
     settings,
     stop_and_start_a_node,

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
 from .families import FAMILIES, generate
-from .judge import Judge, Verdict
+from .judge import Judge, MispredictionError, Verdict
 from .lab import LabError, interrupted
 from .recordings import Recordings
 
@@ -61,6 +61,8 @@ def run_seeds(arguments: argparse.Namespace) -> bool:
             return Verdict("not run", "interrupted")
         try:
             return Verdict("recorded", str(judge.record(seed)[-1])) if arguments.record else judge.compare(seed)
+        except MispredictionError as error:
+            return Verdict("mispredicted", str(error))
         except (LabError, OSError, subprocess.TimeoutExpired) as error:
             return Verdict("not run", str(error))
 
@@ -75,7 +77,7 @@ def run_seeds(arguments: argparse.Namespace) -> bool:
             seeds_by_kind.setdefault(kind, []).append(futures[future])
             print(f"seed {futures[future]}: {kind}: {detail}", flush=True)
     print("twin:", ", ".join(f"{len(seeds)} {kind}" for kind, seeds in sorted(seeds_by_kind.items())))
-    failed = sorted(seeds_by_kind["worse"] + seeds_by_kind.get("not run", []))
+    failed = sorted(seeds_by_kind["worse"] + seeds_by_kind.get("mispredicted", []) + seeds_by_kind.get("not run", []))
     if failed:
         print(f"failed: SEEDS={','.join(map(str, failed))}; the logs are in {judge.runs}")
     return not failed

@@ -19,8 +19,12 @@ from .recordings import Recordings
 PACEMAKER_RUNS = 3
 
 
+class MispredictionError(Exception):
+    pass
+
+
 class Verdict(NamedTuple):
-    kind: Literal["same", "different", "race", "worse", "recorded", "not run"]
+    kind: Literal["same", "different", "race", "worse", "mispredicted", "recorded", "not run"]
     detail: str
 
 
@@ -46,6 +50,8 @@ class Judge:
                     raise LabError(f"Pacemaker does not run the layout; see {cluster.directory}")
                 if outcomes[-1].is_stuck():
                     break
+        if player.mispredictions:
+            raise MispredictionError(f"on Pacemaker, {player.mispredictions[0]}; see {cluster.directory}")
         self.recordings.add(cluster.scenario, outcomes)
         return outcomes
 
@@ -60,9 +66,12 @@ class Judge:
                 outcomes.append(ours := player.play(step, theirs))
                 if not matches(ours, theirs):
                     break
+        if player.mispredictions:
+            raise MispredictionError(f"on the embedded engine, {player.mispredictions[0]}; see {cluster.directory}")
         if matches(ours, theirs):
             shutil.rmtree(cluster.directory)
-            return Verdict("same", f"{scenario}, {len(outcomes) - 1} of {len(scenario.steps) - 1} steps")
+            steps = f"{len(outcomes) - 1} of {len(scenario.steps) - 1} steps"
+            return Verdict("same", f"{scenario}, {steps}, {player.predictions} predicted")
         reasons = list(worse(ours, theirs))
         lines = [str(scenario), f"step {len(outcomes) - 1}: {step}", *reasons]
         detail = "\n    ".join([*lines, f"ours:      {ours}", f"Pacemaker: {theirs}"])

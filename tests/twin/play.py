@@ -8,6 +8,7 @@ from .cluster import Cluster, CommandFailed, NeedsQuorum
 from .events import CONDITIONS, EVENTS
 from .lab import sleep, wait_until
 from .outcome import CommandResult, Outcome
+from .prediction import predict
 from .scenario import WATCHDOG_S, Step
 
 # An idle engine may still be backing off before a retry, and only the outcome counts.
@@ -19,11 +20,14 @@ class Player:
         self.cluster = cluster
         self.nodes_of_steps: list[str] = []
         self.calls_seen = 0
+        self.predictions = 0
+        self.mispredictions: list[str] = []
 
     def play(self, step: Step, expected: Outcome | None = None) -> Outcome:
         cluster, number, node = self.cluster, len(self.nodes_of_steps), self.resolve(step.target)
         self.nodes_of_steps.append(node)
         cluster.note(f"step {number} ({node}): {step}")
+        prediction = predict(cluster, step, node, self.observe())
         with ExitStack() as stack:
             if step.condition:
                 stack.enter_context(CONDITIONS[step.condition[0]](cluster, node, step.condition[1]))
@@ -40,6 +44,9 @@ class Player:
             settled = cluster.settle()
         cluster.services.disarm("once")
         outcome = self.observe(command, settled=settled)
+        if prediction and settled:
+            self.predictions += 1
+            self.mispredictions += filter(None, [prediction.difference(outcome)])
         calls = cluster.services.calls()[self.calls_seen :]
         self.calls_seen += len(calls)
         cluster.note("\n    ".join([str(outcome), *map(" ".join, calls)]))

@@ -52,6 +52,9 @@ class Services:
         file = self.directory / "faults" / f"{fault.resource}.{fault.action}.{node}"
         file.write_text(f"{fault.mode} {'lasting' if fault.lasting else 'once'}\n")
 
+    def is_armed(self) -> bool:
+        return any(file.read_text() for file in self.directory.glob("faults/*"))
+
     def awaits_monitor(self) -> bool:
         return any(file.read_text() for file in self.directory.glob("faults/*.monitor.*"))
 

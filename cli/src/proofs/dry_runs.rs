@@ -10,6 +10,7 @@ const QUESTIONS: &[(&str, &[&str])] = &[
     (
         "cluster",
         &[
+            "check",
             "cib",
             "config",
             "config get",
@@ -152,7 +153,6 @@ const ACTS: &[(&str, &str)] = &[
     ("stonith update-scsi-devices", "is refused in any case"),
     ("cluster setup", "makes what is not there yet: there is nothing to compare with"),
     ("cluster start", DAEMONS),
-    ("cluster stop", DAEMONS),
     ("cluster enable", DAEMONS),
     ("cluster disable", DAEMONS),
     ("cluster config write", "'cluster config' shows what it writes"),

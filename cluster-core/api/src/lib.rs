@@ -4,12 +4,14 @@
 //! - [`messages`]: the text and the fields of each report
 //! - [`code`]: the codes, each with its class
 //! - [`engine`]: types that both engines return
+//! - [`readiness`]: what each failure would do to the services
 //! - [`task`]: the envelope of `POST /api/v2/task/run`, shaped as pcs's own
 //! - [`core`]: the protocol of the core's local socket
 
 pub mod code;
 pub mod engine;
 pub mod messages;
+pub mod readiness;
 pub mod report;
 pub mod task;
 

@@ -1,5 +1,6 @@
 //! The tests of the simulation, as one program.
 
+mod predictions;
 mod random;
 mod scenarios;
 mod versions;

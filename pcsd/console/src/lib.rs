@@ -14,6 +14,7 @@ mod layout;
 mod levels;
 mod pages;
 mod problems;
+mod readiness;
 mod state;
 #[cfg(test)]
 mod tests;

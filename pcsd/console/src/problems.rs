@@ -6,7 +6,10 @@ use crate::{Cluster, Context};
 use maud::{Markup, Render, html};
 use rhapsody_api::core::FenceState;
 use rhapsody_ops::objects::Kind;
+use rhapsody_readiness::{Readiness, text};
 use rhapsody_status::{Entry, Failure, Health, Node, Warning};
+
+const MINORITY: &str = "It may be the minority: the other nodes may be healthy and run the services.";
 
 pub struct Problem {
     pub tone: Tone,
@@ -21,12 +24,13 @@ impl Render for Problem {
 }
 
 /// The most urgent first.
-pub fn all(context: &Context, cluster: Cluster) -> Vec<Problem> {
+pub fn all(context: &Context, cluster: Cluster, readiness: Option<&Readiness>) -> Vec<Problem> {
     let status = cluster.status;
     let mut all: Vec<_> =
         status.warnings.iter().filter_map(|warning| of_warning(context, cluster, warning)).collect();
     if !cluster.quorum.quorate && status.warnings.iter().all(|warning| warning.code != "NO_QUORUM") {
-        all.push(Problem { tone: Tone::Bad, text: "This partition has no quorum.".into(), next: log_link() });
+        let text = format!("This partition has no quorum. {MINORITY}");
+        all.push(Problem { tone: Tone::Bad, text, next: other_consoles(context, cluster) });
     }
     if status.summary.maintenance_mode {
         let text = "The cluster is in maintenance mode: nothing is monitored or recovered.".into();
@@ -39,8 +43,42 @@ pub fn all(context: &Context, cluster: Cluster) -> Vec<Problem> {
     all.extend(status.nodes.iter().filter_map(|node| of_node(context, cluster, node)));
     all.extend(status.resources.iter().filter_map(|entry| of_resource(context, entry)));
     all.extend(status.failures.iter().map(|failure| of_failure(context, failure)));
+    all.extend(
+        readiness.filter(|_| cluster.quorum.quorate).and_then(|readiness| of_readiness(cluster, readiness)),
+    );
     all.sort_by_key(|problem| problem.tone);
     all
+}
+
+/// Links to the consoles of the nodes that this one does not reach.
+fn other_consoles(context: &Context, cluster: Cluster) -> Markup {
+    let known = context.query(rhapsody_rest::HOST_LIST, &rhapsody_rest::Nothing {}).unwrap_or_default();
+    let url = |name: &String| {
+        let known = known.get(name).and_then(|host| host.dest_list.first());
+        let (host, port) = known.map_or((name.as_str(), 2224), |it| (it.addr.as_str(), it.port));
+        if host.contains(':') {
+            format!("https://[{host}]:{port}/")
+        } else {
+            format!("https://{host}:{port}/")
+        }
+    };
+    html! {
+        @for member in cluster.members.members.iter().filter(|member| !member.online) {
+            a href=(url(&member.name)) { "Console of " (member.name) }
+        }
+        (log_link())
+    }
+}
+
+/// One line; the card below has the rest. The loss of a cluster's only node is no news.
+fn of_readiness(cluster: Cluster, readiness: &Readiness) -> Option<Problem> {
+    let mut findings = readiness.findings.iter().filter(|finding| finding.acknowledged.is_none());
+    // The nodes' and the status's own problems report the other errors.
+    let finding = findings
+        .find(|finding| ["unfenceable@", "same-plug@"].iter().any(|code| finding.id.starts_with(code)));
+    let summary = text::summary(readiness).filter(|_| cluster.status.nodes.len() > 1);
+    let text = format!("{}.", summary.or(finding.map(|finding| finding.text.clone()))?);
+    Some(Problem { tone: Tone::Warn, text, next: html! { a href="#readiness" { "See why" } } })
 }
 
 fn log_link() -> Markup {
@@ -62,7 +100,12 @@ fn of_warning(context: &Context, cluster: Cluster, warning: &Warning) -> Option<
         }
         "FENCING_OFF" if Kind::FenceDevice.elements(cluster.cib).is_empty() => (Tone::Warn, add_device()),
         "FENCING_OFF" => (Tone::Warn, button(context, "Turn fencing on", "enable-fencing", &[])),
-        "NO_QUORUM" => (Tone::Bad, log_link()),
+        "NO_QUORUM" => {
+            text = format!("{text} {MINORITY}");
+            (Tone::Bad, other_consoles(context, cluster))
+        }
+        // It is made anew from the whole answer.
+        "NOT_READY" => return None,
         _ => (Tone::Warn, log_link()),
     };
     Some(Problem { tone, text, next })
@@ -86,7 +129,9 @@ fn of_node(context: &Context, cluster: Cluster, node: &Node) -> Option<Problem> 
     let action = |label, dialog| button(context, label, dialog, &[("id", name)]);
     let details = || html! { a href=(node_url(name)) { "Details" } };
     let fencing = cluster.status.fencing.iter().find(|event| event.target == name);
-    let (tone, text, next) = if node.unclean {
+    let (tone, text, next) = if node.unclean && !cluster.quorum.quorate {
+        (Tone::Bad, "cannot be reached from here. Look at its own console before you act.", details())
+    } else if node.unclean {
         let text = match fencing.is_some_and(|event| event.state == FenceState::Failed) {
             true => "could not be fenced. Its resources cannot start elsewhere.",
             false => "is in an unknown state. Its resources wait until it is fenced.",

@@ -17,6 +17,7 @@ pub mod hosts;
 pub mod journal;
 pub mod permissions;
 pub mod preview;
+pub mod readiness;
 pub mod resource;
 pub mod secrets;
 pub mod state;

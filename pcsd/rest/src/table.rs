@@ -47,7 +47,7 @@ commands! {
     CLUSTER_SETUP "cluster.setup" Superuser: cluster::Setup => () { effect: Action, alone, waits: StartOnRequest };
     CLUSTER_START "rhapsody.cluster.start" Write: cluster::Where => () { effect: Action, waits: Start };
     CLUSTER_START_WAITS_FOR "rhapsody.cluster.start_waits_for" Read: cluster::Where => BTreeMap<String, Vec<String>> { effect: Read };
-    CLUSTER_STOP "rhapsody.cluster.stop" Write: cluster::Where => () { effect: Action, waits: Stop };
+    CLUSTER_STOP "rhapsody.cluster.stop" Write: cluster::Where => () { effect: Action, waits: Stop, preview };
     CLUSTER_ENABLE "rhapsody.cluster.enable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DISABLE "rhapsody.cluster.disable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DESTROY "rhapsody.cluster.destroy" Full: cluster::Where => () { effect: Action, alone };
@@ -129,6 +129,11 @@ commands! {
 
     CLUSTER_GET_COROSYNC_CONF "cluster.get_corosync_conf" Read: Nothing => String { effect: Read };
     CLUSTER_COROSYNC "rhapsody.cluster.corosync" Read: files::ConfOf => String { effect: Read };
+    CLUSTER_CHECK "rhapsody.cluster.check" Read: crate::readiness::Check => crate::readiness::Readiness { effect: Read };
+    CLUSTER_CHECK_CHANGE "rhapsody.cluster.check_change" Read: crate::readiness::CheckChange => Vec<String> { effect: Read, secret: &["cib"] };
+    CLUSTER_CHECK_NODE "rhapsody.cluster.check_node" Superuser: Nothing => crate::readiness::NodeEvidence { effect: Internal };
+    CLUSTER_CHECK_DEVICES "rhapsody.cluster.check_devices" Superuser: fencing::ProbeDevices => fencing::Probed { effect: Internal };
+    CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: crate::readiness::Share => () { effect: Internal };
     CLUSTER_CIB "rhapsody.cluster.cib" Read: state::CibOf => String { effect: Read };
     RESOURCE_CLEANUP "rhapsody.resource.cleanup" Write: resource::Cleanup => resource::Cleaned { effect: Action, preview };
     RESOURCE_REFRESH "rhapsody.resource.refresh" Write: resource::Refresh => resource::Cleaned { effect: Action };

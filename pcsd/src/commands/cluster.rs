@@ -54,7 +54,8 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
 pub async fn preview_fence(ctx: &Ctx, old: &Cib, params: Fence) -> Done<Scenario> {
     old.node_state(&params.node).ok_or_else(|| ctx.stop(messages::node_not_found(&params.node)))?;
     check_acls(ctx).await?;
-    Ok(Scenario { fenced: Some(params.node), ..Scenario::of(old.clone()) })
+    let actions = super::readiness::preview::of_fencing(ctx, &params.node).await;
+    Ok(Scenario { fenced: Some(params.node), actions, ..Scenario::of(old.clone()) })
 }
 
 pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {

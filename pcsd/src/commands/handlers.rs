@@ -128,7 +128,7 @@ handlers! {
     CLUSTER_SETUP => setup::run;
     CLUSTER_START => lifecycle::start;
     CLUSTER_START_WAITS_FOR => start_progress::waits_for;
-    CLUSTER_STOP => lifecycle::stop;
+    CLUSTER_STOP => lifecycle::stop, preview super::readiness::preview::of_stop;
     CLUSTER_ENABLE => lifecycle::enable;
     CLUSTER_DISABLE => lifecycle::disable;
     CLUSTER_DESTROY => lifecycle::destroy;
@@ -209,6 +209,11 @@ handlers! {
 
     CLUSTER_GET_COROSYNC_CONF => cluster::corosync_conf;
     CLUSTER_COROSYNC => cluster::corosync_conf_of;
+    CLUSTER_CHECK => super::readiness::check;
+    CLUSTER_CHECK_CHANGE => super::readiness::check_change;
+    CLUSTER_CHECK_NODE => super::readiness::probes::of_node;
+    CLUSTER_CHECK_DEVICES => super::readiness::probes::of_devices;
+    CLUSTER_CHECK_SHARE => super::readiness::probes::receive;
     CLUSTER_CIB => cib::get;
     RESOURCE_CLEANUP => resource::cleanup::cleanup, preview resource::cleanup::preview;
     RESOURCE_REFRESH => resource::cleanup::refresh;

@@ -139,6 +139,9 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
     let stops_all = !nodes.is_empty() && all.iter().all(|name| nodes.contains(name));
     if !stops_all && !params.force_flags.force() {
         quorum_check(ctx, &nodes).await?;
+        let here = [cluster_files::own_name(&ctx.app)];
+        super::readiness::preview::warn_of_stop(ctx, if nodes.is_empty() { &here[..] } else { &nodes[..] })
+            .await;
     }
     if !params.force_flags.force() {
         super::sbd::safety::check_stop(ctx, &nodes).await?;

@@ -26,6 +26,7 @@ pub mod qdevice;
 mod quorum_device;
 mod quorum_device_status;
 mod quorum_view;
+pub mod readiness;
 mod remote_node;
 mod report;
 pub mod request_limits;

@@ -20,13 +20,15 @@ pub struct Scenario {
     /// A resource that the command stops first.
     pub restarted: Option<String>,
     pub fenced: Option<String>,
+    /// Replaces the scheduler's actions, where quorum decides what happens.
+    pub actions: Option<Vec<String>>,
     /// The command's answer, if a dry run knows it.
     pub result: Value,
 }
 
 impl Scenario {
     pub fn of(cib: Cib) -> Scenario {
-        Scenario { cib, restarted: None, fenced: None, result: Value::Null }
+        Scenario { cib, restarted: None, fenced: None, actions: None, result: Value::Null }
     }
 }
 
@@ -46,15 +48,19 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<(Preview, Value)>
         return Err(ctx.stop(messages::request_refused(format!("'{name}' has no dry run"))));
     };
     let old = cib::current(ctx).await?;
-    let Scenario { cib: new, restarted, fenced, result } =
+    let Scenario { cib: new, restarted, fenced, actions: known, result } =
         handlers::preview(ctx, command, &old, params).await?;
     // An action rolls back its temporary changes.
     let mut diff = Vec::new();
     if command.effect == Effect::Cib {
         resource::check_change(ctx, &old, &new).await?;
         diff = cib_diff::lines(&old, &new);
+        super::readiness::preview::warn_of_change(ctx, &old, &new).await;
     }
     ctx.reports.versions().produced = Some(versions::of(&old));
+    if let Some(actions) = known {
+        return Ok((Preview { diff, actions }, result));
+    }
     let mut simulation = Request { now: unix_seconds() as i64, ..Request::default() };
     simulation.injections.nodes_fail.extend(fenced);
     let actions = resource::simulate(ctx, move || {

@@ -52,12 +52,12 @@ impl Requests {
 
 /// The gauges of one scrape.
 #[derive(Default)]
-struct Scrape(Registry);
+pub struct Scrape(Registry);
 
-struct Series(Family<Labels, Value>);
+pub struct Series(Family<Labels, Value>);
 
 impl Series {
-    fn add(&self, labels: &[(&'static str, &str)], value: impl Into<f64>) {
+    pub fn add(&self, labels: &[(&'static str, &str)], value: impl Into<f64>) {
         self.0
             .get_or_create(&labels.iter().map(|(name, value)| (*name, (*value).to_owned())).collect())
             .set(value.into());
@@ -80,6 +80,9 @@ pub async fn scrape(call: Call) -> Answer {
         scrape.nodes(view);
         scrape.resources(view);
         scrape.quorum(view);
+        if view.status.warnings.iter().all(|warning| warning.code != "SEEN_IN_PART") {
+            super::readiness::add_metrics(app, &mut scrape).await;
+        }
         if let Ok(statistics) = app.engine().link_statistics().await {
             scrape.links(view, &statistics.links);
         }
@@ -120,13 +123,13 @@ fn score(value: i32) -> f64 {
 }
 
 impl Scrape {
-    fn gauge(&mut self, name: &str, help: &str, value: impl Into<f64>) {
+    pub fn gauge(&mut self, name: &str, help: &str, value: impl Into<f64>) {
         let gauge = Value::default();
         gauge.set(value.into());
         self.0.register(name, help, gauge);
     }
 
-    fn series(&mut self, name: &str, help: &str) -> Series {
+    pub fn series(&mut self, name: &str, help: &str) -> Series {
         let family = Family::default();
         self.0.register(name, help, family.clone());
         Series(family)

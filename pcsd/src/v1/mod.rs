@@ -13,6 +13,7 @@ mod metrics;
 mod openapi;
 pub mod problem;
 mod query;
+pub mod readiness;
 mod reads;
 mod route;
 mod schema;

@@ -1,13 +1,15 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|input|scheduler|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery|detection|pauses|start] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|input|scheduler|check|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery|detection|pauses|start] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
 //! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`;
 //! with `--only start`, the start of live clusters of `--sizes NODESxRESOURCES,...`.
 
 #[path = "bench/api.rs"]
 mod api;
+#[path = "bench/check.rs"]
+mod check;
 #[path = "bench/clusters.rs"]
 mod clusters;
 #[path = "bench/commands.rs"]
@@ -70,7 +72,12 @@ fn main() {
     if wanted("scheduler") {
         scheduler::measure(&mut table, runs, option("--shared").as_deref());
     }
-    if matches!(only.as_deref(), Some("files" | "input" | "scheduler")) || !rhapsody_tests::can_run_live() {
+    if wanted("check") {
+        check::measure(&mut table, runs);
+    }
+    if matches!(only.as_deref(), Some("files" | "input" | "scheduler" | "check"))
+        || !rhapsody_tests::can_run_live()
+    {
         println!("{table}");
         return;
     }

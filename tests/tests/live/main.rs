@@ -20,6 +20,7 @@ mod package;
 mod peers_read_our_cib;
 mod plans;
 mod power_check;
+mod readiness;
 mod redis;
 mod rest;
 mod secrets;

@@ -1,6 +1,7 @@
 //! `cluster`: making, starting, stopping and removing clusters; the CIB as a whole.
 
 mod auth;
+mod check;
 mod cib;
 mod config;
 mod config_text;
@@ -19,6 +20,7 @@ mod verify;
 
 use super::{Noun, Verb, pcsd, status};
 
+pub use check::regressions;
 pub use cib::whole_text as cib_text;
 pub use verify::{dropped, problems};
 
@@ -27,7 +29,7 @@ pub const NOUN: Noun = Noun {
     verbs: &[
         Verb { words: "setup", options: setup::OPTIONS, run: setup::run },
         Verb { words: "start", options: &["--all", "--wait"], run: nodes::start },
-        Verb { words: "stop", options: &["--all", "--force", "--wait"], run: nodes::stop },
+        Verb { words: "stop", options: &["--all", "--dry-run", "--force", "--wait"], run: nodes::stop },
         Verb { words: "enable", options: &["--all"], run: nodes::enable },
         Verb { words: "disable", options: &["--all"], run: nodes::disable },
         Verb { words: "destroy", options: &["--all", "--force", "--yes"], run: destroy::run },
@@ -146,6 +148,17 @@ pub const NOUN: Noun = Noun {
         Verb { words: "node rename-cib", options: &["-f", "--dry-run", "--force"], run: node::rename_cib },
         Verb { words: "cib-upgrade", options: &["-f", "--dry-run"], run: cib::upgrade },
         Verb { words: "verify", options: &["-f", "--full"], run: verify::run },
+        Verb {
+            words: "check",
+            options: &["-f", "--corosync_conf", "--fail", "--no-probes", "--output-format"],
+            run: check::run,
+        },
+        Verb {
+            words: "check acknowledge",
+            options: &["-f", "--dry-run", "--force"],
+            run: check::acknowledge,
+        },
+        Verb { words: "check unacknowledge", options: &["-f", "--dry-run"], run: check::unacknowledge },
         Verb { words: "uidgid", options: &[], run: uidgid::list },
         Verb { words: "uidgid add", options: &["--dry-run"], run: uidgid::add },
         Verb { words: "uidgid delete|remove", options: &["--dry-run"], run: uidgid::remove },

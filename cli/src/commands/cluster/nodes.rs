@@ -17,7 +17,7 @@ pub fn stop(context: &mut Context, words: &[String]) -> Done {
     // A stop always waits, but a mistyped time is still an error.
     context.wait()?;
     request.force_flags = context.force_flags();
-    context.run(rest::CLUSTER_STOP, &request)
+    crate::dry_run::run_or_preview(context, rest::CLUSTER_STOP, &request)
 }
 
 pub fn enable(context: &mut Context, words: &[String]) -> Done {

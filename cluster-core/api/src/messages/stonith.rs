@@ -24,6 +24,11 @@ pub fn fencing_at_risk(kind: &str, text: String) -> Message {
     Message::new(code::FENCING_AT_RISK, text).with("kind", kind)
 }
 
+/// A prediction of `cluster check`, in a dry run or before a stop.
+pub fn service_at_risk(text: String) -> Message {
+    Message::new(code::SERVICE_AT_RISK, text)
+}
+
 /// Setting `action` makes every fence action the same.
 pub fn stonith_deprecated_action() -> Message {
     let message = deprecated_option("stonith", "action", &["pcmk_off_action", "pcmk_reboot_action"]);

@@ -66,7 +66,8 @@ fn check_known(work: &mut Work<'_>, given: &IndexMap<String, String>, force: boo
     let is_readonly = |name: &&String| READONLY.contains(&name.as_str());
     let readonly: Vec<&String> = given.keys().filter(is_readonly).collect();
     let is_unknown = |name: &&String| !is_readonly(name) && described.parameter(name).is_none();
-    let invalid: Vec<&String> = given.keys().filter(set).filter(is_unknown).collect();
+    let is_option = |name: &&String| !name.starts_with(rhapsody_api::readiness::ACKNOWLEDGED_PREFIX);
+    let invalid: Vec<&String> = given.keys().filter(set).filter(is_option).filter(is_unknown).collect();
     let known = described.parameters.iter().map(|parameter| &parameter.name);
     // The message is pcs's, word for word.
     let known = known.filter(|name| !NOT_IN_PCS.contains(&name.as_str()));

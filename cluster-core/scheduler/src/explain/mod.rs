@@ -85,16 +85,19 @@ pub fn explain(cib: &rhapsody_cib::Cib, now: i64, id: &str) -> Result<Vec<Reason
     if units.is_empty() {
         return Err(format!("resource '{id}' does not exist"));
     }
-    let facts = lower::placement_facts(&input, &cluster);
-    let watched = Side::Primary.reach(&cluster.config, &facts, units.clone());
-    let placement =
-        place::place_watching(&input, &cluster, &facts, &Options { now, ..Options::default() }, &watched);
-    let scene = plan::Scene::new(&input, &cluster, &facts, &placement);
+    Ok(explain_units(&input, &cluster, &lower::placement_facts(&input, &cluster), &units))
+}
+
+/// One entry for each unit, from a single placement. `cluster` is [for planning](Cluster::for_planning).
+pub fn explain_units(input: &Input, cluster: &Cluster, facts: &Facts, units: &[ResourceIdx]) -> Vec<Reasons> {
+    let watched = Side::Primary.reach(&cluster.config, facts, units.to_vec());
+    let options = Options { now: input.now, ..Options::default() };
+    let placement = place::place_watching(input, cluster, facts, &options, &watched);
+    let scene = plan::Scene::new(input, cluster, facts, &placement);
     let changes = summary::changes(scene, &plan::plan(scene));
-    let terms = terms(&facts, &placement);
-    let decision =
-        Decision { doc: input.doc, cluster: &cluster, facts: &facts, placement: &placement, terms };
-    Ok(units.into_iter().map(|unit| decision.reasons(unit, &changes)).collect())
+    let terms = terms(facts, &placement);
+    let decision = Decision { doc: input.doc, cluster, facts, placement: &placement, terms };
+    units.iter().map(|&unit| decision.reasons(unit, &changes)).collect()
 }
 
 /// The id of something that is cloned means all of its instances.

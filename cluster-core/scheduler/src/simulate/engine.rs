@@ -4,6 +4,7 @@
 use super::history::{Agent, Deleted, History, Outcome};
 use super::inject::{self, OpSpec};
 use super::output::Step;
+use crate::Cluster;
 use crate::export::Exporter;
 use crate::plan::{Plan, Scene};
 use crate::steps::StepIdx;
@@ -17,11 +18,7 @@ use smol_str::SmolStr;
 /// action is written down in full when its turn comes and not before: all of them at once would be
 /// most of the memory of a simulation.
 pub fn execute(scene: Scene, plan: &Plan, doc: &mut Document, to_fail: &[OpSpec]) -> (Vec<Step>, Deleted) {
-    let now = scene.input.now;
-    let mut known: FxHashSet<SmolStr> = scene.config.resources.iter().map(|r| r.id.clone()).collect();
-    known.extend(scene.observed.resources.iter().filter_map(|r| r.history_id.clone()));
-    let mut engine =
-        Engine { known, history: History::new(doc, now), now, to_fail, steps: Vec::new(), failed: false };
+    let mut engine = Engine::new(doc, scene.cluster, to_fail);
     let mut exporter = Exporter::new(scene, plan);
     let mut done = vec![false; plan.graph.capacity()];
     let mut waiting: Vec<StepIdx> = plan.graph.actions().collect();
@@ -44,7 +41,40 @@ pub fn execute(scene: Scene, plan: &Plan, doc: &mut Document, to_fail: &[OpSpec]
     if !waiting.is_empty() && !engine.failed {
         engine.steps.push(Step::Incomplete);
     }
-    (engine.steps, engine.history.into_deleted())
+    (engine.steps, engine.history.take_deleted())
+}
+
+/// Writes results into a status section, for a caller that decides which actions of a transition happen.
+pub struct Recorder<'a>(Engine<'a>);
+
+impl<'a> Recorder<'a> {
+    /// `cluster` is what the transition was planned for.
+    pub fn new(doc: &'a mut Document, cluster: &Cluster, to_fail: &'a [OpSpec]) -> Recorder<'a> {
+        let mut engine = Engine::new(doc, cluster, to_fail);
+        // Unlike crm_simulate, a node never numbers an anonymous instance.
+        engine.known.extend(cluster.config.resources.iter().map(|resource| resource.name.clone()));
+        Recorder(engine)
+    }
+
+    pub fn perform(&mut self, action: &Action) {
+        self.0.perform(action);
+    }
+
+    /// Sets a transient attribute.
+    pub fn set_attribute(&mut self, node: &str, node_id: &str, name: &str, value: &str) {
+        self.0.history.set_attribute(node, node_id, name, value);
+    }
+
+    /// The node is offline and clean.
+    pub fn node_down(&mut self, node: &str, node_id: &str) {
+        self.0.history.node_down(node, node_id);
+    }
+
+    pub fn finish(self) {
+        let mut history = self.0.history;
+        let deleted = history.take_deleted();
+        history.drop_deleted(&deleted);
+    }
 }
 
 struct Engine<'a> {
@@ -56,7 +86,14 @@ struct Engine<'a> {
     failed: bool,
 }
 
-impl Engine<'_> {
+impl<'a> Engine<'a> {
+    fn new(doc: &'a mut Document, cluster: &Cluster, to_fail: &'a [OpSpec]) -> Engine<'a> {
+        let now = cluster.now;
+        let mut known: FxHashSet<SmolStr> = cluster.config.resources.iter().map(|r| r.id.clone()).collect();
+        known.extend(cluster.observed.resources.iter().filter_map(|r| r.history_id.clone()));
+        Engine { known, history: History::new(doc, now), now, to_fail, steps: Vec::new(), failed: false }
+    }
+
     fn perform(&mut self, a: &Action) {
         let node = a.node.as_deref().unwrap_or("");
         match a.kind {

@@ -123,8 +123,8 @@ impl<'a> History<'a> {
         self.deleted.insert(key, ids);
     }
 
-    pub fn into_deleted(self) -> Deleted {
-        self.deleted
+    pub fn take_deleted(&mut self) -> Deleted {
+        std::mem::take(&mut self.deleted)
     }
 
     /// Take out what was deleted.

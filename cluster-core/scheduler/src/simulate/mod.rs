@@ -10,6 +10,7 @@ mod history;
 mod inject;
 mod output;
 
+pub use engine::Recorder;
 pub use inject::{Injections, OpSpec};
 pub use output::{InjectedAttribute, Modification, Output, Step, When};
 

@@ -33,9 +33,17 @@ pub fn page(context: &Context, name: &str) -> Result<Page, Error> {
         }
     };
     let content = html! {
-        div.heading { h1 { (name) } (State::of_node(node)) div.buttons { (buttons(context, node)) } }
+        div.heading {
+            h1 { (name) }
+            (State::of_node(node))
+            div.buttons {
+                (buttons(context, node))
+                @if node.unclean { (button(context, "Confirm it is off", "confirm-off", &[("id", name)])) }
+            }
+        }
         (links(cluster, node))
         section.card { h2 { "Resources" } (table("Resources", &["Name", "State", "Agent"], resources)) }
+        (crate::readiness::without_node(context, cluster, name))
         div.columns {
             section.card { h2 { "Attributes" } (table("Attributes", &["Name", "Value"], attributes)) }
             section.card { h2 { "Fencing" } (table("Fencing actions", &["Time", "Action", "Result"], fencing)) }

@@ -3,16 +3,18 @@
 use super::{Page, board, failovers};
 use crate::state::{State, Tone};
 use crate::widgets::{button, count, filter};
-use crate::{Cluster, Context, Error, problems};
+use crate::{Cluster, Context, Error, problems, readiness};
 use maud::{Markup, html};
 use rhapsody_ops::objects::Kind;
+use rhapsody_readiness::Readiness;
 
 /// Further problems are folded, so that the nodes stay in view.
 const PROBLEMS_SHOWN: usize = 4;
 
 pub fn page(context: &Context) -> Result<Page, Error> {
     let cluster = context.cluster()?;
-    let problems = problems::all(context, cluster);
+    let readiness = readiness::get(context);
+    let problems = problems::all(context, cluster, readiness.as_ref());
     let failover = context.backend.failovers().unwrap_or_default().into_iter().next();
     let is_failing_over = failover.as_ref().is_some_and(|failover| failover.duration_ms.is_none());
     let (tone, title) = match problems.iter().filter(|problem| problem.tone != Tone::Idle).count() {
@@ -24,7 +26,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
         div.heading {
             h1.mark.(tone) aria-live="polite" { (title) }
             @if is_failing_over { a.badge.busy href="#failover" { "Failover in progress" } }
-            (vitals(cluster))
+            (vitals(cluster, readiness.as_ref()))
         }
         @if !first.is_empty() {
             section id="problems" aria-label="Problems" {
@@ -48,6 +50,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
             }
         }
         (board::render(context, cluster))
+        @if let Some(readiness) = &readiness { (readiness::card(readiness)) }
         div.columns id="latest" {
             section.card id="failover" {
                 div.heading { h2 { "Latest failover" } a.more href="/ui/failovers" { "All failovers" } }
@@ -64,7 +67,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
     Ok(Page { title, content })
 }
 
-fn vitals(cluster: Cluster) -> Markup {
+fn vitals(cluster: Cluster, readiness: Option<&Readiness>) -> Markup {
     let Cluster { status, quorum, members, .. } = cluster;
     let share = |all: Vec<bool>, word: &str| match all.iter().filter(|is| **is).count() {
         _ if all.is_empty() => (Tone::Idle, "None".to_owned()),
@@ -82,6 +85,11 @@ fn vitals(cluster: Cluster) -> Markup {
         _ if !status.summary.stonith_enabled => (Tone::Warn, "Off".to_owned()),
         0 if cluster.cib.property("have-watchdog") == Some("true") => (Tone::Good, "Watchdog".to_owned()),
         0 => (Tone::Bad, "No device".to_owned()),
+        _ if readiness
+            .is_some_and(|it| it.findings.iter().any(|finding| finding.id.starts_with("unfenceable@"))) =>
+        {
+            (Tone::Bad, "Not for every node".to_owned())
+        }
         devices => (Tone::Good, format!("On, {}", count(devices, "device"))),
     };
     let states = status
@@ -100,5 +108,6 @@ fn vitals(cluster: Cluster) -> Markup {
             share(peers.flat_map(|peer| peer.links.iter().map(|up| *up && peer.online)).collect(), "up"),
         ),
     ];
+    let all = all.into_iter().chain(readiness.into_iter().flat_map(readiness::vitals));
     html! { dl.vitals { @for (name, (tone, text)) in all { div { dt { (name) } dd.mark.(tone) { (text) } } } } }
 }

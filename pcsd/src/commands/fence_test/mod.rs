@@ -6,6 +6,7 @@ pub mod probe;
 mod reboot;
 mod risks;
 mod sbd;
+pub mod survey;
 #[cfg(test)]
 mod tests;
 mod verdict;

@@ -71,6 +71,11 @@ pub(super) async fn ask(ctx: &Ctx, member: &str, request: ProbeDevices) -> Optio
 /// This node's queries. Agents and parameters come from the CIB, never from the request.
 pub async fn part(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     cluster::check_acls(ctx).await?;
+    query_devices(ctx, request, 1).await
+}
+
+/// Each query gets the device's timeout divided by `divisor`.
+pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, divisor: u64) -> Done<Probed> {
     let cib = cib::whole(ctx).await?;
     let (here, now) = (cluster_files::own_name(&ctx.app), jiff::Timestamp::now().as_second());
     let timeout_ms = ClusterOptions::at(&cib, now).duration_ms("fencing-timeout");
@@ -78,7 +83,8 @@ pub async fn part(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     for (id, targets) in request.targets {
         let Some(device) = devices::device(&cib, &id, &here, now) else { continue };
         let (app, here) = (ctx.app.clone(), here.clone());
-        let job = move || Prober::new(&app, device, timeout_ms).probe_all(&here, targets);
+        let job =
+            move || Prober { divisor, ..Prober::new(&app, device, timeout_ms) }.probe_all(&here, targets);
         jobs.push(async move { tokio::task::spawn_blocking(job).await.unwrap_or_default() });
     }
     Ok(Probed { probes: stream::iter(jobs).buffered(CONCURRENT_DEVICES).concat().await, boot: boot() })
@@ -97,6 +103,7 @@ struct Prober<'a> {
     /// Also an error after a timeout, so that a dead device is waited for only once.
     agent: Result<Agent, String>,
     default_timeout_ms: u64,
+    divisor: u64,
     last_query_ms: u64,
 }
 
@@ -108,7 +115,7 @@ impl Prober<'_> {
             Ok(_) => Err(format!("{} is not a fence agent", device.agent)),
             Err(reason) => Err(format!("{}: {reason}", device.agent)),
         };
-        Prober { app, device, name, agent, default_timeout_ms, last_query_ms: 0 }
+        Prober { app, device, name, agent, default_timeout_ms, divisor: 1, last_query_ms: 0 }
     }
 
     fn probe_all(mut self, here: &str, targets: Vec<String>) -> Vec<DeviceProbe> {
@@ -153,7 +160,7 @@ impl Prober<'_> {
 
     fn query_once(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
         let params = self.device.call(action, target, &self.agent.clone()?);
-        let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms);
+        let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms) / self.divisor;
         let query = Query { device: &self.device.id, agent: &self.name, action, params, timeout_ms };
         let began = Instant::now();
         let reply = self.app.agents.query_fence_device(&self.app.paths, query);

@@ -65,7 +65,7 @@ fn wait_ms(device: &Device, name: &str) -> u64 {
     device.param(name).and_then(duration::parse_ms).unwrap_or(0)
 }
 
-fn timeout(facts: &Facts, device: &Device, node: &str) -> Option<String> {
+pub fn timeout(facts: &Facts, device: &Device, node: &str) -> Option<String> {
     let probe = facts.probes_of(&device.id, node).find(|probe| verdict::problem(facts, probe).is_none())?;
     let acting_ms = probe.msgwait_s.map_or(probe.elapsed_ms * REQUESTS_PER_REBOOT, |s| u64::from(s) * 1200);
     let needed_ms =
@@ -83,7 +83,7 @@ pub fn too_short(facts: &Facts, device: &Device, needed_ms: u64) -> String {
 }
 
 /// Whether both sides of a split can fence each other at the same time.
-fn race(facts: &Facts) -> Option<String> {
+pub fn race(facts: &Facts) -> Option<String> {
     if !facts.options().fencing_enabled() {
         return None;
     }

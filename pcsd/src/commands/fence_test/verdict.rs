@@ -2,7 +2,7 @@
 
 use super::{Facts, sbd};
 use rhapsody_fencing::agents::Agent;
-use rhapsody_fencing::devices::{Check, Device};
+use rhapsody_fencing::devices::Device;
 use rhapsody_rest::fencing::{DeviceProbe, ProbeResult, TestedDevice, TestedLevel, TestedNode};
 
 pub fn of_node(facts: &Facts, node: &str) -> TestedNode {
@@ -91,20 +91,14 @@ fn not_asked(facts: &Facts, node: &str) -> String {
     }
 }
 
-/// Another node for which an agent would get the same address and port.
 fn same_machine<'a>(facts: &'a Facts, device: &Device, node: &str) -> Option<&'a String> {
-    let input = |device: &Device, node: &str| {
-        let mut params = device.call("status", Some(node), &Agent::default());
-        params.remove("nodename");
-        // Without a port, the agent goes by `nodename`.
-        let has_port = !matches!(device.param("pcmk_host_argument"), Some("none" | "nodename"));
-        (has_port && device.check(node, &Agent::default()) == Check::Yes)
-            .then(|| (device.agent.clone(), params))
+    let devices_of = |node: &str| {
+        facts
+            .levels(node)
+            .into_iter()
+            .flatten()
+            .filter_map(|used| facts.device(&used.device).cloned())
+            .collect()
     };
-    let own = input(device, node)?;
-    facts.nodes.iter().filter(|other| *other != node).find(|other| {
-        let mut devices =
-            facts.levels(other).into_iter().flatten().filter_map(|used| facts.device(&used.device));
-        devices.any(|device| input(device, other).as_ref() == Some(&own))
-    })
+    rhapsody_readiness::same_machine(device, node, &facts.nodes, devices_of)
 }

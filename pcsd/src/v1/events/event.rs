@@ -22,6 +22,7 @@ pub enum EventKind {
     Attribute,
     Config,
     Audit,
+    Readiness,
     Gap,
     #[default]
     Other,

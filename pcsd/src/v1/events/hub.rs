@@ -62,7 +62,7 @@ impl Hub {
         lock(&self.log).listeners()
     }
 
-    fn push(&self, event: ClusterEvent) {
+    pub fn push(&self, event: ClusterEvent) {
         lock(&self.log).push(event);
         self.published.send_modify(|_| {});
     }

@@ -73,6 +73,10 @@ fn run(program: &Path, words: &[&str]) -> Option<Run> {
     }
 }
 
+pub fn processor_ms(program: &Path, words: &[&str]) -> Option<f64> {
+    run(program, words).map(|run| run.ms)
+}
+
 fn wanted(size: Size, probed: bool, flag: &str) -> &'static str {
     match (size.nodes, size.primitives, probed, flag) {
         (16, 1000, false, "-R") => "250 ms",

@@ -1,0 +1,102 @@
+//! `cluster check`: what each failure would do to the services.
+
+use crate::Done;
+use crate::commands::status::model;
+use crate::commands::usage;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::json;
+use crate::target_conf;
+use crate::target_live::LiveTarget;
+use rhapsody_cib::Cib;
+use rhapsody_ops::property::set::Request;
+use rhapsody_ops::table;
+use rhapsody_readiness::{Readiness, Scope, Site, acknowledged, text};
+use rhapsody_rest::readiness::{Check, CheckChange};
+use rhapsody_rest::{CLUSTER_CHECK, CLUSTER_CHECK_CHANGE};
+
+const NOT_READY: u8 = 2;
+
+pub fn run(context: &mut Context, words: &[String]) -> Done {
+    if !words.is_empty() {
+        return Err(usage());
+    }
+    let format = context.format(&["json", "text"])?;
+    let names = context.options.value("--fail").into_iter().flat_map(|names| names.split(','));
+    let fail = names.map(|name| name.trim().to_owned()).collect();
+    let probe = !context.options.has("--no-probes");
+    let readiness = ask(context, Check { fail, probe, cached: false })?;
+    match format {
+        "json" => context.line(json::line(&readiness)),
+        _ => text::report(&readiness)
+            .iter()
+            .for_each(|line| context.line(rhapsody_text::printable::line(line))),
+    }
+    context.flush()?;
+    if readiness.ready { Ok(()) } else { Err(Failure::Code(NOT_READY)) }
+}
+
+fn ask(context: &mut Context, request: Check) -> Result<Readiness, Failure> {
+    let conf = context.options.value("--corosync_conf").map(target_conf::read).transpose()?;
+    if !context.options.has("-f") {
+        return match conf {
+            Some(_) => Err(Failure::message("--corosync_conf can only be used with -f")),
+            None => context.run_on_node(CLUSTER_CHECK, &request),
+        };
+    }
+    let (cib, site) = (model::cib(context)?, Site::new(model::now(), conf.as_ref()));
+    match request.fail.is_empty() {
+        true => Ok(rhapsody_readiness::check(&cib, &site, Scope::All)),
+        false => rhapsody_readiness::check_combination(&cib, &site, &request.fail).map_err(Failure::Message),
+    }
+}
+
+pub fn acknowledge(context: &mut Context, words: &[String]) -> Done {
+    let [id, reason] = words else { return Err(usage()) };
+    if reason.trim().is_empty() {
+        return Err(Failure::message("give the reason why it is acceptable"));
+    }
+    if !context.options.force() {
+        let known = acknowledged::candidates(&ask(context, Check::default())?);
+        if !known.contains(id) {
+            let known = if known.is_empty() { "nothing".to_owned() } else { known.join(", ") };
+            return Err(Failure::Message(format!(
+                "the check does not report '{}', use --force to override; it reports {known}",
+                id.escape_debug()
+            )));
+        }
+    }
+    set(context, id, reason)
+}
+
+pub fn unacknowledge(context: &mut Context, words: &[String]) -> Done {
+    let [id] = words else { return Err(usage()) };
+    if !acknowledged::all(&model::cib(context)?).contains_key(id) {
+        return Err(Failure::Message(format!("'{}' is not acknowledged", id.escape_debug())));
+    }
+    set(context, id, "")
+}
+
+fn set(context: &mut Context, id: &str, reason: &str) -> Done {
+    let cluster_properties = [(acknowledged::property(id), reason.to_owned())].into();
+    context
+        .change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &Request { cluster_properties, ..Request::default() })
+}
+
+/// For a dry run: the lines about the failures that lose a service only after the change.
+pub fn regressions(context: &Context, before: &Cib, after: &Cib) -> Vec<String> {
+    let found = match context.origin {
+        // An older pcsd does not know the question, and a user with ACLs gets no answer.
+        Some(_) => LiveTarget::new(&context.options)
+            .and_then(|mut live| live.ask(CLUSTER_CHECK_CHANGE, &CheckChange { cib: after.to_xml() }))
+            .ok()
+            .and_then(|answer| CLUSTER_CHECK_CHANGE.answer(answer.result).ok())
+            .unwrap_or_default(),
+        None if before.status().is_some_and(|status| before.child(status, "node_state").is_some()) => {
+            rhapsody_readiness::regressions(before, after, &Site::new(model::now(), None))
+        }
+        None => Vec::new(),
+    };
+    let heading = [String::new(), "After this change:".to_owned()].into_iter().filter(|_| !found.is_empty());
+    heading.chain(found.iter().map(|line| format!("  * {}", rhapsody_text::printable::line(line)))).collect()
+}

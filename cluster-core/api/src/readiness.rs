@@ -1,0 +1,184 @@
+//! The answer of `cluster check`, and what the probes on the nodes contribute to it.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Followed by an id, the cluster property that holds the reason why that loss or finding is accepted.
+pub const ACKNOWLEDGED_PREFIX: &str = "rhapsody-acknowledged-";
+
+/// What each failure would do to the services.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Readiness {
+    /// No failure loses a service and no finding is an error, except for what is acknowledged.
+    pub ready: bool,
+    pub failures: Vec<PredictedFailure>,
+    pub findings: Vec<Finding>,
+    /// What could not be checked.
+    pub unchecked: Vec<String>,
+    pub witness: Option<WitnessState>,
+    pub watchdogs: Vec<WatchdogState>,
+    pub certificates: Vec<CertificateExpiry>,
+    /// When the nodes were last probed, in seconds since 1970.
+    pub probed_at: Option<i64>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FailureKind {
+    #[default]
+    Node,
+    /// It fails on its node, and does not start there again.
+    Resource,
+    Link,
+    Witness,
+    /// An sbd disk.
+    Disk,
+    FenceDevice,
+    /// Several of the others at once.
+    Combination,
+    /// A node that is stopped in order.
+    Stop,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PredictedFailure {
+    pub kind: FailureKind,
+    /// Of the node, resource, link (`0`, or `n1/0` on one node), witness, disk or device.
+    pub name: String,
+    /// Such as `If n1 fails`.
+    pub title: String,
+    /// The primitives that would then run nowhere, or be promoted nowhere.
+    pub lost: Vec<String>,
+    /// Those of them whose loss is acknowledged, with the reason.
+    pub acknowledged: BTreeMap<String, String>,
+    pub causes: Vec<LossCause>,
+    pub recoveries: Vec<Recovery>,
+    /// Whether the remaining nodes have quorum.
+    pub quorate: bool,
+    /// The nodes that are down afterwards, including those that are fenced or reset.
+    pub down: Vec<String>,
+    /// Other consequences.
+    pub notes: Vec<String>,
+    /// What the prediction assumes, because a probe could not tell.
+    pub unknown: Vec<String>,
+    /// Where each primitive runs once the cluster has settled; only those that change.
+    pub placement: BTreeMap<String, Vec<String>>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct LossCause {
+    /// `None`: it concerns all that are lost.
+    pub resource: Option<String>,
+    pub node: Option<String>,
+    /// Such as `quorum`, `fencing`, `location` or `probe`.
+    pub code: String,
+    pub text: String,
+    /// A command, or a sentence where no single command does it.
+    pub fix: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Recovery {
+    pub resource: String,
+    pub node: String,
+    /// `start`, `restart` or `promote`.
+    pub action: String,
+    /// From the failure until the action has ended, by the recorded durations.
+    pub after_ms: u64,
+}
+
+/// A problem that is not the result of one failure.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Finding {
+    /// `CODE` or `CODE@SUBJECT`, by which it is acknowledged.
+    pub id: String,
+    /// The cluster is not ready because of it. Otherwise it is a warning.
+    pub error: bool,
+    pub text: String,
+    pub fix: Option<String>,
+    /// The reason that was given.
+    pub acknowledged: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct WitnessState {
+    pub host: String,
+    /// The online nodes that get no vote from it, with the reason.
+    pub problems: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct WatchdogState {
+    pub node: String,
+    /// `None`: it is not armed.
+    pub timeout_s: Option<u32>,
+    pub disks: usize,
+    pub readable_disks: usize,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CertificateExpiry {
+    pub node: String,
+    /// `pcsd` or `witness`.
+    pub name: String,
+    /// In seconds since 1970.
+    pub expires_at: i64,
+}
+
+/// What the probes have found.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct Evidence {
+    /// In seconds since 1970.
+    pub taken_at: i64,
+    /// A digest of each probed resource and device. Results do not count once it has changed.
+    pub definitions: BTreeMap<String, String>,
+    pub nodes: BTreeMap<String, NodeEvidence>,
+    /// The nodes that did not answer.
+    pub silent: Vec<String>,
+    pub devices: Vec<DeviceEvidence>,
+    pub findings: Vec<Finding>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct NodeEvidence {
+    /// The primitives that did not pass.
+    pub resources: BTreeMap<String, ResourceProblem>,
+    /// Digests of the configuration files that resources name; empty for one that is missing.
+    pub files: BTreeMap<String, String>,
+    /// Whether it has the witness's vote, where the CIB does not say.
+    pub has_witness_vote: Option<bool>,
+    /// Of an sbd daemon, in the form of the attribute `#watchdog`.
+    pub watchdog: Option<String>,
+    pub sbd_disks: Vec<String>,
+    /// The watchdog fires when the disks are lost, even with quorum (`SBD_PACEMAKER=no`).
+    pub needs_sbd_disks: bool,
+    pub certificates: Vec<CertificateExpiry>,
+    pub findings: Vec<Finding>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum ResourceProblem {
+    /// The agent, the unit or a secret is not there.
+    Missing { text: String, fix: String },
+    /// The agent's `validate-all` has failed.
+    Invalid { rc: i32, text: String },
+    /// The probe has not come to an end.
+    Unknown { text: String },
+}
+
+/// One member's query of a fence device about one node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct DeviceEvidence {
+    pub device: String,
+    pub target: String,
+    pub from: String,
+    pub problem: Option<String>,
+    /// How long fencing is expected to take.
+    pub fencing_ms: u64,
+}

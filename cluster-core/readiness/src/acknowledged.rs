@@ -1,0 +1,33 @@
+//! Acknowledgements are cluster properties, so that all nodes and both engines keep them.
+
+use rhapsody_api::readiness::{ACKNOWLEDGED_PREFIX, Readiness};
+use rhapsody_cib::Cib;
+use std::collections::BTreeMap;
+
+/// The name of the property for a finding's id, a service, or `SERVICE@FAILURE`.
+pub fn property(id: &str) -> String {
+    format!("{ACKNOWLEDGED_PREFIX}{id}")
+}
+
+/// The reasons, by id.
+pub fn all(cib: &Cib) -> BTreeMap<String, String> {
+    let entry = |pair| {
+        let id = cib.attr(pair, "name")?.strip_prefix(ACKNOWLEDGED_PREFIX)?;
+        Some((id.to_owned(), cib.attr(pair, "value")?.to_owned()))
+    };
+    cib.crm_config().into_iter().flat_map(|section| cib.descendants(section)).filter_map(entry).collect()
+}
+
+/// The ids that would acknowledge something in this answer.
+pub fn candidates(readiness: &Readiness) -> Vec<String> {
+    let mut ids = Vec::new();
+    for failure in &readiness.failures {
+        ids.extend(failure.lost.iter().flat_map(|id| [format!("{id}@{}", failure.name), id.clone()]));
+    }
+    for finding in &readiness.findings {
+        ids.extend(finding.id.split('@').take(1).chain([finding.id.as_str()]).map(str::to_owned));
+    }
+    ids.sort();
+    ids.dedup();
+    ids
+}

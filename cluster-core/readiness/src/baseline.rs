@@ -1,0 +1,141 @@
+//! The cluster before any failure, once it has done what it is about to do.
+
+use crate::durations::Durations;
+use crate::fencing::Devices;
+use crate::probes::{Obstacle, Probes};
+use crate::quorum::Votes;
+use crate::services::{Names, Service};
+use crate::settle::{self, Broken, State};
+use crate::watchdogs::Watchdogs;
+use crate::{Site, acknowledged};
+use rhapsody_cib::{Cib, nvpair, sbd};
+use rhapsody_scheduler::simulate::Injections;
+use rhapsody_scheduler::{Cluster, unpack};
+use std::collections::BTreeMap;
+
+pub struct Baseline<'a> {
+    pub site: &'a Site,
+    /// With the status of `state`.
+    pub cib: Cib,
+    pub state: State,
+    pub services: BTreeMap<String, Service>,
+    pub is_embedded: bool,
+    pub votes: Votes,
+    pub devices: Devices,
+    pub watchdogs: Watchdogs,
+    pub durations: Durations,
+    pub probes: Probes,
+    /// Nodes that get no resources because their watchdog is not armed.
+    pub held_back: Names,
+    pub acknowledged: BTreeMap<String, String>,
+    pub unchecked: Vec<String>,
+}
+
+impl<'a> Baseline<'a> {
+    pub fn new(cib: &Cib, site: &'a Site) -> Baseline<'a> {
+        let mut cib = cib.upgraded().into_owned();
+        let mut cluster = unpack(&cib, site.now);
+        let mut unchecked = what_is_not_known(site);
+        if !cluster.observed.nodes.iter().any(|node| node.online) {
+            unchecked
+                .push("the state: the CIB has none, so all nodes count as online and healthy".to_owned());
+            start_all_nodes(&mut cib, &cluster, site);
+            cluster = unpack(&cib, site.now);
+        }
+        if drop_instance_numbers(&mut cib, &cluster) {
+            cluster = unpack(&cib, site.now);
+        }
+        let state = State::new(cluster);
+        let (cluster, members) = (&state.cluster, state.members());
+        let is_embedded = !cluster.config.settings.remote_nodes;
+        let waits = cluster.config.settings.fencing && sbd::watchdog_wait_ms(&cib, site.now).is_some();
+        let (devices, watchdogs) = (Devices::new(&cib, cluster), Watchdogs::new(site, cluster, waits));
+        let is_held_back = |node: &&String| watchdogs.is_unarmed(node) && devices.waits_for(node);
+        let holds_back = is_embedded && waits && members.iter().any(|node| watchdogs.is_diskless(node));
+        let held_back: Names = members.iter().filter(|_| holds_back).filter(is_held_back).cloned().collect();
+        held_back.iter().for_each(|node| set_attribute(&mut cib, node, "standby", "on"));
+        let mut base = Baseline {
+            site,
+            is_embedded,
+            votes: Votes::new(site, cluster, &members),
+            durations: Durations::read(&cib, cluster),
+            probes: Probes::new(&cib, cluster, site),
+            acknowledged: acknowledged::all(&cib),
+            services: BTreeMap::new(),
+            devices,
+            watchdogs,
+            held_back,
+            unchecked,
+            state,
+            cib,
+        };
+        let mut cib = base.cib.clone();
+        base.state = settle::run(&base, &mut cib, &Broken::default(), 0);
+        base.services = base.state.services(&Broken::default());
+        base.cib = cib;
+        base
+    }
+
+    /// Why a start of the primitive on the node would fail.
+    pub fn obstacle(&self, resource: &str, node: &str) -> Option<&Obstacle> {
+        self.probes.obstacle(resource, node).or(self.durations.too_slow.get(resource))
+    }
+}
+
+fn what_is_not_known(site: &Site) -> Vec<String> {
+    let mut unchecked = Vec::new();
+    if site.corosync.is_none() {
+        unchecked.push(
+            "votes, links and the witness: without corosync.conf, each node counts as one vote".to_owned(),
+        );
+    }
+    match &site.evidence {
+        None => unchecked.push("agents, files and fence devices: the nodes were not probed".to_owned()),
+        Some(evidence) => unchecked.extend(
+            evidence.silent.iter().map(|node| format!("agents and files on {node}: its pcsd did not answer")),
+        ),
+    }
+    unchecked
+}
+
+/// A history that `simulate` has written numbers anonymous instances, and further results are recorded without a
+/// number, as on a real node. Returns whether there were any.
+fn drop_instance_numbers(cib: &mut Cib, cluster: &Cluster) -> bool {
+    let (config, mut has_changed) = (&cluster.config, false);
+    for unit in config.units().filter(|&unit| !config[unit].unique) {
+        let name = config[unit].name.as_str();
+        for history in &cluster.observed[unit].histories {
+            let is_plain = |element| cib.attr(element, "id") == Some(name);
+            let is_taken =
+                || cib.parent(history.element).is_some_and(|list| cib.children(list).any(is_plain));
+            if !is_plain(history.element) && !is_taken() {
+                cib.set_attr(history.element, "id", name);
+                has_changed = true;
+            }
+        }
+    }
+    has_changed
+}
+
+fn start_all_nodes(cib: &mut Cib, cluster: &Cluster, site: &Site) {
+    let configured =
+        cluster.config.nodes.iter().filter(|node| !node.is_remote()).map(|node| node.name.to_string());
+    let listed = site.corosync.iter().flat_map(|conf| &conf.nodes).map(|peer| peer.name.clone());
+    let nodes_up = configured.chain(listed).collect::<Names>().into_iter().collect();
+    let status = cib.status_mut();
+    let states: Vec<_> = cib.children_named(status, "node_state").collect();
+    states.into_iter().for_each(|state| cib.remove(state));
+    let injections = Injections { quorum: Some("1".to_owned()), nodes_up, ..Injections::default() };
+    // It fails only for an unknown node, and it adds those.
+    let _ = injections.apply(cib, cluster, site.now);
+}
+
+/// Sets a transient attribute.
+pub fn set_attribute(cib: &mut Cib, node: &str, name: &str, value: &str) {
+    let Some(state) = cib.node_state(node) else { return };
+    let owner =
+        cib.child(state, "transient_attributes").unwrap_or_else(|| cib.append(state, "transient_attributes"));
+    let set =
+        cib.child(owner, "instance_attributes").unwrap_or_else(|| cib.append(owner, "instance_attributes"));
+    nvpair::set(cib, set, name, value);
+}

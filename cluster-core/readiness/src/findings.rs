@@ -1,0 +1,283 @@
+//! Problems that no single predicted failure shows.
+
+use crate::baseline::Baseline;
+use crate::fault::LINKS_DOWN;
+use crate::fencing::{Attempt, same_machine};
+use crate::services::{self, Names};
+use crate::settle::Broken;
+use crate::text::list;
+use rhapsody_api::readiness::Finding;
+use rhapsody_cib::{Role, sbd};
+use rhapsody_fencing::devices::Device;
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{NoQuorum, ResourceIdx};
+use rhapsody_watchdog::{IGNORED_ATTRIBUTE, LOST_DISKS_ATTRIBUTE};
+use std::collections::BTreeMap;
+
+const CERTIFICATE_NOTICE_DAYS: i64 = 30;
+
+pub fn warning(id: impl Into<String>, text: impl Into<String>, fix: impl Into<String>) -> Finding {
+    Finding { id: id.into(), error: false, text: text.into(), fix: Some(fix.into()), acknowledged: None }
+}
+
+fn error(id: impl Into<String>, text: impl Into<String>, fix: impl Into<String>) -> Finding {
+    Finding { error: true, ..warning(id, text, fix) }
+}
+
+/// Errors first.
+pub fn all(base: &Baseline) -> Vec<Finding> {
+    let mut all: Vec<Finding> = Vec::new();
+    let parts = [of_cluster(base), of_fencing(base), of_nodes(base), of_services(base), of_probes(base)];
+    for mut finding in parts.into_iter().flatten().chain(base.durations.findings.clone()) {
+        if !all.iter().any(|known| known.id == finding.id) {
+            let code = finding.id.split('@').next().unwrap_or_default();
+            finding.acknowledged =
+                base.acknowledged.get(&finding.id).or(base.acknowledged.get(code)).cloned();
+            all.push(finding);
+        }
+    }
+    all.sort_by_key(|finding| !finding.error);
+    all
+}
+
+fn of_cluster(base: &Baseline) -> Vec<Finding> {
+    let Cluster { config, .. } = &base.state.cluster;
+    let (settings, has_peers) = (&config.settings, base.votes.corosync().nodes.len() > 1);
+    let mut found = Vec::new();
+    if !base.state.is_quorate && settings.no_quorum != NoQuorum::Ignore {
+        let text = "This partition has no quorum, so it recovers nothing. It may be the minority of a split";
+        found.push(error("no-quorum", text, "run the check on the other nodes, or start them"));
+    }
+    for cause in base.state.causes.iter().filter(|cause| cause.code == "fencing") {
+        found.push(error("fencing-blocked", cause.text.clone(), cause.fix.clone().unwrap_or_default()));
+    }
+    if settings.fencing && !config.can_fence() && config.units().next().is_some() {
+        let text = "Fencing is enabled and there is no fence device, so no resource starts";
+        found.push(error("no-fence-device", text, "rhapsody stonith create ID AGENT"));
+    }
+    if !settings.fencing && has_peers {
+        let text =
+            "Fencing is off: a node that hangs or is cut off can run a service at the same time as another";
+        found.push(warning("fencing-off", text, "rhapsody property set stonith-enabled=true"));
+    }
+    if settings.no_quorum == NoQuorum::Ignore && has_peers {
+        let text = "With no-quorum-policy=ignore, each side of a split runs the services";
+        found.push(warning("quorum-ignored", text, "rhapsody property set no-quorum-policy=stop"));
+    }
+    for (node, problem) in base.votes.witness_state().into_iter().flat_map(|state| state.problems) {
+        let text = format!("The witness gives no vote to {node}: {problem}");
+        found.push(warning(format!("witness-vote@{node}"), text, "rhapsody quorum device status"));
+    }
+    let is_listed =
+        |name: &str| base.votes.corosync().nodes.iter().any(|peer| peer.name.eq_ignore_ascii_case(name));
+    for node in
+        config.nodes.iter().filter(|node| !node.is_remote() && !is_listed(&node.name)).map(|node| &node.name)
+    {
+        let text = format!(
+            "{node} is in the CIB and not in corosync.conf; it is fenced when the cluster next starts"
+        );
+        found.push(warning(
+            format!("removed-node@{node}"),
+            text,
+            format!("rhapsody cluster node clear {node}"),
+        ));
+    }
+    found
+}
+
+fn of_fencing(base: &Baseline) -> Vec<Finding> {
+    let members = base.state.members();
+    if !base.state.cluster.config.can_fence() || base.votes.corosync().nodes.len() < 2 {
+        return Vec::new();
+    }
+    let nodes: Vec<String> = members.iter().cloned().collect();
+    let levels: BTreeMap<&str, _> =
+        nodes.iter().map(|node| (&**node, base.devices.levels(&base.cib, node))).collect();
+    let devices_of = |node: &str| {
+        let is_used = |id: &String| {
+            levels.get(node).is_some_and(|levels| levels.iter().any(|level| level.contains(id)))
+        };
+        base.devices.enabled().iter().filter(|device| is_used(&device.id)).cloned().collect::<Vec<_>>()
+    };
+    let mut found = Vec::new();
+    for target in nodes.iter().filter(|_| nodes.len() > 1) {
+        let others = &members - &Names::from([target.clone()]);
+        let attempt = Attempt { base, target, members: &others, broken: &Broken::default() };
+        if let Some(cause) = attempt.run().err().into_iter().flatten().next() {
+            found.push(warning(format!("unfenceable@{target}"), cause.text, cause.fix.unwrap_or_default()));
+            continue;
+        }
+        for id in levels[&**target].iter().flatten() {
+            if let Err(problem) = attempt.by_device(id) {
+                let text = format!("One way to fence {target} does not work: {}", problem.text);
+                found.push(warning(format!("fence-device@{id}"), text, problem.fix));
+            }
+        }
+        let has_fixed_port =
+            |device: &Device| ["plug", "port"].iter().any(|name| device.param(name).is_some());
+        for device in devices_of(target).into_iter().filter(has_fixed_port) {
+            if let Some(other) = same_machine(&device, target, &nodes, devices_of) {
+                let id = &device.id;
+                let text = format!(
+                    "{id} switches the same machine for {target} and {other}, so a service can run twice"
+                );
+                let fix = format!(
+                    "rhapsody stonith update {id} plug= port= pcmk_host_map='{target}:PORT;{other}:PORT'"
+                );
+                found.push(error(format!("same-plug@{id}"), text, fix));
+            }
+        }
+    }
+    found
+}
+
+/// What the nodes report in attributes.
+fn of_nodes(base: &Baseline) -> Vec<Finding> {
+    let Cluster { config, observed, .. } = &base.state.cluster;
+    let disk_refuses = match base.votes.options().auto_tie_breaker {
+        true => {
+            "cannot store the configuration, so no half of the cluster gets quorum after the tie breaker has moved"
+        }
+        false => "cannot store the configuration",
+    };
+    let reported = [
+        (
+            rhapsody_options::WITNESS_DISK_ATTRIBUTE,
+            "witness-disk",
+            "reports that the witness cannot write to its disk",
+            "make room in /var/lib/rhapsody-witness on the witness",
+        ),
+        (
+            rhapsody_options::AUTHKEY_ATTRIBUTE,
+            "authkey",
+            "has another authkey, and cannot rejoin after a restart",
+            "rhapsody cluster authkey corosync",
+        ),
+        (
+            "#other-corosync-conf",
+            "corosync-conf",
+            "has another corosync.conf than the one in force",
+            "rhapsody cluster sync corosync",
+        ),
+        ("#disk-refuses", "disk-full", disk_refuses, "make room in /var/lib/rhapsody"),
+        (
+            LINKS_DOWN,
+            "link-down",
+            "has a link that is down or drops long datagrams: VALUE",
+            "rhapsody status links",
+        ),
+        (
+            LOST_DISKS_ATTRIBUTE,
+            "sbd-disk",
+            "cannot read these sbd disks: VALUE",
+            "rhapsody stonith sbd status --full",
+        ),
+        (IGNORED_ATTRIBUTE, "sbd-setting", "ignores this in sbd's file: VALUE", "remove it from the file"),
+        (
+            sbd::MISFIT_ATTRIBUTE,
+            "watchdog-settings",
+            "has a watchdog that does not fit: VALUE",
+            "rhapsody stonith sbd config",
+        ),
+    ];
+    let mut found = Vec::new();
+    for (node, state) in config.nodes.iter().zip(&observed.nodes).filter(|(_, state)| state.online) {
+        let name = node.name.as_str();
+        for (attribute, code, text, fix) in reported {
+            let text = |value| format!("{name} {}", text.replace("VALUE", value));
+            found.extend(
+                state.attr(attribute).map(|value| warning(format!("{code}@{name}"), text(value), fix)),
+            );
+        }
+        let unmanaged =
+            state.active.iter().find(|&&unit| !observed[unit].managed && !config[unit].is_fence_device());
+        let outcome = if base.watchdogs.is_diskless(name) {
+            "its watchdog resets it"
+        } else if !config.settings.fencing {
+            "the resource can later run twice"
+        } else {
+            continue;
+        };
+        found.extend(unmanaged.map(|&unit| {
+            let text = format!(
+                "If the cluster is stopped on {name} while {} is unmanaged, {outcome}",
+                config[unit].name
+            );
+            warning(
+                format!("stop-while-unmanaged@{name}"),
+                text,
+                "end the maintenance before you stop the node",
+            )
+        }));
+    }
+    found
+}
+
+/// A service that is down now is lost by no failure, and must not pass as safe without a word.
+fn of_services(base: &Baseline) -> Vec<Finding> {
+    let Cluster { config, observed, .. } = &base.state.cluster;
+    let waits_for_ticket = |unit| {
+        config.ticket_dependencies.iter().any(|dependency| {
+            !observed.tickets.get(&dependency.ticket).is_some_and(|ticket| ticket.granted && !ticket.standby)
+                && config.lineage(unit).any(|rsc| rsc == dependency.resource)
+        })
+    };
+    let is_wanted = |&unit: &ResourceIdx| {
+        observed[unit].managed && config[unit].target_role != Some(Role::Stopped) && !waits_for_ticket(unit)
+    };
+    let wanted =
+        config.units().filter(|_| base.state.is_quorate && !config.settings.stop_all).filter(is_wanted);
+    let down =
+        wanted.filter_map(|unit| services::name(config, unit)).filter(|id| !base.services.contains_key(*id));
+    let finding = |id: &str| {
+        warning(
+            format!("not-running@{id}"),
+            format!("{id} does not run now"),
+            format!("rhapsody resource why {id}"),
+        )
+    };
+    down.collect::<std::collections::BTreeSet<_>>().into_iter().map(finding).collect()
+}
+
+fn of_probes(base: &Baseline) -> Vec<Finding> {
+    let Some(evidence) = &base.site.evidence else { return Vec::new() };
+    let mut found = evidence.findings.clone();
+    let mut files: BTreeMap<&str, BTreeMap<&str, Vec<&String>>> = BTreeMap::new();
+    for (node, probed) in &evidence.nodes {
+        found.extend(probed.findings.iter().cloned());
+        for (path, digest) in &probed.files {
+            files.entry(path).or_default().entry(digest).or_default().push(node);
+        }
+        for certificate in &probed.certificates {
+            let (name, left_s) = (&certificate.name, certificate.expires_at.saturating_sub(base.site.now));
+            if left_s < CERTIFICATE_NOTICE_DAYS * 86_400 {
+                let when = if left_s > 0 {
+                    format!("expires in {} days", left_s / 86_400)
+                } else {
+                    "has expired".to_owned()
+                };
+                let fix = if name == "pcsd" {
+                    "rhapsody pcsd certkey CERTIFICATE KEY --force"
+                } else {
+                    "add the quorum device again"
+                };
+                found.push(warning(
+                    format!("{name}-certificate@{node}"),
+                    format!("The {name} certificate of {node} {when}"),
+                    fix,
+                ));
+            }
+        }
+    }
+    for (path, versions) in files.into_iter().filter(|(_, versions)| versions.len() > 1) {
+        let text = match versions.get("") {
+            Some(nodes) => format!("{path} is missing on {}", list(nodes)),
+            None => format!(
+                "{path} differs between {}",
+                versions.values().map(list).collect::<Vec<_>>().join(" and ")
+            ),
+        };
+        found.push(warning(format!("file-differs@{path}"), text, "copy the right version to all nodes"));
+    }
+    found
+}

@@ -1,0 +1,223 @@
+//! From faults to their consequences.
+
+use crate::baseline::{self, Baseline};
+use crate::causes;
+use crate::fault::{self, Fault};
+use crate::fencing::Attempt;
+use crate::services::{self, Names};
+use crate::settle::{self, Broken, State};
+use rhapsody_api::readiness::{FailureKind, LossCause, PredictedFailure};
+use rhapsody_cib::{Cib, Role};
+use rhapsody_scheduler::config::ResourceIdx;
+use rhapsody_scheduler::observe::rc;
+use rhapsody_scheduler::simulate::{Injections, OpSpec};
+
+pub struct Predictor<'a> {
+    base: &'a Baseline<'a>,
+    /// A lost link often has the same effect as a lost node.
+    known: Vec<(Broken, PredictedFailure)>,
+}
+
+impl<'a> Predictor<'a> {
+    pub fn new(base: &'a Baseline<'a>) -> Predictor<'a> {
+        Predictor { base, known: Vec::new() }
+    }
+
+    pub fn predict(&mut self, faults: &[Fault]) -> PredictedFailure {
+        let base = self.base;
+        let (broken, split_note) = self.broken(faults);
+        let mut failure = match self.known.iter().find(|(known, _)| *known == broken) {
+            Some((_, failure)) => failure.clone(),
+            None => consequences(base, &broken),
+        };
+        if !broken.nodes.is_empty() {
+            self.known.push((broken.clone(), failure.clone()));
+        }
+        failure.notes.extend(split_note);
+        failure.kind = if let [fault] = faults { fault.kind() } else { FailureKind::Combination };
+        failure.name = faults.iter().map(Fault::name).collect::<Vec<_>>().join(",");
+        failure.title = format!("If {}", faults.iter().map(Fault::clause).collect::<Vec<_>>().join(" and "));
+        let subjects =
+            || [&failure.name].into_iter().chain(broken.nodes.first().filter(|_| broken.nodes.len() == 1));
+        let reason = |id: &String| {
+            let mut keys = subjects().map(|subject| format!("{id}@{subject}")).chain([id.clone()]);
+            Some((id.clone(), keys.find_map(|key| base.acknowledged.get(&key))?.clone()))
+        };
+        failure.acknowledged = failure.lost.iter().filter_map(reason).collect();
+        failure
+    }
+
+    /// With a note about the side that loses, where links split the cluster.
+    fn broken(&self, faults: &[Fault]) -> (Broken, Option<String>) {
+        let (base, mut broken) = (self.base, Broken::default());
+        for fault in faults {
+            match fault.clone() {
+                Fault::Node(name) => drop(broken.nodes.insert(name)),
+                Fault::Stop(name) => drop(broken.stopping.insert(name)),
+                Fault::Resource { id, node } => broken.resources.push((id, node)),
+                Fault::Witness(_) => broken.witness = true,
+                Fault::Disk(path) => drop(broken.disks.insert(path)),
+                Fault::Device(id) => drop(broken.devices.insert(id)),
+                Fault::Link { .. } => {}
+            }
+        }
+        let members = &base.state.members() - &broken.nodes;
+        let is_cut_off = |name: &&String| {
+            let has_failed = |link: &u8| {
+                let at = [None, Some((*name).clone())];
+                at.into_iter().any(|node| faults.contains(&Fault::Link { number: *link, node }))
+            };
+            let links = fault::working_links(base, name);
+            !links.is_empty() && links.iter().all(has_failed)
+        };
+        let cut_off: Names = members.iter().filter(is_cut_off).cloned().collect();
+        if cut_off.is_empty() || members.len() < 2 {
+            return (broken, None);
+        }
+        // Each node that is cut off is a side of its own.
+        let rest = &members - &cut_off;
+        let sides = cut_off.iter().map(|node| Names::from([node.clone()]));
+        let mut winners =
+            sides.clone().filter(|side| base.votes.wins_split(side, &(&members - side), !broken.witness));
+        let winner =
+            winners.next().or(Some(rest).filter(|rest| !rest.is_empty())).or_else(|| sides.clone().next());
+        let losers = &members - &winner.unwrap_or_default();
+        let note = (losers != cut_off).then(|| format!("{} loses the split", crate::text::list(&losers)));
+        broken.nodes.extend(losers);
+        (broken, note)
+    }
+}
+
+fn consequences(base: &Baseline, broken: &Broken) -> PredictedFailure {
+    let mut failure = PredictedFailure { quorate: base.state.is_quorate, ..PredictedFailure::default() };
+    failure.notes.extend(no_longer_fenced(base, broken));
+    if *broken == (Broken { devices: broken.devices.clone(), ..Broken::default() }) {
+        return failure;
+    }
+    let (mut cib, mut broken) = (base.cib.clone(), broken.clone());
+    let (noticed_ms, unnoticed) = inject(base, &mut cib, &mut broken);
+    let state = settle::run(base, &mut cib, &broken, noticed_ms);
+    let after = state.services(&broken);
+    for (id, before) in &base.services {
+        let now = after.get(id).cloned().unwrap_or_default();
+        if now.is_lost_since(before) {
+            failure.lost.push(id.clone());
+        }
+        if now.nodes != before.nodes {
+            failure.placement.insert(id.clone(), now.nodes.into_iter().collect());
+        }
+    }
+    for mut recovery in state.recoveries.iter().cloned() {
+        let Some(before) = base.services.get(&recovery.resource) else { continue };
+        let stays = after.get(&recovery.resource).is_some_and(|now| now.nodes.contains(&recovery.node));
+        if recovery.action == "start" && before.nodes.contains(&recovery.node) {
+            recovery.action = "restart".to_owned();
+        }
+        if stays && !failure.lost.contains(&recovery.resource) {
+            failure.unknown.extend(unknown(base, &state, &recovery.resource, &recovery.node));
+            failure.recoveries.push(recovery);
+        }
+    }
+    for (id, node) in state.failed_starts.iter().filter(|(id, _)| !failure.lost.contains(id)) {
+        let note = base.obstacle(id, node).map(|it| format!("{id} first fails on {node}: {}", it.text));
+        failure.notes.extend(note.filter(|note| !failure.notes.contains(note)));
+    }
+    if failure.lost.is_empty() {
+        failure.notes.extend(state.causes.iter().map(crate::text::cause));
+    } else {
+        failure.causes = state.causes.clone();
+        let explained: Vec<String> = failure
+            .lost
+            .iter()
+            .filter(|id| !unnoticed.iter().any(|it| it.resource.as_ref() == Some(*id)))
+            .cloned()
+            .collect();
+        failure.causes.extend(unnoticed);
+        failure.causes.extend(causes::of_losses(base, &cib, &state, &broken, &explained));
+    }
+    failure.quorate = state.is_quorate;
+    failure.down = state.down.into_iter().collect();
+    failure
+}
+
+fn unknown(base: &Baseline, state: &State, id: &str, node: &str) -> Option<String> {
+    let key = (id.to_owned(), node.to_owned());
+    let is_active = base.services.get(id).is_some_and(|service| service.nodes.contains(node));
+    let is_promoted =
+        state.recoveries.iter().any(|it| it.resource == id && it.node == node && it.action == "promote");
+    if is_promoted && state.assumed_scores.contains(&key) {
+        Some(format!("whether the agent of {id} allows its promotion on {node}"))
+    } else if is_active {
+        None
+    } else if base.site.is_silent(node) && base.state.members().contains(node) {
+        Some(format!("whether {id} can start on {node}: its pcsd did not answer"))
+    } else {
+        base.probes.unknown.get(&key).map(|why| format!("whether {id} can start on {node}: {why}"))
+    }
+}
+
+/// A device or disk that fails alone stops nothing, but the next failure would.
+fn no_longer_fenced(base: &Baseline, broken: &Broken) -> Option<String> {
+    if broken.devices.is_empty() && broken.disks.is_empty() {
+        return None;
+    }
+    let members = base.state.members();
+    let can_be_fenced = |target: &String, broken: &Broken| {
+        let others = &members - &Names::from([target.clone()]);
+        Attempt { base, target, members: &others, broken }.run().is_ok()
+    };
+    let exposed =
+        members.iter().filter(|node| !can_be_fenced(node, broken) && can_be_fenced(node, &Broken::default()));
+    let exposed: Vec<&String> = exposed.collect();
+    (!exposed.is_empty())
+        .then(|| format!("{} cannot be fenced until it is repaired", crate::text::list(exposed)))
+}
+
+/// Writes the faults into the status. Returns when they are noticed, and a cause for each that never is.
+fn inject(base: &Baseline, cib: &mut Cib, broken: &mut Broken) -> (u64, Vec<LossCause>) {
+    let (cluster, members) = (&base.state.cluster, base.state.members());
+    let config = &cluster.config;
+    let (mut noticed_ms, mut unnoticed, mut operations) = (0, Vec::new(), Vec::new());
+    for node in &broken.stopping {
+        baseline::set_attribute(cib, node, "shutdown", &base.site.now.max(1).to_string());
+    }
+    let mut failed_units: Vec<(ResourceIdx, String)> = Vec::new();
+    for (id, node) in &broken.resources {
+        let is_there =
+            |unit: &ResourceIdx| cluster.observed[*unit].active.iter().any(|&at| config[at].name == node);
+        failed_units.extend(services::units(config, id).find(is_there).map(|unit| (unit, node.clone())));
+    }
+    for node in &broken.nodes {
+        if members.contains(node) {
+            let watchdog =
+                base.watchdogs.of(node).filter(|_| base.is_embedded).map(|watchdog| &watchdog.armed);
+            noticed_ms = base.votes.detection_ms(watchdog).max(noticed_ms);
+        } else if let Some(connection) = config.node(node).and_then(|node| config[node].connection) {
+            let hosts = cluster.observed[connection].active.iter();
+            failed_units.extend(hosts.map(|&host| (connection, config[host].name.to_string())));
+            broken
+                .resources
+                .extend(members.iter().map(|host| (config[connection].name.to_string(), host.clone())));
+        }
+    }
+    for (unit, node) in failed_units {
+        let (resource, is_promoted) = (&config[unit], cluster.observed[unit].role == Role::Promoted);
+        let monitors =
+            resource.operations.iter().filter(|op| op.enabled && op.name == "monitor" && op.interval_ms > 0);
+        let fits =
+            |role: Option<Role>| (role == Some(Role::Promoted)) == is_promoted && role != Some(Role::Stopped);
+        let Some(interval_ms) = monitors.filter(|op| fits(op.role)).map(|op| op.interval_ms).min() else {
+            unnoticed.push(causes::unmonitored(&resource.name, is_promoted));
+            continue;
+        };
+        noticed_ms = noticed_ms.max(interval_ms);
+        let rc = if is_promoted { rc::FAILED_PROMOTED } else { 1 };
+        let (text, task) = (String::new(), "monitor".to_owned());
+        operations.push(OpSpec { text, resource: resource.id.to_string(), task, interval_ms, node, rc });
+    }
+    if !operations.is_empty() {
+        // The resources and nodes are those of the same cluster, so it finds them.
+        let _ = Injections { operations, ..Injections::default() }.apply(cib, cluster, base.site.now);
+    }
+    (noticed_ms, unnoticed)
+}

@@ -1,0 +1,392 @@
+//! Runs a cluster on paper until it has settled: quorum, watchdogs, then a transition with its fencing, and again.
+
+use crate::baseline::Baseline;
+use crate::fencing::Attempt;
+use crate::services::{self, Names, Service};
+use rhapsody_api::readiness::{LossCause, Recovery};
+use rhapsody_cib::Cib;
+use rhapsody_scheduler::config::INFINITY;
+use rhapsody_scheduler::observe::without_instance;
+use rhapsody_scheduler::simulate::{OpSpec, Recorder};
+use rhapsody_scheduler::{Cluster, Options, schedule_document};
+use rhapsody_transition::{Action, ActionKind, Transition};
+use std::collections::BTreeMap;
+
+/// Beyond two for each node, on which a start may fail.
+const ROUNDS_MORE: usize = 8;
+/// The exit code of a start that fails for no particular reason.
+const GENERIC_ERROR: i32 = 1;
+
+/// What has failed.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Broken {
+    pub nodes: Names,
+    pub stopping: Names,
+    /// Primitives, each with the node where it does not work.
+    pub resources: Vec<(String, String)>,
+    pub devices: Names,
+    pub disks: Names,
+    pub witness: bool,
+}
+
+impl Broken {
+    fn has_resource(&self, resource: &str, node: &str) -> bool {
+        self.resources.iter().any(|(id, at)| id == resource && at == node)
+    }
+}
+
+/// Where a run has ended, and what happened on the way.
+pub struct State {
+    pub cluster: Cluster,
+    /// Machines that are off, whatever the others believe.
+    pub down: Names,
+    pub is_quorate: bool,
+    /// Of quorum, watchdogs and fencing.
+    pub causes: Vec<LossCause>,
+    pub recoveries: Vec<Recovery>,
+    /// Primitives and nodes.
+    pub failed_starts: Vec<(String, String)>,
+    /// Instances that were taken to get a promotion score from their agent.
+    pub assumed_scores: Vec<(String, String)>,
+}
+
+impl State {
+    pub fn new(cluster: Cluster) -> State {
+        let (down, causes, recoveries, failed_starts, assumed_scores) = Default::default();
+        State {
+            is_quorate: cluster.observed.quorate,
+            cluster,
+            down,
+            causes,
+            recoveries,
+            failed_starts,
+            assumed_scores,
+        }
+    }
+
+    /// The cluster nodes that run.
+    pub fn members(&self) -> Names {
+        let mut names = members(&self.cluster);
+        names.retain(|name| !self.down.contains(name));
+        names
+    }
+
+    pub fn services(&self, broken: &Broken) -> BTreeMap<String, Service> {
+        services::running(&self.cluster, |id, node| {
+            !self.down.contains(node) && !broken.has_resource(id, node)
+        })
+    }
+}
+
+fn members(cluster: &Cluster) -> Names {
+    let nodes = cluster.config.nodes.iter().zip(&cluster.observed.nodes);
+    nodes
+        .filter(|(node, state)| !node.is_remote() && state.online)
+        .map(|(node, _)| node.name.to_string())
+        .collect()
+}
+
+/// The status of `cib` is left as it is at the end. `noticed_ms` is when the cluster begins to react.
+pub fn run(base: &Baseline, cib: &mut Cib, broken: &Broken, noticed_ms: u64) -> State {
+    let mut run = Run {
+        base,
+        broken,
+        members: &base.state.members() - &broken.nodes,
+        down: broken.nodes.clone(),
+        is_quorate: base.state.is_quorate,
+        clock_ms: noticed_ms,
+        causes: Vec::new(),
+        recoveries: Vec::new(),
+        failed_starts: Vec::new(),
+        assumed_scores: Vec::new(),
+    };
+    let options = Options { now: base.site.now, ..Options::default() };
+    let mut counted = (!broken.witness && broken.disks.is_empty()).then(|| base.state.members());
+    let mut rounds_left = 2 * base.state.cluster.config.nodes.len() + ROUNDS_MORE;
+    loop {
+        if counted.as_ref() != Some(&run.members) {
+            run.count_votes(cib);
+            counted = Some(run.members.clone());
+        }
+        let outcome = schedule_document(cib, &options);
+        rounds_left -= 1;
+        if rounds_left == 0
+            || run.members.is_empty()
+            || !run.execute(cib, &outcome.model, &outcome.transition)
+        {
+            let Run { down, is_quorate, causes, recoveries, failed_starts, assumed_scores, .. } = run;
+            return State {
+                cluster: outcome.model,
+                down,
+                is_quorate,
+                causes,
+                recoveries,
+                failed_starts,
+                assumed_scores,
+            };
+        }
+    }
+}
+
+struct Run<'a> {
+    base: &'a Baseline<'a>,
+    broken: &'a Broken,
+    members: Names,
+    down: Names,
+    is_quorate: bool,
+    clock_ms: u64,
+    causes: Vec<LossCause>,
+    recoveries: Vec<Recovery>,
+    failed_starts: Vec<(String, String)>,
+    assumed_scores: Vec<(String, String)>,
+}
+
+/// An action that happens, and when it ends.
+struct Timed<'a> {
+    action: &'a Action,
+    end_ms: u64,
+    /// The exit code, if it fails.
+    failure: Option<i32>,
+}
+
+impl Run<'_> {
+    fn add_causes(&mut self, causes: Vec<LossCause>) {
+        for cause in causes {
+            if !self.causes.contains(&cause) {
+                self.causes.push(cause);
+            }
+        }
+    }
+
+    /// Decides quorum, and takes out the nodes that reset themselves for it.
+    fn count_votes(&mut self, cib: &mut Cib) {
+        let (base, has_witness) = (self.base, !self.broken.witness);
+        loop {
+            let was_quorate = self.is_quorate;
+            self.is_quorate = base.votes.judge(&self.members, has_witness).quorate;
+            if was_quorate && !self.is_quorate {
+                let gone = &self.down | &self.broken.stopping;
+                self.add_causes(base.votes.causes(&self.members, &gone, has_witness));
+            }
+            // An orderly stop that ends quorum stops all resources first, and disarms the watchdogs.
+            let is_fed = self.is_quorate || (base.is_embedded && self.down.is_subset(&self.broken.stopping));
+            let is_fed = is_fed && (self.is_quorate || !self.broken.witness);
+            let is_confirmed =
+                self.is_quorate && !(base.votes.options().is_two_node() && self.members.len() < 2);
+            let reset = |node: &String| {
+                Some((node.clone(), base.watchdogs.reset(node, is_fed, is_confirmed, &self.broken.disks)?))
+            };
+            let resets: Vec<_> = self.members.iter().filter_map(reset).collect();
+            if resets.is_empty() {
+                break;
+            }
+            for (node, text) in resets {
+                self.members.remove(&node);
+                self.down.insert(node.clone());
+                let (code, text) = ("watchdog".to_owned(), text.to_owned());
+                self.causes.push(LossCause { resource: None, node: Some(node), code, text, fix: None });
+            }
+        }
+        let root = cib.root();
+        cib.set_attr(root, "have-quorum", if self.is_quorate { "1" } else { "0" });
+        if !self.is_quorate && !self.down.is_subset(&self.broken.stopping) {
+            cib.set_attr(root, "no-quorum-panic", "1");
+        }
+        for node in &self.down {
+            if let Some(state) =
+                cib.node_state(node).filter(|state| cib.attr(*state, "join") == Some("member"))
+            {
+                for (name, value) in [("in_ccm", "false"), ("crmd", "offline"), ("join", "down")] {
+                    cib.set_attr(state, name, value);
+                }
+            }
+        }
+    }
+
+    /// Carries a transition out as far as it gets. False if nothing has changed.
+    fn execute(&mut self, cib: &mut Cib, cluster: &Cluster, transition: &Transition) -> bool {
+        let timed = self.timetable(transition);
+        if !timed.iter().any(|timed| changes_state(timed.action)) {
+            return false;
+        }
+        let to_fail: Vec<OpSpec> = timed.iter().filter_map(spec_of_failure).collect();
+        let mut recorder = Recorder::new(cib, cluster, &to_fail);
+        for timed in &timed {
+            recorder.perform(timed.action);
+            self.apply(&mut recorder, cluster, timed, transition.start_failure_is_fatal);
+        }
+        recorder.finish();
+        self.clock_ms = timed.iter().map(|timed| timed.end_ms).fold(self.clock_ms, u64::max);
+        true
+    }
+
+    /// The actions that happen, each after those that it waits for. Nothing follows one that fails.
+    fn timetable<'t>(&mut self, transition: &'t Transition) -> Vec<Timed<'t>> {
+        let actions = &transition.actions;
+        let index: BTreeMap<_, usize> =
+            actions.iter().enumerate().map(|(at, action)| (action.id, at)).collect();
+        let mut followers = vec![Vec::new(); actions.len()];
+        let mut waits: Vec<usize> = actions.iter().map(|action| action.inputs.len()).collect();
+        for (at, action) in actions.iter().enumerate() {
+            action
+                .inputs
+                .iter()
+                .filter_map(|input| index.get(input))
+                .for_each(|&input| followers[input].push(at));
+        }
+        let mut begin_ms = vec![self.clock_ms; actions.len()];
+        let mut ready: Vec<usize> = (0..actions.len()).filter(|&at| waits[at] == 0).collect();
+        let (mut timed, mut next) = (Vec::new(), 0);
+        while let Some(&at) = ready.get(next) {
+            next += 1;
+            let action = &actions[at];
+            let Some(duration_ms) = self.duration_ms(action) else { continue };
+            let (end_ms, failure) = (begin_ms[at].saturating_add(duration_ms), self.failure(action));
+            timed.push(Timed { action, end_ms, failure });
+            for &follower in followers[at].iter().filter(|_| failure.is_none()) {
+                begin_ms[follower] = begin_ms[follower].max(end_ms);
+                waits[follower] -= 1;
+                if waits[follower] == 0 {
+                    ready.push(follower);
+                }
+            }
+        }
+        timed
+    }
+
+    /// `None` if it never ends.
+    fn duration_ms(&mut self, action: &Action) -> Option<u64> {
+        let node = action.node.as_deref().unwrap_or_default();
+        if is_fencing(action) {
+            let attempt =
+                Attempt { base: self.base, target: node, members: &self.members, broken: self.broken };
+            let delay_s =
+                action.meta("priority_fencing_delay").and_then(|s| s.parse::<u32>().ok()).unwrap_or(0);
+            return match attempt.run() {
+                Ok(ms) => Some(ms.saturating_add(u64::from(delay_s) * 1000)),
+                Err(causes) => {
+                    self.add_causes(causes);
+                    None
+                }
+            };
+        }
+        match &action.resource {
+            Some(_) if action.kind == ActionKind::Resource && self.down.contains(node) => None,
+            Some(resource) if action.kind == ActionKind::Resource && action.interval_ms() == 0 => {
+                Some(self.base.durations.of(&resource.id, &action.task))
+            }
+            _ => Some(0),
+        }
+    }
+
+    fn failure(&self, action: &Action) -> Option<i32> {
+        let is_start = action.kind == ActionKind::Resource
+            && matches!(&*action.task, "start" | "migrate_from" | "promote");
+        let id = without_instance(&action.resource.as_ref().filter(|_| is_start)?.id);
+        let node = action.node.as_deref()?;
+        let probed =
+            self.base.obstacle(id, node).filter(|_| action.task != "promote").map(|obstacle| obstacle.rc);
+        self.broken.has_resource(id, node).then_some(GENERIC_ERROR).or(probed)
+    }
+
+    /// What the cluster and the agents do beyond recording the result.
+    fn apply(
+        &mut self,
+        recorder: &mut Recorder,
+        cluster: &Cluster,
+        timed: &Timed,
+        start_failure_is_fatal: bool,
+    ) {
+        let (action, config) = (timed.action, &cluster.config);
+        let Some(at) = action.node.as_deref().and_then(|node| config.node(node)) else { return };
+        let (node, node_id) = (config[at].name.as_str(), config[at].id.as_str());
+        if is_fencing(action) || action.task == "do_shutdown" {
+            recorder.node_down(node, node_id);
+            self.members.remove(node);
+            self.down.insert(node.to_owned());
+        } else if action.task == "stonith" {
+            recorder.set_attribute(node, node_id, "#node-unfenced", &cluster.now.to_string());
+        }
+        let Some(resource) = action.resource.as_ref().filter(|_| action.kind == ActionKind::Resource) else {
+            return;
+        };
+        let Some(unit) = config.resource_or_instance(resource.long_id.as_ref().unwrap_or(&resource.id))
+        else {
+            return;
+        };
+        let id = config[unit].name.to_string();
+        if timed.failure.is_some() {
+            // Each further attempt would fail in the same way.
+            let threshold =
+                Some(config[unit].migration_threshold).filter(|count| (1..INFINITY).contains(count));
+            if let Some(count) =
+                if start_failure_is_fatal && action.task == "start" { Some(INFINITY) } else { threshold }
+            {
+                let name = format!("fail-count-{}#{}_0", resource.id, action.task);
+                recorder.set_attribute(node, node_id, &name, &count.to_string());
+            }
+            self.failed_starts.push((id, node.to_owned()));
+            return;
+        }
+        if (resource.provider.as_deref(), resource.agent.as_str()) == (Some("pacemaker"), "attribute") {
+            let parameter = |name: &str, default: String| action.params.get(name).cloned().unwrap_or(default);
+            let name = parameter("name", format!("opa-{}", resource.id));
+            match action.task.as_str() {
+                "start" => {
+                    recorder.set_attribute(node, node_id, &name, &parameter("active_value", "1".to_owned()))
+                }
+                "stop" => {
+                    recorder.set_attribute(node, node_id, &name, &parameter("inactive_value", "0".to_owned()))
+                }
+                _ => {}
+            }
+        }
+        let score = format!("master-{}", resource.id);
+        if action.task == "start" && config.is_promotable(unit) && cluster.observed[at].attr(&score).is_none()
+        {
+            recorder.set_attribute(node, node_id, &score, "1");
+            self.assumed_scores.push((id.clone(), node.to_owned()));
+        }
+        let verb = match action.task.as_str() {
+            "start" | "migrate_from" => "start",
+            "promote" => "promote",
+            _ => return,
+        };
+        if let Some(service) = services::name(config, unit) {
+            let (resource, node) = (service.to_owned(), node.to_owned());
+            self.recoveries.retain(|earlier| (&earlier.resource, &earlier.node) != (&resource, &node));
+            self.recoveries.push(Recovery {
+                resource,
+                node,
+                action: verb.to_owned(),
+                after_ms: timed.end_ms,
+            });
+        }
+    }
+}
+
+fn is_fencing(action: &Action) -> bool {
+    action.kind == ActionKind::Cluster
+        && action.task == "stonith"
+        && action.meta("stonith_action") != Some("on")
+}
+
+fn changes_state(action: &Action) -> bool {
+    let is_change = matches!(
+        action.task.as_str(),
+        "start" | "stop" | "promote" | "demote" | "migrate_to" | "migrate_from" | "do_shutdown"
+    );
+    action.kind != ActionKind::Pseudo && (is_change || is_fencing(action))
+}
+
+fn spec_of_failure(timed: &Timed) -> Option<OpSpec> {
+    let (action, rc) = (timed.action, timed.failure?);
+    Some(OpSpec {
+        text: String::new(),
+        resource: action.resource.as_ref()?.id.clone(),
+        task: action.task.clone(),
+        interval_ms: 0,
+        node: action.node.clone()?,
+        rc,
+    })
+}

@@ -1,0 +1,85 @@
+//! What the caller knows and the CIB does not say.
+
+use rhapsody_api::readiness::{Evidence, NodeEvidence};
+use rhapsody_conf::Conf;
+use rhapsody_node::config::{CorosyncConf, TieBreaker};
+use rhapsody_node::{Peer, QuorumConfig};
+
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Site {
+    /// Seconds since 1970.
+    pub now: i64,
+    /// `None`: each node of the CIB has one vote, as after `cluster setup`.
+    pub corosync: Option<CorosyncConf>,
+    pub consensus_ms: u64,
+    /// The numbers of the links.
+    pub links: Vec<u8>,
+    /// As the running cluster counts them, which `last_man_standing` or an administrator may have changed.
+    pub expected_votes: Option<u32>,
+    pub evidence: Option<Evidence>,
+}
+
+impl Site {
+    pub fn new(now: i64, conf: Option<&Conf>) -> Site {
+        let Some(conf) = conf.filter(|conf| !conf.settings().nodes.is_empty()) else {
+            return Site { now, ..Site::default() };
+        };
+        Site {
+            now,
+            corosync: Some(corosync(conf)),
+            consensus_ms: conf.consensus_ms(),
+            links: conf.settings().links.iter().map(|link| link.number).collect(),
+            ..Site::default()
+        }
+    }
+
+    pub(crate) fn probed(&self, node: &str) -> Option<&NodeEvidence> {
+        self.evidence.as_ref()?.nodes.get(node)
+    }
+
+    pub(crate) fn is_silent(&self, node: &str) -> bool {
+        self.evidence.as_ref().is_some_and(|evidence| !evidence.nodes.contains_key(node))
+    }
+}
+
+/// The settings that decide quorum, and the times until it is decided.
+fn corosync(conf: &Conf) -> CorosyncConf {
+    let settings = conf.settings();
+    let quorum = &settings.quorum;
+    let device = conf.witness().map(|witness| rhapsody_witness::Settings {
+        lease_ms: witness.lease_ms(),
+        vote_wait_ms: witness.vote_wait_ms(settings.token_ms),
+        votes: witness.votes,
+        tie_breaker: match &witness.tie_breaker {
+            rhapsody_conf::TieBreaker::Lowest => rhapsody_witness::TieBreaker::Lowest,
+            rhapsody_conf::TieBreaker::Highest => rhapsody_witness::TieBreaker::Highest,
+            rhapsody_conf::TieBreaker::Nodes(ids) => {
+                ids.first().copied().map(rhapsody_witness::TieBreaker::Node).unwrap_or_default()
+            }
+        },
+        host: witness.host,
+        ..rhapsody_witness::Settings::default()
+    });
+    let peer = |node: &rhapsody_conf::Node| Peer { id: node.id, name: node.name.clone(), votes: node.votes };
+    CorosyncConf {
+        nodes: settings.nodes.iter().map(peer).collect(),
+        token_ms: settings.token_ms,
+        quorum: QuorumConfig {
+            unasked: quorum.provider.is_none(),
+            expected_votes: if quorum.provider.is_some() { quorum.expected_votes } else { 1 },
+            two_node: quorum.two_node,
+            wait_for_all: Some(quorum.wait_for_all),
+            last_man_standing: quorum.last_man_standing,
+            last_man_standing_window_ms: quorum.last_man_standing_window_ms,
+            auto_tie_breaker: quorum.auto_tie_breaker.is_some(),
+            auto_tie_breaker_node: match quorum.auto_tie_breaker.clone().unwrap_or_default() {
+                rhapsody_conf::TieBreaker::Lowest => TieBreaker::Lowest,
+                rhapsody_conf::TieBreaker::Highest => TieBreaker::Highest,
+                rhapsody_conf::TieBreaker::Nodes(ids) => TieBreaker::List(ids),
+            },
+            device,
+        },
+        ..CorosyncConf::default()
+    }
+}

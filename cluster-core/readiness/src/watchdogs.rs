@@ -1,0 +1,113 @@
+//! The watchdogs and sbd disks of the nodes, and when they reset their machine.
+
+use crate::Site;
+use crate::services::Names;
+use rhapsody_api::readiness::WatchdogState;
+use rhapsody_cib::sbd;
+use rhapsody_scheduler::Cluster;
+use rhapsody_watchdog::{ATTRIBUTE, Announcement, LOST_DISKS_ATTRIBUTE, sysconfig, timing};
+use std::collections::BTreeMap;
+
+#[derive(Clone)]
+pub struct Watchdog {
+    pub armed: Announcement,
+    /// The paths of the disks that it can read.
+    pub disks: Vec<String>,
+    needs_disks: bool,
+}
+
+impl Watchdog {
+    pub fn readable(&self, failed: &Names) -> usize {
+        self.disks.iter().filter(|disk| !failed.contains(*disk)).count().min(self.armed.disks)
+    }
+
+    pub fn has_lost_disks(&self, failed: &Names) -> bool {
+        2 * self.readable(failed) < self.armed.disks
+    }
+}
+
+pub struct Watchdogs {
+    by_node: BTreeMap<String, Watchdog>,
+    /// Nodes of which it is known that they have none.
+    unarmed: Names,
+}
+
+impl Watchdogs {
+    /// `waits`: `stonith-watchdog-timeout` is set.
+    pub fn new(site: &Site, cluster: &Cluster, waits: bool) -> Watchdogs {
+        let (mut by_node, mut unarmed) = (BTreeMap::new(), Names::new());
+        for (node, state) in cluster.config.nodes.iter().zip(&cluster.observed.nodes) {
+            let name = node.name.to_string();
+            let paths = |attribute| sysconfig::disks(state.attr(attribute).unwrap_or_default());
+            let probed = site.probed(&name);
+            let needs_disks = probed.is_some_and(|probed| probed.needs_sbd_disks);
+            if let Some(armed) = state.attr(ATTRIBUTE).and_then(Announcement::parse) {
+                let (mut disks, lost) = (paths(sbd::DISKS_ATTRIBUTE), paths(LOST_DISKS_ATTRIBUTE));
+                disks.retain(|disk| !lost.contains(disk));
+                by_node.insert(name, Watchdog { armed, disks, needs_disks });
+            } else if let Some(probed) = probed
+                && let Some(armed) = probed.watchdog.as_deref().and_then(Announcement::parse)
+            {
+                by_node.insert(name, Watchdog { armed, disks: probed.sbd_disks.clone(), needs_disks });
+            } else if probed.is_some()
+                || (state.attr("#program").is_some() && state.attr(sbd::DISKS_ATTRIBUTE).is_none())
+            {
+                unarmed.insert(name);
+            } else if waits && !node.is_remote() {
+                // Pacemaker runs with this property only where sbd does.
+                let armed =
+                    Announcement { timeout_s: timing::TIMEOUT_DEFAULT_S, disks: 0, slot: name.clone() };
+                by_node.insert(name, Watchdog { armed, disks: Vec::new(), needs_disks });
+            }
+        }
+        Watchdogs { by_node, unarmed }
+    }
+
+    pub fn of(&self, node: &str) -> Option<&Watchdog> {
+        self.by_node.get(node)
+    }
+
+    pub fn is_unarmed(&self, node: &str) -> bool {
+        self.unarmed.contains(node)
+    }
+
+    pub fn is_diskless(&self, node: &str) -> bool {
+        self.of(node).is_some_and(|watchdog| watchdog.armed.is_diskless())
+    }
+
+    /// Each disk once, by the first of its paths.
+    pub fn disks(&self) -> Names {
+        let first = self.by_node.values().max_by_key(|watchdog| watchdog.readable(&Names::new()));
+        first.iter().flat_map(|watchdog| watchdog.disks.iter().take(watchdog.armed.disks).cloned()).collect()
+    }
+
+    /// Why the node resets itself. `is_confirmed`: it has quorum, and with `two_node` its peer.
+    pub fn reset(
+        &self,
+        node: &str,
+        is_quorate: bool,
+        is_confirmed: bool,
+        failed: &Names,
+    ) -> Option<&'static str> {
+        let watchdog = self.of(node)?;
+        if watchdog.armed.is_diskless() {
+            return (!is_quorate).then_some("its watchdog resets it without quorum");
+        }
+        (watchdog.has_lost_disks(failed) && (watchdog.needs_disks || !is_confirmed))
+            .then_some("its watchdog resets it without its sbd disks")
+    }
+
+    /// Empty where no node has one.
+    pub fn states(&self, members: &Names) -> Vec<WatchdogState> {
+        let state = |node: &String| {
+            let watchdog = self.of(node);
+            WatchdogState {
+                node: node.clone(),
+                timeout_s: watchdog.map(|watchdog| watchdog.armed.timeout_s),
+                disks: watchdog.map_or(0, |watchdog| watchdog.armed.disks),
+                readable_disks: watchdog.map_or(0, |watchdog| watchdog.readable(&Names::new())),
+            }
+        };
+        members.iter().filter(|_| !self.by_node.is_empty()).map(state).collect()
+    }
+}

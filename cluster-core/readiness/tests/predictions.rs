@@ -1,0 +1,481 @@
+//! Clusters that look healthy and would not fail over, and sound ones that must raise no alarm.
+
+use rhapsody_cib::Cib;
+use rhapsody_conf::Conf;
+use rhapsody_readiness::*;
+use rhapsody_scheduler::simulate::{Injections, OpSpec, Recorder};
+use rhapsody_scheduler::{Options, schedule_document, unpack};
+
+const NOW: i64 = 1_800_000_000;
+const FENCE: &str = "<primitive id='fence' class='stonith' type='fence_x'>{instance_attributes pcmk_host_list=n1,n2,n3}</primitive>";
+
+/// `{SET name=value ...}` is a set of nvpairs.
+fn expand(text: &str) -> String {
+    let mut parts = text.split('{');
+    let mut xml = parts.next().unwrap().to_owned();
+    for (number, part) in parts.enumerate() {
+        let (set, rest) = part.split_once('}').unwrap();
+        let (kind, pairs) = set.split_once(' ').unwrap_or((set, ""));
+        xml += &format!("<{kind} id='set{number}'>");
+        for (name, value) in pairs.split(' ').filter_map(|pair| pair.split_once('=')) {
+            xml += &format!("<nvpair id='set{number}-{name}' name='{name}' value='{value}'/>");
+        }
+        xml += &format!("</{kind}>{rest}");
+    }
+    xml
+}
+
+fn primitive(id: &str, agent: &str, inside: &str) -> String {
+    format!(
+        "<primitive id='{id}' class='ocf' provider='heartbeat' type='{agent}'>{inside}<operations>\
+         <op id='{id}-m' name='monitor' interval='10s'/>\
+         <op id='{id}-p' name='monitor' interval='9s' role='Promoted'/></operations></primitive>"
+    )
+}
+
+fn dummy(id: &str, inside: &str) -> String {
+    primitive(id, "Dummy", inside)
+}
+
+fn location(id: &str, resource: &str, node: &str, score: &str) -> String {
+    format!("<rsc_location id='{id}' rsc='{resource}' node='{node}' score='{score}'/>")
+}
+
+/// `svc` runs on n1, and n2 is its only spare.
+#[derive(Clone)]
+struct Cluster {
+    nodes: Vec<&'static str>,
+    properties: &'static str,
+    resources: String,
+    fence: String,
+    constraints: String,
+    topology: &'static str,
+    quorum: &'static str,
+    links: u8,
+    /// Node, name, value.
+    attributes: Vec<(&'static str, &'static str, &'static str)>,
+    injections: Injections,
+    evidence: Option<Evidence>,
+}
+
+impl Cluster {
+    fn new() -> Cluster {
+        Cluster {
+            nodes: vec![""; 3],
+            properties: "",
+            resources: dummy("svc", ""),
+            fence: FENCE.to_owned(),
+            constraints: String::new(),
+            topology: "",
+            quorum: "",
+            links: 1,
+            attributes: Vec::new(),
+            injections: Injections::default(),
+            evidence: None,
+        }
+    }
+
+    fn with(change: impl FnOnce(&mut Cluster)) -> Cluster {
+        let mut cluster = Cluster::new();
+        change(&mut cluster);
+        cluster
+    }
+
+    /// Two nodes with a witness and watchdogs.
+    fn pair(change: impl FnOnce(&mut Cluster)) -> Cluster {
+        Cluster::with(|c| {
+            (c.nodes, c.fence) = (vec![""; 2], String::new());
+            c.quorum = "device {\nmodel: net\nnet {\nhost: q1\n}\n}";
+            c.properties = "have-watchdog=true stonith-watchdog-timeout=-1";
+            c.attributes = vec![
+                ("n1", "#watchdog", "timeout=5 disks=0 slot=n1"),
+                ("n2", "#watchdog", "timeout=5 disks=0 slot=n2"),
+            ];
+            change(c);
+        })
+    }
+
+    fn cib(&self) -> Cib {
+        let nodes: String = (1..)
+            .zip(&self.nodes)
+            .map(|(id, inside)| format!("<node id='{id}' uname='n{id}'>{inside}</node>"))
+            .collect();
+        let top = self.resources.split('\'').nth(1).unwrap();
+        let placed = location("home", top, "n1", "100") + &location("not-n3", top, "n3", "-INFINITY");
+        let Cluster { properties, resources, fence, constraints, topology, .. } = self;
+        let mut cib = Cib::parse(&expand(&format!(
+            "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'><configuration><crm_config>\
+             {{cluster_property_set dc-version=1-rhapsody {properties}}}</crm_config><nodes>{nodes}</nodes>\
+             <resources>{resources}{fence}</resources><constraints>{placed}{constraints}</constraints>\
+             <fencing-topology>{topology}</fencing-topology></configuration><status/></cib>"
+        )))
+        .unwrap();
+        let nodes_up = (1..=self.nodes.len()).map(|id| format!("n{id}")).collect();
+        let cluster = unpack(&cib, NOW);
+        Injections { quorum: Some("1".to_owned()), nodes_up, ..Injections::default() }
+            .apply(&mut cib, &cluster, NOW)
+            .unwrap();
+        let mut recorder = Recorder::new(&mut cib, &cluster, &[]);
+        for (node, name, value) in &self.attributes {
+            recorder.set_attribute(node, &node[1..], name, value);
+        }
+        for _ in 0..2 {
+            let outcome = schedule_document(&cib, &Options { now: NOW, ..Options::default() });
+            let mut recorder = Recorder::new(&mut cib, &outcome.model, &[]);
+            let mut actions = outcome.transition.actions;
+            actions
+                .sort_by_key(|action| (!action.is_probe(), action.interval_ms(), action.task == "promote"));
+            actions.iter().for_each(|action| recorder.perform(action));
+        }
+        let cluster = unpack(&cib, NOW);
+        self.injections.apply(&mut cib, &cluster, NOW).unwrap();
+        cib
+    }
+
+    fn site(&self) -> Site {
+        let node = |id| {
+            let addresses: String =
+                (0..self.links).map(|link| format!("ring{link}_addr: 10.{link}.0.{id}\n")).collect();
+            format!("node {{\nnodeid: {id}\nname: n{id}\n{addresses}}}\n")
+        };
+        let nodes: String = (1..=self.nodes.len()).map(node).collect();
+        let conf = format!(
+            "totem {{\ncluster_name: c\ntoken: 1000\ntoken_coefficient: 0\n}}\nnodelist {{\n{nodes}}}\n\
+             quorum {{\nprovider: corosync_votequorum\n{}\n}}\n",
+            self.quorum
+        );
+        let mut site = Site::new(NOW, Some(&Conf::parse(&conf).unwrap()));
+        site.evidence =
+            self.evidence.clone().map(|it| Evidence { definitions: definitions(&self.cib()), ..it });
+        site
+    }
+
+    fn check(&self) -> Readiness {
+        check(&self.cib(), &self.site(), Scope::All)
+    }
+
+    fn fail(&self, names: &str) -> PredictedFailure {
+        let names: Vec<String> = names.split(',').map(str::to_owned).collect();
+        check_combination(&self.cib(), &self.site(), &names).unwrap().failures.remove(0)
+    }
+
+    #[track_caller]
+    fn loses(&self, names: &str, words: &[&str]) {
+        let failure = self.fail(names);
+        let text = text::outcome(&failure).join("\n");
+        assert!(failure.lost.contains(&"svc".to_owned()), "{text}");
+        assert!(words.iter().all(|word| text.contains(word)), "{words:?} in:\n{text}");
+    }
+
+    #[track_caller]
+    fn is_ready(&self) {
+        let readiness = self.check();
+        assert!(readiness.ready, "{}", text::report(&readiness).join("\n"));
+    }
+
+    fn probed(&mut self, problems: &[(&str, &str)]) {
+        let mut evidence = Evidence::default();
+        evidence.nodes.extend(["n1", "n2", "n3"].map(|node| (node.to_owned(), NodeEvidence::default())));
+        for (node, id) in problems {
+            let problem = ResourceProblem::Invalid { rc: 2, text: "/srv/app is no directory".to_owned() };
+            evidence.nodes.get_mut(*node).unwrap().resources.insert((*id).to_owned(), problem);
+        }
+        self.evidence = Some(evidence);
+    }
+}
+
+#[test]
+fn a_sound_cluster_is_ready() {
+    assert_eq!(
+        text::report(&Cluster::new().check()).join("\n"),
+        "If n1 fails             svc starts on n2, in about 2 s
+If n2 fails             no service is affected
+If n3 fails             no service is affected
+If n1 loses link 0      as if n1 fails
+If n2 loses link 0      as if n2 fails
+If n3 loses link 0      as if n3 fails
+If device fence fails   no service is affected
+                        n1, n2, n3 cannot be fenced until it is repaired
+If svc fails on n1      svc starts on n2, in about 10 s
+
+Not checked: agents, files and fence devices: the nodes were not probed
+
+Ready. No service would be lost."
+    );
+}
+
+#[test]
+fn the_spare_cannot_take_the_service() {
+    let ban = Cluster::with(|c| c.constraints = location("cli-ban-svc-on-n2", "svc", "n2", "-INFINITY"));
+    ban.loses("n1", &["n2: banned by cli-ban-svc-on-n2\nfix: rhapsody resource clear svc n2"]);
+    Cluster::with(|c| c.nodes[1] = "{instance_attributes standby=on}").loses("n1", &["node unstandby n2"]);
+    Cluster::with(|c| c.nodes[1] = "{instance_attributes maintenance=on}")
+        .loses("n1", &["node unmaintenance n2"]);
+    Cluster::with(|c| c.properties = "symmetric-cluster=false").loses("n1", &["symmetric-cluster"]);
+    Cluster::with(|c| c.attributes = vec![("n2", "fail-count-svc#start_0", "INFINITY")])
+        .loses("n1", &["fail count", "resource cleanup svc node=n2"]);
+    Cluster::with(|c| c.injections.operations = vec![OpSpec::parse("svc_monitor_0@n2=5").unwrap()])
+        .loses("n1", &["not installed"]);
+    Cluster::with(|c| {
+        c.properties = "node-health-strategy=migrate-on-red";
+        c.attributes = vec![("n2", "#health-disk", "red")];
+    })
+    .loses("n1", &["#health-disk=red"]);
+    Cluster::with(|c| {
+        c.constraints = "<rsc_location id='net' rsc='svc'><rule id='r' score='-INFINITY'>\
+            <expression id='e' attribute='pingd' operation='not_defined'/></rule></rsc_location>"
+            .to_owned();
+        c.attributes = vec![("n1", "pingd", "1")];
+    })
+    .loses("n1", &["n2: banned by the rule of net, because pingd is not set"]);
+    Cluster::with(|c| {
+        c.properties = "placement-strategy=utilization";
+        c.nodes = vec!["{utilization memory=64}", "{utilization memory=16}", ""];
+        c.resources = dummy("svc", "{utilization memory=32}");
+    })
+    .loses("n1", &["memory=32 is needed, and 16 is free"]);
+}
+
+#[test]
+fn what_the_service_depends_on_cannot_follow() {
+    let pinned = location("a", "fs", "n2", "-INFINITY") + &location("b", "fs", "n3", "-INFINITY");
+    for (constraint, word) in [
+        (
+            "<rsc_colocation id='c' rsc='svc' with-rsc='fs' score='INFINITY'/>",
+            "fs cannot run there: banned by a",
+        ),
+        ("<rsc_order id='o' first='fs' then='svc'/>", "ordered after fs"),
+    ] {
+        let cluster = Cluster::with(|c| {
+            c.resources += &dummy("fs", "");
+            c.constraints = pinned.clone() + constraint;
+        });
+        cluster.loses("n1", &[word]);
+    }
+}
+
+#[test]
+fn the_cluster_does_not_recover_it() {
+    let later = |name: &str, value: &str, word: &str| {
+        let mut cib = Cluster::new().cib();
+        let owner = cib.by_id(if name == "is-managed" { "svc" } else { "set0" }).unwrap();
+        let set = if name == "is-managed" {
+            rhapsody_cib::nvpair::block_mut(&mut cib, owner, "meta_attributes")
+        } else {
+            owner
+        };
+        rhapsody_cib::nvpair::set(&mut cib, set, name, value);
+        let found = regressions(&Cluster::new().cib(), &cib, &Cluster::new().site());
+        assert!(
+            found.len() == 1
+                && found[0].starts_with("If n1 fails, svc stays down")
+                && found[0].contains(word),
+            "{found:?}"
+        );
+    };
+    later("is-managed", "false", "unmanaged");
+    later("maintenance-mode", "true", "maintenance mode");
+    for policy in ["block", "stop", "ignore"] {
+        let resources =
+            dummy("svc", "").replace("interval='10s'", &format!("interval='10s' on-fail='{policy}'"));
+        Cluster::with(|c| c.resources = resources).loses("svc", &[&format!("on-fail={policy}")]);
+    }
+    Cluster::with(|c| c.resources = dummy("svc", "").replace("'10s'", "'10s' enabled='false'"))
+        .loses("svc", &["no monitor"]);
+    Cluster::with(|c| c.properties = "start-failure-is-fatal=false").loses("svc", &["migration-threshold"]);
+    Cluster::with(|c| {
+        c.properties = "start-failure-is-fatal=false";
+        c.resources = dummy("svc", "{meta_attributes migration-threshold=100}");
+    })
+    .is_ready();
+    Cluster::with(|c| c.resources = dummy("svc", "").replace("'10s'", "'10s' on-fail='fence'")).is_ready();
+}
+
+#[test]
+fn the_node_cannot_be_fenced() {
+    Cluster::with(|c| c.fence = FENCE.replace("n1,", ""))
+        .loses("n1", &["n1 cannot be fenced", "pcmk_host_list='n2,n3 n1'"]);
+    Cluster::with(|c| c.fence = FENCE.replace("</prim", "{meta_attributes target-role=Stopped}</prim"))
+        .loses("n1", &["stonith enable fence"]);
+    Cluster::with(|c| {
+        c.constraints = location("a", "fence", "n2", "-INFINITY") + &location("b", "fence", "n3", "-INFINITY")
+    })
+    .loses("n1", &["banned from all remaining nodes"]);
+    Cluster::with(|c| c.topology = "<fencing-level id='l' target='n1' index='1' devices='fence,gone'/>")
+        .loses("n1", &["gone, which does not exist"]);
+    Cluster::with(|c| c.fence = FENCE.replace("pcmk_", "delay=90 pcmk_")).loses("n1", &["needs 90 s"]);
+    Cluster::new().loses("n1,fence", &["fence has failed"]);
+    let answers = |problems: [Option<&str>; 2]| {
+        Cluster::with(|c| {
+            c.probed(&[]);
+            let answer = |(from, problem): (&str, Option<&str>)| DeviceEvidence {
+                device: "fence".to_owned(),
+                target: "n1".to_owned(),
+                from: from.to_owned(),
+                problem: problem.map(str::to_owned),
+                fencing_ms: 4000,
+            };
+            c.evidence.as_mut().unwrap().devices =
+                ["n2", "n3"].into_iter().zip(problems).map(answer).collect();
+        })
+    };
+    answers([Some("no route"); 2]).loses("n1", &["no route"]);
+    assert_eq!(answers([Some("no route"), None]).fail("n1").recoveries[0].after_ms, 6300);
+    let mut no_need = Cluster::with(|c| c.fence = FENCE.replace("n1,", ""));
+    no_need.resources = dummy("svc", "{meta_attributes requires=quorum}");
+    assert!(no_need.fail("n1").lost.is_empty());
+}
+
+#[test]
+fn a_fixed_plug_for_several_nodes_is_an_error() {
+    let readiness = Cluster::with(|c| c.fence = FENCE.replace("pcmk_", "plug=1 pcmk_")).check();
+    assert!(!readiness.ready && readiness.findings[0].id == "same-plug@fence", "{:?}", readiness.findings);
+}
+
+#[test]
+fn quorum_is_lost() {
+    let last_vote = Cluster::with(|c| c.injections.nodes_down = vec!["n3".to_owned()]);
+    last_vote.loses("n1", &["1 of 3 votes remain", "cluster start n3"]);
+    last_vote.loses("n2", &["quorum"]);
+    last_vote.loses("stop:n2", &["quorum"]);
+    Cluster::new().loses("n2,n3", &["quorum"]);
+    assert!(Cluster { properties: "no-quorum-policy=freeze", ..last_vote }.fail("n2").lost.is_empty());
+    assert_eq!(Cluster::new().fail("stop:n1").placement["svc"], ["n2"]);
+    Cluster::with(|c| (c.nodes, c.quorum) = (vec![""; 2], "two_node: 1")).is_ready();
+    let tie = Cluster::with(|c| (c.nodes, c.quorum) = (vec![""; 2], "auto_tie_breaker: 1"));
+    tie.loses("n1", &["quorum device add"]);
+    assert!(tie.fail("n2").lost.is_empty() && tie.fail("n1/0").lost.is_empty());
+}
+
+#[test]
+fn a_second_link_makes_up_for_the_first() {
+    let mut cluster = Cluster::with(|c| c.links = 2);
+    assert!(cluster.fail("link:0").down.is_empty());
+    cluster.loses("link:0,link:1", &["quorum"]);
+    cluster.attributes = vec![("n1", "#links-down", "1")];
+    assert_eq!(cluster.fail("link:0").down, ["n1"]);
+}
+
+#[test]
+fn a_pair_with_a_witness_and_watchdogs() {
+    let sound = Cluster::pair(|_| {});
+    sound.is_ready();
+    assert!((13_000..17_000).contains(&sound.fail("n1").recoveries[0].after_ms));
+    sound.loses("witness,n2", &["n1: its watchdog resets it"]);
+    let no_vote = Cluster::pair(|c| c.attributes.push(("n2", "#witness-problem", "connection refused")));
+    no_vote.loses("n1", &["n2: the witness", "connection refused"]);
+    assert!(no_vote.fail("n2").lost.is_empty());
+    Cluster::pair(|c| c.attributes[1] = ("n2", "#program", "1"))
+        .loses("n1", &["n2: its watchdog is not armed"]);
+    // The tie breaker wins the split, and takes nothing.
+    Cluster::pair(|c| c.nodes[0] = "{instance_attributes standby=on}")
+        .loses("n1/0", &["standby", "n2 loses the split"]);
+}
+
+#[test]
+fn a_lost_sbd_disk_stops_nothing_until_a_node_fails() {
+    let cluster = Cluster::pair(|c| {
+        (c.quorum, c.properties) = ("two_node: 1", "have-watchdog=true");
+        c.fence = "<primitive id='pill' class='stonith' type='fence_sbd'>{instance_attributes devices=/dev/a}</primitive>".to_owned();
+        c.attributes = vec![
+            ("n1", "#watchdog", "timeout=5 disks=1 slot=n1"),
+            ("n2", "#watchdog", "timeout=5 disks=1 slot=n2"),
+        ];
+        c.attributes.extend(["n1", "n2"].map(|node| (node, "#sbd-disks", "/dev/a")));
+    });
+    cluster.is_ready();
+    assert_eq!(cluster.fail("/dev/a").notes, ["n1, n2 cannot be fenced until it is repaired"]);
+    cluster.loses("/dev/a,n2", &["without its sbd disks"]);
+}
+
+#[test]
+fn a_clone_is_lost_with_its_last_instance_or_its_promotion() {
+    let clone = |meta: &str, attributes| {
+        let resources = format!("<clone id='all'>{{meta_attributes {meta}}}{}</clone>", dummy("svc", ""));
+        Cluster { resources, attributes, ..Cluster::new() }
+    };
+    clone("", vec![]).is_ready();
+    let both = vec![("n1", "master-svc", "10"), ("n2", "master-svc", "5")];
+    let promotable = clone("promotable=true", both);
+    promotable.is_ready();
+    assert_eq!(text::outcome(&promotable.fail("n1")), ["svc is promoted on n2, in about 2 s"]);
+    clone("promotable=true", vec![("n1", "master-svc", "10")])
+        .loses("n1", &["n2: it cannot be promoted", "not set"]);
+    let ban = location("cli-ban-all-on-n2", "all", "n2", "-INFINITY").replace("/>", " role='Promoted'/>");
+    Cluster { constraints: ban, ..promotable }.loses("n1", &["its promotion is banned by cli-ban-all-on-n2"]);
+    // The agent sets the score of an instance when it starts.
+    let single = clone("promotable=true clone-max=1", vec![("n1", "master-svc", "10")]).fail("n1");
+    assert!(single.lost.is_empty() && single.unknown.len() == 1, "{single:?}");
+}
+
+#[test]
+fn a_failed_validation_counts_unless_something_else_explains_it() {
+    Cluster::with(|c| c.probed(&[("n2", "svc")]))
+        .loses("n1", &["n2: its agent's validation fails: /srv/app"]);
+    let after = |agent: &str| {
+        Cluster::with(|c| {
+            c.resources =
+                format!("<group id='g'>{}{}</group>", primitive("first", agent, ""), dummy("svc", ""));
+            c.probed(&[("n2", "svc")]);
+        })
+    };
+    after("IPaddr2").loses("n1", &["/srv/app"]);
+    let mut silent = Cluster::with(|c| c.probed(&[]));
+    silent.evidence.as_mut().unwrap().nodes.remove("n2");
+    for (cluster, word) in [
+        (after("Filesystem"), "it may need first"),
+        (Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")])), "as it does on n1"),
+        (silent, "did not answer"),
+    ] {
+        cluster.is_ready();
+        assert!(cluster.fail("n1").unknown.concat().contains(word), "{word}");
+    }
+    let cluster = Cluster::with(|c| c.probed(&[("n2", "svc")]));
+    let mut moved = cluster.cib();
+    let home = moved.by_id("home").unwrap();
+    moved.set_attr(home, "node", "n2");
+    assert!(regressions(&cluster.cib(), &moved, &cluster.site())[0].starts_with("svc fails to start on n2"));
+    let changed = Cluster::with(|c| c.resources = dummy("svc", "{instance_attributes state=/run/x}"));
+    assert!(check(&changed.cib(), &cluster.site(), Scope::All).ready, "the probe was of other parameters");
+}
+
+#[test]
+fn an_acknowledged_loss_is_still_shown() {
+    let mut pinned = Cluster::with(|c| c.constraints = location("pin", "svc", "n2", "-INFINITY"));
+    pinned.properties = "rhapsody-acknowledged-svc@n1=tape";
+    let readiness = pinned.check();
+    assert_eq!(text::summary(&readiness).unwrap(), "If svc fails on n1, svc stays down");
+    assert_eq!(text::outcome(&readiness.failures[0]), ["svc stays down (acknowledged: tape)"]);
+    Cluster { properties: "rhapsody-acknowledged-svc=tape", ..pinned }.is_ready();
+}
+
+#[test]
+fn recorded_durations_give_the_time_and_warn_of_a_timeout() {
+    let (mut cib, site) = (Cluster::new().cib(), Cluster::new().site());
+    let start =
+        cib.descendants(cib.root()).find(|e| cib.attr(*e, "operation_key") == Some("svc_start_0")).unwrap();
+    cib.set_attr(start, "exec-time", "18000");
+    let readiness = check(&cib, &site, Scope::Infrastructure);
+    assert_eq!(readiness.failures[0].recoveries[0].after_ms, 20_300);
+    assert_eq!(
+        readiness.findings[0].fix.as_deref(),
+        Some("rhapsody resource update svc op start timeout=36s")
+    );
+    cib.set_attr(start, "exec-time", "25000");
+    assert_eq!(check(&cib, &site, Scope::Infrastructure).failures[0].lost, ["svc"]);
+}
+
+#[test]
+fn a_file_without_status_is_started_first() {
+    let mut cib = Cluster::with(|c| c.constraints = location("pin", "svc", "n2", "-INFINITY")).cib();
+    let status = cib.status_mut();
+    cib.clear(status);
+    let readiness = check(&cib, &Site::new(NOW, None), Scope::All);
+    assert_eq!((&readiness.failures[0].lost[..], readiness.unchecked.len()), (&["svc".to_owned()][..], 3));
+    assert!(check(&Cib::empty(), &Site::new(NOW, None), Scope::All).failures.is_empty());
+    assert!(
+        check_combination(&cib, &Site::new(NOW, None), &["n9".to_owned()])
+            .unwrap_err()
+            .contains("'n9' is not a node")
+    );
+}

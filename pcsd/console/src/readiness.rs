@@ -1,0 +1,116 @@
+//! The answer of `cluster check`: on the overview, and for one node.
+
+use crate::state::Tone;
+use crate::widgets::{commas, count, node_link, resource_link, table};
+use crate::{Cluster, Context};
+use maud::{Markup, html};
+use rhapsody_readiness::{FailureKind, PredictedFailure, Readiness, text};
+use rhapsody_rest::readiness::Check;
+use rhapsody_status::Entry;
+use std::collections::BTreeSet;
+
+/// `None` for a user whom ACLs restrict.
+pub fn get(context: &Context) -> Option<Readiness> {
+    context.query(rhapsody_rest::CLUSTER_CHECK, &Check { cached: true, ..Check::default() }).ok()
+}
+
+fn outcome(failure: &PredictedFailure) -> Markup {
+    let tone = match (text::unacknowledged(failure).is_empty(), failure.lost.is_empty()) {
+        (false, _) => Tone::Bad,
+        (true, false) => Tone::Idle,
+        (true, true) => Tone::Good,
+    };
+    html! {
+        @for (index, line) in text::outcome(failure).iter().enumerate() {
+            @if index == 0 { p.mark.(tone) { (line) } }
+            @else if let Some(fix) = line.strip_prefix("fix: ") { p.muted { "Fix: " code { (fix) } } }
+            @else { p { (line) } }
+        }
+    }
+}
+
+pub fn card(readiness: &Readiness) -> Markup {
+    let is_shown = |failure: &&PredictedFailure| match failure.kind {
+        FailureKind::Resource => !failure.lost.is_empty(),
+        _ => text::same_as(readiness, failure).is_none(),
+    };
+    let rows = html! {
+        @for failure in readiness.failures.iter().filter(is_shown) {
+            tr {
+                td {
+                    @if failure.kind == FailureKind::Node { "If " (node_link(&failure.name)) " fails" }
+                    @else { (failure.title) }
+                }
+                td { (outcome(failure)) }
+            }
+        }
+    };
+    html! {
+        section.card id="readiness" {
+            div.heading {
+                h2 { "If something fails" }
+                @if readiness.ready { span.badge.good { "Ready" } } @else { span.badge.bad { "Not ready" } }
+            }
+            (table("Predicted failures", &["Failure", "Outcome"], rows))
+            @for finding in readiness.findings.iter().filter(|finding| finding.acknowledged.is_none()) {
+                p.mark.(if finding.error { Tone::Bad } else { Tone::Warn }) {
+                    (finding.text) "." @if let Some(fix) = &finding.fix { " Fix: " code { (fix) } }
+                }
+            }
+            @for what in &readiness.unchecked { p.muted { "Not checked: " (what) "." } }
+        }
+    }
+}
+
+/// The witness and the watchdogs, where the cluster has them.
+pub fn vitals(readiness: &Readiness) -> Vec<(&'static str, (Tone, String))> {
+    let witness = readiness.witness.iter().map(|witness| match witness.problems.len() {
+        0 => ("Witness", (Tone::Good, format!("{} votes", witness.host))),
+        nodes => ("Witness", (Tone::Warn, format!("No vote for {}", count(nodes, "node")))),
+    });
+    let all = &readiness.watchdogs;
+    let armed = all.iter().filter(|watchdog| watchdog.timeout_s.is_some()).count();
+    let has_disks = all.iter().all(|watchdog| watchdog.readable_disks == watchdog.disks);
+    let tone = if armed == all.len() && has_disks { Tone::Good } else { Tone::Warn };
+    let text = format!("{armed} of {} armed{}", all.len(), if has_disks { "" } else { ", a disk is lost" });
+    witness.chain((!all.is_empty()).then_some(("Watchdogs", (tone, text)))).collect()
+}
+
+/// The cluster as it would settle without this node.
+pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
+    let mut failures = get(context).into_iter().flat_map(|readiness| readiness.failures);
+    let Some(failure) = failures.find(|failure| failure.kind == FailureKind::Node && failure.name == name)
+    else {
+        return html! {};
+    };
+    let services = |node: &str| -> BTreeSet<String> {
+        let instances = cluster.status.resources.iter().flat_map(Entry::primitives);
+        let here = instances
+            .filter(|it| !it.agent.starts_with("stonith:") && it.nodes.iter().any(|at| at.name == node));
+        let staying = here
+            .map(|it| crate::widgets::base_id(&it.id).to_owned())
+            .filter(|id| !failure.placement.contains_key(id));
+        let placed = failure.placement.iter().filter(|(_, nodes)| nodes.iter().any(|at| at == node));
+        staying.chain(placed.map(|(id, _)| id.clone())).collect()
+    };
+    let rows = html! {
+        @for node in cluster.status.nodes.iter().filter(|node| node.online && node.name != name) {
+            @let ids = services(&node.name);
+            tr {
+                td { (node_link(&node.name)) }
+                td {
+                    @if failure.down.contains(&node.name) { span.badge.bad { "Reset" } }
+                    @else if ids.is_empty() { span.muted { "Nothing" } }
+                    @else { (commas(ids.iter().map(|id| resource_link(id)))) }
+                }
+            }
+        }
+    };
+    html! {
+        section.card id="without" {
+            h2 { "The cluster without " (name) }
+            (outcome(&failure))
+            (table("Remaining nodes", &["Node", "Would run"], rows))
+        }
+    }
+}

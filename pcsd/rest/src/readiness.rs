@@ -1,0 +1,29 @@
+//! `cluster check`.
+
+pub use rhapsody_api::readiness::{Evidence, NodeEvidence, Readiness};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Check {
+    /// What fails together. Empty: each single failure.
+    pub fail: Vec<String>,
+    /// Probe the nodes first, if the user may change the cluster. Otherwise the last results are used.
+    pub probe: bool,
+    /// In a large cluster, an answer from before the latest changes will do.
+    pub cached: bool,
+}
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CheckChange {
+    /// The CIB as it would be, with its status.
+    pub cib: String,
+}
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Share {
+    pub evidence: Evidence,
+}

@@ -1,0 +1,81 @@
+//! The queries of `stonith test` as evidence for `cluster check`, within a bounded time.
+
+use super::{Facts, probe, read_cluster, risks, sbd, verdict};
+use crate::commands::{Ctx, Done};
+use crate::peers;
+use rhapsody_readiness::{DeviceEvidence, Finding, warning};
+use rhapsody_rest::CLUSTER_CHECK_DEVICES;
+use rhapsody_rest::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+
+/// Fencing is several requests, so a device that needs a third of its timeout for one would not finish.
+const TIMEOUT_DIVISOR: u64 = 3;
+/// For all members together. Those that are not asked by then give no evidence.
+const SURVEY_TIME: Duration = Duration::from_secs(70);
+/// The power is off after this many requests.
+const REQUESTS_UNTIL_OFF: u64 = 2;
+
+pub async fn query(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
+    probe::query_devices(ctx, request, TIMEOUT_DIVISOR).await
+}
+
+/// One member after the other, because many devices take one connection at a time. `silent` ones are left out.
+pub async fn run(ctx: &Ctx, silent: &[String]) -> Done<(Vec<DeviceEvidence>, Vec<Finding>)> {
+    let mut facts = read_cluster(ctx).await?;
+    if !facts.options().fencing_enabled() {
+        return Ok(Default::default());
+    }
+    let (deadline, here) = (Instant::now() + SURVEY_TIME, crate::cluster_files::own_name(&ctx.app));
+    for member in facts.members.clone() {
+        let request = probe::request_for(&facts, &member, &facts.nodes);
+        if request.targets.is_empty() || silent.contains(&member) {
+            continue;
+        }
+        let ask = async {
+            if member == here {
+                return query(ctx, request).await.ok();
+            }
+            let names = [member.clone()];
+            let answers =
+                peers::call_all(&ctx.app, &names, CLUSTER_CHECK_DEVICES, &request, &ctx.user, SURVEY_TIME);
+            answers.await.into_iter().next()?.1.ok()
+        };
+        let Ok(answer) = timeout_at(deadline, ask).await else { break };
+        facts.probes.extend(answer.into_iter().flat_map(|answer| answer.probes));
+    }
+    let evidence = |probe: &DeviceProbe| DeviceEvidence {
+        device: probe.device.clone(),
+        target: probe.target.clone(),
+        from: probe.from.clone(),
+        problem: verdict::problem(&facts, probe),
+        fencing_ms: probe.msgwait_s.map_or(REQUESTS_UNTIL_OFF * probe.elapsed_ms, |s| u64::from(s) * 1000),
+    };
+    Ok((facts.probes.iter().map(evidence).collect(), findings(&facts)))
+}
+
+fn findings(facts: &Facts) -> Vec<Finding> {
+    let fix = "rhapsody stonith test";
+    let mut found: Vec<Finding> =
+        risks::race(facts).map(|text| warning("fence-race", text, fix)).into_iter().collect();
+    for probe in &facts.probes {
+        let Some(device) = facts.device(&probe.device).filter(|device| !sbd::is_watchdog(device)) else {
+            continue;
+        };
+        let id = &device.id;
+        let too_slow = risks::timeout(facts, device, &probe.target);
+        found.extend(too_slow.map(|text| warning(format!("fence-timeout@{id}"), text, fix)));
+        if probe.result == ProbeResult::Reachable && device.unfences && facts.conf.settings().quorum.two_node
+        {
+            let text = format!(
+                "{id} fences storage and has no status action, so in a split both nodes can run the services"
+            );
+            found.push(warning(
+                format!("storage-fencing@{id}"),
+                text,
+                "use power fencing, or add a quorum device",
+            ));
+        }
+    }
+    found
+}

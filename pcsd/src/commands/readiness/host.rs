@@ -1,0 +1,174 @@
+//! Probes of this host as a whole: units, disks, names, certificates, sbd and the witness's vote.
+
+use crate::app::App;
+use crate::cluster_files;
+use futures_util::future::join_all;
+use rhapsody_agents_run::installed::UNIT_KINDS;
+use rhapsody_conf::Conf;
+use rhapsody_engine::systemd;
+use rhapsody_readiness::{Candidate, CertificateExpiry, Finding, NodeEvidence, ResourceProblem, warning};
+use rhapsody_watchdog::Announcement;
+use rhapsody_watchdog::sysconfig::Settings;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use std::time::Duration;
+
+const FREE_BYTES_MIN: u64 = 16 << 20;
+const ANSWER_TIME: Duration = Duration::from_secs(5);
+
+pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvidence) {
+    let here = cluster_files::own_name(app);
+    let conf = crate::corosync::text(&app.paths).ok().flatten().and_then(|text| Conf::parse(&text).ok());
+    let (units, names) = tokio::join!(units(app, candidates), unresolvable(&here, conf.as_ref()));
+    for (candidate, properties) in &units {
+        judge_unit(&here, candidate, properties, evidence);
+    }
+    evidence.findings.extend(names.into_iter().chain(full_disks(app, &here)));
+    evidence.certificates = certificates(app);
+    if let Ok(Settings { timeout_s, disks, slot, trusts_quorum, .. }) = Settings::read(&app.paths) {
+        let is_daemon = systemd::is_active("sbd.service") || app.paths.at("/run/sbd.pid").exists();
+        let is_external = app.engine().capabilities().external_daemons;
+        let armed = Announcement { timeout_s, disks: disks.len(), slot: slot.unwrap_or(here) };
+        evidence.watchdog = is_daemon.then(|| armed.to_string());
+        // The daemon learns of quorum only from Pacemaker.
+        evidence.needs_sbd_disks = !trusts_quorum || (is_daemon && !is_external);
+        evidence.sbd_disks = disks;
+    }
+    if app.engine().capabilities().external_daemons && conf.is_some_and(|conf| conf.witness().is_some()) {
+        let quorum = app.engine().quorum().await.ok();
+        let of_nodes = |quorum: &rhapsody_api::core::Quorum| -> u32 {
+            quorum.members.iter().filter(|member| member.id != 0).map(|member| member.votes).sum()
+        };
+        evidence.has_witness_vote = quorum.map(|quorum| quorum.total_votes > of_nodes(&quorum));
+    }
+}
+
+/// What `systemctl show` prints for each resource that is a unit.
+async fn units<'a>(app: &App, candidates: &'a [Candidate]) -> Vec<(&'a Candidate, String)> {
+    let units: Vec<&Candidate> =
+        candidates.iter().filter(|candidate| candidate.agent.class == "systemd").collect();
+    if units.is_empty() || !app.paths.is_system() {
+        return Vec::new();
+    }
+    let names: Vec<String> = units.iter().map(|candidate| unit_name(candidate)).collect();
+    let mut arguments = vec!["show", "--property=Id,LoadState,UnitFileState,After", "--"];
+    arguments.extend(names.iter().map(String::as_str));
+    let shown = systemd::systemctl(&arguments, ANSWER_TIME).await.unwrap_or_default();
+    let blocks: Vec<&str> = shown.trim().split("\n\n").collect();
+    let is_complete = blocks.len() == units.len();
+    units.into_iter().zip(blocks.into_iter().map(str::to_owned)).filter(|_| is_complete).collect()
+}
+
+fn unit_name(candidate: &Candidate) -> String {
+    let name = &candidate.agent.name;
+    if UNIT_KINDS.iter().any(|kind| name.ends_with(kind)) {
+        name.to_string()
+    } else {
+        format!("{name}.service")
+    }
+}
+
+fn judge_unit(here: &str, candidate: &Candidate, properties: &str, evidence: &mut NodeEvidence) {
+    let property =
+        |name: &str| properties.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
+    let (id, unit) = (&candidate.id, unit_name(candidate));
+    if let Some(state @ ("masked" | "bad-setting")) = property("LoadState") {
+        let verb = if state == "masked" { "unmask" } else { "status" };
+        let text = format!("the unit {unit} cannot be loaded: {state}");
+        let fix = format!("run 'systemctl {verb} {unit}' on {here}");
+        evidence.resources.insert(id.clone(), ResourceProblem::Missing { text, fix });
+    }
+    if property("UnitFileState") == Some("enabled") {
+        let outcome =
+            if candidate.is_single { "so it can run twice" } else { "outside of the cluster's control" };
+        evidence.findings.push(warning(
+            format!("enabled-at-boot@{id}@{here}"),
+            format!("{unit} is enabled on {here} and also starts at boot, {outcome}"),
+            format!("run 'systemctl disable {unit}' on {here}"),
+        ));
+    }
+    if property("After").is_some_and(|after| after.split(' ').any(|unit| unit == "rhapsody-core.service")) {
+        evidence.findings.push(warning(
+            format!("ordered-after-core@{id}@{here}"),
+            format!("{unit} on {here} is ordered after rhapsody-core, so a shutdown can stop it behind the cluster's back"),
+            "remove that ordering from the unit",
+        ));
+    }
+}
+
+async fn unresolvable(here: &str, conf: Option<&Conf>) -> Vec<Finding> {
+    let mut lookups = Vec::new();
+    for node in conf.map(|conf| conf.settings().nodes).unwrap_or_default() {
+        // An IPv6 address may have a zone, and needs no lookup.
+        let names = node.addresses.into_iter().filter(|(_, name)| !name.contains(':'));
+        lookups.extend(names.map(|(_, name)| look_up(here, name)));
+    }
+    join_all(lookups).await.into_iter().flatten().collect()
+}
+
+/// A lookup that takes too long proves nothing.
+async fn look_up(here: &str, name: String) -> Option<Finding> {
+    let found = tokio::time::timeout(ANSWER_TIME, tokio::net::lookup_host((name.clone(), 0))).await;
+    found.is_ok_and(|found| found.is_err()).then(|| {
+        let text = format!("{here} cannot resolve {name}, an address in corosync.conf");
+        warning(format!("unresolvable@{name}@{here}"), text, format!("add it to /etc/hosts on {here}"))
+    })
+}
+
+fn full_disks(app: &App, here: &str) -> Vec<Finding> {
+    let full = |(name, directory): (&str, std::path::PathBuf)| {
+        let disk = rustix::fs::statvfs(&directory).ok().filter(|disk| disk.f_blocks > 0)?;
+        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+        (free < FREE_BYTES_MIN && disk.f_bavail < disk.f_blocks / 10).then(|| {
+            let text =
+                format!("The disk of {} on {here} has only {} KiB free", directory.display(), free >> 10);
+            warning(format!("{name}-disk-full@{here}"), text, "make room there")
+        })
+    };
+    [("state", app.paths.state()), ("log", app.paths.log()), ("run", app.paths.run())]
+        .into_iter()
+        .filter_map(full)
+        .collect()
+}
+
+pub fn certificates(app: &App) -> Vec<CertificateExpiry> {
+    let pcsd = app.tls.pair().ok().map(|(certificate, _)| certificate.into_bytes());
+    let expiry = |(name, pem): (&str, Option<Vec<u8>>)| {
+        let first = CertificateDer::from_pem_slice(&pem?).ok()?;
+        let (_, expires_at) = rhapsody_tls::validity(&first)?;
+        Some(CertificateExpiry { node: cluster_files::own_name(app), name: name.to_owned(), expires_at })
+    };
+    let witness = std::fs::read(app.paths.qdevice_identity()).ok();
+    [("pcsd", pcsd), ("witness", witness)].into_iter().filter_map(expiry).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_masked_unit_cannot_start_and_an_enabled_one_gets_a_warning() {
+        let agent =
+            rhapsody_scheduler::config::Agent { class: "systemd".into(), provider: None, name: "web".into() };
+        let web = Candidate {
+            id: "web".to_owned(),
+            agent,
+            parameters: Vec::new(),
+            meta: Vec::new(),
+            is_single: true,
+        };
+        let judged = |properties| {
+            let mut evidence = NodeEvidence::default();
+            judge_unit("n2", &web, properties, &mut evidence);
+            (
+                evidence.resources.len(),
+                evidence.findings.into_iter().map(|finding| finding.id).collect::<Vec<_>>(),
+            )
+        };
+        assert_eq!(judged("LoadState=loaded\nUnitFileState=disabled\nAfter=network.target"), (0, vec![]));
+        assert_eq!(judged("LoadState=masked\nUnitFileState=masked").0, 1);
+        let (_, ids) =
+            judged("LoadState=loaded\nUnitFileState=enabled\nAfter=a.target rhapsody-core.service");
+        assert_eq!(ids, ["enabled-at-boot@web@n2", "ordered-after-core@web@n2"]);
+    }
+}

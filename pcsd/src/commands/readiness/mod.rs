@@ -1,0 +1,190 @@
+//! `cluster check`, and the same answer for the status, the API, the console and previews.
+
+pub mod host;
+pub mod monitor;
+pub mod preview;
+pub mod probes;
+mod resources;
+
+use super::{Ctx, Done, cib, cluster};
+use crate::acl_filter;
+use crate::app::App;
+use crate::permissions::{Access, Permission};
+use rhapsody_api::messages;
+use rhapsody_cib::{Cib, acl};
+use rhapsody_conf::Conf;
+use rhapsody_engine::{EngineError, VersionKey};
+use rhapsody_readiness::{Evidence, Readiness, Scope, Site, text};
+use rhapsody_rest::readiness::{Check, CheckChange};
+use rhapsody_status::Warning;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+/// Up to this size of the CIB, a prediction takes so little time that a status or a page can wait for it.
+const SMALL_CIB_BYTES: usize = 256 << 10;
+/// Rules and failure timeouts change the answer without a change of the CIB.
+const ANSWER_AGE_MAX: Duration = Duration::from_secs(60);
+/// Older results of probes are dropped. They are renewed much sooner while the cluster runs.
+const EVIDENCE_AGE_MAX_S: i64 = 3600;
+
+#[derive(Default)]
+pub struct Cache {
+    kept: Mutex<Kept>,
+    /// One predicts; the others wait for its result.
+    predicting: tokio::sync::Mutex<()>,
+    probing: tokio::sync::Mutex<()>,
+}
+
+#[derive(Default)]
+struct Kept {
+    answer: Option<Answer>,
+    evidence: Option<Evidence>,
+    /// Counts the changes of `evidence`.
+    generation: u64,
+}
+
+#[derive(Clone)]
+struct Answer {
+    key: Option<VersionKey>,
+    generation: u64,
+    scope: Scope,
+    made: Instant,
+    is_small: bool,
+    readiness: Arc<Readiness>,
+}
+
+impl Cache {
+    fn kept(&self) -> MutexGuard<'_, Kept> {
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn find(&self, key: Option<VersionKey>, scope: Scope, age_max: Duration) -> Option<Arc<Readiness>> {
+        let kept = self.kept();
+        let answer =
+            kept.answer.as_ref().filter(|answer| answer.scope >= scope && answer.made.elapsed() < age_max)?;
+        (key.is_some() && answer.key == key && answer.generation == kept.generation)
+            .then(|| answer.readiness.clone())
+    }
+
+    fn set_evidence(&self, evidence: Evidence) {
+        let mut kept = self.kept();
+        kept.evidence = Some(evidence);
+        kept.generation += 1;
+    }
+}
+
+async fn site(app: &App) -> Site {
+    let conf = crate::corosync::text(&app.paths).ok().flatten().and_then(|text| Conf::parse(&text).ok());
+    let mut site = Site::new(rhapsody_host::unix_seconds() as i64, conf.as_ref());
+    site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);
+    let evidence = app.readiness.kept().evidence.clone();
+    site.evidence =
+        evidence.filter(|evidence| site.now.saturating_sub(evidence.taken_at) < EVIDENCE_AGE_MAX_S);
+    site
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, EngineError> {
+    let failed = |_| EngineError::Failed("cannot predict failures from this CIB".to_owned());
+    tokio::task::spawn_blocking(work).await.map_err(failed)
+}
+
+/// The answer for the cluster as it is now. `None` if the CIB is larger than `bytes_max`.
+async fn predict(app: &App, scope: Scope, bytes_max: usize) -> Result<Option<Arc<Readiness>>, EngineError> {
+    let cache = &app.readiness;
+    if let Some(found) = cache.find(app.engine().version().await?, scope, ANSWER_AGE_MAX) {
+        return Ok(Some(found));
+    }
+    let snapshot = app.engine().snapshot().await?;
+    if snapshot.cib.len() > bytes_max {
+        return Ok(None);
+    }
+    let _predicting = cache.predicting.lock().await;
+    if let Some(found) = cache.find(snapshot.key, scope, ANSWER_AGE_MAX) {
+        return Ok(Some(found));
+    }
+    let (generation, is_small) = (cache.kept().generation, snapshot.cib.len() <= SMALL_CIB_BYTES);
+    let site = site(app).await;
+    let work = move || Cib::parse(&snapshot.cib).map(|cib| rhapsody_readiness::check(&cib, &site, scope));
+    let unreadable = |error| EngineError::Failed(format!("the live CIB cannot be read: {error}"));
+    let readiness = Arc::new(blocking(work).await?.map_err(unreadable)?);
+    let (key, made) = (snapshot.key, Instant::now());
+    cache.kept().answer =
+        Some(Answer { key, generation, scope, made, is_small, readiness: readiness.clone() });
+    Ok(Some(readiness))
+}
+
+/// Without a long wait: of a large cluster, the last answer, which the monitor renews when the cluster is quiet.
+pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Readiness>> {
+    let last = app.readiness.kept().answer.clone().filter(|answer| !answer.is_small);
+    match last {
+        Some(answer) => Some(answer.readiness),
+        None => predict(app, scope, SMALL_CIB_BYTES).await.ok().flatten(),
+    }
+}
+
+/// The loss of a cluster's only node is no news, and a partition without quorum has its own warning.
+pub async fn status_warning(app: &App) -> Option<Warning> {
+    if crate::cluster_files::node_names(app).len() < 2 {
+        return None;
+    }
+    let summary = text::summary(&*latest(app, Scope::Infrastructure).await?)?;
+    Some(Warning { code: "NOT_READY", text: format!("{summary}: see 'rhapsody cluster check'") })
+}
+
+/// The answer names resources and constraints, so it needs a user who sees all of them.
+async fn require_whole_view(ctx: &Ctx) -> Done {
+    if ctx.user.is_superuser() {
+        return Ok(());
+    }
+    let whole = cib::whole(ctx).await?;
+    match sees_all(ctx, whole) {
+        true => Ok(()),
+        false => {
+            Err(ctx
+                .stop(messages::not_authorized_by_acls("the check needs to read the whole CIB".to_owned())))
+        }
+    }
+}
+
+fn sees_all(ctx: &Ctx, whole: Cib) -> bool {
+    let elements = acl_filter::elements(&whole);
+    !acl::concern(&whole, &ctx.user.name)
+        || acl_filter::of(&ctx.app, &ctx.user, whole)
+            .is_some_and(|seen| acl_filter::elements(&seen) == elements)
+}
+
+pub async fn check(ctx: &Ctx, request: Check) -> Done<Readiness> {
+    require_whole_view(ctx).await?;
+    let refused = |error| cluster::refused(ctx, &error);
+    if request.probe && Access::Needs(Permission::Write).allows(&ctx.user, &ctx.app.paths) {
+        probes::renew(&ctx.app).await.map_err(refused)?;
+    }
+    if !request.fail.is_empty() {
+        return combination(ctx, cib::whole(ctx).await?, request.fail).await;
+    }
+    let latest = if request.cached { latest(&ctx.app, Scope::All).await } else { None };
+    let readiness = match latest {
+        Some(readiness) => readiness,
+        None => predict(&ctx.app, Scope::All, usize::MAX).await.map_err(refused)?.unwrap_or_default(),
+    };
+    Ok(Arc::unwrap_or_clone(readiness))
+}
+
+async fn combination(ctx: &Ctx, cib: Cib, names: Vec<String>) -> Done<Readiness> {
+    let site = site(&ctx.app).await;
+    let predicted = blocking(move || rhapsody_readiness::check_combination(&cib, &site, &names)).await;
+    let predicted = predicted.map_err(|error| cluster::refused(ctx, &error))?;
+    predicted.map_err(|reason| ctx.stop(messages::request_refused(reason)))
+}
+
+pub async fn check_change(ctx: &Ctx, request: CheckChange) -> Done<Vec<String>> {
+    require_whole_view(ctx).await?;
+    let after = Cib::parse(&request.cib).map_err(|error| ctx.stop(messages::cib_load_error(error)))?;
+    Ok(regressions(&ctx.app, cib::current(ctx).await?, after).await)
+}
+
+/// One sentence for each failure that loses a service only after the change.
+async fn regressions(app: &App, before: Cib, after: Cib) -> Vec<String> {
+    let site = site(app).await;
+    blocking(move || rhapsody_readiness::regressions(&before, &after, &site)).await.unwrap_or_default()
+}

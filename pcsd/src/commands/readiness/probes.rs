@@ -1,0 +1,77 @@
+//! Collects the probes of all members, and gives each of them the result.
+
+use super::{blocking, host, resources};
+use crate::app::App;
+use crate::auth::User;
+use crate::commands::fence_test::survey;
+use crate::commands::{Ctx, Done, Sink, cib, cluster};
+use crate::{cluster_files, peers};
+use rhapsody_api::task::CommandOptions;
+use rhapsody_cib::Cib;
+use rhapsody_engine::EngineError;
+use rhapsody_readiness::{Evidence, NodeEvidence};
+use rhapsody_rest::fencing::{ProbeDevices, Probed};
+use rhapsody_rest::readiness::Share;
+use rhapsody_rest::{CLUSTER_CHECK_NODE, CLUSTER_CHECK_SHARE, Nothing};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Longer than a node's own limit for its probes.
+const NODE_TIME: Duration = Duration::from_secs(40);
+const SHARE_TIME: Duration = Duration::from_secs(5);
+
+pub async fn renew(app: &Arc<App>) -> Result<(), EngineError> {
+    let _probing = app.readiness.probing.lock().await;
+    let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
+    let (snapshot, view) = tokio::try_join!(app.engine().snapshot(), app.engine().members())?;
+    let others = view.members.iter().filter(|member| member.online && member.name != view.local);
+    let others: Vec<String> = others.map(|member| member.name.clone()).collect();
+    let definitions = move || Cib::parse(&snapshot.cib).map(|cib| rhapsody_readiness::definitions(&cib));
+    let mut evidence = Evidence {
+        taken_at: rhapsody_host::unix_seconds() as i64,
+        definitions: blocking(definitions).await?.unwrap_or_default(),
+        ..Evidence::default()
+    };
+    let (own, theirs) = tokio::join!(
+        tokio::time::timeout(NODE_TIME, of_node(&ctx, Nothing {})),
+        peers::call_all(app, &others, CLUSTER_CHECK_NODE, &Nothing {}, &ctx.user, NODE_TIME)
+    );
+    let own = (view.local.clone(), own.ok().and_then(Result::ok));
+    for (node, answer) in theirs.into_iter().map(|(node, answer)| (node, answer.ok())).chain([own]) {
+        match answer {
+            Some(answer) => drop(evidence.nodes.insert(node, answer)),
+            None => evidence.silent.push(node),
+        }
+    }
+    (evidence.devices, evidence.findings) = survey::run(&ctx, &evidence.silent).await.unwrap_or_default();
+    let reached: Vec<String> = others.into_iter().filter(|node| evidence.nodes.contains_key(node)).collect();
+    let share = Share { evidence };
+    peers::call_all(app, &reached, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIME).await;
+    app.readiness.set_evidence(share.evidence);
+    Ok(())
+}
+
+/// Agents and parameters come from the CIB, never from the request.
+pub async fn of_node(ctx: &Ctx, _: Nothing) -> Done<NodeEvidence> {
+    let (cib, app) = (cib::whole(ctx).await?, ctx.app.clone());
+    let (here, now) = (cluster_files::own_name(&app), rhapsody_host::unix_seconds() as i64);
+    let probe = blocking(move || {
+        let candidates = rhapsody_readiness::candidates(&cib, &here, now);
+        (resources::probe(&app, &here, &candidates), candidates)
+    });
+    let (mut evidence, candidates) = probe.await.map_err(|error| cluster::refused(ctx, &error))?;
+    host::probe(&ctx.app, &candidates, &mut evidence).await;
+    Ok(evidence)
+}
+
+pub async fn of_devices(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
+    survey::query(ctx, request).await
+}
+
+pub async fn receive(ctx: &Ctx, share: Share) -> Done {
+    // By this node's clock, which decides when it is too old.
+    ctx.app
+        .readiness
+        .set_evidence(Evidence { taken_at: rhapsody_host::unix_seconds() as i64, ..share.evidence });
+    Ok(())
+}

@@ -1,0 +1,133 @@
+//! Finds out whether each resource could start on this node. The only action that an agent gets is `validate-all`.
+
+use crate::app::App;
+use rhapsody_agents_catalog::{AgentName, Agents};
+use rhapsody_agents_run::by_hand::Call;
+use rhapsody_agents_run::exec::End;
+use rhapsody_agents_run::local_secrets;
+use rhapsody_agents_run::surroundings::Surroundings;
+use rhapsody_cib::secrets;
+use rhapsody_readiness::{Candidate, NodeEvidence, ResourceProblem};
+use rhapsody_scheduler::observe::rc;
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+const CONCURRENT_AGENTS: usize = 4;
+const VALIDATE_TIMEOUT_MS: u64 = 10_000;
+/// No further agent is started after this time.
+const PROBES_TIME: Duration = Duration::from_secs(15);
+const FILE_BYTES_MAX: u64 = 1 << 20;
+const REASON_CHARS_MAX: usize = 200;
+
+pub fn probe(app: &App, here: &str, candidates: &[Candidate]) -> NodeEvidence {
+    let paths = &app.paths;
+    let surroundings =
+        Surroundings::find(&paths.run(), &paths.log(), paths.at("/run/resource-agents"), paths.root());
+    let (prober, next) = (Prober { app, here, surroundings, began: Instant::now() }, AtomicUsize::new(0));
+    let work = || {
+        let own = std::iter::from_fn(|| candidates.get(next.fetch_add(1, Ordering::Relaxed)));
+        own.filter_map(|candidate| Some((candidate.id.clone(), prober.problem(candidate)?)))
+            .collect::<Vec<_>>()
+    };
+    let resources = std::thread::scope(|scope| {
+        let helpers = (1..CONCURRENT_AGENTS.min(candidates.len()))
+            .map(|_| std::thread::Builder::new().spawn_scoped(scope, work));
+        let helpers: Vec<_> = helpers.flatten().collect();
+        work()
+            .into_iter()
+            .chain(helpers.into_iter().flat_map(|helper| helper.join().unwrap_or_default()))
+            .collect()
+    });
+    let named = candidates.iter().flat_map(|candidate| &candidate.parameters).map(|(_, value)| value);
+    // Files elsewhere are mostly state, or on shared storage.
+    let files = named.filter(|path| path.starts_with("/etc/") && !path.contains(char::is_whitespace));
+    let files = files.filter_map(|path| Some((path.clone(), digest(path)?))).collect();
+    NodeEvidence { resources, files, ..NodeEvidence::default() }
+}
+
+/// Empty for a missing file, and `None` for anything but a small regular one.
+fn digest(path: &str) -> Option<String> {
+    match std::fs::symlink_metadata(path) {
+        Err(error) => (error.kind() == ErrorKind::NotFound).then(String::new),
+        Ok(file) if file.is_file() && file.len() <= FILE_BYTES_MAX => {
+            Some(Sha256::digest(std::fs::read(path).ok()?).iter().map(|byte| format!("{byte:02x}")).collect())
+        }
+        Ok(_) => None,
+    }
+}
+
+struct Prober<'a> {
+    app: &'a App,
+    here: &'a str,
+    surroundings: Surroundings,
+    began: Instant,
+}
+
+impl Prober<'_> {
+    fn problem(&self, candidate: &Candidate) -> Option<ResourceProblem> {
+        let (here, id) = (self.here, &candidate.id);
+        let agent = &candidate.agent;
+        let agent = &AgentName::new(&agent.class, agent.provider.as_deref(), &agent.name);
+        let is_installed = match agent.standard.as_str() {
+            "ocf" => self.app.agents.program(agent).is_some(),
+            "systemd" | "service" | "lsb" => self.app.agents.metadata(agent).is_ok(),
+            _ => return None,
+        };
+        if !is_installed {
+            let text = format!("the agent {agent} is not installed");
+            return Some(ResourceProblem::Missing { text, fix: format!("install it on {here}") });
+        }
+        let mut parameters: BTreeMap<String, String> = candidate.parameters.iter().cloned().collect();
+        if let Err(text) = local_secrets::resolve(&self.surroundings.secrets, id, &mut parameters) {
+            return Some(ResourceProblem::Missing {
+                text,
+                fix: "run 'cibsecret sync' on a node that has it".to_owned(),
+            });
+        }
+        if agent.standard != "ocf" {
+            return None;
+        }
+        if self.began.elapsed() > PROBES_TIME {
+            return Some(ResourceProblem::Unknown {
+                text: "there was no time left to validate it".to_owned(),
+            });
+        }
+        // Level 10 asks whether this host is suitable, and not only whether the parameters are consistent.
+        let options =
+            [&candidate.parameters[..], &[("OCF_CHECK_LEVEL".to_owned(), "10".to_owned())]].concat();
+        let finished = self.app.agents.call(&Call {
+            agent,
+            action: "validate-all",
+            instance: id,
+            options: &options,
+            meta: &candidate.meta,
+            timeout_ms: VALIDATE_TIMEOUT_MS,
+            surroundings: &self.surroundings,
+        })?;
+        let said = finished.exit_reason().or(finished.stderr.lines().rfind(|line| !line.trim().is_empty()));
+        let local = local_secrets::values(&self.surroundings.secrets, id).collect();
+        let said =
+            said.map(|said| secrets::scrub(secrets::scrub_given(said.to_owned(), &parameters), &local));
+        match finished.end {
+            End::Exited(rc::OK | rc::UNIMPLEMENTED) => None,
+            // An agent without the action may answer with its usage and any code.
+            End::Exited(_)
+                if !self.app.agents.metadata(agent).is_ok_and(|it| it.has_action("validate-all")) =>
+            {
+                None
+            }
+            End::Exited(code @ 1..=rc::NOT_CONFIGURED) => {
+                let said = said.map(|said| said.trim().chars().take(REASON_CHARS_MAX).collect());
+                Some(ResourceProblem::Invalid {
+                    rc: code,
+                    text: said.unwrap_or_else(|| format!("exit code {code}")),
+                })
+            }
+            End::TimedOut => Some(ResourceProblem::Unknown { text: "its validation timed out".to_owned() }),
+            _ => Some(ResourceProblem::Unknown { text: "its validation gave no result".to_owned() }),
+        }
+    }
+}
