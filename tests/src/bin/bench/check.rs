@@ -34,8 +34,13 @@ pub fn measure(table: &mut Table, runs: usize) {
 
     start(Size { nodes: 3, primitives: 30 });
     let mine = (0..runs).filter_map(|_| wall_ms(&ours, &check)).collect();
-    let peer =
-        (0..runs).filter_map(|_| wall_ms(Path::new("/usr/sbin/pcs"), &["-f", path, "status"])).collect();
+    // pcs refuses a CIB file without a corosync.conf.
+    let conf = file.with_extension("conf");
+    std::fs::write(&conf, "totem {\n  cluster_name: bench\n}\n")
+        .expect("the temporary folder can be written");
+    let status = ["-f", path, "--corosync_conf", &conf.to_string_lossy(), "status"];
+    let peer = (0..runs).filter_map(|_| wall_ms(Path::new("/usr/sbin/pcs"), &status)).collect();
+    let _ = std::fs::remove_file(&conf);
     table.add(
         "cluster check, all failures of 3 nodes with 30 resources; pcs status",
         "ms",
