@@ -49,7 +49,7 @@ lint: format lint-scripts
 
 # One build for all of them: other selections of packages would build many crates again.
 test-all:
-	RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
+	CLIPPY_ARGS=-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__ RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
 
 test-unit: ## unit tests, cli sessions, three thousand simulated worlds and the bugs they must notice
 	$(CARGO) test -q --workspace --exclude rhapsody-tests
