@@ -148,6 +148,7 @@ rest: ## writes the tables of docs/rest.md anew from the commands
 
 reference: openapi ## regenerates docs/reference and the tables of docs/rest.md from the code
 	UPDATE=1 $(CARGO) test -q -p rhapsody-options -p rhapsody-text -p rhapsody-rest -p rhapsody-engine --lib
+	UPDATE=1 $(CARGO) test -q -p rhapsody-ops --lib shipped_schema
 	UPDATE=1 $(CARGO) test -q -p rhapsody-cli --bin rhapsody help::reference
 
 man: ## writes the manual pages to target/man

@@ -40,12 +40,14 @@ pub struct Context {
     pub(crate) target: Option<Target>,
     /// Where a copy of the live CIB came from and is given back to; see [`crate::hold`].
     pub(crate) origin: Option<LiveTarget>,
+    /// Values to hide in all that is printed from now on.
+    pub(crate) secrets: std::collections::BTreeSet<String>,
     out: String,
 }
 
 impl Context {
     pub fn new(options: Options) -> Self {
-        Context { options, target: None, origin: None, out: String::new() }
+        Context { options, target: None, origin: None, secrets: Default::default(), out: String::new() }
     }
 
     /// Where this command acts; decided once.
@@ -162,9 +164,14 @@ impl Context {
         flags.into()
     }
 
+    pub(crate) fn without_secrets(&self, text: String) -> String {
+        rhapsody_cib::secrets::scrub(text, &self.secrets)
+    }
+
     /// Adds a line to stdout.
     pub fn line(&mut self, text: impl AsRef<str>) {
-        self.out.push_str(&printable::for_stdout(text.as_ref()));
+        let text = self.without_secrets(text.as_ref().to_owned());
+        self.out.push_str(&printable::for_stdout(&text));
         self.out.push('\n');
     }
 

@@ -32,7 +32,6 @@ mod hold;
 mod live;
 mod options;
 mod output;
-mod plan;
 mod program;
 mod progress;
 #[cfg(test)]

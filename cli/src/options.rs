@@ -48,6 +48,7 @@ pub const OPTIONS: &[(&str, Option<char>, Takes)] = &[
     ("--disabled", None, Nothing),
     ("--enable", None, Nothing),
     ("--engine", None, Value),
+    ("--exit-code", None, Nothing),
     ("--expired", None, Nothing),
     ("--fail", None, Value),
     ("--from", None, Value),

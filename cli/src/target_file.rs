@@ -11,6 +11,7 @@ use rhapsody_cib::Cib;
 use rhapsody_host::text_file::{self, Lock};
 use rhapsody_ops::Env;
 use rhapsody_ops::batch::{Batch, Invalid};
+use rhapsody_ops::plan::{self, Plan, Wanted};
 use rhapsody_ops::work::NodeNames;
 use serde_json::Value;
 use std::cell::OnceCell;
@@ -117,6 +118,14 @@ impl FileTarget {
     /// Validates the changes that are kept in memory.
     pub fn verify(&self) -> Result<(), Invalid> {
         self.batch.as_ref().map_or(Ok(()), |batch| batch.verify(&self.cib, &self.env()))
+    }
+
+    /// Makes the CIB match `wanted`, in memory.
+    pub fn plan(&mut self, wanted: &Wanted, options: &plan::Options<'_>) -> Plan {
+        let nodes = self.nodes.get_or_init(nodes).clone();
+        let env = Env { agents: &*self.agents, now: now(), live: self.live, nodes };
+        let batch = self.batch.get_or_insert_with(|| Batch::new(&self.cib));
+        plan::run(wanted, batch, &mut self.cib, &env, options)
     }
 
     pub fn env(&self) -> Env<'_> {

@@ -47,7 +47,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// One command on the held copy; used by `apply` too.
+/// Runs one command on the held copy.
 pub fn command(context: &mut Context, mut words: Vec<String>) -> Done {
     if words.first().is_some_and(|word| word == "rhapsody" || word == "pcs") {
         words.remove(0);

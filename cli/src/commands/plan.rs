@@ -1,16 +1,26 @@
-//! `plan FILE`, `apply FILE`: from the configuration there is to the one in a file.
+//! `plan FILE`, `apply FILE`: reads the file, runs the planner of `ops` on a held copy, and prints its steps.
 
 use super::{Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
-use crate::output::json;
-use crate::{dry_run, plan};
-use rhapsody_ops::cib_diff;
+use crate::dry_run;
+use crate::failure::Failure;
+use crate::output::{json, reports, step_cmd};
+use crate::target::Target;
+use rhapsody_ops::plan::{Cause, Options, Reference, Wanted};
+use rhapsody_ops::{cib_diff, values};
+use rhapsody_text::input::{self, Kind};
+use rhapsody_text::printable;
 use serde_json::json;
+use std::env::VarError;
+use std::path::Path;
+
+/// The exit code of `plan --exit-code` when the cluster differs from the file.
+const DRIFT: u8 = 2;
 
 pub const PLAN: Noun = Noun {
     name: "plan",
-    verbs: &[Verb { words: "", options: &["-f", "--force", "--output-format"], run: show }],
+    verbs: &[Verb { words: "", options: &["-f", "--exit-code", "--force", "--output-format"], run: show }],
 };
 
 pub const APPLY: Noun = Noun {
@@ -23,7 +33,12 @@ pub const APPLY: Noun = Noun {
 };
 
 fn show(context: &mut Context, words: &[String]) -> Done {
-    run(context, words, false)
+    run(context, words, false)?;
+    if context.options.has("--exit-code") && context.has_changed() {
+        Err(Failure::Code(DRIFT))
+    } else {
+        Ok(())
+    }
 }
 
 fn apply(context: &mut Context, words: &[String]) -> Done {
@@ -33,18 +48,21 @@ fn apply(context: &mut Context, words: &[String]) -> Done {
 fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     let [path] = words else { return Err(usage()) };
     let format = context.format(&["json", "text"])?;
-    let wanted = plan::file::read(path)?;
+    let wanted = read(path)?;
     context.hold()?;
-    let commands = plan::carry_out(context, &wanted, context.options.force())?;
+    let directory = Path::new(path).parent().unwrap_or(Path::new(""));
+    let commands = carry_out(context, &wanted, directory, context.options.force())?;
+    drop(wanted);
     let changed = context.has_changed();
     // A dry run shows its consequences itself.
     let dry = context.options.has("--dry-run");
-    let consequences = if write && !dry { Vec::new() } else { dry_run::consequences(context) };
+    let consequences = if write || format == "json" { Vec::new() } else { dry_run::consequences(context) };
     let (mut changes, mut moves) = (Vec::new(), Vec::new());
     if format == "json"
         && let Some((before, after)) = context.held().filter(|_| changed)
     {
-        changes = cib_diff::lines(before, after);
+        changes =
+            cib_diff::lines(before, after).into_iter().map(|line| context.without_secrets(line)).collect();
         moves = dry_run::moves(after);
     }
     if write {
@@ -53,6 +71,7 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     if format == "json" {
         let moves: Vec<&str> = moves.iter().map(|line| line.trim_start_matches([' ', '*'])).collect();
         let answer = json!({"changed": changed, "commands": commands, "changes": changes, "moves": moves});
+        context.secrets.clear();
         context.line(json::pretty(&answer));
         return Ok(());
     }
@@ -66,8 +85,63 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     if !write || dry {
         context.line("");
     }
-    for line in consequences.into_iter().filter(|_| !dry) {
+    for line in consequences {
         context.line(line);
     }
     Ok(())
+}
+
+/// Reads a file, or standard input for `-`.
+fn read(path: &str) -> Result<Wanted, Failure> {
+    let text = input::file_or_stdin(path, Kind::Commands)
+        .map_err(|error| Failure::Message(format!("unable to read '{path}': {error}")))?;
+    Wanted::parse(&text)
+        .map_err(|problem| Failure::Message(format!("'{path}' is no configuration: {problem}")))
+}
+
+fn read_secret(reference: &Reference, directory: &Path) -> Result<Option<String>, String> {
+    match reference {
+        Reference::Env(name) => match std::env::var(name) {
+            Ok(value) => Ok(Some(value)),
+            Err(VarError::NotPresent) => Ok(None),
+            Err(VarError::NotUnicode(_)) => Err(format!("the value of {name} is not UTF-8")),
+        },
+        Reference::File(path) => input::file(directory.join(path), Kind::Commands)
+            .map(|text| Some(text.trim_end_matches('\n').to_owned()))
+            .map_err(|error| format!("unable to read '{path}': {error}")),
+    }
+}
+
+/// Makes the held copy match `wanted`, and returns the commands for that. Files of secrets are in `directory`.
+pub fn carry_out(
+    context: &mut Context,
+    wanted: &Wanted,
+    directory: &Path,
+    force: bool,
+) -> Result<Vec<String>, Failure> {
+    let Target::File(copy) = context.target()? else {
+        return Err(Failure::message("there is no copy to plan on"));
+    };
+    let mut plan = copy.plan(wanted, &Options { force, read_secret: &|it| read_secret(it, directory) });
+    if force {
+        plan.reports.iter_mut().for_each(reports::was_forced);
+    }
+    reports::tell(&plan.reports, context.options.has("--debug"));
+    let Some(refusal) = plan.refusal else {
+        // As a difference of two CIBs shows them.
+        context
+            .secrets
+            .extend(plan.unmarked_secrets.iter().map(|it| values::quoted_word(&printable::line(it))));
+        return Ok(plan.steps.iter().map(|step| step_cmd::command(step, force)).collect());
+    };
+    let problem = match refusal.cause {
+        Cause::Impossible(text) => text,
+        Cause::Failed(step) => format!("'{}': did not succeed", step_cmd::command(&step, force)),
+        Cause::NoProgress(step) => format!(
+            "commands cannot produce the configuration in the file; this one makes no progress: {}",
+            step_cmd::command(&step, force)
+        ),
+    };
+    let place = refusal.place.map(|place| place + ": ").unwrap_or_default();
+    Err(Failure::Message(format!("{place}{problem}; nothing was changed")))
 }

@@ -23,7 +23,10 @@ const QUESTIONS: &[(&str, &[&str])] = &[
             "verify",
         ],
     ),
-    ("config", &["", "checkpoint", "checkpoint diff", "checkpoint list", "checkpoint view", "show"]),
+    (
+        "config",
+        &["", "checkpoint", "checkpoint diff", "checkpoint list", "checkpoint view", "export", "show"],
+    ),
     (
         "constraint",
         &[

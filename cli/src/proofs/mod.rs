@@ -1,5 +1,6 @@
 //! What holds for every command: proved with many of them, in this process and in memory.
 
+mod cluster_file;
 mod dry_runs;
 mod keeps;
 mod random;
@@ -60,6 +61,12 @@ impl Runner {
     /// A line of words without quotes.
     fn line(&mut self, line: &str) -> Result<String, ()> {
         self.run(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
+    }
+
+    /// `apply --force` of a file with this text; returns its commands.
+    fn apply(&mut self, text: &str) -> Result<Vec<String>, Failure> {
+        let wanted = rhapsody_ops::plan::Wanted::parse(text).map_err(Failure::Message)?;
+        crate::commands::plan::carry_out(&mut self.context, &wanted, "".as_ref(), true)
     }
 
     fn cib(&self) -> &Cib {

@@ -37,7 +37,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
 ];
 
 /// The rich CIB without what the commands are to make.
-fn without(noun: &str) -> Cib {
+pub fn without(noun: &str) -> Cib {
     let mut cib = Cib::parse(RICH).unwrap();
     let (_, sections) = SECTIONS
         .iter()
@@ -203,21 +203,20 @@ fn commands_that_are_printed_make_the_same_again() {
 #[test]
 fn a_plan_finds_nothing_to_do_where_it_comes_from() {
     let mut original = Runner::rich();
-    let json = original.line("config --output-format json").unwrap();
-    let wanted = serde_json::from_str(&json).unwrap();
-    let commands = crate::plan::carry_out(&mut original.context, &wanted, true).unwrap();
+    let wanted = original.line("config --output-format json").unwrap();
+    let commands = original.apply(&wanted).unwrap();
     assert!(commands.is_empty(), "{commands:#?}");
     // And from nothing to all of it, and then nothing again.
     let mut empty = Runner::new(without("config"));
-    let commands = crate::plan::carry_out(&mut empty.context, &wanted, true).unwrap();
+    let commands = empty.apply(&wanted).unwrap();
     assert!(!commands.is_empty());
-    let commands = crate::plan::carry_out(&mut empty.context, &wanted, true).unwrap();
+    let commands = empty.apply(&wanted).unwrap();
     assert!(commands.is_empty(), "{commands:#?}");
     // And back.
     let mut runner = Runner::new(without("config"));
-    let nothing = serde_json::from_str(&runner.line("config --output-format json").unwrap()).unwrap();
-    crate::plan::carry_out(&mut empty.context, &nothing, true).unwrap();
-    assert!(crate::plan::carry_out(&mut empty.context, &nothing, true).unwrap().is_empty());
+    let nothing = runner.line("config --output-format json").unwrap();
+    empty.apply(&nothing).unwrap();
+    assert!(empty.apply(&nothing).unwrap().is_empty());
     let resources = empty.cib().resources().unwrap();
     assert_eq!(empty.cib().children(resources).count(), 0);
 }

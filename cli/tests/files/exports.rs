@@ -67,7 +67,7 @@ fn values(xml: &str) -> Vec<String> {
     values
 }
 
-const EMPTY: &str =
+pub const EMPTY: &str =
     "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0'><configuration>
     <crm_config/><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>
     <resources/><constraints/></configuration><status/></cib>";
@@ -81,10 +81,11 @@ fn rebuilt(place: &Place, cib: &str, (export, import): (&str, &str)) -> Result<S
     if output.status.success() { Ok(place.text()) } else { Err(stderr(&output)) }
 }
 
-const EXPORTS: [(&str, &str); 3] = [
+const EXPORTS: [(&str, &str); 4] = [
     ("config --output-format cmd", "batch"),
     ("config --output-format json", "apply input --force"),
     ("crm configure show", "crm -F configure load update input"),
+    ("config export --show-secrets", "apply input --force"),
 ];
 
 #[test]
@@ -140,6 +141,9 @@ fn what_commands_cannot_express_is_reported() {
     let warning = "Commands cannot express the instance attributes of resource 'g'";
     assert!(stderr(&run(&place, EXPORTS[0].0, b"")).contains(warning));
     assert!(rebuilt(&place, &cib, EXPORTS[1]).unwrap_err().contains(warning));
+    fs::write(place.file(), &cib).unwrap();
+    let export = run(&place, EXPORTS[3].0, b"");
+    assert!(export.stdout.is_empty() && stderr(&export).contains("'g-instance_attributes' in group 'g'"));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Files as people save them, and values that are hard to quote.
 
+mod cluster_file;
 mod exports;
 
 use super::{CIB, Place, rhapsody};
@@ -25,7 +26,8 @@ fn stdout(place: &Place, line: &str) -> String {
 }
 
 /// Each reader with an input that sets the property `site` to Zürich.
-const READERS: [(&str, &str); 4] = [
+const READERS: [(&str, &str); 5] = [
+    ("apply input --force", "# first\n[properties]\nsite = \"Zürich\"\n"),
     ("batch", "# first\nproperty set --force \\\n site=Zürich\n"),
     ("crm -F configure load update input", "# first\nproperty \\\n site=Zürich\n"),
     (

@@ -107,3 +107,12 @@ impl From<Configuration> for PutConfiguration {
         PutConfiguration { configuration, force_flags: ForceFlags::default() }
     }
 }
+
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PutClusterFile {
+    /// TOML, as `config export` prints it.
+    pub text: String,
+    #[serde(default)]
+    pub force_flags: ForceFlags,
+}

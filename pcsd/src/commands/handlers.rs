@@ -204,6 +204,7 @@ handlers! {
     CONFIG_CHECKPOINT => config::checkpoint::get;
     CONFIG_APPLY => config::apply::run, preview config::apply::preview;
     CONFIG_PUT => config::apply::run, preview config::apply::preview;
+    CONFIG_PUT_FILE => config::apply::run, preview config::apply::preview;
     CONFIG_BACKUP => config::backup::backup;
     CONFIG_RESTORE => config::backup::restore;
 

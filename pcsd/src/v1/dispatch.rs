@@ -6,7 +6,7 @@ use super::problem::Problem;
 use super::query::{ASYNC, DRY_RUN, FORCE, Query};
 use super::route::{Action, Body, Route, Run, Subject};
 use super::view::{self, View};
-use super::{reads, schema, table, tasks, validation};
+use super::{cluster_file, reads, schema, table, tasks, validation};
 use crate::admission::{self, header_text};
 use crate::app::App;
 use crate::auth::User;
@@ -132,7 +132,11 @@ fn with_etag(mut response: Response, etag: Option<HeaderValue>) -> Response {
 async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Answer {
     let received = admission::read_body(&call.app, Some(&call.user), &call.headers, body).await;
     let (bytes, room) = received.map_err(|(status, reason)| Problem::refused(status, &reason))?;
-    let params = params(&call, run, parse(&call, route, bytes)?);
+    let (run, body) = match cluster_file::read(run, &call.headers, &bytes)? {
+        Some(as_file) => as_file,
+        None => (run, parse(&call, route, bytes)?),
+    };
+    let params = params(&call, run, body);
     require(&call, run.subject).await?;
     let conditions = Conditions::of(&call.headers);
     let options = Options {

@@ -3,6 +3,7 @@
 //! [`table`] has a row for each route. The router, the validation of requests and the OpenAPI document are all
 //! made from those rows, so they cannot disagree. Every change is a command of the tables, run by [`execute`].
 
+mod cluster_file;
 mod conditions;
 mod dispatch;
 mod docs_page;

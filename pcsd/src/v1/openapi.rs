@@ -118,6 +118,9 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
         operation["requestBody"] =
             json!({"required": required, "content": {JSON: {"schema": portable(schema)}}});
     }
+    if matches!(route.action, Action::Run(run) if matches!(run.body, super::route::Body::Configuration)) {
+        operation["requestBody"]["description"] = json!("Also a cluster file, as `application/toml`.");
+    }
     operation["responses"] = responses;
     operation
 }

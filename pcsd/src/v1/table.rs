@@ -109,7 +109,7 @@ macro_rules! changes {
 fn changes() -> Vec<Route> {
     use Subject::{AnyResource, Object, Unchecked};
     changes! {
-        PUT "/v1/config" put_config "Apply a whole configuration; absent sections stay as they are":
+        PUT "/v1/config" put_config "Apply a whole configuration, as JSON or as a cluster file in application/toml":
             rest::CONFIG_PUT, Unchecked, Configuration, |_| json!({});
         PATCH "/v1/cluster" patch_cluster "Change options of corosync.conf":
             conf::CLUSTER_CONFIG_UPDATE, Unchecked, Fields, |_| json!({});

@@ -2,6 +2,7 @@
 
 mod access;
 mod changes;
+mod config;
 mod http;
 mod items;
 mod security;

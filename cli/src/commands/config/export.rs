@@ -6,9 +6,10 @@ use crate::commands::{acl, alert, node, property, stonith, tag, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::resources_cmd::{self, Commands};
-use crate::output::{constraints_cmd, json, omissions};
+use crate::output::{constraints_cmd, json};
 use crate::target::Target;
 use rhapsody_ops::configuration::{self, Configuration};
+use rhapsody_ops::plan::omissions;
 use rhapsody_ops::table;
 use rhapsody_ops::work::Nothing;
 

@@ -2,6 +2,7 @@
 
 mod backup;
 mod checkpoint;
+mod cluster_file;
 pub mod export;
 mod restore;
 mod show;
@@ -16,6 +17,7 @@ pub const NOUN: Noun = Noun {
     verbs: &[
         Verb { words: "", options: SHOW, run: export::run },
         Verb { words: "show", options: SHOW, run: export::run },
+        Verb { words: "export", options: &["-f", "--show-secrets"], run: cluster_file::run },
         Verb { words: "backup", options: &["--force"], run: backup::run },
         Verb { words: "restore", options: &["--local"], run: restore::run },
         Verb { words: "checkpoint", options: &[], run: checkpoint::list },

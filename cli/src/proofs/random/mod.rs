@@ -168,14 +168,28 @@ fn a_plan_leads_from_anything_to_anything() {
     let rounds = for_a_while(|random| {
         let seed = random.0.get_seed();
         let (mut from, mut to) = (changed(random), changed(random));
-        let json = to.line("config --output-format json").expect("the configuration can be shown");
-        let wanted = serde_json::from_str(&json).expect("what is shown can be read");
+        let wanted = to.line("config --output-format json").expect("the configuration can be shown");
         let before = from.text();
-        if let Err(failure) = crate::plan::carry_out(&mut from.context, &wanted, true) {
+        if let Err(failure) = from.apply(&wanted) {
             panic!("seed {seed}: {failure:?}\nfrom:\n{before}\nto:\n{}", to.text());
         }
-        let again = crate::plan::carry_out(&mut from.context, &wanted, true).expect("it is there already");
+        let again = from.apply(&wanted).expect("it is there already");
         assert!(again.is_empty(), "seed {seed}: not there yet: {again:#?}");
     });
     println!("{rounds} plans");
+}
+
+#[test]
+fn an_export_rebuilds_the_same_configuration() {
+    let mut exported = 0;
+    let rounds = for_a_while(|random| {
+        let seed = random.0.get_seed();
+        let mut original = changed(random);
+        // What is refused is not lost.
+        let Ok(file) = original.line("config export --show-secrets") else { return };
+        exported += 1;
+        let result = super::cluster_file::rebuilds(&mut original, &file, changed(random));
+        result.unwrap_or_else(|problem| panic!("seed {seed}: {problem}\n{file}"));
+    });
+    assert!(exported * 3 > rounds * 2, "only {exported} of {rounds} configurations were exported");
 }

@@ -94,3 +94,8 @@ fn refuse_duplicates(
     work.forceable(false, messages::duplicate_constraints_exist_shown(&ids, &lines));
     Err(Stop)
 }
+
+/// The `kind` of an order as it is written to the CIB, or `given` if there is no such kind.
+pub(crate) fn order_kind(given: &str) -> &str {
+    word(given, KINDS).unwrap_or(given)
+}

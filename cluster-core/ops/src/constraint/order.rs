@@ -49,7 +49,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let is_weak = |(name, value): &(String, String)| {
         matches!(
             (&**name, &**value),
-            ("kind", "Optional" | "Serialize") | ("symmetrical", "false") | ("score", "0")
+            ("kind", "Optional" | "Serialize") | ("symmetrical", "false" | "0") | ("score", "0")
         )
     };
     if !attributes.iter().any(is_weak) {

@@ -119,19 +119,28 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSp
     Ok(())
 }
 
+impl ConstraintType {
+    /// The required and the optional fields of a constraint, given the fields that it `has`.
+    pub(crate) fn fields(self, has: impl Fn(&str) -> bool) -> (Vec<&'static str>, &'static [&'static str]) {
+        let resource = if has("resource_pattern") { "resource_pattern" } else { "resource" };
+        let place = if has("rule") { "rule" } else { "node" };
+        let (required, optional): (&[&str], &'static [&str]) = match (self, has("sets")) {
+            (ConstraintType::Location, _) => (&[resource, place], &["score", "role"]),
+            (ConstraintType::Ticket, true) => (&["ticket", "sets"], &[]),
+            (_, true) => (&["sets"], &["score"]),
+            (ConstraintType::Colocation, _) => (&["resource", "with"], &["score", "role", "with_role"]),
+            (ConstraintType::Order, _) => (&["first", "then"], &["score", "first_action", "then_action"]),
+            (ConstraintType::Ticket, _) => (&["ticket", "resource"], &["role"]),
+        };
+        (required.to_vec(), optional)
+    }
+}
+
 /// Refuses missing fields, and fields that this form of constraint would ignore.
 fn check_fields(work: &mut Work<'_>, spec: &ConstraintSpec) -> Result<(), Stop> {
-    let resource = if spec.resource_pattern.is_some() { "resource_pattern" } else { "resource" };
-    let place = if spec.rule.is_some() { "rule" } else { "node" };
-    let (required, optional): (&[&str], &[&str]) = match (spec.kind, spec.sets.is_some()) {
-        (ConstraintType::Location, _) => (&[resource, place], &["score", "role"]),
-        (ConstraintType::Ticket, true) => (&["ticket", "sets"], &[]),
-        (_, true) => (&["sets"], &["score"]),
-        (ConstraintType::Colocation, _) => (&["resource", "with"], &["score", "role", "with_role"]),
-        (ConstraintType::Order, _) => (&["first", "then"], &["score", "first_action", "then_action"]),
-        (ConstraintType::Ticket, _) => (&["ticket", "resource"], &["role"]),
-    };
-    let (fields, allowed) = (json!(spec), [required, optional, &["type", "options"]].concat());
+    let fields = json!(spec);
+    let (required, optional) = spec.kind.fields(|name| !fields[name].is_null());
+    let allowed = [&required, optional, &["type", "options"]].concat();
     for (name, value) in fields.as_object().into_iter().flatten() {
         if value.is_null() && required.contains(&name.as_str()) {
             work.error(messages::required_options_are_missing("constraint", &[name]));

@@ -10,6 +10,10 @@ pub fn ban_id(resource: &str, node: &str) -> String {
     format!("{BAN}{resource}-on-{node}")
 }
 
+pub(crate) fn is_ban_or_preference(id: &str) -> bool {
+    id.starts_with(BAN) || id.starts_with(PREFERENCE)
+}
+
 fn preference_id(resource: &str) -> String {
     format!("{PREFERENCE}{resource}")
 }
@@ -86,7 +90,7 @@ pub fn find(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<Elemen
     let matches = |location: &Element| {
         let id = cib.attr(*location, "id").unwrap_or_default();
         match (resource, node) {
-            (None, _) => id.starts_with(BAN) || id.starts_with(PREFERENCE),
+            (None, _) => is_ban_or_preference(id),
             (Some(resource), None) => id == preference_id(resource) || id.starts_with(&ban_id(resource, "")),
             (Some(resource), Some(node)) => {
                 id == ban_id(resource, node)

@@ -152,7 +152,7 @@ fn check_repeated(work: &mut Work<'_>, given: &[OperationOptions]) {
     }
 }
 
-fn default_interval(name: &str) -> String {
+pub(crate) fn default_interval(name: &str) -> String {
     if name == "monitor" { "60s".to_owned() } else { "0s".to_owned() }
 }
 

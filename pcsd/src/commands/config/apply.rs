@@ -1,97 +1,122 @@
-//! Applies a whole configuration as one change.
-//!
-//! The planner of `rhapsody apply` works in terms of command lines, so that program runs on a copy of the CIB.
+//! Applies a whole configuration as one change, with the planner of `ops`.
 
 use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, Stop, cib, resource};
-use anyhow::{Context, bail};
-use indexmap::IndexSet;
+use crate::corosync;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_host::unix_seconds;
+use rhapsody_ops::Env;
+use rhapsody_ops::batch::Batch;
+use rhapsody_ops::configuration::Configuration;
+use rhapsody_ops::plan::{self, Cause, Options, Reference, Refusal, Wanted};
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::files::PutConfiguration;
+use rhapsody_ops::work::NodeNames;
+use rhapsody_rest::files::{PutClusterFile, PutConfiguration};
 use rhapsody_rest::resource::Removed;
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
-use std::time::Duration;
+use std::collections::HashSet;
+use std::sync::Arc;
 
-const PLAN_TIME: Duration = Duration::from_secs(300);
-const FORCE_HINT: &str = ", use --force to override";
+/// The request of any of the commands that apply a configuration.
+#[derive(Clone)]
+pub struct Request {
+    /// The error is that of a file that cannot be parsed.
+    wanted: Arc<Result<Wanted, String>>,
+    force: bool,
+}
 
-pub async fn run(ctx: &Ctx, wanted: impl Into<PutConfiguration>) -> Done {
-    let wanted = wanted.into();
+impl From<Configuration> for Request {
+    fn from(configuration: Configuration) -> Self {
+        PutConfiguration::from(configuration).into()
+    }
+}
+
+impl From<PutConfiguration> for Request {
+    fn from(request: PutConfiguration) -> Self {
+        Request { wanted: Arc::new(Ok(request.configuration.into())), force: request.force_flags.force() }
+    }
+}
+
+impl From<PutClusterFile> for Request {
+    fn from(request: PutClusterFile) -> Self {
+        Request { wanted: Arc::new(Wanted::parse(&request.text)), force: request.force_flags.force() }
+    }
+}
+
+pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
+    let request = request.into();
     for attempt in 1..=ATTEMPTS_MAX {
         let old = cib::current(ctx).await?;
-        let new = plan(ctx, &old, &wanted).await?;
+        let (new, reports) = run_steps(ctx, &old, request.clone()).await?;
         resource::check_change(ctx, &old, &new).await?;
         let primitives = tree::primitives(&old).into_iter().map(|primitive| tree::id(&old, primitive));
         let ids: Vec<String> = primitives.filter(|id| tree::find(&new, id).is_none()).collect();
         if !ids.is_empty() {
+            report_once(ctx, reports);
             return resource::remove::stop_and_apply(ctx, Removed { ids }, &old, &new).await;
         }
         if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
+            report_once(ctx, reports);
             return Ok(());
         }
     }
     Err(Stop)
 }
 
-pub async fn preview(ctx: &Ctx, old: &Cib, wanted: impl Into<PutConfiguration>) -> Done<Scenario> {
-    plan(ctx, old, &wanted.into()).await.map(Scenario::of)
+pub async fn preview(ctx: &Ctx, old: &Cib, request: impl Into<Request>) -> Done<Scenario> {
+    let (new, reports) = run_steps(ctx, old, request.into()).await?;
+    report_once(ctx, reports);
+    Ok(Scenario::of(new))
 }
 
-/// `old` with the wanted configuration, and with its version unchanged.
-pub async fn plan(ctx: &Ctx, old: &Cib, wanted: &PutConfiguration) -> Done<Cib> {
-    let directory = Scratch(ctx.app.paths.pcsd(&format!("apply-{}", uuid::Uuid::new_v4())));
-    let planned = run_planner(&directory.0, old, wanted).await;
-    let (new, messages) = planned.map_err(|error| {
-        let text = format!("{error:#}");
-        let report = Report::error(messages::config_apply_failed(text.replace(FORCE_HINT, "")));
-        ctx.fail(if text.contains(FORCE_HINT) { report.forceable("FORCE") } else { report })
-    })?;
-    let warnings: IndexSet<&str> =
-        messages.lines().filter_map(|line| line.strip_prefix("Warning: ")).collect();
-    if wanted.force_flags.force() {
-        warnings.into_iter().for_each(|text| ctx.warning(messages::config_apply_warning(text)));
+/// The new CIB, and the reports of the steps. Those of a refusal are reported at once.
+async fn run_steps(ctx: &Ctx, old: &Cib, request: Request) -> Done<(Cib, Vec<Report>)> {
+    let nodes = corosync::membership(&ctx.app).unwrap_or_default().nodes;
+    let nodes = nodes.into_iter().map(|it| NodeNames { name: it.name, addresses: it.addresses }).collect();
+    let (agents, mut new) = (ctx.app.agents.clone(), old.clone());
+    let planning = tokio::task::spawn_blocking(move || -> Result<_, String> {
+        let wanted = (*request.wanted).as_ref().map_err(String::clone)?;
+        let agents: &rhapsody_agents_run::installed::Installed = &agents;
+        let env = Env { agents, now: unix_seconds() as i64, live: true, nodes };
+        let options = Options { force: request.force, read_secret: &read_secret };
+        let plan = plan::run(wanted, &mut Batch::new(&new), &mut new, &env, &options);
+        Ok((new, plan.reports, plan.refusal))
+    });
+    let planned = planning.await.map_err(|_| ctx.stop(messages::internal_error()))?;
+    let (mut new, reports, refusal) =
+        planned.map_err(|text| ctx.stop(messages::config_apply_failed(text)))?;
+    if let Some(refusal) = refusal {
+        report_once(ctx, reports);
+        return Err(ctx.stop(messages::config_apply_failed(describe(refusal))));
     }
-    Ok(new)
+    // All steps are one change. An upgrade of the schema has set the version itself.
+    if new.schema() == old.schema() {
+        new.set_version(old.version());
+    }
+    Ok((new, reports))
 }
 
-/// The new CIB, and the planner's standard error.
-async fn run_planner(
-    directory: &Path,
-    old: &Cib,
-    wanted: &PutConfiguration,
-) -> anyhow::Result<(Cib, String)> {
-    std::fs::create_dir(directory).with_context(|| format!("cannot create {}", directory.display()))?;
-    std::fs::write(directory.join("cib.xml"), old.to_xml())?;
-    std::fs::write(directory.join("request"), serde_json::to_vec(&wanted.configuration)?)?;
-    let mut planner = tokio::process::Command::new(rhapsody_engine::programs::find("rhapsody")?);
-    planner
-        .args(["-f", "cib.xml", "apply", "request"])
-        .args(wanted.force_flags.force().then_some("--force"))
-        .current_dir(directory)
-        .stdin(Stdio::null())
-        .kill_on_drop(true);
-    let output = tokio::time::timeout(PLAN_TIME, planner.output()).await.context("planning timed out")??;
-    if !output.status.success() {
-        bail!("{}", String::from_utf8_lossy(&output.stderr).trim().replace("Error: ", ""));
+/// A request must not read the daemon's environment or files.
+fn read_secret(reference: &Reference) -> Result<Option<String>, String> {
+    match reference {
+        Reference::Env(_) => Ok(None),
+        Reference::File(_) => Err("the API reads no secrets from files; send the value".to_owned()),
     }
-    let mut new = Cib::parse(&std::fs::read_to_string(directory.join("cib.xml"))?)?;
-    // A file is upgraded to a schema that a running cluster may not know.
-    if new.schema() != old.schema() {
-        bail!("it needs a newer CIB schema; run 'rhapsody cluster cib-upgrade' first");
-    }
-    new.set_version(old.version());
-    Ok((new, String::from_utf8_lossy(&output.stderr).into_owned()))
 }
 
-/// A directory that is removed even if the command is cancelled.
-struct Scratch(PathBuf);
+fn describe(refusal: Refusal) -> String {
+    let problem = match refusal.cause {
+        Cause::Impossible(text) => text,
+        Cause::Failed(step) => format!("{} failed for {}", step.request.name(), step.subject),
+        Cause::NoProgress(step) => format!("no command can make {} match", step.subject),
+    };
+    format!("{}{problem}", refusal.place.map(|place| place + ": ").unwrap_or_default())
+}
 
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
+/// Many steps have the same warning.
+fn report_once(ctx: &Ctx, reports: Vec<Report>) {
+    let mut seen = HashSet::new();
+    let is_new = |report: &Report| seen.insert((report.is_error(), report.message.message.clone()));
+    reports.into_iter().filter(is_new).for_each(|report| ctx.report(report));
 }

@@ -17,8 +17,12 @@ const EMPTY: &str = r#"<cib validate-with="pacemaker-3.9" epoch="1" num_updates=
   <status/>
 </cib>"#;
 /// Each command with its input file, which is also its standard input.
-const COMMANDS: [(&str, &str); 3] =
-    [("batch", "batch.txt"), ("crm configure load update a.crm", "a.crm"), ("apply a.json", "a.json")];
+const COMMANDS: [(&str, &str); 4] = [
+    ("batch", "batch.txt"),
+    ("crm configure load update a.crm", "a.crm"),
+    ("apply a.json", "a.json"),
+    ("apply a.toml", "a.toml"),
+];
 
 pub fn measure(table: &mut Table, runs: usize) {
     if !Path::new(TIME).exists() {
@@ -62,9 +66,11 @@ fn write_inputs(dir: &Path, resources: usize) {
     fs::write(dir.join("batch.txt"), batch).expect("the batch can be written");
     fs::write(dir.join("a.crm"), crm).expect("the script can be written");
     run(dir, "batch", "batch.txt");
-    let mut export = Command::new(bin_dir().join("rhapsody"));
-    let json = export.current_dir(dir).args(["-f", "cib.xml", "config", "--output-format", "json"]).output();
-    fs::write(dir.join("a.json"), json.expect("rhapsody runs").stdout).expect("the export can be written");
+    for (file, word) in [("a.json", "--output-format=json"), ("a.toml", "export")] {
+        let mut export = Command::new(bin_dir().join("rhapsody"));
+        let out = export.current_dir(dir).args(["-f", "cib.xml", "config", word]).output();
+        fs::write(dir.join(file), out.expect("rhapsody runs").stdout).expect("the export can be written");
+    }
 }
 
 /// Seconds and megabytes of one run on a CIB without resources.

@@ -1,25 +1,83 @@
-//! When two parts of a configuration are the same: ids that nobody chose do not count, nor does
-//! what only describes the moment.
+//! Compares parts of configurations by their meaning: nested ids, explicit defaults and the order of attributes
+//! do not count.
 
+use crate::dto::nvset::{self, Nvset};
+use crate::reports::Reports;
+use crate::resource::create::Attributes;
+use crate::{dto, rule_text};
+use rhapsody_xml::Document;
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, json};
+use std::collections::HashMap;
 
-/// Do two things differ in nothing that a command could change?
 pub fn same<T: Serialize>(left: &T, right: &T) -> bool {
-    let value = |thing: &T| serde_json::to_value(thing).map(|value| essence(value, 0));
-    match (value(left), value(right)) {
-        (Ok(left), Ok(right)) => left == right,
-        _ => false,
+    canonical(left) == canonical(right)
+}
+
+/// A form that is equal for objects with the same meaning.
+pub fn canonical<T: Serialize>(object: &T) -> Value {
+    essence(json!(object), 0)
+}
+
+/// The objects to remove and those to create. One that differs is in both lists.
+pub fn exchange<'a, T: Serialize + PartialEq>(
+    current: &'a [T],
+    wanted: &'a [T],
+    id: impl Fn(&T) -> &str,
+) -> (Vec<&'a T>, Vec<&'a T>) {
+    let mut unmatched: HashMap<&str, &T> = current.iter().map(|old| (id(old), old)).collect();
+    let mut created = Vec::new();
+    for new in wanted {
+        match unmatched.get(id(new)) {
+            Some(old) if *old == new || same(*old, new) => drop(unmatched.remove(id(new))),
+            _ => created.push(new),
+        }
     }
+    (current.iter().filter(|old| unmatched.contains_key(id(old))).collect(), created)
+}
+
+/// The attributes of the first set, which is the one that commands write.
+pub fn attributes(sets: &[Nvset]) -> Attributes {
+    let pairs = sets.first().into_iter().flat_map(|set| &set.nvpairs);
+    pairs.map(|pair| (pair.name.clone(), pair.value.clone())).collect()
+}
+
+/// The update from `current` to `wanted`, in which an empty value removes. `None` if they differ and one
+/// has rules or several sets.
+pub fn changes(current: &[Nvset], wanted: &[Nvset]) -> Option<Attributes> {
+    let is_plain = |sets: &[Nvset]| {
+        sets.iter().enumerate().all(|(at, set)| set.rule.is_none() && (at == 0 || set.nvpairs.is_empty()))
+    };
+    if !is_plain(current) || !is_plain(wanted) {
+        return same(&current, &wanted).then(Attributes::new);
+    }
+    let (current, mut changes) = (attributes(current), attributes(wanted));
+    let removed: Vec<&String> = current.keys().filter(|name| !changes.contains_key(*name)).collect();
+    changes.retain(|name, value| current.get(name) != Some(value));
+    changes.extend(removed.into_iter().map(|name| (name.clone(), String::new())));
+    Some(changes)
+}
+
+/// A rule as it reads after a command has written it.
+fn canonical_rule(text: &str) -> Option<String> {
+    let rule = rule_text::read(text, rule_text::Takes::default(), &mut Reports::default())?;
+    let mut scratch = Document::new("rsc_location");
+    let root = scratch.root();
+    let written = rule.write(&mut scratch, root, 0, None, "x");
+    Some(dto::rule::read(&scratch, written, &nvset::unknown).as_string)
 }
 
 fn essence(value: Value, depth: usize) -> Value {
     match value {
         Value::Object(mut fields) => {
-            // A rule is what it says.
+            // A rule is compared by its text.
             if fields.contains_key("as_string") && fields.contains_key("expressions") {
                 fields.shift_remove("expressions");
-                // What holds where none is given.
+                fields.shift_remove("type");
+                if let Some(text) = fields["as_string"].as_str().and_then(canonical_rule) {
+                    fields.insert("as_string".to_owned(), text.into());
+                }
+                // The default score.
                 if let Some(Value::Object(options)) = fields.get_mut("options")
                     && options.get("score").is_some_and(|score| score == "INFINITY")
                 {
@@ -39,11 +97,11 @@ fn essence(value: Value, depth: usize) -> Value {
             }
             // Commands write a role in the words of the CIB's schema.
             for (_, role) in fields.iter_mut().filter(|(name, _)| name.ends_with("role")) {
-                if let Some(current) = role.as_str().and_then(rhapsody_ops::values::role) {
+                if let Some(current) = role.as_str().and_then(crate::values::role) {
                     *role = current.into();
                 }
             }
-            // The role that is meant where none is given.
+            // The default role.
             fields.retain(|name, value| !(name.ends_with("role") && value == "Started"));
             for name in ["in_effect", "set_id"] {
                 fields.shift_remove(name);
@@ -79,7 +137,6 @@ fn is_empty(value: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     #[test]
     fn a_rule_is_the_same_with_and_without_its_default_operator() {

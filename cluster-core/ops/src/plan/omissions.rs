@@ -1,8 +1,9 @@
-//! What the exported commands cannot express. Nothing may be left out of an export silently.
+//! Parts of a configuration that commands cannot express. Nothing may be left out of an export silently.
 
-use rhapsody_ops::configuration::Configuration;
-use rhapsody_ops::dto::nvset::Nvset;
-use rhapsody_ops::dto::resources::{Op, Resources};
+use crate::alert::Alert;
+use crate::configuration::Configuration;
+use crate::dto::nvset::Nvset;
+use crate::dto::resources::{Op, Resources};
 
 /// One warning for each part of `all` that its commands leave out.
 pub fn warnings(all: &Configuration) -> Vec<String> {
@@ -19,11 +20,20 @@ pub fn warnings(all: &Configuration) -> Vec<String> {
     if let Some(resources) = &all.resources {
         found.check_resources(resources);
     }
-    for alert in all.alerts.iter().flat_map(|alerts| &alerts.alerts) {
-        let owner = format!("alert '{}'", alert.id);
-        found.check_sets(&owner, &[&alert.instance_attributes, &alert.meta_attributes]);
-        found.check_empty_values(&owner, &alert.instance_attributes);
-    }
+    found.0.extend(all.alerts.iter().flat_map(|alerts| &alerts.alerts).flat_map(of_alert));
+    found.0
+}
+
+pub(super) fn of_resources(all: &Resources) -> Vec<String> {
+    let mut found = Omissions::default();
+    found.check_resources(all);
+    found.0
+}
+
+pub(super) fn of_alert(alert: &Alert) -> Vec<String> {
+    let (mut found, owner) = (Omissions::default(), format!("alert '{}'", alert.id));
+    found.check_sets(&owner, &[&alert.instance_attributes, &alert.meta_attributes]);
+    found.check_empty_values(&owner, &alert.instance_attributes);
     found.0
 }
 

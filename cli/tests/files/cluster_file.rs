@@ -1,0 +1,124 @@
+//! Cluster files as users meet them: exit codes, secrets, errors, and the shipped examples.
+
+use super::{CIB, Place, rhapsody, run, stderr, stdout};
+use std::fs;
+
+const DEVICE: &str = "[fence_devices.f]\nagent = 'fence_test'\nparameters = { ip = 'x', password = ";
+
+#[test]
+fn the_exit_code_of_plan_shows_drift() {
+    let place = Place::new("drift");
+    let file = stdout(&place, "config export");
+    let code = |line: &str, file: &str| run(&place, line, file.as_bytes()).status.code();
+    assert_eq!(code("plan input --exit-code", &file), Some(0));
+    stdout(&place, "tag create t a");
+    assert_eq!((code("plan input --exit-code", &file), code("plan input", &file)), (Some(2), Some(0)));
+    assert_eq!(code("plan input --exit-code", "x = 1"), Some(1));
+}
+
+#[test]
+fn secrets_are_references_and_are_never_printed() {
+    let place = Place::new("references");
+    let with_variable = |line: &str, value: &str| {
+        let output =
+            rhapsody(&place.file(), line).current_dir(&place.0).env("F_PASSWORD", value).output().unwrap();
+        assert!(output.status.success(), "{}", stderr(&output));
+        String::from_utf8_lossy(&output.stdout).into_owned() + &stderr(&output)
+    };
+    fs::write(place.0.join("key"), "lion\n").unwrap();
+    let file = format!("{DEVICE}{{ env = 'F_PASSWORD' }}, key = {{ file = 'key' }} }}");
+    let said = stderr(&run(&place, "apply input --force", file.as_bytes()));
+    assert!(said.contains("line 3, fence_devices.f.parameters.password: F_PASSWORD is not set"), "{said}");
+    for line in ["plan input", "plan input --output-format json", "apply input --dry-run", "apply input"] {
+        let shown = with_variable(&format!("{line} --force"), "tiger");
+        assert!(
+            shown.contains("password=****") && !shown.contains("tiger") && !shown.contains("lion"),
+            "{shown}"
+        );
+    }
+    assert!(place.text().contains("value=\"tiger\"") && place.text().contains("value=\"lion\""));
+
+    let file = stdout(&place, "config export");
+    assert!(file.contains("password = { env = \"F_PASSWORD\" }") && !file.contains("tiger"), "{file}");
+    let kept = run(&place, "plan input --exit-code", file.as_bytes());
+    assert!(kept.status.success() && stderr(&kept).contains("not set: F_PASSWORD"), "{}", stderr(&kept));
+    with_variable("apply input", "puma");
+    assert!(place.text().contains("value=\"puma\""));
+}
+
+#[test]
+fn a_refusal_names_the_line_and_the_field() {
+    let place = Place::new("refused-file");
+    let service = "[resources.s]\nagent = 'ocf:test:Service'\n";
+    for (file, expected) in [
+        ("\n[resources.s]\nagent = 'ocf:test:Servise'".to_owned(), "line 3, resources.s.agent: "),
+        (
+            format!("{service}parameters.config = 'x'\nparameters.prot = 80"),
+            "line 4, resources.s.parameters.prot: ",
+        ),
+        ("[properties]\nstonith-enabled = 'flase'".to_owned(), "line 2, properties.stonith-enabled: "),
+        ("\n[[constraints]]\ntype = 'order'\nfirst = 'a'\nthen = 'b'".to_owned(), "line 2, constraints[0]: "),
+        ("[[constraints]]\ntype = 'order'\nnode = 'n1'".to_owned(), "line 3, constraints[0].node: "),
+        ("[groups.g]\nmembers = ['b']".to_owned(), "line 1, groups.g: "),
+        ("[nodes.n9]".to_owned(), "line 1, nodes.n9: there is no node"),
+    ] {
+        let output = run(&place, "apply input", file.as_bytes());
+        assert!(
+            !output.status.success() && stderr(&output).contains(expected),
+            "{file}: {}",
+            stderr(&output)
+        );
+        assert_eq!(place.text(), CIB);
+    }
+}
+
+/// The lines of a recipe that configure the cluster.
+fn recipe(page: &str, title: &str) -> String {
+    let section = page.split("\n## ").find(|section| section.starts_with(title)).unwrap();
+    let section = section.split("### Switch over").next().unwrap().replace("\\\n", " ");
+    let configures =
+        |line: &&str| ["rhapsody resource ", "rhapsody constraint "].iter().any(|it| line.starts_with(it));
+    // The agents need not be installed.
+    let force = |line: &str| if line.contains(" create ") { " --force" } else { "" };
+    section.lines().filter(configures).map(|line| format!("{line}{}\n", force(line))).collect()
+}
+
+#[test]
+fn each_example_is_the_configuration_of_its_recipe() {
+    let read = |path: &str| fs::read_to_string(format!("{}/../{path}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    let (recipes, first) = (read("docs/recipes.md"), read("docs/first-cluster.md"));
+    let lab = |nodes: &str, stickiness: u8| {
+        format!(
+            "stonith create power fence_rhapsody_lab pcmk_host_list='{nodes}' --force\n\
+             resource defaults update resource-stickiness={stickiness}\n"
+        )
+    };
+    let boards =
+        first.lines().filter(|line| line.contains(" fence_ipmilan ")).map(|line| format!("{line} --force\n"));
+    let place = Place::new("examples");
+    for (name, commands) in [
+        ("first-cluster", boards.collect::<String>() + &recipe(&first, "4. Add the service")),
+        ("web", lab("n1 n2", 100) + &recipe(&recipes, "Web server")),
+        ("haproxy", lab("n1 n2", 100) + &recipe(&recipes, "HAProxy")),
+        ("redis", lab("n1 n2", 100) + &recipe(&recipes, "Redis")),
+        ("mariadb", lab("n1 n2", 100) + &recipe(&recipes, "MariaDB")),
+        ("paf", lab("n1 n2 n3", 10) + &recipe(&recipes, "PostgreSQL with PAF")),
+        ("pgsql", lab("n1 n2", 100) + &recipe(&recipes, "PostgreSQL with pgsql")),
+    ] {
+        let example = read(&format!("examples/{name}.toml"));
+        assert!(name != "first-cluster" || example.lines().count() < 50);
+        let exports = [("batch", &commands), ("apply input --force", &example)].map(|(line, input)| {
+            fs::write(place.file(), super::exports::EMPTY).unwrap();
+            fs::write(place.0.join("input"), input).unwrap();
+            let mut command = rhapsody(&place.file(), line);
+            command.envs(
+                ["FENCE_N1_PASSWORD", "FENCE_N2_PASSWORD", "FENCE_N3_PASSWORD"].map(|it| (it, "secret")),
+            );
+            command.env("MARIADB_REPLICATION_PASSWD", "change-me").current_dir(&place.0);
+            let output = command.stdin(fs::File::open(place.0.join("input")).unwrap()).output().unwrap();
+            assert!(output.status.success(), "{name}, {line}: {}", stderr(&output));
+            stdout(&place, "config export --show-secrets")
+        });
+        assert_eq!(exports[0], exports[1], "{name}");
+    }
+}

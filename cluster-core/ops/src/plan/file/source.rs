@@ -1,0 +1,178 @@
+//! Reads a cluster file, and finds the line of any of its fields.
+
+use super::model::ClusterFile;
+use crate::plan::json;
+use rhapsody_api::Report;
+use rhapsody_text::{printable, typography};
+use serde_json::Value;
+use serde_path_to_error::Segment;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+/// The keys that lead to a field. An index of an array is written in digits.
+pub type Path = Vec<String>;
+
+pub fn path(keys: &[&str]) -> Path {
+    keys.iter().map(|key| (*key).to_owned()).collect()
+}
+
+pub struct Source {
+    text: String,
+    pub(super) file: ClusterFile,
+}
+
+impl Source {
+    pub fn parse(text: &str) -> Result<Source, String> {
+        let root = DeTable::parse(text).map_err(|error| {
+            // The line is not quoted, because it may hold a password.
+            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+            let (line, column) = rhapsody_text::position(before);
+            let hint = typography::hint(text.lines().nth(line - 1).unwrap_or_default());
+            format!("line {line}, column {column}: {}{hint}", error.message())
+        })?;
+        if root.get_ref().is_empty() {
+            return Err("it is empty".to_owned());
+        }
+        let value = table(text, root.into_inner());
+        let file = serde_path_to_error::deserialize(value).map_err(|error| {
+            let key = |segment: &Segment| match segment {
+                Segment::Seq { index } => Some(index.to_string()),
+                Segment::Map { key } => Some(key.clone()),
+                _ => None,
+            };
+            let path: Path = error.path().iter().map_while(key).collect();
+            let problem = json::without_value(&error.inner().to_string());
+            let problem = printable::line(&problem);
+            place(text, &path, &[]).map_or(problem.to_string(), |place| format!("{place}: {problem}"))
+        })?;
+        Ok(Source { text: text.to_owned(), file })
+    }
+
+    /// The place of the object at `path`, or of its field that the first error among `reports` is about.
+    pub fn place_of(&self, path: &[String], reports: &[Report]) -> Option<String> {
+        let mut fields = Vec::new();
+        if let Some(error) = reports.iter().find(|report| report.is_error()) {
+            let payload = &error.message.payload;
+            let names = ["option_names", "option_name"].into_iter().filter_map(|key| payload.get(key));
+            let names =
+                names.flat_map(|names| names.as_array().map_or(std::slice::from_ref(names), Vec::as_slice));
+            fields.extend(names.filter_map(Value::as_str));
+            fields.extend(payload.contains_key("agent").then_some("agent"));
+        }
+        place(&self.text, path, &fields)
+    }
+}
+
+/// Keeps the order of the file.
+fn table(text: &str, table: DeTable<'_>) -> Value {
+    let mut fields: Vec<_> = table.into_iter().collect();
+    fields.sort_by_key(|(key, _)| key.span().start);
+    Value::Object(
+        fields.into_iter().map(|(key, field)| (key.into_inner().into_owned(), value(text, field))).collect(),
+    )
+}
+
+fn value(text: &str, given: Spanned<DeValue<'_>>) -> Value {
+    // An agent gets `1.10` and `0x1f` as they are written.
+    let written = text.get(given.span()).unwrap_or_default();
+    match given.into_inner() {
+        DeValue::String(string) => string.into_owned().into(),
+        DeValue::Boolean(truth) => truth.into(),
+        DeValue::Integer(number) if number.radix() == 10 => {
+            number.as_str().parse::<i64>().map_or_else(|_| number.as_str().into(), Value::from)
+        }
+        DeValue::Integer(_) | DeValue::Float(_) | DeValue::Datetime(_) => written.into(),
+        DeValue::Array(items) => items.into_iter().map(|item| value(text, item)).collect(),
+        DeValue::Table(fields) => table(text, fields),
+    }
+}
+
+/// Each child with its key and its offset in the text.
+fn children<'a, 'i>(parent: &'a DeValue<'i>) -> Vec<(String, usize, &'a DeValue<'i>)> {
+    match parent {
+        DeValue::Table(fields) => fields
+            .iter()
+            .map(|(key, field)| (key.get_ref().to_string(), key.span().start, field.get_ref()))
+            .collect(),
+        DeValue::Array(items) => items
+            .iter()
+            .enumerate()
+            .map(|(at, item)| (at.to_string(), item.span().start, item.get_ref()))
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// The path from `parent` to a field of this name, if there is exactly one.
+fn search(parent: &DeValue<'_>, name: &str) -> Option<Path> {
+    let mut found = children(parent).into_iter().filter_map(|(key, _, child)| match key == name {
+        true => Some(vec![key]),
+        false => Some([vec![key], search(child, name)?].concat()),
+    });
+    found.next().filter(|_| found.next().is_none())
+}
+
+/// `line 7, resources.vip.agent`: as much of `path` as the text has, and then the first of `fields` within that.
+fn place(text: &str, path: &[String], fields: &[&str]) -> Option<String> {
+    let root = DeValue::Table(DeTable::parse(text).ok()?.into_inner());
+    let (mut here, mut offset, mut shown) = (&root, None, String::new());
+    for key in path {
+        let Some((_, start, child)) = children(here).into_iter().find(|(other, ..)| other == key) else {
+            break;
+        };
+        shown += &match here {
+            DeValue::Array(_) => format!("[{key}]"),
+            _ if shown.is_empty() => key.clone(),
+            _ => format!(".{key}"),
+        };
+        (here, offset) = (child, Some(start));
+    }
+    if let Some(further) = fields.iter().find_map(|name| search(here, name)) {
+        return place(text, &[path, &further].concat(), &[]);
+    }
+    Some(format!("line {}, {}", rhapsody_text::position(text.get(..offset?)?).0, printable::line(&shown)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_names_the_line_and_the_field() {
+        for (text, expected) in [
+            (
+                "[resources.a]\nagent = 'x'\nparameter = {}",
+                "line 3, resources.a.parameter: unknown field `parameter`",
+            ),
+            ("\n[resources.a]\nmeta = {}", "line 2, resources.a: missing field `agent`"),
+            (
+                "[resources.a]\nagent = 'x'\nparameters = 'pw=hunter2'",
+                "line 3, resources.a.parameters: invalid type",
+            ),
+            ("[properties]\na = 1\nb = [1]", "line 3, properties.b: expected a string"),
+            (
+                "[[constraints]]\ntype = 'order'\n[[constraints]]\ntype = 'x'",
+                "line 4, constraints[1].type: unknown variant",
+            ),
+            ("[[resource_defaults]]\n\nrules = 1", "line 3, resource_defaults[0].rules: unknown field"),
+            ("[nodes.n1]\nstandby = 'flase'", "line 2, nodes.n1.standby: expected true or false"),
+            ("[properties]\npw = hunter2", "line 2, column 6: "),
+            ("[properties]\na = 1\na = 2", "line 3, column 1: duplicate key"),
+            ("# nothing\n", "it is empty"),
+        ] {
+            let problem = Source::parse(text).err().unwrap();
+            assert!(problem.starts_with(expected) && !problem.contains("hunter2"), "{text}: {problem}");
+        }
+    }
+
+    #[test]
+    fn values_without_quotes_keep_their_text() {
+        let text =
+            "[properties]\ne = 1.10\nd = 0x1f\nc = 1_000\nb = true\na = 2030-01-01\nf = 99999999999999999999";
+        let read = serde_json::to_string(&Source::parse(text).unwrap().file.properties).unwrap();
+        assert_eq!(
+            read,
+            r#"{"e":"1.10","d":"0x1f","c":1000,"b":true,"a":"2030-01-01","f":"99999999999999999999"}"#
+        );
+    }
+}

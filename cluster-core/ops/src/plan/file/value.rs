@@ -1,0 +1,93 @@
+//! Values of a cluster file. The CIB holds only text, but people write numbers and booleans without quotes.
+
+use indexmap::IndexMap;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
+use std::borrow::Cow;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Text(pub String);
+
+impl Text {
+    fn of(value: Value) -> Option<Text> {
+        match value {
+            Value::String(text) => Some(Text(text)),
+            Value::Number(_) | Value::Bool(_) => Some(Text(value.to_string())),
+            _ => None,
+        }
+    }
+}
+
+impl Serialize for Text {
+    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        match (self.0.parse::<bool>(), self.0.parse::<i32>()) {
+            (Ok(truth), _) => out.serialize_bool(truth),
+            // `007` and `+1` would not be read back as they are.
+            (_, Ok(number)) if number.to_string() == self.0 => out.serialize_i32(number),
+            _ => out.serialize_str(&self.0),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Text {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Text::of(Value::deserialize(from)?)
+            .ok_or_else(|| Error::custom("expected a string, number or boolean"))
+    }
+}
+
+impl JsonSchema for Text {
+    fn schema_name() -> Cow<'static, str> {
+        "Text".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({"type": ["string", "number", "boolean"]})
+    }
+}
+
+/// A boolean, also in the spellings of the CIB.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(transparent)]
+pub struct Flag(pub bool);
+
+impl<'de> Deserialize<'de> for Flag {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let truth =
+            Text::of(Value::deserialize(from)?).and_then(|text| rhapsody_cib::boolean::parse(&text.0));
+        truth.map(Flag).ok_or_else(|| Error::custom("expected true or false"))
+    }
+}
+
+/// The place of a secret that the file does not contain.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Reference {
+    /// An environment variable. If it is not set, the cluster keeps its value.
+    Env(String),
+    /// A file, relative to the cluster file. Line breaks at its end do not count.
+    File(String),
+}
+
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[serde(untagged)]
+pub enum Setting {
+    Plain(Text),
+    Secret(Reference),
+}
+
+impl<'de> Deserialize<'de> for Setting {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let setting = match Value::deserialize(from)? {
+            table @ Value::Object(_) => serde_json::from_value(table).ok().map(Setting::Secret),
+            value => Text::of(value).map(Setting::Plain),
+        };
+        setting.ok_or_else(|| {
+            Error::custom("expected a string, number, boolean, { env = \"NAME\" } or { file = \"PATH\" }")
+        })
+    }
+}
+
+pub type Settings = IndexMap<String, Setting>;

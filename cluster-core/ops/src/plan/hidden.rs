@@ -1,0 +1,128 @@
+//! Secrets in plans: placeholders in a file stand for the cluster's values, and steps show none.
+
+use super::Step;
+use crate::configuration::Configuration;
+use rhapsody_api::Report;
+use rhapsody_cib::secrets::{self, HIDDEN};
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+/// The value as read-only users see it, if it holds a secret or the placeholder of one.
+pub fn shown(name: &str, value: &str) -> Option<String> {
+    // Unless its name marks it, a secret stands in an address or among options.
+    if !value.contains(['@', '=']) && !secrets::is_secret(name) {
+        return None;
+    }
+    let shown = crate::cib_diff::masked(name, value);
+    (shown != value || secrets::is_shown_as(name, &value.replace(HIDDEN, "x"), value)).then_some(shown)
+}
+
+/// Hides the secrets of a step, in it and in its reports.
+pub fn in_step(step: Step, unmarked: &BTreeSet<String>, reports: &mut [Report]) -> Step {
+    let (mut params, mut found) = (step.request.params(), BTreeSet::new());
+    each_text("", &mut params, &mut |name, value| {
+        if let Some(shown) = shown(name, value).or_else(|| unmarked.contains(value).then(|| HIDDEN.into())) {
+            found.insert(std::mem::replace(value, shown));
+        }
+    });
+    if found.is_empty() {
+        return step;
+    }
+    let mut scrub = |_: &str, text: &mut String| *text = secrets::scrub(std::mem::take(text), &found);
+    for report in reports {
+        scrub("", &mut report.message.message);
+        report.message.payload.values_mut().for_each(|value| each_text("", value, &mut scrub));
+    }
+    Step { request: step.request.with_params(params), ..step }
+}
+
+/// Visits each string with the name of its field.
+fn each_text(name: &str, value: &mut Value, visit: &mut dyn FnMut(&str, &mut String)) {
+    match value {
+        Value::String(text) => visit(name, text),
+        Value::Array(items) => items.iter_mut().for_each(|item| each_text("", item, visit)),
+        Value::Object(fields) => fields.iter_mut().for_each(|(name, field)| each_text(name, field, visit)),
+        _ => {}
+    }
+}
+
+/// Replaces the placeholders in `wanted` with the current values. The step that would write one refuses it.
+pub fn put_back(current: &Configuration, wanted: &mut Configuration) -> Result<(), serde_json::Error> {
+    if serde_json::to_string(wanted)?.contains(HIDDEN) {
+        let mut value = serde_json::to_value(&*wanted)?;
+        walk(&serde_json::to_value(current)?, &mut value);
+        *wanted = serde_json::from_value(value)?;
+    }
+    Ok(())
+}
+
+fn walk(there: &Value, wanted: &mut Value) {
+    match (there, wanted) {
+        (Value::Object(there), Value::Object(wanted)) => {
+            let name = wanted.get("name").and_then(Value::as_str).unwrap_or_default();
+            let values =
+                (wanted.get("value").and_then(Value::as_str), there.get("value").and_then(Value::as_str));
+            if let (Some(shown), Some(value)) = values
+                && secrets::is_shown_as(name, value, shown)
+            {
+                wanted.insert("value".to_owned(), value.into());
+            }
+            for (name, wanted) in wanted.iter_mut() {
+                if let Some(there) = there.get(name) {
+                    walk(there, wanted);
+                }
+            }
+        }
+        (Value::Array(there), Value::Array(wanted)) => {
+            let hides = |wanted: &Value| wanted.to_string().contains(HIDDEN);
+            for (at, wanted) in wanted.iter_mut().enumerate().filter(|(_, wanted)| hides(wanted)) {
+                if let Some(there) = counterpart(there, at, wanted) {
+                    walk(there, wanted);
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Objects have ids and attributes have names; attribute sets may have neither.
+fn counterpart<'a>(there: &'a [Value], at: usize, wanted: &Value) -> Option<&'a Value> {
+    for key in ["id", "name"] {
+        if let Some(called) = wanted.get(key).and_then(Value::as_str).filter(|called| !called.is_empty()) {
+            let found = there.iter().find(|there| there.get(key).and_then(Value::as_str) == Some(called));
+            if found.is_some() {
+                return found;
+            }
+        }
+    }
+    there.get(at)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn placeholders_become_the_current_values() {
+        let there = json!({"a": [
+            {"id": "f", "sets": [{"id": "s", "pairs": [
+                {"id": "1", "name": "ip", "value": "x"}, {"id": "2", "name": "passwd", "value": "s1"}]}]},
+            {"id": "g", "recipients": [{"id": "r", "value": "https://u:pw@hook/"}]},
+        ]});
+        let mut wanted = json!({"a": [
+            {"id": "g", "recipients": [{"id": "r", "value": "https://u:****@hook/"}]},
+            {"id": "f", "sets": [{"pairs": [
+                {"name": "passwd", "value": "****"}, {"name": "ip", "value": "****"}, {"name": "token", "value": "****"}]}]},
+        ]});
+        walk(&there, &mut wanted);
+        assert_eq!(
+            wanted,
+            json!({"a": [
+                {"id": "g", "recipients": [{"id": "r", "value": "https://u:pw@hook/"}]},
+                {"id": "f", "sets": [{"pairs": [
+                    {"name": "passwd", "value": "s1"}, {"name": "ip", "value": "****"}, {"name": "token", "value": "****"}]}]},
+            ]})
+        );
+    }
+}

@@ -1,0 +1,38 @@
+//! `PUT /v1/config` with a cluster file.
+
+use super::*;
+use crate::fake_core::FakeCore;
+
+#[tokio::test]
+async fn a_cluster_file_is_validated_previewed_and_applied() {
+    let pcsd = Pcsd::start("v1-cluster-file");
+    let core = FakeCore::start(&pcsd.root);
+    let api = Api::superuser(&pcsd).await.new_token("ci", "full", "1h").await;
+    let put = |query: &str, password: &str| {
+        let file = format!("[resources.db]\nagent = 'ocf:absent:Db'\nparameters.password = {password}");
+        let request = api.request(&format!("PUT /v1/config{query}"));
+        answer(request.header("content-type", "application/toml").body(file))
+    };
+    let before = core.cib();
+    for (query, password, code, text) in [
+        ("", "'swordfish'", "UNABLE_TO_GET_AGENT_METADATA", "line 2, resources.db.agent"),
+        ("?force=true", "swordfish", "CONFIG_APPLY_FAILED", "line 3, column"),
+        // The daemon's own environment and files are out of reach.
+        ("?force=true", "{ env = 'PATH' }", "CONFIG_APPLY_FAILED", "PATH is not set"),
+        ("?force=true", "{ file = 'secret' }", "CONFIG_APPLY_FAILED", "no secrets from files"),
+    ] {
+        let (status, problem) = put(query, password).await;
+        assert!(status == 422 && problem["code"] == code && problem.to_string().contains(text), "{problem}");
+        assert!(!problem.to_string().contains("swordfish"), "{problem}");
+    }
+    let dry = put("?force=true&dry_run=true", "'swordfish'").await.1.to_string();
+    assert!(dry.contains("password=****") && !dry.contains("swordfish"), "{dry}");
+    assert_eq!(core.cib(), before);
+    for (password, changed) in [("'swordfish'", true), ("{ env = 'DB_PASSWORD' }", false)] {
+        let (status, outcome) = put("?force=true", password).await;
+        assert!(
+            status == 200 && outcome["changed"] == changed && core.cib().contains("swordfish"),
+            "{outcome}"
+        );
+    }
+}
