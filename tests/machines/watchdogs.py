@@ -76,7 +76,7 @@ def hung_node(driver, site):
     service.await_move()
     check(RESET_BY_FEEDER not in n2.console.read_text(errors="replace"), "the feeder has reset n2, not the watchdog")
 
-    n1.run("rhapsody cluster stop")
+    n1.run("rhapsody cluster stop --force")
     outlast_watchdog(n1)
     site.say("n1 was not reset, neither while it ran nor after its stop")
 
