@@ -20,6 +20,8 @@ const RETRY_MS: u64 = 1_000;
 /// The shell kills an agent at its timeout; its answer is awaited a little longer.
 const GRACE_MS: u64 = 5_000;
 const METADATA_TIMEOUT_MS: u64 = 5_000;
+/// For the second request, which no fencing waits for.
+const METADATA_RETRY_TIMEOUT_MS: u64 = 120_000;
 /// How many results are kept for owners that repeat a call.
 const ANSWERS: usize = 200;
 
@@ -429,25 +431,34 @@ impl Fencer {
             if device.agent == WATCHDOG_AGENT || self.calls.agents.contains_key(&device.agent) {
                 continue;
             }
-            let id = self.number(cx.config.incarnation);
-            let deadline = cx.now.mono_ms + METADATA_TIMEOUT_MS + GRACE_MS;
             self.calls.agents.insert(device.agent.clone(), None);
-            self.calls.describing.insert(id, (device.agent.clone(), deadline));
-            let request = FenceRequest {
-                id,
-                device: device.id,
-                agent: device.agent,
-                action: "metadata".to_owned(),
-                target: None,
-                params: BTreeMap::new(),
-                timeout_ms: METADATA_TIMEOUT_MS,
-                exec_before_ms: 0,
-            };
-            cx.output(Output::Fence(Box::new(request)));
+            self.run_metadata(cx, device, METADATA_TIMEOUT_MS);
         }
     }
 
-    fn handle_metadata(&mut self, cx: &Reads, agent: &str, result: &FenceResult) {
+    fn run_metadata(&mut self, cx: &mut Context, device: Device, timeout_ms: u64) {
+        let id = self.number(cx.config.incarnation);
+        self.calls.describing.insert(id, (device.agent.clone(), cx.now.mono_ms + timeout_ms + GRACE_MS));
+        let request = FenceRequest {
+            id,
+            device: device.id,
+            agent: device.agent,
+            action: "metadata".to_owned(),
+            target: None,
+            params: BTreeMap::new(),
+            timeout_ms,
+            exec_before_ms: 0,
+        };
+        cx.output(Output::Fence(Box::new(request)));
+    }
+
+    fn handle_metadata(&mut self, cx: &mut Context, agent: &str, result: &FenceResult) {
+        // Without its metadata an agent is assumed to have every action, and storage fencing would get `reboot`.
+        if matches!((result, self.calls.agents.get(agent)), (FenceResult::Timeout, Some(None)))
+            && let Some(device) = cx.own_devices().into_iter().find(|device| device.agent == agent)
+        {
+            self.run_metadata(cx, device, METADATA_RETRY_TIMEOUT_MS);
+        }
         let read = match result {
             FenceResult::Ok { stdout } => {
                 self.power.on_metadata(cx, agent, stdout);

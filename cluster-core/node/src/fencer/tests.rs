@@ -13,17 +13,25 @@ use rhapsody_transition::{ActionId, ActionKind};
 
 /// A node with one device, whose agent offers `actions`.
 fn with_device(params: &[(&str, &str)], actions: &[&str]) -> SingleNode {
+    let mut one = awaiting_metadata(params);
+    describe(&mut one, actions);
+    one
+}
+
+fn awaiting_metadata(params: &[(&str, &str)]) -> SingleNode {
     let pair =
         |(name, value): &(&str, &str)| format!("<nvpair id='f-{name}' name='{name}' value='{value}'/>");
     let params: String = params.iter().map(pair).collect();
-    let mut one = SingleNode::new(&format!(
+    SingleNode::new(&format!(
         "<crm_config/><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='f' class='stonith' type='fence_x'>\
          <instance_attributes id='f-i'>{params}</instance_attributes></primitive></resources><constraints/>"
-    ));
+    ))
+}
+
+fn describe(one: &mut SingleNode, actions: &[&str]) {
     let actions: String = actions.iter().map(|name| format!("<action name='{name}'/>")).collect();
-    assert_eq!(calls(&one), ["metadata"]);
-    answer(&mut one, ok(&format!("<resource-agent><actions>{actions}</actions></resource-agent>")));
-    one
+    assert_eq!(calls(one), ["metadata"]);
+    answer(one, ok(&format!("<resource-agent><actions>{actions}</actions></resource-agent>")));
 }
 
 fn calls(one: &SingleNode) -> Vec<&str> {
@@ -49,6 +57,18 @@ fn fence(one: &mut SingleNode, action: FenceAction) {
         id: 900 + one.fences.len() as u64,
         request: Request::Fence { node: "n1".into(), action },
     });
+}
+
+#[test]
+fn slow_metadata_is_requested_again_and_delays_no_call() {
+    let mut one = awaiting_metadata(&[("pcmk_host_check", "none")]);
+    let first_timeout_ms = one.fences[0].timeout_ms;
+    answer(&mut one, FenceResult::Timeout);
+    fence(&mut one, FenceAction::On);
+    assert_eq!(calls(&one), ["metadata", "on"]);
+    assert!(one.fences[0].timeout_ms > 10 * first_timeout_ms);
+    answer(&mut one, FenceResult::Timeout);
+    assert_eq!(calls(&one), ["on"]);
 }
 
 #[test]
