@@ -6,6 +6,7 @@
 
 mod compare;
 mod constraints;
+mod dependents;
 mod file;
 mod hidden;
 mod json;
@@ -122,6 +123,9 @@ impl<'a> Planner<'a> {
         };
         hidden::put_back(&current, &mut wanted)
             .map_err(|error| impossible(format!("the configuration cannot be compared: {error}")))?;
+        if let Some(text) = dependents::loss(self.cib, &current, &wanted, self.origins.is_some()) {
+            return Err(impossible(text));
+        }
         for round in 0..=ROUNDS_MAX {
             if self.origins.is_some() {
                 operator::leave_out(&mut current, &wanted);

@@ -89,6 +89,12 @@ pub fn between(first: &mut Difference, last: &mut Difference, current: &Resource
     create::all(last, new);
 }
 
+/// Ids of the resources that are deleted and created again.
+pub fn replaced<'a>(current: &Resources, wanted: &'a Resources) -> Vec<&'a String> {
+    let removed = removed(current, wanted);
+    ids(wanted).filter(|id| removed.contains(id)).collect()
+}
+
 /// Ids of the resources that are not wanted, or must be replaced.
 fn removed<'a>(current: &'a Resources, wanted: &Resources) -> HashSet<&'a String> {
     let mut removed = HashSet::new();

@@ -1,0 +1,58 @@
+//! A replaced resource is deleted first, and takes with it whatever names it. Only what the file has comes back.
+
+use super::{operator, resources};
+use crate::configuration::Configuration;
+use rhapsody_cib::{Cib, Element};
+
+/// Why the plan would lose an object that the file leaves alone, if it would.
+pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_state: bool) -> Option<String> {
+    let replaced = resources::replaced(current.resources.as_ref()?, wanted.resources.as_ref()?);
+    let configuration = cib.child(cib.root(), "configuration").filter(|_| !replaced.is_empty())?;
+    let is_unnamed_ban = |id: &str| {
+        let mut named = wanted.constraints.iter().flat_map(|all| &all.location);
+        keeps_state
+            && operator::is_temporary_constraint(id)
+            && named.all(|it| it.attributes.constraint_id != id)
+    };
+    let state = if keeps_state { operator::leave_out(&mut current.clone(), wanted) } else { Vec::new() };
+    for resource in &replaced {
+        if let Some(flag) = state.iter().find(|flag| flag.ends_with(&format!(" of {resource}"))) {
+            return Some(refusal(resource, flag));
+        }
+    }
+    for (section, is_in_file) in [
+        ("constraints", wanted.constraints.is_some()),
+        ("tags", wanted.tags.is_some()),
+        ("fencing-topology", wanted.fencing_levels.is_some()),
+        ("acls", wanted.acls.is_some()),
+    ] {
+        for object in cib.child(configuration, section).into_iter().flat_map(|section| cib.children(section))
+        {
+            let id = cib.attr(object, "id").unwrap_or_default();
+            if (!is_in_file || is_unnamed_ban(id))
+                && let Some(resource) = replaced.iter().find(|resource| refers_to(cib, object, resource))
+            {
+                return Some(refusal(resource, &format!("'{id}'")));
+            }
+        }
+    }
+    None
+}
+
+fn refusal(resource: &str, lost: &str) -> String {
+    format!(
+        "'{resource}' has to be deleted and created again, which would also delete {lost}; \
+         add that to the file, or remove it first"
+    )
+}
+
+fn refers_to(cib: &Cib, element: Element, resource: &str) -> bool {
+    let is_reference = matches!(cib.name(element), "resource_ref" | "obj_ref");
+    let names_it = cib.attrs(element).any(|(name, value)| match name {
+        "rsc" | "with-rsc" | "first" | "then" | "reference" => value == resource,
+        "devices" => value.split(',').any(|device| device == resource),
+        "id" => is_reference && value == resource,
+        _ => false,
+    });
+    names_it || cib.children(element).any(|child| refers_to(cib, child, resource))
+}
