@@ -183,3 +183,22 @@ fn a_live_cluster_plans_again_when_a_failed_probe_expires() {
         |now| schedule(&cib, &Options { now, live: true, ..Options::default() }).transition.recheck_at;
     assert_eq!((recheck(1002), recheck(1005)), (Some(1005), None));
 }
+
+#[test]
+fn a_live_cluster_keeps_the_history_of_an_unmanaged_resource_with_another_agent() {
+    let source = "<cib have-quorum='1' dc-uuid='1' admin_epoch='0' epoch='1' num_updates='0'><configuration>\
+        <crm_config><cluster_property_set id='o'><nvpair id='m' name='maintenance-mode' value='true'/>\
+        <nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config><nodes>\
+        <node id='1' uname='n1'/></nodes><resources><primitive id='a' class='ocf' provider='pacemaker' type='Dummy'/>\
+        </resources><constraints/></configuration><status><node_state id='1' uname='n1' in_ccm='true' \
+        crmd='online' join='member' expected='member'><lrm id='1'><lrm_resources><lrm_resource id='a' class='ocf' \
+        provider='heartbeat' type='Dummy'><lrm_rsc_op id='a_last_0' operation='start' interval='0' call-id='1' \
+        rc-code='0' op-status='0' transition-key='1:1:0:u'/></lrm_resource></lrm_resources></lrm></node_state>\
+        </status></cib>";
+    let cib = Cib::parse(source).unwrap();
+    let erases = |live| {
+        let actions = schedule(&cib, &Options { live, ..Options::default() }).transition.actions;
+        actions.iter().any(|action| action.task.contains("delete"))
+    };
+    assert_eq!((erases(false), erases(true)), (true, false));
+}

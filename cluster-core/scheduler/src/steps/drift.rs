@@ -122,7 +122,9 @@ fn remedies(scene: Scene, unit: ResourceIdx, history: &History) -> Vec<Remedy> {
             .collect();
     }
     let mut remedies = Vec::new();
-    if has_other_agent(scene, unit, history) {
+    // A node probes with the agent that started the resource, so an erased history would return at once.
+    let stays_as_it_is = is_active && (!state.managed || scene.observed[history.node].maintenance);
+    if has_other_agent(scene, unit, history) && !(scene.input.live && stays_as_it_is) {
         remedies.extend(is_active.then_some(Remedy::Replace).into_iter().chain(delete));
     }
     if is_active {
