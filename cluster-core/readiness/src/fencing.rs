@@ -18,7 +18,7 @@ pub struct Devices {
     /// Devices and nodes.
     banned: Vec<(String, String)>,
     configured: Vec<String>,
-    action: FenceAction,
+    pub action: FenceAction,
 }
 
 /// Why a device cannot act, and what would help.

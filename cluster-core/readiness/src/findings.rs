@@ -10,7 +10,7 @@ use rhapsody_api::readiness::Finding;
 use rhapsody_cib::{Role, sbd};
 use rhapsody_fencing::devices::Device;
 use rhapsody_scheduler::Cluster;
-use rhapsody_scheduler::config::{NoQuorum, ResourceIdx};
+use rhapsody_scheduler::config::{NoQuorum, Requires, ResourceIdx};
 use rhapsody_watchdog::{IGNORED_ATTRIBUTE, LOST_DISKS_ATTRIBUTE};
 use std::collections::BTreeMap;
 
@@ -59,6 +59,23 @@ fn of_cluster(base: &Baseline) -> Vec<Finding> {
         let text =
             "Fencing is off: a node that hangs or is cut off can run a service at the same time as another";
         found.push(warning("fencing-off", text, "rhapsody property set stonith-enabled=true"));
+    }
+    let skips_fencing = |unit: &ResourceIdx| {
+        matches!(config[*unit].requires, Requires::Nothing | Requires::Quorum)
+            && !config[*unit].is_fence_device()
+            && services::name(config, *unit) == Some(config[*unit].name.as_str())
+            && config[*unit].agent().is_some_and(|agent| agent.name != "remote")
+    };
+    for unit in
+        config.units().filter(|_| settings.fencing && config.can_fence() && has_peers).filter(skips_fencing)
+    {
+        let id = &config[unit].name;
+        let text = format!("{id} starts elsewhere before its lost node is fenced, so it can run twice");
+        found.push(warning(
+            format!("no-fencing-wait@{id}"),
+            text,
+            format!("rhapsody resource meta {id} requires=fencing"),
+        ));
     }
     if settings.no_quorum == NoQuorum::Ignore && has_peers {
         let text = "With no-quorum-policy=ignore, each side of a split runs the services";
@@ -113,6 +130,9 @@ fn of_fencing(base: &Baseline) -> Vec<Finding> {
                 found.push(warning(format!("fence-device@{id}"), text, problem.fix));
             }
         }
+        found.extend(
+            devices_of(target).iter().filter_map(|device| of_action(device, base.devices.action.as_str())),
+        );
         let has_fixed_port =
             |device: &Device| ["plug", "port"].iter().any(|name| device.param(name).is_some());
         for device in devices_of(target).into_iter().filter(has_fixed_port) {
@@ -129,6 +149,22 @@ fn of_fencing(base: &Baseline) -> Vec<Finding> {
         }
     }
     found
+}
+
+/// A device can replace the fencing action by any other, and its probes pass all the same.
+fn of_action(device: &Device, action: &str) -> Option<Finding> {
+    let (id, name) = (&device.id, format!("pcmk_{action}_action"));
+    let word = device.param(&name).filter(|word| !["off", "reboot"].contains(word))?;
+    let (code, fix) = (format!("fence-action@{id}"), format!("rhapsody stonith update {id} {name}="));
+    Some(if ["on", "status", "monitor", "list", "metadata", "validate-all"].contains(&word) {
+        error(
+            code,
+            format!("{id} fences with '{word}', which leaves the node on, so a service can run twice"),
+            fix,
+        )
+    } else {
+        warning(code, format!("{id} fences with '{word}', which is no standard action of fence agents"), fix)
+    })
 }
 
 /// What the nodes report in attributes.

@@ -333,6 +333,18 @@ fn a_fixed_plug_for_several_nodes_is_an_error() {
 }
 
 #[test]
+fn fencing_that_is_harmless_or_not_awaited_is_reported() {
+    for (action, is_ready, findings) in [("status", false, 1), ("cycle", true, 1), ("off", true, 0)] {
+        let fence = FENCE.replace("pcmk_", &format!("pcmk_reboot_action={action} pcmk_"));
+        let readiness = Cluster::with(|c| c.fence = fence).check();
+        let found = readiness.findings.iter().filter(|finding| finding.id == "fence-action@fence");
+        assert_eq!((readiness.ready, found.count()), (is_ready, findings), "{action}");
+    }
+    let early = Cluster::with(|c| c.resources = dummy("svc", "{meta_attributes requires=quorum}")).check();
+    assert!(early.findings.iter().any(|finding| finding.id == "no-fencing-wait@svc"), "{:?}", early.findings);
+}
+
+#[test]
 fn quorum_is_lost() {
     let last_vote = Cluster::with(|c| c.injections.nodes_down = vec!["n3".to_owned()]);
     last_vote.loses("n1", &["1 of 3 votes remain", "cluster start n3"]);
