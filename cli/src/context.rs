@@ -128,7 +128,7 @@ impl Context {
             answer.reports.iter_mut().for_each(reports::was_forced);
         }
         reports::tell(&answer.reports, self.options.has("--debug"));
-        if answer.done { Ok(answer.result) } else { Err(Failure::Told) }
+        if answer.done { Ok(answer.result) } else { Err(Failure::Reported) }
     }
 
     /// Knows no types, so that it is built once and not for each command.

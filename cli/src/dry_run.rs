@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
     context.hold()?;
     (verb.run)(context, words)?;
-    context.verify_held().map_err(|_| crate::failure::Failure::Told)?;
+    context.verify_held().map_err(|_| crate::failure::Failure::Reported)?;
     if context.options.value("--output-format") == Some("json") {
         // Its answer has all of it.
         return Ok(());

@@ -8,7 +8,7 @@ pub enum Failure {
     /// One sentence without `Error: ` in front.
     Message(String),
     /// The reports have said it all.
-    Told,
+    Reported,
     /// Not an error: an answer given as an exit code.
     Code(u8),
 }
@@ -32,7 +32,7 @@ impl Failure {
                 eprintln!("Error: {text}");
                 1
             }
-            Failure::Told => 1,
+            Failure::Reported => 1,
             Failure::Code(code) => code,
         }
     }

@@ -89,7 +89,7 @@ impl Context {
         if !self.has_changed() {
             return Ok(false);
         }
-        self.verify_held().map_err(|_| Failure::Told)?;
+        self.verify_held().map_err(|_| Failure::Reported)?;
         if self.options.has("--dry-run") {
             return Ok(true);
         }
@@ -108,7 +108,7 @@ impl Context {
             self.origin = Some(live);
             let answer = answer?;
             crate::output::reports::tell(&answer.reports, self.options.has("--debug"));
-            return if answer.done { Ok(true) } else { Err(Failure::Told) };
+            return if answer.done { Ok(true) } else { Err(Failure::Reported) };
         }
         match self.target()? {
             Target::File(file) => file.write(&after)?,

@@ -35,7 +35,7 @@ mod output;
 mod program;
 mod progress;
 #[cfg(test)]
-mod proofs;
+mod property_tests;
 mod settings;
 mod shell;
 mod target;

@@ -118,7 +118,7 @@ fn operate(context: &mut Context, name: &str, params: Value, conf: &mut Conf) ->
     let env = Env { known_hosts: known_hosts(), resolves: &resolves, uuid: uuid()? };
     let outcome = rhapsody_ops::conf::run(name, params, conf, &env);
     reports::tell(&outcome.reports, context.options.has("--debug"));
-    if outcome.done { Ok(outcome) } else { Err(Failure::Told) }
+    if outcome.done { Ok(outcome) } else { Err(Failure::Reported) }
 }
 
 /// Names that corosync.conf gives to the cluster and its nodes.

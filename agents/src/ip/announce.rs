@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_file_ends_nobody() {
+    fn stale_pid_file_kills_no_process() {
         let dir = std::env::temp_dir().join(format!("rhapsody-announce-{}", std::process::id()));
         fs::create_dir_all(&dir).unwrap();
         let path = dir.join("x");

@@ -49,7 +49,7 @@ fn diff(shell: &mut Shell, words: &[String]) -> Done {
             Ok(text) => files.push((node, text.into_bytes())),
             Err(problem) => {
                 say::error(problem);
-                done = Err(Failure::Told);
+                done = Err(Failure::Reported);
             }
         }
     }

@@ -6,7 +6,7 @@ use crate::settings::NAMES;
 use crate::shell::{Done, Shell};
 
 pub static LEVEL: Level =
-    Level { name: "options", about: "preferences of whoever types", commands: &COMMANDS, levels: &[] };
+    Level { name: "options", about: "user preferences", commands: &COMMANDS, levels: &[] };
 
 static COMMANDS: [Command; 15] = [
     command("show", (0, 1), "[<name>]", "preferences and their values", show).once(&["list"]),

@@ -79,7 +79,7 @@ fn at_once(
             }
             if let Some(problem) = problem {
                 say::error(format!("{}: {problem}", node.name));
-                done = Err(Failure::Told);
+                done = Err(Failure::Reported);
             }
         }
         done

@@ -17,7 +17,7 @@ pub enum Failure {
     Text(String),
     Syntax(Syntax),
     /// All has been said.
-    Told,
+    Reported,
 }
 
 pub type Done = Result<(), Failure>;
@@ -45,7 +45,7 @@ impl From<&str> for Failure {
 
 /// Failed, if a program that was run says so.
 pub fn code(code: u8) -> Done {
-    if code == 0 { Ok(()) } else { Err(Failure::Told) }
+    if code == 0 { Ok(()) } else { Err(Failure::Reported) }
 }
 
 pub struct Shell<'h> {
@@ -192,7 +192,7 @@ impl<'h> Shell<'h> {
             self.work = Some(Work::new(cib));
             configure::tell_strays(self);
         }
-        self.work.as_mut().ok_or(Failure::Told)
+        self.work.as_mut().ok_or(Failure::Reported)
     }
 
     /// With `-w`: until the cluster has done what was asked.
@@ -241,7 +241,7 @@ impl<'h> Shell<'h> {
 pub fn tell(done: Done) -> bool {
     match done {
         Ok(()) => false,
-        Err(Failure::Told) => true,
+        Err(Failure::Reported) => true,
         Err(Failure::Syntax(syntax)) => tell(Err(syntax.to_string().into())),
         Err(Failure::Text(text)) => {
             text.lines().for_each(say::error);

@@ -42,7 +42,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     }
     context
         .verify_held()
-        .map_err(|change| origins.get(change).map_or(Failure::Told, |line| refused(line)))?;
+        .map_err(|change| origins.get(change).map_or(Failure::Reported, |line| refused(line)))?;
     context.commit()?;
     Ok(())
 }

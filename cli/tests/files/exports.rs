@@ -6,7 +6,7 @@ use super::{Place, run, stderr, stdout};
 use rhapsody_xml::{Document, Element};
 use std::fs;
 
-const RICH: &str = include_str!("../../src/proofs/rich.xml");
+const RICH: &str = include_str!("../../src/property_tests/rich.xml");
 
 /// Values are made of one to three of these.
 #[rustfmt::skip]

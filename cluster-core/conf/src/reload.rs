@@ -32,7 +32,7 @@ impl Conf {
 
     /// Makes this file newer than one with that version. From then on its nodes are written, not found.
     pub fn succeed(&mut self, version: u64) {
-        self.remove("nodelist", crate::found::FOUND);
+        self.remove("nodelist", crate::discovery::FOUND);
         self.set("totem", "config_version", &(version + 1).to_string());
     }
 }

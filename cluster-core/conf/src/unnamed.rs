@@ -3,7 +3,7 @@
 //! Such nodes go by their host names, which only they know. They exchange them as nodes without a nodelist do
 //! (see [`Found`]), and the file in force lists those whose names are known.
 
-use crate::found::FOUND;
+use crate::discovery::FOUND;
 use crate::settings::node_id;
 use crate::{Callers, Conf, Found, Node, Search, Section, Transport, defaults};
 use std::net::Ipv4Addr;

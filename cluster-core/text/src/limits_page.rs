@@ -26,7 +26,7 @@ const LIMITS: &[(&str, Unit, &str)] = &[
     ("Cluster name", Count("characters"), "cluster-core/ops/src/cluster/setup.rs:NAME_LETTERS_MAX"),
     ("Booth ticket name", Count("characters"), "cluster-core/ops/src/booth/file.rs:TICKET_NAME_MAX"),
     ("Nodes in `cluster setup`", Count("nodes"), "pcsd/src/commands/setup.rs:NODES_MAX"),
-    ("Nodes discovered without a node list", Count("nodes"), "cluster-core/conf/src/found.rs:NODES_MAX"),
+    ("Nodes discovered without a node list", Count("nodes"), "cluster-core/conf/src/discovery.rs:NODES_MAX"),
     ("Known hosts", Count("hosts"), "cluster-core/host/src/known_hosts.rs:HOSTS_MAX"),
     ("Cluster authkey", Bytes, "cluster-core/daemon/src/node_process/authkey.rs:BYTES"),
     ("Archive for `config restore`", Bytes, "cli/src/commands/config/restore.rs:BYTES_MAX"),

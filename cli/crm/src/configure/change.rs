@@ -21,7 +21,7 @@ pub fn delete(shell: &mut Shell, words: &[String]) -> Done {
     for name in &missing {
         say::error(format!("object {name} does not exist{}", crate::work::meant(&shell.work()?.cib, name)));
     }
-    if missing.is_empty() { Ok(()) } else { Err(Failure::Told) }
+    if missing.is_empty() { Ok(()) } else { Err(Failure::Reported) }
 }
 
 const CANNOT_DELETE: fn(&str) -> String = |name| format!("resource {name} is running, can't delete it");
@@ -44,7 +44,7 @@ fn running(shell: &mut Shell, names: &[&str], force: bool, refusal: fn(&str) -> 
         say::error(format!("{}; stop it first, or use -F", refusal(name)));
         told = true;
     }
-    if told { Err(Failure::Told) } else { Ok(()) }
+    if told { Err(Failure::Reported) } else { Ok(()) }
 }
 
 pub fn rename(shell: &mut Shell, words: &[String]) -> Done {
@@ -223,7 +223,7 @@ pub fn default_timeouts(shell: &mut Shell, words: &[String]) -> Done {
         }
         shell.work()?;
         let agents = shell.host.agents();
-        let Some(work) = &mut shell.work else { return Err(Failure::Told) };
+        let Some(work) = &mut shell.work else { return Err(Failure::Reported) };
         let Some((agent, found)) = metadata(&work.cib, agents, object.element) else { continue };
         let known = found.map_err(|reason| format!("{agent}: {reason}"))?;
         let cib = &mut work.cib;
@@ -257,7 +257,7 @@ pub fn validate(shell: &mut Shell, words: &[String]) -> Done {
     };
     shell.work()?;
     let agents = shell.host.agents();
-    let Some(work) = &shell.work else { return Err(Failure::Told) };
+    let Some(work) = &shell.work else { return Err(Failure::Reported) };
     let Some((agent, _)) = metadata(&work.cib, agents, object.element) else { return Ok(()) };
     let lists = work.cib.children_named(object.element, "instance_attributes");
     let pairs = lists.flat_map(|list| work.cib.children_named(list, "nvpair").collect::<Vec<_>>());

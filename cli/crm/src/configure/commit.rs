@@ -33,12 +33,12 @@ pub fn leave(shell: &mut Shell) -> Done {
 
 fn push(shell: &mut Shell, force: bool) -> Done {
     shell.work()?;
-    let Some(work) = &shell.work else { return Err(Failure::Told) };
+    let Some(work) = &shell.work else { return Err(Failure::Reported) };
     let findings = check(work, shell.host.agents(), false);
     if !findings.tell() {
         let go_on = force || (shell.interactive && shell.confirm("Do you still want to commit?"));
         if !go_on {
-            return Err(Failure::Told);
+            return Err(Failure::Reported);
         }
         say::info("commit forced");
     }
@@ -58,7 +58,7 @@ fn push(shell: &mut Shell, force: bool) -> Done {
     work.onto(&shell.host.read()?)?;
     crate::node::must_be_down(shell, &gone.nodes)?;
     stop(shell, &gone.resources)?;
-    let Some(work) = &shell.work else { return Err(Failure::Told) };
+    let Some(work) = &shell.work else { return Err(Failure::Reported) };
     shell.host.write(&|now| work.onto(now))?;
     // From here on changes are made to what the cluster has.
     let now = shell.host.read()?;
@@ -110,11 +110,11 @@ pub fn refresh(shell: &mut Shell, _: &[String]) -> Done {
 
 pub fn verify(shell: &mut Shell, _: &[String]) -> Done {
     shell.work()?;
-    let Some(work) = &shell.work else { return Err(Failure::Told) };
+    let Some(work) = &shell.work else { return Err(Failure::Reported) };
     let sound = check(work, shell.host.agents(), true).tell();
     let problems = refused(&work.cib);
     problems.iter().for_each(say::error);
-    if sound && problems.is_empty() { Ok(()) } else { Err(Failure::Told) }
+    if sound && problems.is_empty() { Ok(()) } else { Err(Failure::Reported) }
 }
 
 /// The same without going to `configure`.

@@ -132,7 +132,7 @@ pub fn edit(shell: &mut Shell, words: &[String]) -> Done {
             Err(Failure::Text(problem)) if shell.interactive => {
                 crate::say::error(problem);
                 if !shell.confirm("Do you want to edit again?") {
-                    return Err(Failure::Told);
+                    return Err(Failure::Reported);
                 }
             }
             done => return done,

@@ -107,7 +107,7 @@ pub fn graph(shell: &mut Shell, words: &[String]) -> Done {
             let mut program = Command::new("dot");
             match program.arg(format!("-T{format}")).arg("-o").arg(file).arg(drawn.path()).status() {
                 Ok(done) if done.success() => Ok(()),
-                Ok(_) => Err(Failure::Told),
+                Ok(_) => Err(Failure::Reported),
                 Err(error) => {
                     Err(format!("dot cannot be run: {error}; it is in the package graphviz").into())
                 }

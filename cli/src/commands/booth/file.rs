@@ -138,7 +138,7 @@ fn with_reports<T>(
     let mut gathered = Reports::default();
     let result = run(&mut gathered);
     reports::tell(gathered.list(), context.options.has("--debug"));
-    result.map_err(|Stop| Failure::Told)
+    result.map_err(|Stop| Failure::Reported)
 }
 
 /// Reads, changes and replaces the configuration.

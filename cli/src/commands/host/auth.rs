@@ -75,7 +75,7 @@ pub fn as_user(hosts: &Hosts, username: &str, password: &str, force: bool) -> Do
         }
     }
     known_hosts::save(known).map_err(told)?;
-    if failed { Err(Failure::Told) } else { Ok(()) }
+    if failed { Err(Failure::Reported) } else { Ok(()) }
 }
 
 fn parse(words: &[String]) -> Result<Hosts, Failure> {

@@ -77,7 +77,7 @@ fn change(context: &mut Context, request: &Request, utilization: bool) -> Done {
     match (answer.done, absent) {
         (true, _) => Ok(()),
         (false, true) => Err(Failure::Code(2)),
-        (false, false) => Err(Failure::Told),
+        (false, false) => Err(Failure::Reported),
     }
 }
 

@@ -72,7 +72,7 @@ fn disable_safely(context: &mut Context, words: &[String]) -> Done {
                     let line = reports::line(report);
                     eprintln!("{}", line.lines().next().unwrap_or_default());
                 }
-                Err(Failure::Told)
+                Err(Failure::Reported)
             }
         };
     }

@@ -20,7 +20,7 @@ pub fn run(words: &[String]) -> Outcome {
         Wish::Status(asked) => asked,
     };
     if !asked.once && !asked.simple {
-        return match watch::go_behind(&asked, words) {
+        return match watch::daemonize(&asked, words) {
             Some(outcome) => outcome,
             None => watch::run(*asked, words),
         };

@@ -2,7 +2,7 @@
 //! members have agreed on it.
 
 use super::setup::{self, Setup};
-use super::{Shell, authkey, found};
+use super::{Shell, authkey, discovery};
 use crate::links::{Addresses, Secret};
 use crate::log;
 use crate::node_process::socket::ClientId;
@@ -92,7 +92,7 @@ impl Shell {
             Err(error) => return log::error(format!("the new corosync.conf is not understood: {error:#}")),
         };
         if let Some(searching) = &self.searching {
-            searching.in_force(found::listed(&corosync.text));
+            searching.in_force(discovery::listed(&corosync.text));
         }
         let addresses = self.addresses_of(&next);
         self.setup = next;
@@ -115,8 +115,8 @@ impl Shell {
 
     /// On the disk, unless a file that is as new is there already.
     fn keep(&self, corosync: &CorosyncConf) -> anyhow::Result<()> {
-        if let Some(found) = found::listed(&corosync.text) {
-            return found::keep(&self.paths, &found);
+        if let Some(found) = discovery::listed(&corosync.text) {
+            return discovery::keep(&self.paths, &found);
         }
         let path = self.paths.corosync_conf();
         let there = rhapsody_host::text_file::read_settings(&path).unwrap_or_default();

@@ -1,7 +1,7 @@
 //! What a node process needs to know before it starts: corosync.conf, authkey, which node it is.
 
 use super::feeder_link::FeederLink;
-use super::{authkey, found};
+use super::{authkey, discovery};
 use crate::links::place::Place;
 use crate::links::{Addresses, Routing, interfaces};
 use crate::log;
@@ -81,12 +81,12 @@ impl Setup {
         let conf = Conf::parse(&text).map_err(anyhow::Error::new);
         let setup = conf.and_then(|conf| {
             refuse_unsafe(&conf, in_force)?;
-            let setup = if !found::is_needed(paths, &conf) {
+            let setup = if !discovery::is_needed(paths, &conf) {
                 let mut setup = parse(&text)?;
                 (setup.id, setup.name) = setup.find_self(wanted)?;
                 setup
             } else {
-                found::stand(paths, &conf, wanted)?
+                discovery::stand(paths, &conf, wanted)?
             };
             let mut problems = conf.check();
             for ignored in conf.ignored() {
@@ -206,7 +206,7 @@ impl Setup {
             nodes: self.nodes.clone(),
             token_ms: self.token_ms,
             quorum: self.quorum.clone(),
-            found: found::listed(&self.text).is_some(),
+            found: discovery::listed(&self.text).is_some(),
             text: self.text.clone(),
         }
     }

@@ -11,7 +11,7 @@ use super::requests::Requests;
 use super::setup::Setup;
 use super::snapshots::Snapshots;
 use super::workers::Workers;
-use super::{Happened, OPERATION_STEP, OWN, Options, Shell, found, sbd, socket};
+use super::{Happened, OPERATION_STEP, OWN, Options, Shell, discovery, sbd, socket};
 use crate::agent::Places;
 use crate::alerts::Alerts;
 use crate::links::{Links, Secret, Sessions};
@@ -57,7 +57,7 @@ impl Shell {
         let (to_loop, happened) = sync_channel(HAPPENED_MAX);
         let (mut executor, greeting) =
             ExecutorLink::connect(&paths.executor_socket(), &options.args, to_loop.clone())?;
-        let searching = found::search(paths, &mut setup, &to_loop)?;
+        let searching = discovery::search(paths, &mut setup, &to_loop)?;
         let (store, found) = Store::open(&paths.cib())?;
         let fence_history = fence_history::load(paths, &setup.name, found.document.as_ref())?;
         let added = paths.added().exists();

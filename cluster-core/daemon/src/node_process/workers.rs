@@ -4,8 +4,8 @@
 use super::Happened;
 use crate::log;
 use crate::store::cib::Store;
+use crate::store::event_log::EventLog;
 use crate::store::journal::Writer;
-use crate::store::told::Told;
 use crate::store::transitions::Inputs;
 use rhapsody_host::{Paths, files};
 use rhapsody_node::{Basis, Cib, Document, Picture, Runner};
@@ -61,9 +61,9 @@ impl Workers {
         let answers = to_loop.clone();
         spawn("scheduler", SCHEDULER_STACK_BYTES, move || run_schedules(&keep, &waiting, &answers))?;
         let (journal, waiting) = sync_channel(LINES_MAX);
-        let (writer, told) = (Writer::open(&paths.journal()), Told::open(paths, node));
+        let (writer, event_log) = (Writer::open(&paths.journal()), EventLog::open(paths, node));
         let paths = paths.clone();
-        spawn("journal", STACK_BYTES, move || write_lines(&paths, writer, told, &waiting))?;
+        spawn("journal", STACK_BYTES, move || write_lines(&paths, writer, event_log, &waiting))?;
         Ok(Workers { persist, schedule, journal })
     }
 
@@ -169,11 +169,11 @@ fn plan(cib: &Cib, now: i64) -> Transition {
     rhapsody_scheduler::schedule(cib, &options).transition
 }
 
-fn write_lines(paths: &Paths, mut writer: Writer, mut told: Told, waiting: &Receiver<Arc<Event>>) {
+fn write_lines(paths: &Paths, mut writer: Writer, mut event_log: EventLog, waiting: &Receiver<Arc<Event>>) {
     let mut failed = false;
     while let Ok(event) = waiting.recv() {
         let result = writer.write(&event);
-        told.tell(&event);
+        event_log.write(&event);
         match event.data() {
             EventData::FenceHistoryCleaned { node } => {
                 crate::store::fence_history::clean(paths, node.as_deref())

@@ -1,13 +1,13 @@
 //! `crm_mon` without `-1`: the state is shown again with each change. At a terminal keys choose what
 //! is shown; in the background it goes to a file, or to a program that hears of operations.
 
-mod behind;
+mod daemonize;
 mod keys;
 mod news;
 mod operations;
 mod screen;
 
-pub use behind::go_behind;
+pub use daemonize::daemonize;
 
 use super::options::{Asked, Form};
 use super::{read, render, status, write};

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 const BEHIND: &str = "RHAPSODY_CRM_MON_BEHIND";
 
 /// `None` in the one that goes on working.
-pub fn go_behind(asked: &Asked, words: &[String]) -> Option<Outcome> {
+pub fn daemonize(asked: &Asked, words: &[String]) -> Option<Outcome> {
     if !asked.daemon {
         return None;
     }

@@ -1,4 +1,4 @@
-//! The story of this cluster for people (`rhapsody_story`): in the system's journal, with fields for
+//! The event log for people (`rhapsody_story`): in the system's journal, with fields for
 //! machines, and in the `logfile` of corosync.conf, as its `logging` section says.
 
 use super::log_file::LogFile;
@@ -19,7 +19,7 @@ const NAME: &str = "rhapsody-core";
 /// At this size a log is moved aside; one older file is kept.
 const BYTES_MAX: u64 = 16 << 20;
 
-pub struct Told {
+pub struct EventLog {
     paths: Paths,
     node: String,
     story: Story,
@@ -28,13 +28,14 @@ pub struct Told {
     file: Option<LogFile>,
 }
 
-impl Told {
-    pub fn open(paths: &Paths, node: &str) -> Told {
+impl EventLog {
+    pub fn open(paths: &Paths, node: &str) -> EventLog {
         let (paths, node) = (paths.clone(), node.to_owned());
         let logging = Conf::new().settings().logging;
-        let mut told = Told { paths, node, story: Story::default(), logging, syslog: None, file: None };
-        told.read_settings();
-        told
+        let mut event_log =
+            EventLog { paths, node, story: Story::default(), logging, syslog: None, file: None };
+        event_log.read_settings();
+        event_log
     }
 
     /// Whoever needs more of a file that cannot be read complains about it.
@@ -50,7 +51,7 @@ impl Told {
         }
     }
 
-    pub fn tell(&mut self, event: &Event) {
+    pub fn write(&mut self, event: &Event) {
         if matches!(event.data(), EventData::CorosyncConf { .. }) {
             self.read_settings();
         }
@@ -117,17 +118,17 @@ mod tests {
 
     #[test]
     fn the_logfile_is_the_one_of_corosync_conf() {
-        let root = std::env::temp_dir().join(format!("rhapsody-told-{}", std::process::id()));
+        let root = std::env::temp_dir().join(format!("rhapsody-event-log-{}", std::process::id()));
         let paths = Paths::below(&root);
         let conf = paths.corosync_conf();
         fs::create_dir_all(conf.parent().unwrap()).unwrap();
         let logging = |file: &str| format!("logging {{\n  to_logfile: yes\n  logfile: {file}\n}}\n");
         fs::write(&conf, logging("/var/log/cluster/corosync.log")).unwrap();
-        let mut told = Told::open(&paths, "n1");
-        told.tell(&event("peer_suspected", json!({"node": "n2"})));
+        let mut event_log = EventLog::open(&paths, "n1");
+        event_log.write(&event("peer_suspected", json!({"node": "n2"})));
         fs::write(&conf, logging("/var/log/other.log")).unwrap();
-        told.tell(&event("corosync_conf", Value::Null));
-        told.tell(&event("peer_suspected", json!({"node": "n3"})));
+        event_log.write(&event("corosync_conf", Value::Null));
+        event_log.write(&event("peer_suspected", json!({"node": "n3"})));
         let read = |file: &str| fs::read_to_string(paths.at(file)).unwrap();
         assert!(read("/var/log/cluster/corosync.log").ends_with(" n1 warning: Node n2 does not answer.\n"));
         assert!(read("/var/log/other.log").ends_with(" n1 warning: Node n3 does not answer.\n"));
@@ -144,12 +145,12 @@ mod tests {
                 "to_logfile: yes\nlogfile: /a.log\nlogfile_priority: {priority}\nsyslog_facility: local4"
             );
             fs::write(paths.corosync_conf(), format!("logging {{\n{options}\n}}\n")).unwrap();
-            let mut told = Told::open(&paths, "n1");
-            told.tell(&event("peer_suspected", json!({"node": "n2"})));
+            let mut event_log = EventLog::open(&paths, "n1");
+            event_log.write(&event("peer_suspected", json!({"node": "n2"})));
             let log = fs::read_to_string(paths.at("/a.log")).unwrap_or_default();
             assert_eq!(log.contains("n2"), is_logged, "{priority}");
             let line = Line { priority: rhapsody_story::Priority::Error, text: "x".into() };
-            assert!(plain(&line, told.logging.syslog_facility).starts_with(b"<163>"));
+            assert!(plain(&line, event_log.logging.syslog_facility).starts_with(b"<163>"));
         }
         fs::remove_dir_all(root).unwrap();
     }

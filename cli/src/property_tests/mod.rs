@@ -48,7 +48,7 @@ impl Runner {
         if !is_valid {
             *self = Runner::new(before);
         }
-        let done = done.and(if is_valid { Ok(()) } else { Err(Failure::Told) });
+        let done = done.and(if is_valid { Ok(()) } else { Err(Failure::Reported) });
         match done {
             Ok(()) => Ok(printed),
             Err(failure) => {
