@@ -25,7 +25,7 @@ pub struct App {
     pub tokens: Tokens,
     pub api_tokens: ApiTokens,
     pub secrets: crate::secrets::Secrets,
-    pub v1: crate::v1::State,
+    pub v1: crate::http::v1::State,
     pub logins: Logins,
     pub known_hosts: KnownHosts,
     pub peers: Peers,

@@ -9,7 +9,10 @@ use futures_util::StreamExt;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 pub fn is_one(response: &Response<Body>) -> bool {
-    response.headers().get(header::CONTENT_TYPE).is_some_and(|value| value == crate::v1::events::CONTENT_TYPE)
+    response
+        .headers()
+        .get(header::CONTENT_TYPE)
+        .is_some_and(|value| value == crate::http::v1::events::CONTENT_TYPE)
 }
 
 /// Returns when the body ends or the client disconnects.

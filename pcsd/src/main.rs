@@ -11,7 +11,6 @@ mod booth;
 mod cluster_files;
 mod commands;
 mod connection_limits;
-mod console;
 mod corosync;
 mod daemons;
 mod event_filter;
@@ -32,8 +31,6 @@ mod permissions;
 mod renewal;
 mod report;
 mod request_cost;
-mod router;
-mod routes;
 mod secrets;
 mod serve;
 mod settings;
@@ -43,7 +40,6 @@ mod tasks;
 #[cfg(test)]
 mod testing;
 mod tls;
-mod v1;
 
 use anyhow::Context;
 use std::process::ExitCode;

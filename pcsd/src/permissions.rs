@@ -1,6 +1,6 @@
 //! Who may do what: the permission list of `pcs_settings.conf`, and the names of the levels.
 //!
-//! Which route or command needs which level stands in the tables (`routes::ROUTES`, and those of
+//! Which route or command needs which level stands in the tables (`pcs::ROUTES`, and those of
 //! `rhapsody_rest` and `rhapsody_ops`), nowhere else.
 
 use crate::auth;

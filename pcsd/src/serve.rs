@@ -6,10 +6,10 @@ use crate::app::App;
 use crate::auth::{User, accounts};
 use crate::connection_limits::{Slot, Slots};
 use crate::event_stream;
+use crate::http::pcs::{self, Route};
+use crate::http::v1::problem::Problem;
 use crate::http::{Call, Reply};
 use crate::permissions::Access;
-use crate::routes::{self, Route};
-use crate::v1::problem::Problem;
 use anyhow::{Context, anyhow, bail};
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Request, Response, StatusCode, header};
@@ -87,7 +87,7 @@ fn raise_descriptor_limit(app: &App) {
         .settings
         .limits
         .connections
-        .saturating_add(crate::v1::events::LISTENERS_MAX + FOR_FILES_AND_PEERS);
+        .saturating_add(crate::http::v1::events::LISTENERS_MAX + FOR_FILES_AND_PEERS);
     let current =
         limit.current.map(|current| current.max(needed as u64).min(limit.maximum.unwrap_or(u64::MAX)));
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, ..limit }) {
@@ -262,7 +262,7 @@ where
             let is_get = request.method() == axum::http::Method::GET;
             let is_of_pcs =
                 ["/api/", "/remote/"].iter().any(|prefix| request.uri().path().starts_with(prefix));
-            let response = match is_of_pcs || routes::find(request.uri().path()).is_some() {
+            let response = match is_of_pcs || pcs::find(request.uri().path()).is_some() {
                 true => respond(app, peer, request, &cut).await,
                 false => respond_by_router(app, peer, request).await,
             };
@@ -307,7 +307,7 @@ async fn respond_by_router(
     mut request: Request<hyper::body::Incoming>,
 ) -> Response<Body> {
     request.extensions_mut().insert(peer);
-    match AssertUnwindSafe(crate::router::get(&app).oneshot(request)).catch_unwind().await {
+    match AssertUnwindSafe(crate::http::router::get(&app).oneshot(request)).catch_unwind().await {
         Ok(Ok(response)) => response,
         _ => Problem::from(rhapsody_api::messages::internal_error()).into_response(),
     }
@@ -359,7 +359,7 @@ async fn admit(
             Reply::new(status, crate::http::HTML, text.to_owned())
         }
     };
-    let Some(route) = routes::find(path) else {
+    let Some(route) = pcs::find(path) else {
         return Err(error(404, &format!("There is no '{path}' here")));
     };
     if !route.methods.allow(&head.method) {

@@ -50,7 +50,7 @@ pub async fn run(app: Arc<App>) {
         if let Some(readiness) = readiness.filter(|readiness| readiness.ready != was_ready) {
             was_ready = readiness.ready;
             tracing::info!("cluster check: {}", text::verdict(&readiness));
-            crate::v1::readiness::announce(&app, &readiness).await;
+            crate::http::v1::readiness::announce(&app, &readiness).await;
         }
         tokio::time::sleep((began.elapsed() * REST_FACTOR).min(PROBE_INTERVAL)).await;
     }

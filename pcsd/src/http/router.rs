@@ -1,7 +1,7 @@
-//! The router for all paths other than pcs's, which are in [`crate::routes`].
+//! The router for all paths other than pcs's, which are in [`crate::http::pcs`].
 
+use super::{console, v1};
 use crate::app::App;
-use crate::{console, v1};
 use axum::Router;
 use std::sync::{Arc, OnceLock};
 

@@ -3,7 +3,7 @@
 use super::ClusterEvent;
 use super::log::Log;
 use crate::app::App;
-use crate::v1::lock;
+use crate::http::v1::lock;
 use rhapsody_api::core::Event;
 use rhapsody_engine::Subscription;
 use rhapsody_story::failover::{Failover, Tracker};
