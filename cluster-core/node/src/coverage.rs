@@ -109,6 +109,7 @@ pub enum Cover {
     CrossedRequestResent,
     LostChangeRetried,
     AdoptedChangeRetried,
+    OvertakenChangeResent,
     UntrustedLinkNotCounted,
     HeartbeatGapSmoothed,
     FirstHeartbeatIsUnagreed,

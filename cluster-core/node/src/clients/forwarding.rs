@@ -27,6 +27,18 @@ pub(super) struct Pending {
     doubt: Option<CoreError>,
     /// The configuration that a DC has prepared for it, if this node has seen one.
     made: Option<Stamp>,
+    /// Another request's configuration, prepared in the view `sent_in`. Once that is in force, this request's base is gone.
+    overtaken_by: Option<Stamp>,
+}
+
+impl Pending {
+    /// A DC prepares one change at a time, and this node sees them in order.
+    fn note_prepared(&mut self, stamp: &Stamp) {
+        if matches!(&self.request, Request::Apply { base, .. } if stamp.version() > (base.admin_epoch, base.epoch))
+        {
+            self.overtaken_by = Some(stamp.clone());
+        }
+    }
 }
 
 impl Clients {
@@ -45,7 +57,15 @@ impl Clients {
         };
         let deadline = cx.now.mono_ms + TIMEOUT_MS + longer;
         let sent_in = ViewId::default();
-        let pending = Pending { request, deadline, sent_to: None, sent_in, doubt: None, made: None };
+        let pending = Pending {
+            request,
+            deadline,
+            sent_to: None,
+            sent_in,
+            doubt: None,
+            made: None,
+            overtaken_by: None,
+        };
         self.pending.insert(id, pending);
         self.send_to_dc(cx, id);
     }
@@ -60,6 +80,8 @@ impl Clients {
         let Some(pending) = self.pending.get_mut(&id) else { return };
         pending.sent_to = Some((dc, incarnation.unwrap_or_default()));
         pending.sent_in = view;
+        pending.overtaken_by = None;
+        pending.note_prepared(&cx.replica.newest().stamp);
         let (request, made) = (pending.request.clone(), pending.made.clone());
         if dc == me {
             cx.emit(Effect::Request(Origin { node: me, request: id }, request, made));
@@ -74,6 +96,8 @@ impl Clients {
         if let Some(pending) = mine.and_then(|origin| self.pending.get_mut(&origin.request)) {
             pending.made = Some(stamp.clone());
         }
+        let in_view = self.pending.values_mut().filter(|pending| cx.view_id() == Some(pending.sent_in));
+        in_view.for_each(|pending| pending.note_prepared(stamp));
     }
 
     /// The request crossed a view change, and goes to the DC of the next view.
@@ -102,7 +126,12 @@ impl Clients {
                 continue;
             }
             // A change that the DC has not prepared is on no node.
-            let only_waited = pending.made.is_none() && pending.sent_to.is_some_and(|(to, _)| to == me);
+            let lineage = &cx.replica.committed().lineage;
+            let is_overtaken = cx.quorate()
+                && pending.overtaken_by.as_ref().is_some_and(|stamp| lineage.has_gone_on_from(stamp));
+            let only_waited =
+                pending.made.is_none() && (is_overtaken || pending.sent_to.is_some_and(|(to, _)| to == me));
+            cover!(OvertakenChangeResent, only_waited && is_overtaken);
             let repeatable = match &pending.request {
                 Request::Apply { patch, .. } => patch.is_empty() || only_waited,
                 Request::Fence { .. } | Request::ConfirmFenced { .. } => false,

@@ -16,7 +16,7 @@ fn noticed(bug: Bug, what: &str, known: u64) -> Option<(u64, String)> {
     if let Some(violation) = violation(run(known, plan(known), false)) {
         return Some((known, violation));
     }
-    each(1000, plan, |seed, report| {
+    each(1..=1000, plan, |seed, report| {
         let mut found = found.lock().unwrap();
         if let (Some(violation), true) = (violation(report), found.as_ref().is_none_or(|f| seed < f.0)) {
             *found = Some((seed, violation));

@@ -1,7 +1,7 @@
 //! Thousands of runs, and the proof that they would notice deliberate bugs.
 //!
 //! The bugs are only in a debug build.
-//! `RHAPSODY_SEEDS=n` runs more of them, `RHAPSODY_SEED=n` replays one with its log.
+//! `RHAPSODY_SEEDS=n` runs more of them, from `RHAPSODY_FIRST_SEED` on; `RHAPSODY_SEED=n` replays one with its log.
 
 #[cfg(debug_assertions)]
 mod bugs;
@@ -18,24 +18,24 @@ fn from_env(name: &str) -> Option<u64> {
     std::env::var(name).ok().and_then(|text| text.parse().ok())
 }
 
-/// Runs seeds 1 to `count` on all cores until `enough` says stop.
+/// Runs the seeds on all cores until `seen` returns false.
 fn each(
-    count: u64,
+    seeds: std::ops::RangeInclusive<u64>,
     plan: impl Fn(u64) -> Plan + Sync,
     seen: impl Fn(u64, rhapsody_sim::Report) -> bool + Sync,
 ) {
-    let next = AtomicU64::new(1);
+    let (next, last) = (AtomicU64::new(*seeds.start()), *seeds.end());
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
         for _ in 0..cores {
             scope.spawn(|| {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed > count {
+                    if seed > last {
                         return;
                     }
                     if !seen(seed, run(seed, plan(seed), false)) {
-                        next.store(count + 1, Ordering::Relaxed);
+                        next.store(last + 1, Ordering::Relaxed);
                     }
                 }
             });
@@ -55,7 +55,8 @@ fn random_runs_keep_the_invariants() {
     }
     let count = from_env("RHAPSODY_SEEDS").unwrap_or(3000);
     let all = Mutex::new((Tally::default(), Vec::new(), 0, 0));
-    each(count, Plan::new, |seed, report| {
+    let first = from_env("RHAPSODY_FIRST_SEED").unwrap_or(1);
+    each(first..=first + count - 1, Plan::new, |seed, report| {
         let mut all = all.lock().unwrap();
         all.0.add(&report.tally);
         all.2 += report.acknowledged;

@@ -95,6 +95,21 @@ fn a_change_waits_for_stalled_disks() {
 }
 
 #[test]
+fn a_change_behind_another_is_stale_and_not_uncertain_when_the_dcs_disk_stalls() {
+    let mut plan = healthy(3);
+    stall_disks(&mut plan, 6000, 1, 5000);
+    change(&mut plan, 7000, 2, 10);
+    plan.act(7700, "a second change", |world| _ = world.change(2, |_| {}));
+    let report = reaches(Cover::OvertakenChangeResent, plan);
+    assert_eq!(
+        (seen(&report, "Stale").len(), seen(&report, "Uncertain").len()),
+        (1, 0),
+        "{}",
+        log_tail(&report)
+    );
+}
+
+#[test]
 fn a_fence_race_has_one_winner_with_consensus_and_beside_an_older_node() {
     for seed in 1..=60 {
         let mut plan =
