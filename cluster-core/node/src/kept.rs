@@ -63,6 +63,17 @@ mod tests {
     }
 
     #[test]
+    fn watchdog_records_of_c8ab2d3_are_read() {
+        let meta: Meta =
+            super::read(include_bytes!("../../../tests/fixtures/c8ab2d3/cib-meta.json")).unwrap();
+        let armed = meta.persistent.watchdogs.values().filter_map(|record| record.armed.as_ref());
+        assert_eq!(
+            armed.map(|it| (it.slot.as_str(), it.timeout_s)).collect::<Vec<_>>(),
+            [("n1", 20), ("n2", 20)]
+        );
+    }
+
+    #[test]
     fn state_of_earlier_versions_is_restored() {
         for entry in std::fs::read_dir(file("x").parent().unwrap()).unwrap() {
             let path = entry.unwrap().path();

@@ -1,5 +1,7 @@
 //! pcsd starts on the files that earlier releases wrote (`tests/fixtures`), and refuses those of later ones.
 
+mod openapi;
+
 use crate::common::*;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::{Value, json};
@@ -74,6 +76,24 @@ async fn files_of_every_release_are_opened() {
         set_password(&pcsd.root, "joe", "another");
         pcsd.start_again();
         assert_eq!(pcsd.get(&token("joe"), "/remote/check_auth").await.0, 401);
+    }
+}
+
+#[tokio::test]
+async fn api_tokens_of_c8ab2d3_stay_valid_or_revoked() {
+    let fixture = fixture(1).with_file_name("c8ab2d3");
+    let (root, port) = install("api-tokens", 1);
+    let mut tokens = read_json(fixture.join("var/lib/rhapsody/api-tokens.json"));
+    // They would expire as the fixture ages.
+    for record in tokens["records"].as_array_mut().unwrap() {
+        record["token"]["expires_at"] = json!(rhapsody_host::unix_seconds() + 3600);
+    }
+    fs::write(root.join("var/lib/rhapsody/api-tokens.json"), tokens.to_string()).unwrap();
+    let pcsd = Pcsd::run(root, port);
+    for (name, status) in [("valid", 200), ("revoked", 401)] {
+        let token = fs::read_to_string(fixture.join(format!("{name}.token"))).unwrap();
+        let response = client().get(pcsd.url("/v1/tokens")).bearer_auth(token.trim()).send().await.unwrap();
+        assert_eq!(response.status(), status, "{name}");
     }
 }
 

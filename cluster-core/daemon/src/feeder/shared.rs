@@ -93,3 +93,14 @@ fn a_partly_written_record_is_not_read() {
     assert_eq!(record.read(), None);
     std::fs::remove_dir_all(root).unwrap();
 }
+
+#[test]
+fn the_records_of_c8ab2d3_are_read() {
+    let paths = Paths::below(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/c8ab2d3"));
+    let file = |name| File::open(paths.watchdog(name)).unwrap();
+    let grant = Record::<Grant>(file("lease"), PhantomData).read().unwrap();
+    let state = Record::<State>(file("state"), PhantomData).read().unwrap();
+    assert!(grant.lease.quorate_until > 0 && !grant.lease.idle);
+    assert_eq!((state.serves, state.version), (Some(grant.by), 0));
+    assert_eq!(state.armed.unwrap().1, Announcement { timeout_s: 20, disks: 0, slot: "n1".to_owned() });
+}

@@ -121,6 +121,26 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_memory_of_c8ab2d3_is_read() {
+        let fixture = "/../../tests/fixtures/c8ab2d3/var/lib/rhapsody-witness/clusters";
+        let directory = std::env::temp_dir().join(format!("rhapsody-witness-fixture-{}", std::process::id()));
+        let source = format!("{}{fixture}", env!("CARGO_MANIFEST_DIR"));
+        assert!(
+            std::process::Command::new("cp")
+                .arg("-r")
+                .arg(source)
+                .arg(&directory)
+                .status()
+                .unwrap()
+                .success()
+        );
+        let [(cluster, memory)] = &load(&directory).unwrap()[..] else { panic!("one cluster") };
+        assert_eq!(cluster, &ClusterId { name: "kept".to_owned(), authenticated: true });
+        assert_eq!((&memory.holders, memory.views, memory.revision.version), (&[1].into(), 18, (0, 4)));
+        std::fs::remove_dir_all(directory).unwrap();
+    }
+
+    #[test]
     fn any_name_is_stored_in_the_directory_and_damage_is_reported() {
         let directory = std::env::temp_dir().join(format!("rhapsody-witness-storage-{}", std::process::id()));
         let cluster = ClusterId { name: "../a b".to_owned(), authenticated: true };
