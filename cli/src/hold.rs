@@ -27,8 +27,9 @@ impl Context {
             return Ok(());
         }
         let text = self.run(rest::CLUSTER_CIB, &CibOf::default())?;
-        let copy = Target::File(Box::new(FileTarget::copy_of_live(&text)?));
-        if let Some(Target::Live(live)) = self.target.replace(copy) {
+        let copy = FileTarget::copy_of_live(&text)?;
+        crate::output::reports::warn_if_stale(copy.cib());
+        if let Some(Target::Live(live)) = self.target.replace(Target::File(Box::new(copy))) {
             self.origin = Some(live);
         }
         Ok(())
@@ -115,6 +116,17 @@ impl Context {
             Target::Live(_) => return Err(Failure::message("there is no copy to write")),
         }
         Ok(true)
+    }
+
+    /// With `--wait`, fails if a failure keeps any resource of the cluster from running.
+    pub(crate) fn await_all_resources(&mut self) -> Result<(), Failure> {
+        if self.origin.is_none() || self.options.has("--dry-run") {
+            return Ok(());
+        }
+        let wait_value = self.wait()?;
+        let Some(live) = self.origin.as_mut().filter(|_| wait_value != Wait::No) else { return Ok(()) };
+        let answer = live.ask(rest::CONFIG_WAIT, &rest::wait::Idle { wait_value })?;
+        self.told(answer).map(drop)
     }
 
     /// Stops the removed resources first, as `resource delete` does, but only if the push would be accepted.

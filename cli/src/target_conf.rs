@@ -32,7 +32,7 @@ fn run_named(context: &mut Context, name: &str, params: Value) -> Result<Value, 
         return on_cluster(context, name, params);
     };
     let conf = read(&path)?;
-    on_file(context, name, params, &path, conf)
+    on_file(context, name, params, &path, conf, |_| {})
 }
 
 /// Questions are answered from the cluster's file as it is, and so is what a change would do; the
@@ -88,7 +88,8 @@ pub fn run_new<R: Serialize>(
     request: &R,
     path: &str,
 ) -> Result<(), Failure> {
-    on_file(context, call.name, call.params(request), path, Conf::new()).map(drop)
+    let adapt = |conf: &mut Conf| conf.set("logging", "logfile", &Paths::from_env().corosync_logfile());
+    on_file(context, call.name, call.params(request), path, Conf::new(), adapt).map(drop)
 }
 
 /// Only tells what there is to tell about a new file.
@@ -102,8 +103,10 @@ fn on_file(
     params: Value,
     path: &str,
     mut conf: Conf,
+    finish: fn(&mut Conf),
 ) -> Result<Value, Failure> {
     let outcome = operate(context, name, params, &mut conf)?;
+    finish(&mut conf);
     if context.options.has("--dry-run") {
         show_change(context, &text_file::read_settings(path).unwrap_or_default(), &outcome, &conf);
     } else if outcome.changed {

@@ -67,6 +67,7 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     }
     if write {
         context.commit()?;
+        context.await_all_resources()?;
     }
     if format == "json" {
         let moves: Vec<&str> = moves.iter().map(|line| line.trim_start_matches([' ', '*'])).collect();

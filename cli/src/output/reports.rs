@@ -2,13 +2,27 @@
 
 use rhapsody_api::report::Level;
 use rhapsody_api::{Report, messages};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Prints what a command told; debug reports only when asked for.
 pub fn tell(reports: &[Report], debug: bool) {
     for report in reports {
-        if report.severity.level != Level::Debug || debug {
+        if (report.severity.level != Level::Debug || debug) && !is_repeated(report) {
             eprintln!("{}", line(report));
         }
+    }
+}
+
+/// A command such as `config` makes many reads, and each of them warns.
+fn is_repeated(report: &Report) -> bool {
+    static WARNED: AtomicBool = AtomicBool::new(false);
+    report.message.code == messages::read_without_quorum().code && WARNED.swap(true, Ordering::Relaxed)
+}
+
+/// For a copy of the live CIB.
+pub fn warn_if_stale(cib: &rhapsody_cib::Cib) {
+    if rhapsody_engine::node_state::lacks_quorum(cib) {
+        tell(&[Report::warning(messages::read_without_quorum())], false);
     }
 }
 

@@ -3,6 +3,7 @@
 //!
 //! Nothing here knows what the files mean, and nothing is async.
 
+mod distribution;
 pub mod fence_marks;
 pub mod files;
 pub mod format;

@@ -84,6 +84,13 @@ pub(crate) fn online_nodes(cib: &Cib) -> Vec<(&str, Element)> {
     online.filter_map(|state| Some((cib.attr(state, "uname")?, state))).collect()
 }
 
+/// The version of the embedded core on each online node that runs it.
+pub fn node_versions(cib: &Cib) -> BTreeMap<&str, &str> {
+    let version =
+        |(name, state)| Some((name, attribute(cib, state, "#program")?.trim_end_matches("-rhapsody")));
+    online_nodes(cib).into_iter().filter_map(version).collect()
+}
+
 pub(crate) fn attribute<'a>(cib: &'a Cib, state: Element, name: &str) -> Option<&'a str> {
     nvpair::value(cib, cib.child(state, "transient_attributes")?, "instance_attributes", name)
 }

@@ -4,7 +4,7 @@ use crate::types::Warning;
 use crate::unsupported::{attribute, online_nodes};
 use crate::{Entry, Status};
 use rhapsody_cib::{Cib, sbd};
-use rhapsody_watchdog::{ATTRIBUTE, Announcement, IGNORED_ATTRIBUTE, LOST_DISKS_ATTRIBUTE};
+use rhapsody_watchdog::{ATTRIBUTE, Announcement, IGNORED_ATTRIBUTE, LOST_DISKS_ATTRIBUTE, sysconfig};
 
 pub fn warnings(cib: &Cib) -> Vec<Warning> {
     let mut warnings = Vec::new();
@@ -80,4 +80,33 @@ pub fn reset_by_shutdown(cib: &Cib, now: i64) -> Vec<(String, String)> {
         found.extend(staying.map(|resource| (name.to_owned(), resource.id.clone())));
     }
     found
+}
+
+/// The online nodes that read too few of their sbd disks, and run only because the cluster confirms them.
+pub fn without_disks(cib: &Cib) -> Vec<&str> {
+    let lacks_disks = |state| {
+        let armed = attribute(cib, state, ATTRIBUTE).and_then(Announcement::parse)?;
+        let lost = sysconfig::disks(attribute(cib, state, LOST_DISKS_ATTRIBUTE)?).len();
+        Some(!armed.runs_without(lost))
+    };
+    online_nodes(cib)
+        .into_iter()
+        .filter(|(_, state)| lacks_disks(*state) == Some(true))
+        .map(|it| it.0)
+        .collect()
+}
+
+#[test]
+fn a_node_needs_one_of_two_disks_and_two_of_three() {
+    for (disks, lost, expected) in
+        [(1, "/a", 1), (2, "/a", 0), (2, "/a;/b", 1), (3, "/a", 0), (3, "/a;/c", 1)]
+    {
+        let cib = Cib::parse(&format!(
+            "<cib><configuration/><status><node_state id='1' uname='n1' crmd='online'><transient_attributes>\
+             <instance_attributes><nvpair name='{ATTRIBUTE}' value='timeout=5 disks={disks} slot=n1'/>\
+             <nvpair name='{LOST_DISKS_ATTRIBUTE}' value='{lost}'/></instance_attributes></transient_attributes>\
+             </node_state></status></cib>"
+        ));
+        assert_eq!(without_disks(&cib.unwrap()).len(), expected, "{lost} of {disks}");
+    }
 }

@@ -24,7 +24,7 @@ pub struct Explanation {
     /// The action of the next transition.
     change: Option<PlannedChange>,
     nodes: Vec<NodeExplanation>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     agent_stderr: Vec<AgentStderr>,
 }
 

@@ -49,6 +49,11 @@ impl Announcement {
         self.disks == 0
     }
 
+    /// Whether the other disks are enough to see every pill.
+    pub fn runs_without(&self, lost_disks: usize) -> bool {
+        self.disks.saturating_sub(lost_disks) >= disks_to_read(self.disks)
+    }
+
     /// Whether the node finds every pill that is on a majority of `written` disks, of which it reads `shared`.
     pub fn receives(&self, written: usize, shared: usize) -> bool {
         let surely_written = (shared + majority(written)).saturating_sub(written);

@@ -205,6 +205,7 @@ handlers! {
     CONFIG_APPLY => config::apply::run, preview config::apply::preview;
     CONFIG_PUT => config::apply::run, preview config::apply::preview;
     CONFIG_PUT_FILE => config::apply::run, preview config::apply::preview;
+    CONFIG_WAIT => config::apply::await_resources;
     CONFIG_BACKUP => config::backup::backup;
     CONFIG_RESTORE => config::backup::restore;
 

@@ -12,7 +12,7 @@ use rhapsody_agents_run::installed::Installed;
 use rhapsody_api::core::{ConfigVersion, CoreError};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
-use rhapsody_engine::{Change, EngineError, migration};
+use rhapsody_engine::{Change, EngineError, migration, node_state};
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::work::NodeNames;
 use rhapsody_ops::{Effect, Env, Outcome};
@@ -64,6 +64,9 @@ impl Request {
                 } else if !apply(ctx, &old, new, force, attempt < ATTEMPTS_MAX).await? {
                     continue;
                 }
+            }
+            if command.effect == Effect::Read && !command.runs_agents && node_state::lacks_quorum(&old) {
+                ctx.warning(messages::read_without_quorum());
             }
             reports.into_iter().for_each(|report| ctx.report(report));
             if !done {
@@ -166,6 +169,14 @@ fn newly_unsupported(ctx: &Ctx, old: &Cib, new: &Cib) -> Vec<rhapsody_api::Messa
         .collect()
 }
 
+/// The change may have waited for a view that has quorum.
+async fn still_lacks_quorum(ctx: &Ctx) -> bool {
+    let snapshot = ctx.app.engine().snapshot().await.ok();
+    snapshot
+        .and_then(|snapshot| Cib::parse(&snapshot.cib).ok())
+        .is_none_or(|cib| node_state::lacks_quorum(&cib))
+}
+
 /// Gives `new` to the cluster. False: the CIB has moved on since `old`, and `may_retry`.
 ///
 /// Also when they are the same: that is known only from this node's copy, which a change under way or the part of
@@ -184,7 +195,7 @@ pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool)
     let mut change = Change { patch, base, force: false, user: ctx.user.name.clone(), groups };
     let mut answer = ctx.app.engine().apply(change.clone()).await;
     let lacks_quorum = answer == Err(EngineError::Core(CoreError::NoQuorum));
-    if answer.is_ok() && !is_empty && rhapsody_engine::node_state::lacks_quorum(old) {
+    if answer.is_ok() && !is_empty && node_state::lacks_quorum(old) && still_lacks_quorum(ctx).await {
         ctx.warning(messages::changed_before_quorum());
     }
     if force && lacks_quorum {

@@ -33,7 +33,8 @@ pub async fn run(ctx: &Ctx, params: Setup) -> Done {
     let plan = plan(ctx, &params, &known).await?;
     let nodes: Vec<String> = plan.nodes.iter().map(|node| node.name.clone()).collect();
 
-    let conf = plan.build();
+    let mut conf = plan.build();
+    conf.set("logging", "logfile", &ctx.app.paths.corosync_logfile());
     check_hosts(ctx, &nodes, &conf, params.engine.unwrap_or_default(), forced).await?;
     if prepare(ctx, &nodes, &known, &params, &conf.to_text()).await.is_err() {
         roll_back(ctx, &nodes).await;

@@ -23,7 +23,7 @@ const DEBOUNCE: Duration = Duration::from_millis(20);
 
 /// Whether the original pcs is installed; its pcsd comes in the same package.
 fn has_original_pcs(paths: &Paths) -> bool {
-    ["/usr/share/pcsd/pcsd.rb", "/usr/lib/pcsd/pcsd.rb"].iter().any(|path| paths.at(path).exists())
+    paths.original_pcsd().any(|path| path.exists())
 }
 
 /// Synchronizes once, so that no request is served with outdated permissions, and then after every change.

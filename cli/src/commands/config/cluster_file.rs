@@ -23,7 +23,10 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let export = match context.target()? {
         Target::File(file) => export(file),
         Target::Live(_) => {
-            export(&FileTarget::copy_of_live(&context.run_for_copy(rest::CLUSTER_CIB, &CibOf::default())?)?)
+            let copy =
+                FileTarget::copy_of_live(&context.run_for_copy(rest::CLUSTER_CIB, &CibOf::default())?)?;
+            crate::output::reports::warn_if_stale(copy.cib());
+            export(&copy)
         }
     };
     let export = export.map_err(|missing| {

@@ -12,6 +12,10 @@ pub fn service_action_succeeded(service: &str, action: &str, done: &str) -> Mess
         .with("service", service)
 }
 
+pub fn service_action_succeeded_sbd_disabled() -> Message {
+    service_action_succeeded("sbd", "disable", "disabled")
+}
+
 pub fn service_action_failed(service: &str, action: &str, reason: impl Display) -> Message {
     because(code::SERVICE_ACTION_FAILED, &format!("Unable to {action} {service}: "), reason)
         .with("action", action.to_uppercase())
@@ -139,6 +143,13 @@ pub fn sbd_would_reset_node(node: &str, resource: &str) -> Message {
         "The watchdog would reset '{node}', because the unmanaged resource '{resource}' would keep running there"
     );
     Message::new(code::SBD_WOULD_RESET_NODE, text).with("node", node).with("resource_id", resource)
+}
+
+pub fn sbd_would_reset_peer(peer: &str) -> Message {
+    let text = format!(
+        "The watchdog would reset '{peer}', because it cannot read its sbd disks and depends on the other node"
+    );
+    Message::new(code::SBD_WOULD_RESET_NODE, text).with("node", peer)
 }
 
 pub fn sbd_settings_unsafe(reason: &str) -> Message {

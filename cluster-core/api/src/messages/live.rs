@@ -216,6 +216,13 @@ pub fn invalid_option_value_interval(interval: &str) -> Message {
         .with("option_value", interval)
 }
 
+pub fn read_without_quorum() -> Message {
+    Message::new(
+        code::READ_WITHOUT_QUORUM,
+        "this node has no quorum, so its configuration may be out of date",
+    )
+}
+
 pub fn changed_before_quorum() -> Message {
     let text = "the cluster has no quorum yet, so the change is only on the disk of each node that is online. It reaches \
                 the others when they join, unless they were configured too";

@@ -192,7 +192,7 @@ impl Engine for Pacemaker {
         Box::pin(async move {
             let mut found = import::obstacles(cib, &node).await?;
             // Corosync is stricter about its file than the embedded core, and checks the directory of its log too.
-            let _ = std::fs::create_dir_all(self.paths.at(storage::COROSYNC_LOGS));
+            let _ = std::fs::create_dir_all(self.paths.at(self.paths.corosync_log_directory()));
             let test = Tool::new("corosync", &["-t"]).output().await?;
             if test.code != Some(0) {
                 found.push(format!("Corosync refuses corosync.conf: {}", test.reason().replace('\n', "; ")));

@@ -58,7 +58,7 @@ impl Service for Pacemaker {
         Box::pin(async move {
             self.check_installed()?;
             // Corosync does not start without the directory of its log file.
-            let _ = std::fs::create_dir_all(self.paths.at(super::storage::COROSYNC_LOGS));
+            let _ = std::fs::create_dir_all(self.paths.at(self.paths.corosync_log_directory()));
             for unit in self.units()? {
                 if let Err(error) = systemd::start(unit).await {
                     return Err(start_failure(unit, &error).await);

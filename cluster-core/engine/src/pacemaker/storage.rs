@@ -13,7 +13,6 @@ use std::path::{Path, PathBuf};
 
 const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 const LOGS: &str = "/var/log/pacemaker";
-pub const COROSYNC_LOGS: &str = "/var/log/corosync";
 
 pub fn cib_path(paths: &Paths) -> PathBuf {
     paths.at(CIB_DIRECTORY).join("cib.xml")
@@ -76,7 +75,7 @@ impl Storage for Pacemaker {
     }
 
     fn log_directories(&self) -> Vec<PathBuf> {
-        vec![self.paths.log(), self.paths.at(LOGS), self.paths.at(COROSYNC_LOGS)]
+        vec![self.paths.log(), self.paths.at(LOGS), self.paths.at(self.paths.corosync_log_directory())]
     }
 
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event> {

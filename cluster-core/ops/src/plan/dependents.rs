@@ -2,7 +2,8 @@
 
 use super::{operator, resources};
 use crate::configuration::Configuration;
-use rhapsody_cib::{Cib, Element};
+use crate::resource::tree;
+use rhapsody_cib::{Cib, Element, boolean};
 
 /// Why the plan would lose an object that the file leaves alone, if it would.
 pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_state: bool) -> Option<String> {
@@ -37,6 +38,28 @@ pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_st
         }
     }
     None
+}
+
+/// Why the plan would end an operator's maintenance, if it would: by removing a group or clone and keeping a member.
+pub fn lost_maintenance(cib: &Cib, current: &Configuration, wanted: &Configuration) -> Option<String> {
+    let (old, new) = (current.resources.as_ref()?, wanted.resources.as_ref()?);
+    let groups = old.groups.iter().map(|it| (&it.id, &it.meta_attributes));
+    let clones = old.clones.iter().map(|it| (&it.id, &it.meta_attributes));
+    groups.chain(clones).find_map(|(id, meta)| {
+        let pair = meta.iter().flat_map(|set| &set.nvpairs).find(|pair| match pair.name.as_str() {
+            "maintenance" => boolean::is_true(&pair.value),
+            "is-managed" => boolean::parse(&pair.value) == Some(false),
+            _ => false,
+        })?;
+        let members: Vec<String> =
+            tree::primitives_in(cib, tree::find(cib, id)?).into_iter().map(|it| tree::id(cib, it)).collect();
+        let is_kept = new.groups.iter().any(|it| it.id == *id) || new.clones.iter().any(|it| it.id == *id);
+        let member = new.primitives.iter().find(|it| !is_kept && members.contains(&it.id))?;
+        Some(format!(
+            "the file removes '{id}' and keeps its member '{}', which would lose {}={}; end that first",
+            member.id, pair.name, pair.value
+        ))
+    })
 }
 
 fn refusal(resource: &str, lost: &str) -> String {

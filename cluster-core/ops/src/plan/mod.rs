@@ -123,7 +123,9 @@ impl<'a> Planner<'a> {
         };
         hidden::put_back(&current, &mut wanted)
             .map_err(|error| impossible(format!("the configuration cannot be compared: {error}")))?;
-        if let Some(text) = dependents::loss(self.cib, &current, &wanted, self.origins.is_some()) {
+        let keeps_state = self.origins.is_some();
+        let ended = keeps_state.then(|| dependents::lost_maintenance(self.cib, &current, &wanted)).flatten();
+        if let Some(text) = ended.or_else(|| dependents::loss(self.cib, &current, &wanted, keeps_state)) {
             return Err(impossible(text));
         }
         for round in 0..=ROUNDS_MAX {

@@ -2,7 +2,8 @@
 
 use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::preview::Scenario;
-use crate::commands::{Ctx, Done, Stop, cib, resource};
+use crate::commands::resource::awaited::Expectation;
+use crate::commands::{Ctx, Done, Stop, cib, resource, wait};
 use crate::corosync;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
@@ -15,6 +16,7 @@ use rhapsody_ops::resource::tree;
 use rhapsody_ops::work::NodeNames;
 use rhapsody_rest::files::{PutClusterFile, PutConfiguration};
 use rhapsody_rest::resource::Removed;
+use rhapsody_rest::wait::Idle;
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -52,16 +54,28 @@ pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
         resource::check_change(ctx, &old, &new).await?;
         let primitives = tree::primitives(&old).into_iter().map(|primitive| tree::id(&old, primitive));
         let ids: Vec<String> = primitives.filter(|id| tree::find(&new, id).is_none()).collect();
+        let is_awaited = ctx.reports.expectation().is_some();
+        let expectation = is_awaited.then(|| Expectation::of_configuration(&old, &new));
         if !ids.is_empty() {
             report_once(ctx, reports);
-            return resource::remove::stop_and_apply(ctx, Removed { ids }, &old, &new).await;
-        }
-        if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
+            resource::remove::stop_and_apply(ctx, Removed { ids }, &old, &new).await?;
+        } else if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
             report_once(ctx, reports);
-            return Ok(());
+        } else {
+            continue;
         }
+        *ctx.reports.expectation() = expectation;
+        return Ok(());
     }
     Err(Stop)
+}
+
+/// Waits for an idle cluster, and fails if a failure keeps any resource from running.
+pub async fn await_resources(ctx: &Ctx, request: Idle) -> Done {
+    let deadline = tokio::time::Instant::now() + wait::at_most(request.wait_value);
+    wait::quietly(ctx, request.wait_value).await?;
+    let cib = cib::current(ctx).await?;
+    Expectation::of_configuration(&cib, &cib).report(ctx, deadline).await
 }
 
 pub async fn preview(ctx: &Ctx, old: &Cib, request: impl Into<Request>) -> Done<Scenario> {

@@ -179,7 +179,8 @@ async fn combination(ctx: &Ctx, cib: Cib, names: Vec<String>) -> Done<Readiness>
 
 pub async fn check_change(ctx: &Ctx, request: CheckChange) -> Done<Vec<String>> {
     require_whole_view(ctx).await?;
-    let after = Cib::parse(&request.cib).map_err(|error| ctx.stop(messages::cib_load_error(error)))?;
+    let after = Cib::parse(&request.cib)
+        .map_err(|error| ctx.stop(messages::cib_push_error_unreadable("new cib", &error.to_string())))?;
     Ok(regressions(&ctx.app, cib::current(ctx).await?, after).await)
 }
 

@@ -93,6 +93,13 @@ impl Expectation {
         Expectation { old: old.clone(), resources, are_named: false }
     }
 
+    /// For a file that stands for the whole configuration: a failure counts in an unchanged resource too.
+    pub fn of_configuration(old: &Cib, new: &Cib) -> Expectation {
+        let all = new.resources().into_iter().flat_map(|section| new.children(section));
+        let resources = all.map(|resource| Awaited { resource: tree::id(new, resource), wish: Wish::Any });
+        Expectation { old: old.clone(), resources: resources.collect(), are_named: false }
+    }
+
     /// Waits for an idle cluster and reports where the resources are. Fails if one is not in its requested state.
     pub async fn wait(self, ctx: &Ctx, wait: Wait) -> Done {
         if wait == Wait::No {
@@ -100,6 +107,11 @@ impl Expectation {
         }
         let deadline = Instant::now() + wait::at_most(wait);
         wait::idle(ctx, wait).await?;
+        self.report(ctx, deadline).await
+    }
+
+    /// The same after the wait for an idle cluster.
+    pub async fn report(self, ctx: &Ctx, deadline: Instant) -> Done {
         let (are_named, mut done) = (self.are_named, Ok(()));
         for Finding { place, reason } in self.findings(ctx, deadline).await? {
             match reason {

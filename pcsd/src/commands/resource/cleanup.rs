@@ -1,11 +1,13 @@
 //! `resource cleanup` and `resource refresh`.
 
+use super::awaited::Expectation;
 use crate::commands::cluster::{check_acls, refused};
 use crate::commands::preview::Scenario;
-use crate::commands::{Ctx, Done};
+use crate::commands::{Ctx, Done, cib};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_engine::Scope;
+use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::objects::Kind;
 use rhapsody_ops::resource::tree;
 use rhapsody_rest::resource::{Cleaned, Cleanup, Refresh};
@@ -14,6 +16,11 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
     let interval_ms = interval_ms(ctx, &params)?;
     let Cleanup { resource, node, operation, strict, .. } = params;
     check_acls(ctx).await?;
+    let is_awaited = ctx.reports.expectation().is_some();
+    if let Some(id) = resource.as_deref().filter(|_| is_awaited) {
+        let expectation = Expectation::of_resource(id, Wish::Any, &cib::current(ctx).await?);
+        *ctx.reports.expectation() = Some(expectation);
+    }
     let done = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
     ctx.app
         .engine()

@@ -156,7 +156,7 @@ pub async fn clear_timeout(ctx: &Ctx, value: &str) -> Done {
     live::run(ctx, SET_PROPERTIES.name, SET_PROPERTIES.params(&request)).await.map(drop)
 }
 
-/// Refuses to stop nodes (none: this one) that their watchdogs would then reset. It needs this node to be running.
+/// Refuses to stop nodes (none: this one) if a watchdog would then reset one, or its peer. It needs this node to be running.
 pub async fn check_stop(ctx: &Ctx, nodes: &[String]) -> Done {
     if !sbd::is_built_in(&ctx.app) {
         return Ok(());
@@ -165,6 +165,14 @@ pub async fn check_stop(ctx: &Ctx, nodes: &[String]) -> Done {
         return Ok(());
     };
     let stopping = if nodes.is_empty() { &[local][..] } else { nodes };
+    let peer = rhapsody_status::watchdog::without_disks(&cib)
+        .into_iter()
+        .find(|node| !stopping.iter().any(|name| name == node));
+    if let Some(peer) = peer
+        && conf::read(ctx)?.settings().quorum.two_node
+    {
+        return Err(ctx.fail(Report::error(messages::sbd_would_reset_peer(peer)).forceable("FORCE")));
+    }
     let at_risk = rhapsody_status::watchdog::reset_by_shutdown(&cib, rhapsody_host::unix_seconds() as i64);
     let Some((node, resource)) = at_risk.iter().find(|(node, _)| stopping.contains(node)) else {
         return Ok(());

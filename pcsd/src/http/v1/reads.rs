@@ -14,7 +14,7 @@ use rhapsody_xml::Element;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde::Serialize;
 use serde_json::{Value, json};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 #[derive(Serialize, JsonSchema)]
 pub struct Cluster<'a> {
@@ -23,6 +23,10 @@ pub struct Cluster<'a> {
     local_node: &'a str,
     /// The version of the configuration.
     version: &'a str,
+    /// The version of Rhapsody that answered.
+    rhapsody_version: &'a str,
+    /// The version of the embedded core on each online node.
+    node_versions: BTreeMap<&'a str, &'a str>,
     quorum: &'a Quorum,
     members: &'a [Member],
     status: &'a Status,
@@ -35,6 +39,8 @@ pub fn cluster(view: &View) -> Result<Value, Problem> {
         name,
         local_node: &members.local,
         version,
+        rhapsody_version: env!("CARGO_PKG_VERSION"),
+        node_versions: rhapsody_status::node_versions(cib),
         quorum,
         members: &members.members,
         status

@@ -116,3 +116,10 @@ fn a_whole_configuration_answers_for_what_it_adds_or_changes() {
     assert_eq!(first_reason(&expectation, &cib(&resources, &["n1 a start 1", "n1 b start 0"])), None);
     assert!(first_reason(&expectation, &cib(&resources, &["n1 a start 1"])).is_some());
 }
+
+#[test]
+fn a_repeated_cluster_file_still_answers_for_a_failed_resource() {
+    let (failed, running) = (cib(CLONE, &["n1 a start 1"]), cib(CLONE, &["n1 a start 0"]));
+    assert!(first_reason(&Expectation::of_configuration(&failed, &failed), &failed).is_some());
+    assert_eq!(first_reason(&Expectation::of_configuration(&failed, &failed), &running), None);
+}
