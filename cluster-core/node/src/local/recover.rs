@@ -8,6 +8,17 @@ use crate::replica::status::History;
 use crate::{Executed, OpStatus, OperationId, Start, kept};
 use rhapsody_protocol::EventData;
 
+impl Job {
+    /// A verification, and the operation that follows it, are saved before the job that they continue is forgotten.
+    fn replaces(&self, earlier: &Job) -> bool {
+        self.id > earlier.id
+            && (self.purpose == Purpose::Look || earlier.purpose == Purpose::Look)
+            && self.purpose != Purpose::Repeat
+            && self.intent.key == earlier.intent.key
+            && self.intent.transition_key == earlier.intent.transition_key
+    }
+}
+
 impl LocalOperations {
     pub(super) fn remember_call_id(&mut self, cx: &mut Context) {
         let value = Some(kept::write(&self.call_id));
@@ -74,17 +85,21 @@ impl LocalOperations {
             }
         }
         jobs.sort_by_key(|j| j.id);
+        self.next_operation = jobs.iter().map(|job| job.id).fold(self.next_operation, OperationId::max);
+        let replaced: Vec<OperationId> = jobs
+            .iter()
+            .filter(|job| jobs.iter().any(|later| later.replaces(job)))
+            .map(|job| job.id)
+            .collect();
+        // These come first, so that nothing is started beside them. Their results will come.
+        self.running
+            .extend(jobs.extract_if(.., |job| start.running.contains(&job.id)).map(|job| (job.id, job)));
         for job in jobs {
-            self.next_operation = self.next_operation.max(job.id);
-            if start.running.contains(&job.id) {
-                // Its result will come.
-                self.running.insert(job.id, job);
-                continue;
-            }
             let id = job.id;
             let status = if job.executed { OpStatus::Lost } else { OpStatus::NotExecuted };
             let executed = Executed::synthetic(id, status, OcfCode::Error, "the node process was restarted");
             match job.purpose {
+                _ if replaced.contains(&id) => {}
                 Purpose::Repeat => {}
                 Purpose::Ordered if job.executed => self.verify_by_probe(cx, job),
                 Purpose::Look => self.verify_by_probe(cx, job),
@@ -137,6 +152,21 @@ impl LocalOperations {
 #[cfg(test)]
 mod tests {
     use crate::testing::{SingleNode, action};
+
+    #[test]
+    fn a_crash_during_recovery_does_not_repeat_the_verification() {
+        let mut one = SingleNode::new("<resources><primitive id='a'/></resources>");
+        one.plan(vec![action(1, "start", "a", "")]);
+        let lost = format!("job/{}", one.executes[0].id);
+        let saved = one.remembered[&lost].clone();
+        let mut two = one.crash(&[]);
+        let probe = two.executes[0].id;
+        // It dies after it has started the probe, and before it has forgotten the start.
+        two.remembered.insert(lost.clone(), saved);
+        let three = two.crash(&[probe]);
+        assert!(three.executes.is_empty() && !three.remembered.contains_key(&lost));
+        assert_eq!(three.remembered.keys().filter(|key| key.starts_with("job/")).count(), 1);
+    }
 
     #[test]
     fn resent_reload_keeps_the_monitors() {
