@@ -110,6 +110,7 @@ pub enum Cover {
     LostChangeRetried,
     AdoptedChangeRetried,
     OvertakenChangeResent,
+    LeaseRenewedBetweenViews,
     UntrustedLinkNotCounted,
     HeartbeatGapSmoothed,
     FirstHeartbeatIsUnagreed,

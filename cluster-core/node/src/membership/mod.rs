@@ -18,6 +18,7 @@ mod incarnations;
 pub mod install;
 mod loss;
 mod progress;
+mod promises;
 mod proposal;
 mod stand_ins;
 mod target;
@@ -64,6 +65,7 @@ pub(crate) struct Membership {
     tenure: Tenure,
     /// The highest view that this node has promised.
     promised: ViewId,
+    promises: promises::Promises,
     quorum: Memory,
     net: Connectivity,
     peers: Peers,

@@ -16,6 +16,7 @@ impl Membership {
         let counter = (self.promised.counter.max(highest) + 1).max(self.witness.lowest_view());
         let view = ViewId { counter, proposer: cx.me() };
         self.promised = view;
+        self.promises.add(view, &members);
         self.proposals += 1;
         let me = cx.me();
         let mine = self.flush_state(cx, view, None);
@@ -61,6 +62,7 @@ impl Membership {
         }
         self.leave_view(cx);
         self.promised = view;
+        self.promises.add(view, &members);
         let mut state = Box::new(self.flush_state(cx, view, Some(&config)));
         let shown = Box::new(state.shown(cx.me()));
         state.shorten(&known, cx.me());

@@ -225,7 +225,7 @@ impl Node {
 
     pub(super) fn send(&mut self, to: NodeId, message: &Message) {
         let bytes = format::write(message);
-        if message.may_overtake(self.membership.view()) && self.transport.overtake(to, &bytes) {
+        if message.may_overtake(self.cluster().last_view()) && self.transport.overtake(to, &bytes) {
             return;
         }
         self.messages_sent += 1;

@@ -406,10 +406,10 @@ impl Node {
                 self.controller(|c, cx| c.handle_receipt(cx, from, view, number))
             }
             Message::Confirm { view, .. } | Message::Confirmed { view, .. }
-                if self.view_id() != Some(view) => {}
+                if !self.cluster().has_kept(from, view) => {}
             Message::Confirm { view, sent } => self.watchdog(|w, cx| w.handle_confirm(cx, from, view, sent)),
-            Message::Confirmed { sent, stored_detach, absent, .. } => {
-                self.watchdog(|w, cx| w.handle_confirmed(cx, from, sent, stored_detach, absent))
+            Message::Confirmed { view, sent, stored_detach, absent } => {
+                self.watchdog(|w, cx| w.handle_confirmed(cx, from, view, sent, stored_detach, absent))
             }
             // It may overtake the installation of its view.
             Message::Reset { view } if self.view_id() == Some(view) || self.membership.promised() == view => {

@@ -1,10 +1,12 @@
-//! Confirms quorum by round trips within the installed view.
+//! Confirms quorum by round trips among the members of the last installed view. They go on during a view change, between
+//! nodes that have promised no view without each other.
 //!
 //! An answer counts from the sending of the question, so neither a delayed packet nor a stall can make it look newer.
 
 use super::{Context, Effect, Reads, Watchdog};
 use crate::NodeId;
 use crate::bugs::planted;
+use crate::coverage::cover;
 use crate::membership::Cluster;
 use crate::membership::view::ViewId;
 use crate::replica::watchdogs::Records;
@@ -41,9 +43,11 @@ impl Confirmation {
         if planted!(cx.config, FeedsWithoutQuorum) {
             self.at = Some(sent);
         }
-        let Some(view) = cx.view_id().filter(|_| cx.quorate()) else { return };
-        for member in cx.other_members() {
-            cx.send(member, Message::Confirm { view, sent });
+        let Some(view) = cx.last_quorate_view().filter(|_| !cx.local.is_declared_fenced()) else { return };
+        let (id, me) = (view.id, cx.me());
+        let others: Vec<NodeId> = view.members.keys().copied().filter(|member| *member != me).collect();
+        for member in others {
+            cx.send(member, Message::Confirm { view: id, sent });
         }
         self.count(cx, cx.me(), sent);
     }
@@ -51,13 +55,14 @@ impl Confirmation {
     /// Returns true if that may extend the lease.
     fn count(&mut self, cx: &Reads, member: NodeId, sent: u64) -> bool {
         self.answered.insert(member, sent);
-        if cx.view().is_some_and(|view| view.version >= super::VERSION) {
+        if cx.last_view().is_some_and(|view| view.version >= super::VERSION) {
             let answers = cx.config.corosync.nodes.iter().map(|peer| self.answered.get(&peer.id).copied());
             self.by_all_at = self.by_all_at.max(answers.min().flatten());
         }
         let since = || self.answered.iter().filter(|(_, at)| **at >= sent).map(|(id, _)| *id).collect();
         let is_later = self.at < Some(sent) && cx.is_quorum(&since());
         if is_later {
+            cover!(LeaseRenewedBetweenViews, cx.view().is_none());
             self.at = Some(sent);
         }
         is_later || self.by_all_at == Some(sent)
@@ -80,11 +85,18 @@ impl Watchdog {
         &mut self,
         cx: &mut Context,
         from: NodeId,
+        view: ViewId,
         sent: u64,
         stored_detach: bool,
         absent: Records,
     ) {
-        cx.emit(Effect::Learned(absent));
+        if cx.last_view().is_none_or(|last| last.id != view) || cx.local.is_declared_fenced() {
+            return;
+        }
+        // Only an installed view waits for absent nodes.
+        if cx.view().is_some() {
+            cx.emit(Effect::Learned(absent));
+        }
         if stored_detach {
             self.confirmation.stored_detach.insert(from);
         } else {

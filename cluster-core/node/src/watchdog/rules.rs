@@ -3,6 +3,7 @@
 use crate::coverage::cover;
 use crate::fencing::devices;
 use crate::membership::Cluster;
+use crate::membership::view::View;
 use crate::replica::status::Status;
 use crate::{Cib, NodeId};
 use rhapsody_cib::{ClusterOptions, boolean, nvpair, sbd};
@@ -46,10 +47,14 @@ impl<'a> Cluster<'a> {
         self.config.have_watchdog || self.member_ids().any(|id| self.watchdog_of(id).is_some())
     }
 
-    /// Whether these members of the installed view have its quorum, with the witness's vote if this node holds it.
+    /// The view installed last, for as long as its connected members have quorum; also during a view change.
+    pub(super) fn last_quorate_view(&self) -> Option<&'a View> {
+        self.last_view().filter(|view| view.quorum.quorate && !self.quorum_lost())
+    }
+
+    /// Whether these members of that view have its quorum, with the witness's vote if this node holds it.
     pub(super) fn is_quorum(&self, members: &BTreeSet<NodeId>) -> bool {
-        self.quorate()
-            && self.view().is_some_and(|view| view.corosync == self.config.corosync.version)
+        self.last_quorate_view().is_some_and(|view| view.corosync == self.config.corosync.version)
             && self.would_have_quorum(members)
     }
 

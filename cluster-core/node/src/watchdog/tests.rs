@@ -14,7 +14,10 @@ fn the_lease_needs_a_quorum_and_counts_from_the_question() {
         watchdog.lease(cx).unwrap().quorate_until
     };
     assert_eq!(step(1000, Watchdog::on_view), 0);
-    let answered = step(1900, |watchdog, cx| watchdog.handle_confirmed(cx, 2, 1000, false, Records::new()));
+    let answered = step(1900, |watchdog, cx| {
+        let view = cx.view_id().unwrap();
+        watchdog.handle_confirmed(cx, 2, view, 1000, false, Records::new())
+    });
     assert_eq!(answered, 1000 + timing::lease_ms(5));
     assert_eq!(step(3000, Watchdog::tick), answered);
 }

@@ -1,6 +1,7 @@
 //! Operators take nodes out of the cluster and put them in again while it runs.
 
 use super::Topic;
+use crate::checks::Checks;
 use crate::machine::{Disk, Process};
 use crate::plan::{FIRST_MS, Plan};
 use crate::rng::Rng;
@@ -103,6 +104,7 @@ fn put_in(world: &mut World, m: usize) {
         world.checks.spared.insert(m);
     }
     world.power_off(m, "destroyed");
+    Checks::before_damage(world, m);
     world.machines[m].disk = Disk::default();
     world.machines[m].disk.added = true;
     // It is started some time later.

@@ -82,6 +82,16 @@ fn a_long_change_does_not_starve_the_watchdogs() {
 }
 
 #[test]
+fn a_long_view_change_does_not_starve_the_watchdogs() {
+    let mut plan = armed(3);
+    narrow(&mut plan, 6000, 512, 200);
+    change(&mut plan, 7000, 0, 250_000);
+    // The new view's messages queue behind the change.
+    plan.act(7100, "n3 stalls for over a token", |world| world.pause(2, 1200, false));
+    reaches(Cover::LeaseRenewedBetweenViews, plan);
+}
+
+#[test]
 fn a_change_waits_for_stalled_disks() {
     for (nodes, two_node) in [(2, true), (2, false), (3, false)] {
         for (stalled, asked) in (1..1 << nodes).flat_map(|stalled| [(stalled, 0), (stalled, 1)]) {
