@@ -175,7 +175,7 @@ impl Membership {
         let since = *self.demand.needed_since.get_or_insert(now);
         let hold = self.await_restarted(cx, &target).max(self.await_matrix(cx, &target));
         let hold = hold.max(self.await_corosync_conf(cx, &target, since)).max(self.target.awake_from);
-        let hold = hold.max(self.await_members(cx, &target));
+        let hold = hold.max(self.await_members(cx, &target)).max(self.await_paused(cx, &target));
         self.target.hold_until = hold;
         if now < hold || now < self.target.settle_until || now < self.target.next_try {
             return;

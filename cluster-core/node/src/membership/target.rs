@@ -106,6 +106,18 @@ impl Membership {
         if drops_peer { self.peers.matrix_changed + beat + beat / 2 } else { 0 }
     }
 
+    /// A starting node may miss a member of a quorate view that has only paused. If it runs nothing, it waits as long
+    /// as that view would, and does not form one of its own.
+    pub(super) fn await_paused(&self, cx: &Reads, target: &Members) -> u64 {
+        let is_left_out = |id: &NodeId| {
+            !target.contains_key(id) && self.net.rows.get(id).is_some_and(|row| row.beacon.quorate)
+        };
+        let waits = self.view.is_none()
+            && self.connected_peers(cx).iter().any(is_left_out)
+            && !cx.own_state.has_active_service();
+        if waits { self.begun_at + self.lost_after_ms(cx) } else { 0 }
+    }
+
     /// The heartbeats of a member may be older than the view that it has just agreed on.
     pub(super) fn await_members(&self, cx: &Reads, target: &Members) -> u64 {
         let is_dropped = |id: NodeId| {

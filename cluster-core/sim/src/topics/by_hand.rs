@@ -1,6 +1,6 @@
 //! Somebody edits corosync.conf on one node, manually, and seldom raises its version.
 
-use super::Topic;
+use super::{Topic, nodes};
 use crate::checks::Checks;
 use crate::faults::start_again;
 use crate::machine::Machine;
@@ -8,8 +8,9 @@ use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::world::World;
 use rhapsody_protocol::Request;
+use rhapsody_witness::Algorithm;
 
-pub const TOPIC: Topic = Topic { acts: &["a file edited on one node"], draw, repair: |_| {} };
+pub const TOPIC: Topic = Topic { acts: &["a file edited on one node"], draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if plan.faults.is_empty() || !rng.percent(5) {
@@ -49,6 +50,18 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
             world.machines[edited].corosync = world.machines[other].corosync.clone();
         });
     });
+}
+
+/// With `lms`, the edited node can get quorum alone while the others are away. Its file then counts, and the operator has
+/// to add the missing node again.
+fn repair(world: &mut World) {
+    let is_lms =
+        world.plan.quorum.device.as_ref().is_some_and(|it| it.algorithm == Algorithm::LastManStanding);
+    let was_edited = world.plan.acts.iter().any(|act| TOPIC.acts.contains(&act.name));
+    if is_lms && was_edited && world.machines.iter().any(|it| nodes::has_left(world, it.id).is_some()) {
+        let all = world.plan.corosync().nodes;
+        nodes::publish(world, |corosync| corosync.nodes = all);
+    }
 }
 
 /// Whoever runs when the edited node comes keeps its quorum, but for the moment in which a view is formed.

@@ -74,7 +74,7 @@ fn take_out(world: &mut World, m: usize) {
 }
 
 /// Whether the cluster has taken the file that leaves a node out; a member of it that can change the CIB.
-fn has_left(world: &World, id: NodeId) -> Option<usize> {
+pub(super) fn has_left(world: &World, id: NodeId) -> Option<usize> {
     let taken = |process: &Process| process.node.corosync().nodes.iter().all(|peer| peer.id != id);
     quorate(world).filter(|m| world.machines[*m].process.as_ref().is_some_and(taken))
 }
@@ -139,7 +139,7 @@ fn newest(world: &World) -> &CorosyncConf {
 }
 
 /// A new corosync.conf for all machines that it lists and that are on, and one of them takes it.
-fn publish(world: &mut World, edit: impl FnOnce(&mut CorosyncConf)) {
+pub(super) fn publish(world: &mut World, edit: impl FnOnce(&mut CorosyncConf)) {
     let mut corosync = newest(world).clone();
     edit(&mut corosync);
     if let Some(device) = &mut corosync.quorum.device {
