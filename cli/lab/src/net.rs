@@ -37,11 +37,8 @@ pub fn make_bridge(state: &State) -> Result<()> {
 
 /// Gives a node or the client its cable and its addresses.
 pub fn wire(state: &State, name: &str) -> Result<()> {
-    wire_to(state, name, state.holder(name)?.pid)
-}
-
-/// The same; `pid` is the holder's number as this process counts, which may be in the node itself.
-pub fn wire_to(state: &State, name: &str, pid: u32) -> Result<()> {
+    // A path, because versions of `ip` differ in whether a number counts in their PID namespace or in /proc.
+    let namespace = format!("/proc/{}/ns/net", state.holder(name)?.pid);
     let (host, link) = match name {
         CLIENT => (CLIENT_HOST, true),
         _ => {
@@ -57,7 +54,7 @@ pub fn wire_to(state: &State, name: &str, pid: u32) -> Result<()> {
         state,
         BRIDGE,
         &format!(
-            "link add {port} type veth peer name eth0 address 02:00:0a:4d:00:{host:02x} netns {pid}\n\
+            "link add {port} type veth peer name eth0 address 02:00:0a:4d:00:{host:02x} netns {namespace}\n\
              link set {port} master br0\n\
              link set {port} {up}\n"
         ),

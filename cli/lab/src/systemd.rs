@@ -62,7 +62,7 @@ pub fn become_init(dir: &Dir, state: &mut State, node: &str) -> Result<()> {
     // /proc is still the machine's, and so is the number by which tools find these namespaces.
     let link = fs::read_link("/proc/self").context("cannot read /proc/self")?;
     state.node_mut(node)?.init = Process::of(link.to_string_lossy().parse()?);
-    net::wire_to(state, node, 1)?;
+    net::wire(state, node)?;
     rustix::system::sethostname(node.as_bytes()).context("cannot set the host name")?;
     cgroup::enter(&state.name, node)?;
     unshare::own_cgroups()?;
