@@ -13,7 +13,8 @@ DRIVERS = {
     "i6300esb": ("-device i6300esb", "i6300esb", "i6300ESB"),
     "itco": ("-machine q35 -global ICH9-LPC.noreboot=off", "lpc_ich,iTCO_wdt", "iTCO_wdt"),
     "softdog": ("", "softdog", "Software Watchdog"),
-    "ipmi": ("-device ipmi-bmc-sim,id=bmc -device isa-ipmi-kcs,bmc=bmc", "ipmi_si,ipmi_watchdog", "IPMI"),
+    # This driver is not in sysfs, and would tell its name only if it were opened, which arms it.
+    "ipmi": ("-device ipmi-bmc-sim,id=bmc -device isa-ipmi-kcs,bmc=bmc", "ipmi_si,ipmi_watchdog", "/dev/watchdog"),
 }
 # The kernel prints this when our feeder resets the machine, and not when the watchdog does.
 RESET_BY_FEEDER = "sysrq: Resetting"
