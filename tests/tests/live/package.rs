@@ -31,10 +31,10 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
             c.types(node, &format!("cd /root/1 && export DEBIAN_FRONTEND=noninteractive; {line}"), &typed);
         }
     });
-    c.ok("n1", "dpkg --search /usr/share/doc/rhapsody/docs/systemd.md /usr/share/man/man8/pcs.8");
+    c.ok("n1", "dpkg --search /usr/share/doc/rhapsody/docs/systemd.md /usr/share/man/man8/pcs.8.gz");
     c.ok(
         "n1",
-        "dpkg --search /usr/share/doc/rhapsody/docs/reference/options.md /usr/share/man/man5/pcsd.toml.5",
+        "dpkg --search /usr/share/doc/rhapsody/docs/reference/options.md /usr/share/man/man5/pcsd.toml.5.gz",
     );
     for line in lines("docs/migrating.md", "one node") {
         c.types("n1", &line, &typed);

@@ -1,0 +1,24 @@
+# shellcheck shell=bash disable=SC2034
+# What all package formats share. It is read at the top of the source tree.
+umask 022
+release=$(sed -n '/^\[workspace.package\]/,/^$/s/^version = "\(.*\)"/\1/p' Cargo.toml)
+maintainer=${MAINTAINER:-The Rhapsody developers <rhapsody@localhost>}
+change="Rhapsody $release. See upgrading.md in the manual."
+SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2> /dev/null || date +%s)}
+
+# install_manual DIRECTORY
+install_manual() {
+  install -D -m 644 -t "$1" README.md
+  install -D -m 644 -t "$1/docs" docs/*.md docs/*.svg
+  install -D -m 644 -t "$1/docs/reference" docs/reference/*.md
+  [ -z "${DEPENDENCIES:-}" ] || install -m 644 "$DEPENDENCIES" "$1/DEPENDENCIES.txt"
+}
+
+# compress_man_pages DIRECTORY
+compress_man_pages() {
+  local link
+  find "$1" -type f -exec gzip -9n {} +
+  find "$1" -type l -print0 | while IFS= read -rd '' link; do
+    ln -s "$(readlink "$link").gz" "$link.gz" && rm "$link"
+  done
+}
