@@ -1,4 +1,5 @@
 # Rhapsody. `make demo` shows it, `make test` proves it; the rest is for people who work on it.
+# `make help` lists the everyday targets, and docs/testing.md the suites and their variables.
 
 CARGO   ?= cargo
 PREFIX  ?= /usr
@@ -9,7 +10,9 @@ SECONDS_EACH ?= 60
 # BIN serves demo, tests and yardsticks; RELEASE is what is installed and measured.
 BIN     := target/debug
 RELEASE := target/release
-SHARED  := ../shared
+# The directory of recorded answers of pcs, crmsh and Pacemaker, which is not part of the tree.
+SHARED  ?= $(RHAPSODY_RECORDED)
+PROGRAM_NAMES := rhapsody rhapsody-pcsd rhapsody-core rhapsody-agent
 
 .DEFAULT_GOAL := help
 .PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes daemons witness clients engines soak fuzz completions rest reference man docs install install-files deb clean
@@ -18,7 +21,7 @@ help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## release programs in target/release
-	$(CARGO) build --release --workspace --bins
+	$(CARGO) build --release --workspace $(PROGRAM_NAMES:%=--bin %)
 
 programs:
 	$(CARGO) build -q --workspace --bins
@@ -29,14 +32,24 @@ demo: ## boots three nodes on this machine, crashes one, shows the failover
 	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace --exclude rhapsody-tests --bins
 	@tests/demo $(BIN)
 
-setup: ## what the tests need from the distribution (asks apt-get where it may)
+setup:
 	@tests/setup/packages
 
 quick: ## format, lints and unit tests of the crates that you changed (BASE=REV)
 	@tests/quick
 
-test: setup ## everything: format, lints, unit tests, simulation, live clusters
+test: setup ## format, lints, unit tests, simulation and live clusters, within 25 minutes (root)
 	@tests/run $(MAKE) --no-print-directory format lint-scripts test-twin test-all test-browser
+
+.PHONY: test-long test-packages released dist
+test-long: ## every other suite, and one table of results; it takes hours (root; SUITES='twin machines')
+	@MAKE='$(MAKE)' tests/long $(SUITES)
+
+test-packages: $(if $(PACKAGES),,dist)
+	@tests/packages/run $(or $(PACKAGES),target/dist) $(ONLY)
+
+released:
+	@tests/released/public-items
 
 format:
 	$(CARGO) fmt --all --check
@@ -48,13 +61,15 @@ lint: format lint-scripts
 	$(CARGO) clippy -q --workspace --all-targets -- -D warnings
 
 # One build for all of them: other selections of packages would build many crates again.
+# Incremental state and line tables are left out, because they lengthen a build from a fresh clone.
 test-all:
-	CLIPPY_ARGS=-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__ RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
+	CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
+	  CLIPPY_ARGS=-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__ RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
 
-test-unit: ## unit tests, cli sessions, three thousand simulated worlds and the bugs they must notice
+test-unit:
 	$(CARGO) test -q --workspace --exclude rhapsody-tests
 
-test-live: programs ## real processes in namespaces
+test-live: programs
 	$(CARGO) test -q -p rhapsody-tests
 
 .PHONY: test-browser test-console screenshots
@@ -62,23 +77,24 @@ test-live: programs ## real processes in namespaces
 test-browser: test-all
 	@tests/console/run test $(BIN)
 
-test-console: programs ## the web console in Chromium, with axe-core (root; ENGINE=pacemaker)
+test-console: programs
 	@tests/console/run test $(BIN)
 
-screenshots: programs ## the web console in light, dark and narrow, to target/screenshots (root)
+screenshots: programs
 	@tests/console/run screenshots $(BIN) target/screenshots
 
-bench: build ## ours beside the peers where they are installed, as ratios (RUNS=5 ONLY=files|input|scheduler|check|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery|detection|pauses|start; OLDER=PROGRAM SIZES=16x300)
-	@tests/bench $(RELEASE) $(SHARED)
+bench: build ## ours beside the peers, as ratios (RUNS=5 ONLY=...; see docs/measurements.md)
+	$(CARGO) build --release --workspace --bin bench
+	@tests/bench $(RELEASE) '$(SHARED)'
 
-conformance: programs ## scores by every yardstick that is beside this tree (ONLY='scheduler pcs tools crm live promises')
-	@tests/conformance $(BIN) $(SHARED)
+conformance: programs
+	@tests/conformance $(BIN) '$(SHARED)'
 
 .PHONY: surface
-surface: programs ## each command and option in the installed manuals of pcs, crmsh and the tools, on both stacks (root; ONLY='^crm ')
+surface: programs
 	@tests/surface/run $(BIN) '$(ONLY)'
 
-differential: ## the scheduler against Pacemaker 2.1 and 3.0 on generated clusters (CASES=300 SEED=1 SHOW=1 SHRINK=1)
+differential:
 	@tests/setup/packages --only pacemaker-cli-utils
 	@tests/setup/pacemaker-3 target/pacemaker-3
 	$(CARGO) run -q -p rhapsody-differential -- --judge target/pacemaker-3/crm_simulate --judge crm_simulate \
@@ -86,72 +102,72 @@ differential: ## the scheduler against Pacemaker 2.1 and 3.0 on generated cluste
 
 .PHONY: twin test-twin
 twin: SEEDS = 1-30
-twin: programs ## seeded faults on Pacemaker and on ours, compared by outcome (root; SEEDS=1-30 FAMILY=general LABS=4)
+twin: programs
 	@tests/setup/packages --only python3 iproute2 nftables util-linux e2fsprogs pacemaker pacemaker-cli-utils corosync corosync-qdevice corosync-qnetd sbd fence-agents
 	@python3 -m tests.twin $(SEEDS) --programs $(BIN) $(FAMILY:%=--family %) $(LABS:%=--labs %)
 
 test-twin:
 	@python3 -m unittest -q tests.twin.test_twin
 
-recipes: programs ## docs/recipes.md in labs, with a switchover, a power cut and a failed address each (root; ONLY='paf redis')
+recipes: programs
 	@tests/recipes/run $(BIN) $(ONLY)
 
 .PHONY: machines
-machines: $(if $(PROGRAMS),,build) ## docs/storage.md and the watchdog drivers in QEMU guests (root; ONLY='drbd itco' PROGRAMS=DIR ACCEL=kvm)
+machines: $(if $(PROGRAMS),,build)
 	@tests/setup/packages --only mmdebstrap python3-pyghmi iproute2 util-linux e2fsprogs xz-utils dpkg-dev
 	@/usr/bin/python3 -m tests.machines --programs $(or $(PROGRAMS),$(RELEASE)) $(ACCEL:%=--accel %) \
 	  $(SLOWDOWN:%=--slowdown %) $(HOLD:%=--hold) $(ONLY)
 
-clients: programs ## Debian's pcs, crmsh and exporter, and Ansible, against a lab; installs them (root; ONLY='pcs ansible')
+clients: programs
 	@tests/clients/run $(BIN) $(ONLY)
 
-engines: setup programs ## engine switches under load and interrupted, and booth (root; SUITE=trixie: on Pacemaker 3)
+engines: setup programs
 	@tests/engines "$$($(CARGO) test -p rhapsody-tests --test live --no-run 2>&1 | sed -n 's/.*Executable.*(\(.*\))/\1/p')" $(SUITE)
 
 .PHONY: api-fuzz api-example openapi
-api-fuzz: programs ## schemathesis over the OpenAPI document, against a lab (root; EXAMPLES=20 SEED=1)
+api-fuzz: programs
 	@tests/api/fuzz $(BIN)
 
-api-example: programs ## generates the Python client and runs examples/python in a lab (root)
+api-example: programs
 	@tests/api/example $(BIN)
 
-openapi: ## regenerates docs/openapi.json from the routes and types
+openapi:
 	UPDATE=1 $(CARGO) test -q -p rhapsody-pcsd --bins openapi
 
-daemons: programs ## Debian's qdevice, qnetd, pacemaker-remote and sbd under our commands (root; ONLY='qdevice remote sbd')
+daemons: programs
 	@tests/daemons $(BIN) $(ONLY)
 
 .PHONY: watchdog
-watchdog: programs ## fencing by watchdogs and shared disks, in labs (root)
+watchdog: programs
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live watchdog:: -- --ignored
 
 .PHONY: recovery
-recovery: setup programs ## the longer live tests of failure detection, `stonith test`, and a witness with watchdogs (root)
+recovery: setup programs
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test::
 
-witness: programs ## the witness in a lab: changes of the device, stale nodes, Debian's server and client (root; ONLY=own)
+witness: programs
 	@tests/witness $(BIN) $(ONLY)
 
-soak: ## many simulated worlds (SEEDS=50000)
-	RHAPSODY_SEEDS=$(SEEDS) $(CARGO) test --release -p rhapsody-sim -- --nocapture
+soak:
+	RHAPSODY_SEEDS=$(SEEDS) $(FIRST:%=RHAPSODY_FIRST_SEED=%) $(CARGO) test --release -p rhapsody-sim -- --nocapture
 
-fuzz: ## parsers and the scheduler under random input for a while (SECONDS_EACH=60)
+fuzz:
 	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-xml -p rhapsody-cib -p rhapsody-conf -p rhapsody-witness --test main -- --nocapture fuzz::
 	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-scheduler --test main -- --nocapture fuzz:: generated::
 
-completions: ## writes completions/ anew from the commands
+completions:
 	$(CARGO) build -q -p rhapsody-cli
 	for s in bash zsh fish; do target/debug/rhapsody completion $$s > completions/rhapsody.$$s || exit 1; done
 
-rest: ## writes the tables of docs/rest.md anew from the commands
+rest:
 	UPDATE=1 $(CARGO) test -q -p rhapsody-rest documentation
 
-reference: openapi ## regenerates docs/reference and the tables of docs/rest.md from the code
+reference: openapi ## regenerates docs/reference, docs/openapi.json and the tables of docs/rest.md from the code
 	UPDATE=1 $(CARGO) test -q -p rhapsody-options -p rhapsody-text -p rhapsody-rest -p rhapsody-engine --lib
 	UPDATE=1 $(CARGO) test -q -p rhapsody-ops --lib shipped_schema
 	UPDATE=1 $(CARGO) test -q -p rhapsody-cli --bin rhapsody help::reference
 
-man: ## writes the manual pages to target/man
+man:
 	$(CARGO) build -q -p rhapsody-cli
 	target/debug/rhapsody man --install target/man
 
@@ -169,6 +185,9 @@ install-files: $(RELEASE)/rhapsody
 
 deb: build ## Debian packages in target/deb (apt install ./target/deb/*.deb)
 	packaging/deb $(RELEASE) target/deb
+
+dist: ## Debian packages, RPMs and a tarball for glibc 2.28, with checksums, in target/dist
+	packaging/dist target/dist
 
 clean: ## removes target/
 	$(CARGO) clean
