@@ -41,15 +41,12 @@ quick: ## format, lints and unit tests of the crates that you changed (BASE=REV)
 test: setup ## format, lints, unit tests, simulation and live clusters, within 25 minutes (root)
 	@tests/run $(MAKE) --no-print-directory format lint-scripts test-twin test-all test-browser
 
-.PHONY: test-long test-packages released dist
+.PHONY: test-long test-packages dist
 test-long: ## every other suite, and one table of results; it takes hours (root; SUITES='twin machines')
 	@MAKE='$(MAKE)' tests/long $(SUITES)
 
 test-packages: $(if $(PACKAGES),,dist)
 	@tests/packages/run $(or $(PACKAGES),target/dist) $(ONLY)
-
-released:
-	@tests/released/public-items
 
 format:
 	$(CARGO) fmt --all --check
