@@ -18,10 +18,6 @@ pub enum Cover {
     BootingNodeAwaited,
     LeavingNodeYieldsRace,
     JoiningNodeAwaited,
-    ViewAwaitsCatchUp,
-    LaggingJoinerLeftOut,
-    ProgressExtendsViewChange,
-    SilentWitnessAwaited,
     DelegatePowersOwnerOn,
     PartialLevelUndone,
     PowerOffRepeated,
@@ -109,8 +105,6 @@ pub enum Cover {
     CrossedRequestResent,
     LostChangeRetried,
     AdoptedChangeRetried,
-    OvertakenChangeResent,
-    LeaseRenewedBetweenViews,
     UntrustedLinkNotCounted,
     HeartbeatGapSmoothed,
     FirstHeartbeatIsUnagreed,
@@ -121,6 +115,12 @@ pub enum Cover {
     WrongPowerStateDistrusted,
     RaceUsesEarlySlot,
     NewBootEndsWait,
+    ViewAwaitsCatchUp,
+    LaggingJoinerLeftOut,
+    ProgressExtendsViewChange,
+    SilentWitnessAwaited,
+    OvertakenChangeResent,
+    LeaseRenewedBetweenViews,
 }
 
 thread_local! {

@@ -17,6 +17,12 @@ pub trait Backend {
 
     /// The newest first.
     fn failovers(&self) -> Result<Vec<Failover>, Error>;
+
+    /// The same, each with what ended the wait for a lost node as the API names it, or with `threshold` if an
+    /// attribute is the cause.
+    fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
+        Ok(self.failovers()?.into_iter().map(|failover| (failover, None)).collect())
+    }
 }
 
 pub enum Mode {
@@ -63,8 +69,6 @@ pub struct Failover {
     pub started_ms: u64,
     /// `None` while it is in progress.
     pub duration_ms: Option<u64>,
-    /// What ended the wait for a lost node, as the API names it; `threshold` if an attribute is the cause.
-    pub detected_by: Option<String>,
     pub phases: Vec<Phase>,
     /// The new node of each resource.
     pub recovered: BTreeMap<String, String>,

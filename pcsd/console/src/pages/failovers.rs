@@ -8,15 +8,17 @@ use maud::{Markup, html};
 const RECOVERED_SHOWN: usize = 12;
 
 pub fn page(context: &Context) -> Result<Page, Error> {
-    let failovers = context.backend.failovers()?;
+    let failovers = context.backend.failovers_with_detection()?;
     let content = html! {
-        @for failover in &failovers { article.card data-key=(failover.started_ms) { (timeline(failover)) } }
+        @for (failover, detected_by) in &failovers {
+            article.card data-key=(failover.started_ms) { (timeline(failover, detected_by.as_deref())) }
+        }
         @if failovers.is_empty() { p.card.empty { "This node has seen no failover." } }
     };
     Ok(history_page("Failovers", content))
 }
 
-pub fn timeline(failover: &Failover) -> Markup {
+pub fn timeline(failover: &Failover, detected_by: Option<&str>) -> Markup {
     let total_ms = failover.phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms).max(1);
     // The last hundredth is left over, so that the shortest phase still has a visible bar.
     let percent = |ms: u64, least: f64| format!("{:.1}%", (ms as f64 * 99.0 / total_ms as f64).max(least));
@@ -25,7 +27,7 @@ pub fn timeline(failover: &Failover) -> Markup {
         div.heading {
             b {
                 @if let Some(resource) = &failover.resource { (resource) " failed on " (failover.node) }
-                @else if failover.detected_by.as_deref() == Some("threshold") { "An attribute banned resources from " (failover.node) }
+                @else if detected_by == Some("threshold") { "An attribute banned resources from " (failover.node) }
                 @else { "Node " (failover.node) " was lost" }
             }
             @match failover.duration_ms {
@@ -46,7 +48,7 @@ pub fn timeline(failover: &Failover) -> Markup {
                 }
             }
         }
-        @match failover.detected_by.as_deref() {
+        @match detected_by {
             Some("power_off") => { p.muted { "Its fence device reported it as off." } }
             Some("new_boot") => { p.muted { "It was heard from a new boot." } }
             Some("timeout") => { p.muted { "It was silent until the timeout." } }

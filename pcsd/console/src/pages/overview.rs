@@ -15,8 +15,8 @@ pub fn page(context: &Context) -> Result<Page, Error> {
     let cluster = context.cluster()?;
     let readiness = readiness::get(context);
     let problems = problems::all(context, cluster, readiness.as_ref());
-    let failover = context.backend.failovers().unwrap_or_default().into_iter().next();
-    let is_failing_over = failover.as_ref().is_some_and(|failover| failover.duration_ms.is_none());
+    let failover = context.backend.failovers_with_detection().unwrap_or_default().into_iter().next();
+    let is_failing_over = failover.as_ref().is_some_and(|(failover, _)| failover.duration_ms.is_none());
     let (tone, title) = match problems.iter().filter(|problem| problem.tone != Tone::Idle).count() {
         0 => (Tone::Good, "No problems".to_owned()),
         number => (problems[0].tone, count(number, "problem")),
@@ -54,7 +54,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
         div.columns id="latest" {
             section.card id="failover" {
                 div.heading { h2 { "Latest failover" } a.more href="/ui/failovers" { "All failovers" } }
-                @if let Some(failover) = &failover { (failovers::timeline(failover)) }
+                @if let Some((failover, detected_by)) = &failover { (failovers::timeline(failover, detected_by.as_deref())) }
                 @else { p.empty { "No failover to show." } }
             }
             section.card {

@@ -84,27 +84,21 @@ impl Backend for Commands {
     }
 
     fn failovers(&self) -> Result<Vec<Failover>, Error> {
+        Ok(self.failovers_with_detection()?.into_iter().map(|(failover, _)| failover).collect())
+    }
+
+    fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
         let phase = |failover::Phase { name, start_ms, duration_ms }| Phase { name, start_ms, duration_ms };
-        let convert = |failover::Failover {
-                           node,
-                           resource,
-                           started_ms,
-                           duration_ms,
-                           detected_by,
-                           phases,
-                           recovered,
-                           threshold,
-                           ..
-                       }| {
-            Failover {
-                node,
-                resource,
-                started_ms,
-                duration_ms,
-                detected_by: threshold.map(|_| "threshold".to_owned()).or(detected_by),
-                phases: phases.into_iter().map(phase).collect(),
-                recovered,
-            }
+        let convert = |given: failover::Failover| {
+            let failover = Failover {
+                node: given.node,
+                resource: given.resource,
+                started_ms: given.started_ms,
+                duration_ms: given.duration_ms,
+                phases: given.phases.into_iter().map(phase).collect(),
+                recovered: given.recovered,
+            };
+            (failover, given.threshold.map(|_| "threshold".to_owned()).or(given.detected_by))
         };
         let all = self.runtime.block_on(events::failovers(&self.app, &self.user)).map_err(error)?;
         Ok(all.into_iter().map(convert).collect())
