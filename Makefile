@@ -41,12 +41,15 @@ quick: ## format, lints and unit tests of the crates that you changed (BASE=REV)
 test: setup ## format, lints, unit tests, simulation and live clusters, within 25 minutes (root)
 	@tests/run $(MAKE) --no-print-directory format lint-scripts test-twin test-all test-browser
 
-.PHONY: test-long test-packages dist
+.PHONY: test-long test-packages public-items dist
 test-long: ## every other suite, and one table of results; it takes hours (root; SUITES='twin machines')
 	@MAKE='$(MAKE)' tests/long $(SUITES)
 
 test-packages: $(if $(PACKAGES),,dist)
 	@tests/packages/run $(or $(PACKAGES),target/dist) $(ONLY)
+
+public-items:
+	@tests/released/public-items
 
 format:
 	$(CARGO) fmt --all --check
@@ -59,9 +62,21 @@ lint: format lint-scripts
 
 # One build for all of them: other selections of packages would build many crates again.
 # Incremental state and line tables are left out, because they lengthen a build from a fresh clone.
+ALL_TESTS = MAKEFLAGS= CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CLIPPY_ARGS=-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__ \
+  RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
+SIMULATED := random:: scenarios::
+
+# Labs run one at a time and mostly wait. The simulation has its own clock, so it can take the idle processor time.
+.PHONY: test-simulated test-in-real-time
 test-all:
-	CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
-	  CLIPPY_ARGS=-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__ RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
+	$(ALL_TESTS) --no-run
+	@$(MAKE) --no-print-directory --jobs=2 --keep-going test-simulated test-in-real-time
+
+test-simulated:
+	nice -n 19 env $(ALL_TESTS) --tests -- $(SIMULATED)
+
+test-in-real-time:
+	$(ALL_TESTS) -- $(SIMULATED:%=--skip %)
 
 test-unit:
 	$(CARGO) test -q --workspace --exclude rhapsody-tests
