@@ -331,4 +331,5 @@ fn nodes_with_names_of_their_own_outlast_the_name_server_and_a_spoiled_file() {
     c.shows("n2", "cat /var/log/rhapsody/core.log", &["was in force stays so"]);
     c.shows("n2", "crm_mon -1", &["Online: [ hb1 hb2 ]"]);
     c.refused("n1", "echo >> /etc/corosync/authkey && rhapsody-core detach", &["authkey was changed"]);
+    c.shows("n2", "rhapsody status", &["The authkey in use on hb1 is not"]);
 }

@@ -12,12 +12,15 @@ use rhapsody_conf::{Conf, defaults};
 use rhapsody_host::Paths;
 use std::fs::File;
 use std::io::{ErrorKind, Read};
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
+use std::time::Duration;
 
 /// The upper bound is Corosync's.
 const BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
 /// Without cipher and hash no key is needed; anybody on the network can then send valid packets.
 pub const NO_KEY: &[u8] = b"no authkey";
+/// How often the file is read to notice a manual change.
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 const STACK_BYTES: usize = 256 << 10;
 
 /// The key that this corosync.conf names.
@@ -69,14 +72,19 @@ impl KeyReader {
     pub fn start(paths: Paths, to_loop: SyncSender<Happened>) -> std::io::Result<KeyReader> {
         let (requests, waiting) = sync_channel(1);
         workers::spawn("authkey", STACK_BYTES, move || {
-            for () in waiting {
+            loop {
+                let report = match waiting.recv_timeout(CHECK_INTERVAL) {
+                    Ok(()) => Happened::KeyOnDisk,
+                    Err(RecvTimeoutError::Timeout) => Happened::KeyChecked,
+                    Err(RecvTimeoutError::Disconnected) => return,
+                };
                 let conf = rhapsody_host::text_file::read_settings(paths.corosync_conf())
                     .ok()
                     .and_then(|text| Conf::parse(&text).ok());
                 let key = conf.and_then(|conf| read(&paths, &conf).ok());
                 // A deleted key file must not admit nodes that have no key.
                 if let Some(key) = key.filter(|key| key != NO_KEY) {
-                    let _ = to_loop.send(Happened::KeyOnDisk(key));
+                    let _ = to_loop.send(report(key));
                 }
             }
         })?;
@@ -103,6 +111,7 @@ impl Shell {
         }
         self.setup.authkey = key;
         self.setup.has_former_key = false;
+        self.notices.has_other_key_on_disk = false;
         self.setup.note_in_force(&self.paths);
         log::info("a new authkey is in use");
     }

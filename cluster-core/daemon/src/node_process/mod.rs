@@ -120,6 +120,8 @@ pub enum Happened {
     Found(Found),
     /// The key that corosync.conf on this disk names.
     KeyOnDisk(Vec<u8>),
+    /// The same, read periodically. It is only compared, because no peer has asked for another key.
+    KeyChecked(Vec<u8>),
     /// The disks that sbd reads have changed.
     SbdDisks(Option<String>),
     Signal(i32),
@@ -267,6 +269,10 @@ impl Shell {
             Happened::Witness(input) => self.handle(Input::Witness(input)),
             Happened::KeyOnDisk(key) => {
                 self.links.offer_secret(Secret::new(&key, self.setup.encrypted));
+                None
+            }
+            Happened::KeyChecked(key) => {
+                self.notices.has_other_key_on_disk = key != self.setup.authkey;
                 None
             }
             Happened::Heard(Heard::NewKey(key)) => {

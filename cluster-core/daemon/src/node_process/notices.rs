@@ -13,7 +13,8 @@ const KEY_TIMEOUT_MS: u64 = 5000;
 #[derive(Default)]
 pub struct Notices {
     pub sbd_disks: Option<String>,
-    /// Since when a connected peer has not taken this node's key.
+    pub has_other_key_on_disk: bool,
+    /// Since when this node's disk or a connected peer has had another key than the one in use.
     key_differs_since: Option<u64>,
     logged_small_buffers: bool,
     witness_problem: Option<String>,
@@ -49,8 +50,8 @@ impl Shell {
                  net.core.wmem_max to 2097152",
             );
         }
-        let differs =
-            links.on_former_key.iter().any(|peer| links.up.get(peer).is_some_and(|up| up.contains(&true)));
+        let differs = self.notices.has_other_key_on_disk
+            || links.on_former_key.iter().any(|peer| links.up.get(peer).is_some_and(|up| up.contains(&true)));
         let since = differs.then(|| self.notices.key_differs_since.unwrap_or(now_ms));
         self.notices.key_differs_since = since;
         let key_differs = self.setup.has_former_key || since.is_some_and(|at| now_ms >= at + KEY_TIMEOUT_MS);
