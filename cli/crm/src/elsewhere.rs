@@ -30,6 +30,19 @@ pub static CIB: Level = Level {
     levels: &[],
 };
 
+/// Commands and levels of crmsh that are not built, and that help and completion do not offer.
+pub const NOT_BUILT: &[&str] = &[
+    "script",
+    "configure.template",
+    "cluster.geo_init",
+    "cluster.geo_init_arbitrator",
+    "cluster.geo_join",
+    "history.detail",
+    "history.exclude",
+    "history.limit",
+    "history.session",
+];
+
 /// What a command of crm is here.
 type Row = (&'static str, &'static [&'static str]);
 

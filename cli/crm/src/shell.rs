@@ -160,6 +160,10 @@ impl<'h> Shell<'h> {
             say::info(format!("\"{word}\" is accepted as \"{}\"", one.unwrap_or_default()));
             return Ok(meaning);
         }
+        let name = self.place() + &lower;
+        if crate::elsewhere::NOT_BUILT.contains(&name.as_str()) {
+            return Err(format!("'crm {}' is not there yet", name.replace('.', " ")).into());
+        }
         let text = format!("{}{word}: No such command{}", self.place(), hint(word, names()));
         Err(Failure::Text(text))
     }
