@@ -45,7 +45,6 @@ pub struct Failover {
     /// The node on which each resource was started or promoted.
     pub recovered: BTreeMap<String, String>,
     /// The resources in `recovered` that were promoted.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub promoted: BTreeSet<String>,
 }
 

@@ -150,3 +150,13 @@ fn a_failed_stop_that_leads_to_fencing_is_one_failover() {
     ]);
     assert_eq!((ended.len(), recovered(&ended[0])), (1, vec!["app n1".into(), "neighbour n1".into()]));
 }
+
+#[test]
+fn a_failover_has_every_field_that_its_schema_requires() {
+    let (tracker, _) = track([(1, view(&["n1", "n2"], &["n1"]))]);
+    let sent = serde_json::to_value(tracker.current().unwrap()).unwrap();
+    let schema = schemars::schema_for!(Failover);
+    for name in schema.get("required").unwrap().as_array().unwrap() {
+        assert!(sent.get(name.as_str().unwrap()).is_some(), "{name}");
+    }
+}
