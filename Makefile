@@ -164,7 +164,7 @@ soak:
 	RHAPSODY_SEEDS=$(SEEDS) $(FIRST:%=RHAPSODY_FIRST_SEED=%) $(CARGO) test --release -p rhapsody-sim -- --nocapture
 
 fuzz:
-	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-xml -p rhapsody-cib -p rhapsody-conf -p rhapsody-witness --test main -- --nocapture fuzz::
+	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release --no-fail-fast -p rhapsody-xml -p rhapsody-cib -p rhapsody-conf -p rhapsody-witness --test main -- --nocapture fuzz::
 	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release -p rhapsody-scheduler --test main -- --nocapture fuzz:: generated::
 
 completions:

@@ -304,11 +304,11 @@ impl Section {
     }
 }
 
-/// Where a comment behind a value begins.
+/// Where a comment behind a value or a brace begins.
 pub(crate) fn comment_at(text: &str) -> Option<usize> {
     let mut before = ' ';
     text.char_indices().find_map(|(at, c)| {
-        let begins = c == '#' && before.is_whitespace();
+        let begins = c == '#' && (before.is_whitespace() || matches!(before, '{' | '}'));
         before = c;
         begins.then_some(at)
     })

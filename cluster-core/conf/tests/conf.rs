@@ -306,3 +306,11 @@ nodelist {
     let consensus = |value| Conf::parse(&text.replace("14000", value)).unwrap().consensus_ms();
     assert_eq!([consensus("14000"), consensus("0"), consensus("")], [14_000, 14_400, 14_400]);
 }
+
+#[test]
+fn a_comment_can_follow_a_brace_directly() {
+    let text = "totem {#interface {\n  token: 1000\n}#}\n";
+    let conf = Conf::parse(text).unwrap();
+    assert_eq!(conf.get("totem", "token"), Some("1000"));
+    assert_eq!(conf.to_text(), text);
+}

@@ -38,7 +38,7 @@ fn broken_bytes() {
         conf.witness();
         conf.set("totem", "token", "5");
         conf.root_mut().add_section("nodelist").add_section("node").set("name", "x");
-        let again = Conf::parse(&conf.to_text()).unwrap_or_else(|e| panic!("seed {seed}: {e}"));
+        let again = Conf::parse(&conf.to_text()).unwrap_or_else(|e| panic!("seed {seed}: {e}\n{text}"));
         assert_eq!(again.get("totem", "token"), Some("5"), "seed {seed}");
     }
 }
