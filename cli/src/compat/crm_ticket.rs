@@ -207,12 +207,17 @@ fn changes(args: &Args) -> Result<BTreeMap<String, Option<String>>, Problem> {
             set(name, value);
         }
     }
-    let mut values = args.values("attr-value").into_iter();
-    for name in args.values("set-attr") {
-        let value = values
-            .next()
-            .ok_or_else(|| Problem::usage(format!("Must supply value with -v for -S {name}")))?;
-        set(&name, &value);
+    let (names, values) = (args.values("set-attr"), args.values("attr-value"));
+    for (name, value) in names.iter().zip(&values) {
+        set(name, value);
+    }
+    // Only what would be dropped is an error; a name may be repeated.
+    if let Some(name) = names.iter().find(|name| !names.iter().take(values.len()).any(|given| given == *name))
+    {
+        return Err(Problem::usage(format!("Must supply value with -v for -S {name}")));
+    }
+    if let Some(value) = values.get(names.len()).filter(|_| !names.is_empty()) {
+        return Err(Problem::usage(format!("Must supply attribute name with -S for -v {value}")));
     }
     changes.extend(args.values("delete-attr").into_iter().map(|name| (name, None)));
     Ok(changes)
