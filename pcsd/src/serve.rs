@@ -260,13 +260,18 @@ where
         // Boxed, so that an idle connection does not keep the room for it.
         Box::pin(async move {
             let is_get = request.method() == axum::http::Method::GET;
+            let has_body = !hyper::body::Body::is_end_stream(request.body());
             let is_of_pcs =
                 ["/api/", "/remote/"].iter().any(|prefix| request.uri().path().starts_with(prefix));
             let response = match is_of_pcs || pcs::find(request.uri().path()).is_some() {
                 true => respond(app, peer, request, &cut).await,
                 false => respond_by_router(app, peer, request).await,
             };
-            let response = with_default_headers(response);
+            let mut response = with_default_headers(response);
+            // A refusal may leave the body unread. hyper then closes the connection, which the client would use again.
+            if has_body && response.status().as_u16() >= 400 {
+                response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+            }
             if is_get && event_stream::is_one(&response) {
                 let _ = hand_over.try_send(Box::new(response));
                 return std::future::pending().await;

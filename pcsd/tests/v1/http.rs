@@ -163,3 +163,16 @@ async fn a_task_is_read_and_cancelled_on_any_node() {
     let (status, problem) = elsewhere.call(&format!("GET {path}")).await;
     assert!(status == 404 && problem["detail"].as_str().unwrap().contains("n1"), "{problem}");
 }
+
+#[tokio::test]
+async fn a_refusal_that_leaves_a_body_unread_announces_the_end_of_the_connection() {
+    let pcsd = Pcsd::start("v1-unread");
+    let client = crate::common::client();
+    for path in ["/v1/commands/resource.create", "/api/v2/task/run"] {
+        let response = client.post(pcsd.url(path)).body("{}").send().await.unwrap();
+        assert_eq!(response.status(), 401);
+        assert_eq!(response.headers()["connection"], "close");
+    }
+    let response = client.get(pcsd.url("/v1/cluster")).send().await.unwrap();
+    assert_eq!((response.status().as_u16(), response.headers().get("connection")), (401, None));
+}
