@@ -60,7 +60,9 @@ struct NoHistory;
 
 impl Backend for NoHistory {
     fn run(&self, command: &'static str, _: Value, _: Mode) -> Result<Outcome, Error> {
-        panic!("the overview now runs {command}, which this benchmark would not measure")
+        // The page leaves the prediction out then; `--only check` measures it.
+        assert_eq!(command, "rhapsody.cluster.check", "this benchmark would not measure that command");
+        Err(Error { status: 403, reports: Vec::new() })
     }
 
     fn failovers(&self) -> Result<Vec<Failover>, Error> {
