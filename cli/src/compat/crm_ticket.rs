@@ -217,7 +217,7 @@ fn changes(args: &Args) -> Result<BTreeMap<String, Option<String>>, Problem> {
         return Err(Problem::usage(format!("Must supply value with -v for -S {name}")));
     }
     if let Some(value) = values.get(names.len()).filter(|_| !names.is_empty()) {
-        return Err(Problem::usage(format!("Must supply attribute name with -S for -v {value}")));
+        return Err(Problem::usage(format!("The value {value} has no attribute: give -S for each -v")));
     }
     changes.extend(args.values("delete-attr").into_iter().map(|name| (name, None)));
     Ok(changes)
