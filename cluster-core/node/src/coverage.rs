@@ -3,152 +3,30 @@
 
 use std::cell::Cell;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Cover {
-    LevelPowersAllOffFirst,
-    MissingDeviceFailsLevel,
-    LateReportSparesNewIncarnation,
-    PowerOnIsNotFencing,
-    UnfencingRecorded,
-    FencingDelegated,
-    RaceDelaysFencing,
-    RaceAwaitsTimeSlot,
-    DeviceDelayApplied,
-    EqualDelaysUseTimeSlots,
-    BootingNodeAwaited,
-    LeavingNodeYieldsRace,
-    JoiningNodeAwaited,
-    DelegatePowersOwnerOn,
-    PartialLevelUndone,
-    PowerOffRepeated,
-    RebootLoopBacksOff,
-    WatchdogWaitFences,
-    RejoinEndsWatchdogWait,
-    StoredAnnouncementCounts,
-    DetachedWatchdogAwaited,
-    MemberResetsItself,
-    UnreadPillDoesNotCount,
-    UnarmedNodeGetsNothing,
-    UnmanagedResourceKeepsWatchdogArmed,
-    LastNodeIsNotReset,
-    FabricFencedNodeYieldsRace,
-    FailedUnfencingMeansStandby,
-    ChangeAwaitsRace,
-    ScheduledAfterFencing,
-    StaleParametersAbort,
-    FrozenStartRefused,
-    ShutdownAwaitsOthers,
-    FencedMemberSkipped,
-    FailedProbeRetried,
-    TicketAwaitsReceipts,
-    StoppedBeforeRemoval,
-    RecheckScheduled,
-    StandingAwaitsDisks,
-    OrphanedBanRemoved,
-    EmptyChangeWritten,
-    RefreshSkipsDismissedNode,
-    FencedNodeStopsEverything,
-    UnfencedFlagCleared,
-    FailCountFlushed,
-    ArrivalRecorded,
-    MigrationAwaitsTarget,
-    MonitorRefusedWithoutQuorum,
-    BlindProbeErrorIgnored,
-    ObsoleteNotificationCancelled,
-    RestartDigestRecorded,
-    StartParametersRestored,
-    StalledNodeNotActive,
-    UnequalPairMergesByQuorum,
-    DataLossWithholdsVote,
-    UnknownStandingWaitsForAll,
-    UnknownTieBreakerIgnored,
-    FormerDcReportsRollback,
-    ViewAwaitsDisks,
-    UnwitnessedDownDistrusted,
-    OutdatedDownDistrusted,
-    QuorateHalfStaysTogether,
-    FencedPeerLeftOut,
-    StandingChangesInTwoSteps,
-    RestoredVotesPersisted,
-    ReportedIncarnationAwaited,
-    TieBreakerAwaitsDisks,
-    ResourcesHeldForVote,
-    WaitForVoteEnds,
-    VoteNoLongerNeeded,
-    StalePartitionRefused,
-    ChangeAwaitsWitness,
-    UnorderedViewsMerged,
-    PossibleHoldersDistrusted,
-    DeviceIgnoredByMember,
-    DeviceChangeRefused,
-    SameVersionConfReplaced,
-    UnagreedConfRolledBack,
-    RolledBackConfRefused,
-    OlderConfDistrusted,
-    EditedConfDistrusted,
-    IncarnationRaised,
-    FabricFencingPersisted,
-    DetachedNodeRestored,
-    ViewNumbersRestored,
-    RollbackRestored,
-    RecoveredNodeVotesAgain,
-    DroppedChangeRemembered,
-    AddedNodesDoNotVote,
-    TicketsRestored,
-    FailedMigrationNotCounted,
-    MigrationEndsRendered,
-    PendingOperationIsNewest,
-    UnfencedNodeStaysListed,
-    MonitorSkippedDuringMigration,
-    RefreshSparesMigrationTarget,
-    DetachedPeerWaitsForAll,
-    CrossedRequestResent,
-    LostChangeRetried,
-    AdoptedChangeRetried,
-    UntrustedLinkNotCounted,
-    HeartbeatGapSmoothed,
-    FirstHeartbeatIsUnagreed,
-    PowerOffEndsWait,
-    PowerCheckInconclusive,
-    PowerQueriesLimited,
-    PowerQueryYieldsToFencing,
-    WrongPowerStateDistrusted,
-    RaceUsesEarlySlot,
-    NewBootEndsWait,
-    ViewAwaitsCatchUp,
-    LaggingJoinerLeftOut,
-    ProgressExtendsViewChange,
-    SilentWitnessAwaited,
-    OvertakenChangeResent,
-    LeaseRenewedBetweenViews,
-}
-
 thread_local! {
-    static WATCHED: Cell<Option<Cover>> = const { Cell::new(None) };
+    static WATCHED: Cell<Option<&'static str>> = const { Cell::new(None) };
 }
 
-impl Cover {
-    /// Whether a node hits this mark on the current thread during `run`.
-    pub fn is_hit_by(self, run: impl FnOnce()) -> bool {
-        WATCHED.set(Some(self));
-        run();
-        WATCHED.take().is_none()
-    }
+/// Whether a node hits the mark of this name on the current thread during `run`.
+pub fn is_hit_by(mark: impl Into<&'static str>, run: impl FnOnce()) -> bool {
+    WATCHED.set(Some(mark.into()));
+    run();
+    WATCHED.take().is_none()
+}
 
-    pub(crate) fn hit_if(self, applies: impl FnOnce() -> bool) {
-        if cfg!(debug_assertions) && WATCHED.get() == Some(self) && applies() {
-            WATCHED.set(None);
-        }
+pub(crate) fn hit_if(mark: &'static str, applies: impl FnOnce() -> bool) {
+    if cfg!(debug_assertions) && WATCHED.get() == Some(mark) && applies() {
+        WATCHED.set(None);
     }
 }
 
 /// Hits a mark. The optional condition is evaluated only while a test waits for that mark.
 macro_rules! cover {
     ($mark:ident) => {
-        $crate::Cover::$mark.hit_if(|| true)
+        $crate::coverage::hit_if(stringify!($mark), || true)
     };
     ($mark:ident, $applies:expr) => {
-        $crate::Cover::$mark.hit_if(|| $applies)
+        $crate::coverage::hit_if(stringify!($mark), || $applies)
     };
 }
 pub(crate) use cover;

@@ -15,8 +15,7 @@ mod unfencing;
 mod watchdogs;
 mod witness;
 
-use rhapsody_node::Cover;
-use rhapsody_node::QuorumConfig;
+use rhapsody_node::{Cover, QuorumConfig, is_hit_by};
 use rhapsody_protocol::{FenceAction, Request};
 use rhapsody_sim::plan::{Plan, Planned};
 use rhapsody_sim::tally::Fault;
@@ -26,8 +25,9 @@ use rhapsody_sim::{Report, run};
 const SEEDS: u64 = 40;
 
 /// The scenario must pass with every seed and, in a debug build, hit its coverage mark with at least one.
-fn check(scenario: fn(u64) -> Result<(), String>, mark: Cover) {
-    let is_hit = mark.is_hit_by(|| {
+fn check(scenario: fn(u64) -> Result<(), String>, mark: impl Into<&'static str>) {
+    let mark = mark.into();
+    let is_hit = is_hit_by(mark, || {
         for seed in 1..=SEEDS {
             scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
         }

@@ -7,9 +7,10 @@ const FAULT_MS: u64 = 8000;
 const FAULT_S: f64 = 8.0;
 
 /// Each scenario varies only by the target and one more choice, so a few seeds cover it.
-fn check_each(scenario: fn(u64) -> Result<(), String>, mark: Cover) {
+fn check_each(scenario: fn(u64) -> Result<(), String>, mark: impl Into<&'static str>) {
+    let mark = mark.into();
     let all = || (1..=12).for_each(|seed| scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}")));
-    assert!(mark.is_hit_by(all) || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
+    assert!(is_hit_by(mark, all) || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
 }
 
 /// The full wait is 6.6 s.
