@@ -101,7 +101,7 @@ impl Env {
         self.params
             .keys()
             .map(String::as_str)
-            .filter(|n| !n.starts_with("CRM_meta_") && *n != "crm_feature_set")
+            .filter(|n| !n.starts_with("CRM_meta_") && !["crm_feature_set", "OCF_CHECK_LEVEL"].contains(n))
     }
 
     /// A probe is a monitor that asks once, before the cluster knows anything: not running is

@@ -45,7 +45,7 @@ pub struct Setup {
 
 impl Default for Setup {
     fn default() -> Self {
-        Setup { token_ms: 1000 }
+        Setup { token_ms: rhapsody_conf::defaults::SETUP_TOKEN_MS as u32 }
     }
 }
 

@@ -30,7 +30,7 @@ async fn three_hosts_become_a_cluster_once() {
     let conf = read(&hosts[0], CONF).unwrap();
     let text = String::from_utf8(conf.clone()).unwrap();
     assert!(text.contains("cluster_name: linuxha") && text.contains("ring0_addr: 127.0.0.13"), "{text}");
-    assert!(text.contains("token: 1000") && text.contains("cluster_uuid: "), "{text}");
+    assert!(text.contains("token: 2150") && text.contains("cluster_uuid: "), "{text}");
     for host in &hosts {
         assert_eq!(read(host, CONF).as_ref(), Some(&conf), "the same everywhere");
         for key in KEYS {

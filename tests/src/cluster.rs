@@ -39,6 +39,14 @@ impl Cluster {
 
     /// The same with further options of `lab up`.
     pub fn boot_with(name: &str, count: usize, options: &[&str]) -> Cluster {
+        // Tests wait for lost nodes, and the default of `cluster setup` would more than double that time.
+        let has_token = options.iter().any(|option| ["--token", "--bare"].contains(option));
+        let token: &[&str] = if has_token { &[] } else { &["--token", "1000"] };
+        Cluster::boot_with_defaults(name, count, &[options, token].concat())
+    }
+
+    /// The same without a shorter `token`.
+    pub fn boot_with_defaults(name: &str, count: usize, options: &[&str]) -> Cluster {
         Cluster::boot_from(&bin_dir().join("rhapsody"), name, count, options)
     }
 

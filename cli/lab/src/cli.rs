@@ -46,7 +46,7 @@ enum Words {
         /// The number of nodes
         #[arg(long, default_value_t = 3)]
         nodes: u8,
-        /// The default token timeout of `cluster setup` on the nodes (1000 otherwise)
+        /// The default token timeout of `cluster setup` on the nodes
         #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u32).range(50..=600_000))]
         token: Option<u32>,
         /// Also set up and start a cluster of all nodes

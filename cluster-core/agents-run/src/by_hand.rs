@@ -25,6 +25,11 @@ pub struct Call<'a> {
 impl Installed {
     /// Runs the action; None when there is no such agent on this machine. Exit codes are those of OCF for all kinds.
     pub fn call(&self, call: &Call<'_>) -> Option<Finished> {
+        self.call_announced(call, |_| ())
+    }
+
+    /// The same; `started` gets the agent's process id.
+    pub fn call_announced(&self, call: &Call<'_>, started: impl FnOnce(u32)) -> Option<Finished> {
         let (kind, is_monitor) = (&call.agent.kind, call.action == "monitor");
         let script = |path| Command::new(path).arg(if is_monitor { "status" } else { call.action });
         let unit =
@@ -33,11 +38,11 @@ impl Installed {
             "systemd" => unit(),
             "service" => self.script_of_service(kind).map_or_else(unit, script),
             "lsb" => script(self.script(kind)?),
-            _ => return self.call_ocf(call),
+            _ => return self.call_ocf(call, started),
         };
         let mut command = command.timeout_ms(call.timeout_ms);
         call.surroundings.give(&mut command);
-        let mut finished = exec::run(&command);
+        let mut finished = exec::run_announced(&command, started);
         if let End::Exited(code) = &mut finished.end {
             // systemctl uses the codes of init scripts too.
             *code = if is_monitor { lsb::status_rc(*code) } else { lsb::action_rc(*code) };
@@ -45,7 +50,7 @@ impl Installed {
         Some(finished)
     }
 
-    fn call_ocf(&self, call: &Call<'_>) -> Option<Finished> {
+    fn call_ocf(&self, call: &Call<'_>, started: impl FnOnce(u32)) -> Option<Finished> {
         let (program, args) = self.program(call.agent)?;
         let mut options: BTreeMap<String, String> = call.options.iter().cloned().collect();
         if let Err(why) = local_secrets::resolve(&call.surroundings.secrets, call.instance, &mut options) {
@@ -59,14 +64,19 @@ impl Installed {
         call.surroundings.give(&mut command);
         command = ocf_environment(command, call.agent, self.ocf_root())
             .env("OCF_RESOURCE_INSTANCE", call.instance)
+            .env("OCF_RESKEY_CRM_meta_name", call.action)
             .env("OCF_RESKEY_CRM_meta_timeout", call.timeout_ms.to_string());
+        // OCF 1.1 names this variable. Only the shell library of resource-agents derives it from the parameter.
+        command.env.extend(
+            options.get_key_value("OCF_CHECK_LEVEL").map(|(name, level)| (name.clone(), level.clone())),
+        );
         for (name, value) in options {
             command = command.env(format!("OCF_RESKEY_{name}"), value);
         }
         for (name, value) in call.meta {
             command = command.env(format!("OCF_RESKEY_CRM_meta_{}", name.replace('-', "_")), value.clone());
         }
-        Some(exec::run(&command))
+        Some(exec::run_announced(&command, started))
     }
 }
 

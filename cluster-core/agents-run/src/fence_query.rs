@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 
 /// The exit status of `status` for a machine that is off.
 const OFF: i32 = 2;
-/// A `pcmk_ACTION_action` may name one of these. Without an action, agents reboot.
-const SWITCHING: &[&str] =
-    &["", "on", "off", "reboot", "reset", "cycle", "poweron", "poweroff", "enable", "disable", "diag"];
+/// A `pcmk_ACTION_action` may name anything, and only these are known to switch nothing.
+const READING: &[&str] =
+    &["status", "stat", "monitor", "list", "list-status", "gethosts", "hostlist", "metadata", "validate-all"];
 
 pub struct Query<'a> {
     /// The id of the stonith resource.
@@ -32,6 +32,16 @@ pub struct Reply {
 impl Installed {
     /// The error may quote the agent, and so the device's secrets.
     pub fn query_fence_device(&self, paths: &Paths, query: Query) -> Result<Reply, String> {
+        self.query_fence_device_announced(paths, query, |_| ())
+    }
+
+    /// The same; `started` gets the agent's process id.
+    pub fn query_fence_device_announced(
+        &self,
+        paths: &Paths,
+        query: Query,
+        started: impl FnOnce(u32),
+    ) -> Result<Reply, String> {
         let Query { device, agent, action, mut params, timeout_ms } = query;
         let (program, args) =
             self.program(agent).ok_or_else(|| format!("{agent} is not installed on this node"))?;
@@ -43,7 +53,7 @@ impl Installed {
         command.stdout_bytes_max = LIST_BYTES_MAX;
         let unsafe_action = || format!("pcmk_{action}_action could switch the machine, so it was not run");
         command.stdin = Some(input(params).ok_or_else(unsafe_action)?);
-        let finished = exec::run(&command);
+        let finished = exec::run_announced(&command, started);
         match finished.end {
             _ if finished.stdout.len() >= LIST_BYTES_MAX => {
                 Err(format!("the answer to '{action}' is longer than {} MiB", LIST_BYTES_MAX >> 20))
@@ -62,7 +72,7 @@ fn input(mut params: BTreeMap<String, String>) -> Option<String> {
     // A line break would begin another parameter, and `option` is the older name of `action`.
     params.retain(|name, value| name != "option" && !name.contains(['\n', '=']) && !value.contains('\n'));
     let action = params.remove("action")?;
-    let is_safe = !SWITCHING.contains(&action.trim().trim_matches('"').to_lowercase().as_str());
+    let is_safe = READING.contains(&action.trim().trim_matches('"').to_lowercase().as_str());
     let lines: String = params.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
     is_safe.then(|| format!("{lines}action={action}\n"))
 }
@@ -76,6 +86,6 @@ mod tests {
             super::input(params.map(|(name, value): (&str, &str)| (name.into(), value.into())).into())
         };
         assert_eq!(input("status").unwrap(), "port=7\naction=status\n");
-        assert_eq!(["Off ", "", "status\naction=off"].map(input), [None, None, None]);
+        assert_eq!(["Off ", "", "status\naction=off", "shutdown"].map(input), [None, None, None, None]);
     }
 }

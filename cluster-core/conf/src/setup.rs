@@ -27,8 +27,7 @@ pub struct Setup {
     pub quorum: Options,
     /// One of each link that was mentioned; without `linknumber` they count from 0.
     pub links: Vec<Options>,
-    /// Write `token: 1000` and `token_coefficient: 0` unless the user gave others: right for our
-    /// own engine, too short for Corosync on a busy network.
+    /// Write our own [defaults] of `token` and `token_coefficient`, unless the user gave others.
     pub short_token: bool,
 }
 
@@ -80,8 +79,8 @@ impl Setup {
         if self.short_token && !has(&options, "token") {
             options.push(("token".into(), defaults::SETUP_TOKEN_MS.to_string()));
             if !has(&options, "token_coefficient") {
-                let none = defaults::SETUP_TOKEN_COEFFICIENT_MS.to_string();
-                options.push(("token_coefficient".into(), none));
+                let growth = defaults::SETUP_TOKEN_COEFFICIENT_MS.to_string();
+                options.push(("token_coefficient".into(), growth));
             }
         }
         set_sorted(totem, "", &options);

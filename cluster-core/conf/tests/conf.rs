@@ -208,8 +208,8 @@ fn a_small_setup() {
     version: 2
     cluster_name: c
     transport: knet
-    token: 1000
-    token_coefficient: 0
+    token: 2150
+    token_coefficient: 450
     crypto_cipher: aes256
     crypto_hash: sha256
 }

@@ -67,8 +67,8 @@ fn corosync_refuses_what_check_refuses() {
     let good = setup(2).build().to_text();
     for (i, (from, to)) in [
         ("nodeid: 2", "nodeid: 1"),
-        ("token: 1000", "token: abc"),
-        ("token: 1000", "token: 5"),
+        ("token: 2150", "token: abc"),
+        ("token: 2150", "token: 5"),
         ("transport: knet", "transport: rdma"),
         ("crypto_hash: sha256", "crypto_hash: none"),
         ("version: 2", "version: 3"),

@@ -233,3 +233,12 @@ pub fn random_bytes() -> [u8; 16] {
     getrandom::fill(&mut bytes).expect("the kernel gives random bytes");
     bytes
 }
+
+/// Differs between machines, and after each boot. A container has its host's boot id, so its init and namespace are added.
+pub fn boot() -> Option<[u8; 16]> {
+    let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    let id = u128::from_str_radix(&id.trim().replace('-', ""), 16).ok()?;
+    let namespace = std::os::unix::fs::MetadataExt::ino(&std::fs::metadata("/proc/self/ns/pid").ok()?);
+    let init = rhapsody_host::Process::of(1)?.started;
+    Some((id ^ (u128::from(init) << 64) ^ u128::from(namespace)).to_be_bytes())
+}

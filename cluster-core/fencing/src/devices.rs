@@ -78,7 +78,7 @@ fn implicit_watchdog(cib: &Cib, now: i64) -> Option<Device> {
 }
 
 /// Its own, then those of its template.
-fn values(cib: &Cib, e: Element, blocks: &str, context: &RuleContext) -> nvpair::Values {
+pub(crate) fn values(cib: &Cib, e: Element, blocks: &str, context: &RuleContext) -> nvpair::Values {
     let mut values = nvpair::resolve(cib, kind(cib, e), blocks, context);
     values.extend(nvpair::resolve(cib, e, blocks, context));
     values

@@ -6,6 +6,7 @@ mod action;
 pub mod agents;
 pub mod bans;
 pub mod devices;
+pub mod power;
 pub mod topology;
 
 pub use action::FenceAction;

@@ -180,6 +180,9 @@ impl Paths {
     pub fn executor_socket(&self) -> PathBuf {
         self.at("/run/rhapsody/executor.sock")
     }
+    pub fn permit_socket(&self) -> PathBuf {
+        self.at("/run/rhapsody/permits.sock")
+    }
     pub fn pcsd_socket(&self) -> PathBuf {
         self.at("/run/rhapsody/pcsd.sock")
     }

@@ -119,7 +119,7 @@ fn check_names(work: &mut Work<'_>, section: &str, about_resource: bool, pairs: 
     let given = pairs.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name);
     let described = work.env.agents.described(Described::PrimitiveMeta);
     let known = described.parameters.iter().map(|parameter| parameter.name.as_str());
-    let known: Vec<&str> = known.chain(["provides"]).collect();
+    let known: Vec<&str> = known.chain(["provides", "power-check"]).collect();
     let unknown: Vec<&String> = given.filter(|name| !known.contains(&name.as_str())).collect();
     if !unknown.is_empty() {
         work.warning(messages::meta_attrs_unknown_to_pcmk(&["primitive", "stonith"], &unknown, &known));

@@ -8,7 +8,9 @@ use crate::services::{Names, Service};
 use crate::settle::{self, Broken, State};
 use crate::watchdogs::Watchdogs;
 use crate::{Site, acknowledged};
+use rhapsody_api::readiness::ResourceProblem;
 use rhapsody_cib::{Cib, nvpair, sbd};
+use rhapsody_fencing::{devices, power};
 use rhapsody_scheduler::simulate::Injections;
 use rhapsody_scheduler::{Cluster, unpack};
 use std::collections::BTreeMap;
@@ -50,6 +52,10 @@ impl<'a> Baseline<'a> {
         let is_embedded = !cluster.config.settings.remote_nodes;
         let waits = cluster.config.settings.fencing && sbd::watchdog_wait_ms(&cib, site.now).is_some();
         let (devices, watchdogs) = (Devices::new(&cib, cluster), Watchdogs::new(site, cluster, waits));
+        unchecked.extend(devices_not_asked(&cib, site));
+        if is_embedded && cluster.config.settings.fencing && members.len() > 1 {
+            unchecked.extend(without_power_check(&cib, &members, site.now));
+        }
         let is_held_back = |node: &&String| watchdogs.is_unarmed(node) && devices.waits_for(node);
         let holds_back = is_embedded && waits && members.iter().any(|node| watchdogs.is_diskless(node));
         let held_back: Names = members.iter().filter(|_| holds_back).filter(is_held_back).cloned().collect();
@@ -80,6 +86,28 @@ impl<'a> Baseline<'a> {
     pub fn obstacle(&self, resource: &str, node: &str) -> Option<&Obstacle> {
         self.probes.obstacle(resource, node).or(self.durations.too_slow.get(resource))
     }
+}
+
+fn devices_not_asked(cib: &Cib, site: &Site) -> Vec<String> {
+    let nodes = || site.evidence.iter().flat_map(|evidence| evidence.nodes.values());
+    let reason = |id: &str| {
+        nodes().find_map(|node| match node.resources.get(id)? {
+            ResourceProblem::Unknown { text } => Some(format!("the fence device {id}: {text}")),
+            _ => None,
+        })
+    };
+    devices::elements(cib).filter_map(|device| reason(cib.attr(device, "id")?)).collect()
+}
+
+fn without_power_check(cib: &Cib, members: &Names, now: i64) -> Option<String> {
+    let is_covered = |node: &&String| power::covers(cib, &devices::devices(cib, node, now), node, now);
+    let nodes: Vec<&str> = members.iter().filter(|node| !is_covered(node)).map(String::as_str).collect();
+    (!nodes.is_empty()).then(|| {
+        format!(
+            "the power of {} in a silence: no fence device is asked, so a power cut gets the full wait",
+            nodes.join(", ")
+        )
+    })
 }
 
 fn what_is_not_known(site: &Site) -> Vec<String> {

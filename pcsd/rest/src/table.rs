@@ -134,6 +134,7 @@ commands! {
     CLUSTER_CHECK "rhapsody.cluster.check" Read: crate::readiness::Check => crate::readiness::Readiness { effect: Read };
     CLUSTER_CHECK_CHANGE "rhapsody.cluster.check_change" Read: crate::readiness::CheckChange => Vec<String> { effect: Read, secret: &["cib"] };
     CLUSTER_CHECK_NODE "rhapsody.cluster.check_node" Superuser: Nothing => crate::readiness::NodeEvidence { effect: Internal };
+    CLUSTER_CHECK_READ "rhapsody.cluster.check_read" Superuser: Nothing => crate::readiness::NodeEvidence { effect: Internal };
     CLUSTER_CHECK_DEVICES "rhapsody.cluster.check_devices" Superuser: fencing::ProbeDevices => fencing::Probed { effect: Internal };
     CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: crate::readiness::Share => () { effect: Internal };
     CLUSTER_CIB "rhapsody.cluster.cib" Read: state::CibOf => String { effect: Read };
@@ -153,6 +154,7 @@ commands! {
     STONITH_FENCE "rhapsody.stonith.fence" Write: fencing::Fence => () { effect: Action, waits: Idle, preview };
     STONITH_CONFIRM "rhapsody.stonith.confirm" Write: fencing::Confirm => () { effect: Action };
     STONITH_TEST "rhapsody.stonith.test" Write: fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest };
+    STONITH_TEST_FORCED "rhapsody.stonith.test_forced" Write: fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest };
     STONITH_TEST_PART "rhapsody.stonith.test_part" Write: fencing::ProbeDevices => fencing::Probed { effect: Action };
     STATUS "rhapsody.status" Read: state::StatusOf => state::Shown { effect: Read };
     STATUS_XML "rhapsody.status.xml" Read: Nothing => String { effect: Read };

@@ -214,6 +214,7 @@ handlers! {
     CLUSTER_CHECK => super::readiness::check;
     CLUSTER_CHECK_CHANGE => super::readiness::check_change;
     CLUSTER_CHECK_NODE => super::readiness::probes::of_node;
+    CLUSTER_CHECK_READ => super::readiness::probes::read_node;
     CLUSTER_CHECK_DEVICES => super::readiness::probes::of_devices;
     CLUSTER_CHECK_SHARE => super::readiness::probes::receive;
     CLUSTER_CIB => cib::get;
@@ -233,6 +234,7 @@ handlers! {
     STONITH_FENCE => cluster::fence, preview cluster::preview_fence;
     STONITH_CONFIRM => cluster::confirm;
     STONITH_TEST => fence_test::run;
+    STONITH_TEST_FORCED => fence_test::run_forced;
     STONITH_TEST_PART => fence_test::probe::part;
     STATUS => cluster::status;
     STATUS_XML => cluster::status_xml;

@@ -11,6 +11,7 @@ use crate::peers::{self, Ask};
 use base64::Engine as _;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
+use rhapsody_conf::defaults::{SETUP_TOKEN_COEFFICIENT_MS, SETUP_TOKEN_MS};
 use rhapsody_engine::{Capabilities, EngineKind};
 use rhapsody_ops::cluster::setup;
 use rhapsody_ops::conf::Env;
@@ -74,9 +75,11 @@ async fn plan(
     let totem_options = &mut request.totem_options;
     let short_token = !Capabilities::of(params.engine.unwrap_or_default()).token_ring;
     if short_token && !totem_options.contains_key("token") {
-        // Nothing of ours travels a ring: the time does not grow with the number of nodes.
-        totem_options.insert("token".to_owned(), ctx.app.settings.setup.token_ms.to_string());
-        totem_options.entry("token_coefficient".to_owned()).or_insert_with(|| "0".to_owned());
+        let token_ms = u64::from(ctx.app.settings.setup.token_ms);
+        // A host's own default holds for any number of nodes.
+        let growth_ms = if token_ms == SETUP_TOKEN_MS { SETUP_TOKEN_COEFFICIENT_MS } else { 0 };
+        totem_options.insert("token".to_owned(), token_ms.to_string());
+        totem_options.entry("token_coefficient".to_owned()).or_insert_with(|| growth_ms.to_string());
     }
     let known_hosts = conf::first_addresses(ctx)?;
     let planning = tokio::task::spawn_blocking(move || {

@@ -23,13 +23,20 @@ fn a_power_cut_ends_the_wait_and_a_hung_query_yields_to_fencing() {
     // Longer than any wait of this test.
     c.set_up("linuxha", &["totem token=100000 consensus=120000 --start --wait=60"]);
     // Without a host list, the device must list the nodes before it is asked about them.
-    c.ok("n1", "rhapsody stonith create power fence_hanging pcmk_reboot_action=off --disabled");
+    c.ok(
+        "n1",
+        "rhapsody stonith create power fence_hanging pcmk_reboot_action=off meta power-check=true --disabled",
+    );
     c.ok("n1", "rhapsody constraint location power prefers n1 && rhapsody stonith enable power");
     c.shows("n1", "grep power_device /var/log/rhapsody/journal.jsonl", &["n2 as on", "n3 as on"]);
 
     c.must(&["crash", "n3"]);
     c.shows("n1", "rhapsody status failover", &["reports it as off", "the power is off", "fenced"]);
     c.shows("n2", "rhapsody log", &["n3 does not answer, and its power is off"]);
+    // A node asks only if it could fence without the silent one.
+    c.must(&["boot", "n3"]);
+    c.ok("n3", "rhapsody cluster start --wait=60");
+    c.shows("n1", "grep -c 'n3 as on' /var/log/rhapsody/journal.jsonl", &["2"]);
 
     let hung_queries = "pgrep -cfx 'sleep 987'";
     c.ok("n1", "touch /run/hang");

@@ -59,6 +59,7 @@ fn watches_follow_probes_restarts_and_maintenance() {
     c.ok("n1", "kill -KILL $(pgrep -f 'rhapsody-core [n]ode')");
     c.shows("n1", "rhapsody log", &["ran early", "The cluster starts on this node", "is the DC"]);
     c.ok("n1", "rhapsody status wait 60");
+    // The new node process does not know of the restart in this interval.
     recovers_from_a_kill(&c, "web", "nginx");
     // The unit's name is an alias.
     recovers(&c, "db", "systemctl daemon-reexec && systemctl kill -s KILL redis", "redis.service changed");

@@ -9,6 +9,7 @@ use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::Installed;
 use rhapsody_agents_run::by_hand::Call;
 use rhapsody_agents_run::exec::End;
+use rhapsody_agents_run::permit::{Kind, Permit};
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_host::Paths;
 use rhapsody_ops::dto::nvset::Nvset;
@@ -65,6 +66,12 @@ pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Opt
         timeout_ms,
         surroundings: &surroundings,
     };
+    // An agent that calls this for its own resource has the place in the queue already.
+    let is_nested = std::env::var("OCF_RESOURCE_INSTANCE").is_ok_and(|own| own == *id);
+    let permit =
+        (!is_nested).then(|| Permit::acquire(&Paths::from_env(), Kind::Manual, id, timeout_ms)).flatten();
+    let _permit =
+        permit.transpose().map_err(|reason| Failure::Message(format!("'{id}' was not called: {reason}")))?;
     let Some(finished) = Installed::system().call(&call) else {
         return Err(Failure::Message(format!("agent '{agent}' is not installed on this node")));
     };

@@ -60,7 +60,11 @@ pub const NOUN: Noun = Noun {
         Verb { words: "op add", options: &["-f", "--dry-run", "--force"], run: update::op_add },
         Verb { words: "op delete|remove", options: &["-f", "--dry-run", "--force"], run: update::op_remove },
         Verb { words: "fence", options: &["--dry-run", "--off"], run: fence::fence },
-        Verb { words: "test", options: &["--output-format", "--really", "--wait"], run: test::run },
+        Verb {
+            words: "test",
+            options: &["--force", "--output-format", "--really", "--wait"],
+            run: test::run,
+        },
         Verb { words: "confirm", options: &["--force", "--yes"], run: fence::confirm },
         Verb { words: "history", options: &[], run: history::show },
         Verb { words: "history show", options: &[], run: history::show },

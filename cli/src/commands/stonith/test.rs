@@ -5,8 +5,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
-use rhapsody_rest::STONITH_TEST;
 use rhapsody_rest::fencing::{Test, TestedNode};
+use rhapsody_rest::{STONITH_TEST, STONITH_TEST_FORCED};
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.len() > 1 {
@@ -18,7 +18,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("--wait can only be used with --really"));
     }
     let request = Test { node: words.first().cloned(), really, wait_seconds: wait.filter(|s| *s > 0) };
-    let answer = context.ask(STONITH_TEST, &request)?;
+    let call = if context.options.has("--force") { STONITH_TEST_FORCED } else { STONITH_TEST };
+    let answer = context.ask(call, &request)?;
     // A failed test has a result too.
     if !answer.result.is_null() {
         let nodes = STONITH_TEST.answer(answer.result.clone()).map_err(Failure::Message)?;

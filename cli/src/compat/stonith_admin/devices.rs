@@ -4,6 +4,7 @@ use crate::compat::now;
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::fence_query::Query;
 use rhapsody_agents_run::installed::Installed;
+use rhapsody_agents_run::permit::{Kind, Permit};
 use rhapsody_cib::Cib;
 use rhapsody_fencing::agents::Agent;
 use rhapsody_fencing::devices::{self, Check};
@@ -59,7 +60,12 @@ impl Device {
         let params = self.configured.call(action, node, &node.map(|_| self.agent()).unwrap_or_default());
         let agent = &AgentName::stonith(&self.configured.agent);
         let query = Query { device: &self.id, agent, action, params, timeout_ms: self.timeout_ms };
-        Installed::system().query_fence_device(&Paths::from_env(), query).map(|reply| reply.stdout)
+        let paths = Paths::from_env();
+        let permit = Permit::acquire(&paths, Kind::Query, &self.id, self.timeout_ms).transpose()?;
+        let started = |pid| permit.iter().for_each(|permit| permit.started(pid));
+        let reply = Installed::system().query_fence_device_announced(&paths, query, started);
+        permit.map_or(Ok(()), Permit::release)?;
+        reply.map(|reply| reply.stdout)
     }
 }
 

@@ -31,6 +31,9 @@ use std::time::{Duration, Instant};
 /// How long an attendant may take from the fork until it has written who it is.
 const FIRST_WORD: Duration = Duration::from_secs(2);
 
+/// How often a cancelled operation is checked for the process of its agent.
+const START_POLL: Duration = Duration::from_millis(5);
+
 #[derive(Serialize, Deserialize)]
 struct Written {
     id: u64,
@@ -157,7 +160,15 @@ impl Supervised {
 
     /// Asks the agent to end, and kills it when called again.
     pub fn cancel(&mut self, grace: Duration) {
-        let Some(agent) = self.processes().1.filter(|agent| agent.is_alive()) else { return };
+        let Some(agent) = self.processes().1 else {
+            // It is about to be started, and has done nothing that needs a grace time.
+            self.kill_at = self.result.is_none().then(|| Instant::now() + START_POLL);
+            return;
+        };
+        if !agent.is_alive() {
+            self.kill_at = None;
+            return;
+        }
         if self.kill_at.is_none() {
             agent.signal_group(Signal::TERM);
             self.kill_at = Some(Instant::now() + grace);

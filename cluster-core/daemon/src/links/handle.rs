@@ -46,6 +46,8 @@ pub enum Heard {
     },
     /// A peer uses an authkey that the links do not have; it may be on the disk by now.
     UnknownKey,
+    /// Two running machines have this node's identity.
+    Duplicate(NodeId),
     /// The links have changed to this authkey.
     NewKey(Vec<u8>),
 }

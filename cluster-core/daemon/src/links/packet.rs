@@ -67,10 +67,12 @@ pub enum Dropped {
     Replay,
     /// Of a life (the sender's or ours) that no hands were shaken for.
     OtherLife,
+    /// A hello from a second running machine with the identity of a peer.
+    Duplicate,
 }
 
 impl Dropped {
-    pub const ALL: [Dropped; 10] = [
+    pub const ALL: [Dropped; 11] = [
         Dropped::BadMagic,
         Dropped::Truncated,
         Dropped::OtherVersion,
@@ -81,6 +83,7 @@ impl Dropped {
         Dropped::NewerKey,
         Dropped::Replay,
         Dropped::OtherLife,
+        Dropped::Duplicate,
     ];
 
     /// Its name in statistics.
@@ -96,6 +99,7 @@ impl Dropped {
             Dropped::NewerKey => "newer_key",
             Dropped::Replay => "replay",
             Dropped::OtherLife => "old_view",
+            Dropped::Duplicate => "duplicate_node",
         }
     }
 }

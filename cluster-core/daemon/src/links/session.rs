@@ -14,6 +14,9 @@
 //! Counters never repeat in a life; a receiver keeps a window of those it has seen, which begins at
 //! the counter of the hello that was accepted.
 //!
+//! A hello also names the sender's boot. A session is replaced by one from another boot only after it has been silent
+//! for a while. Otherwise a copy of a running machine would count as its reboot, and its resources as stopped.
+//!
 //! A new authkey applies to hellos at once. An established session keeps its keys until the peer has proved that it
 //! has the new authkey too, so no packet is lost while the nodes change one after the other:
 //!
@@ -38,6 +41,11 @@ const PROBE_INTERVAL_MS: u64 = 200;
 /// Spare keys of one session; more than one only where the authkey changes again before the peer has followed.
 const SPARE_KEYS_MAX: usize = 3;
 
+/// A machine that has rebooted was silent for longer than this. Half of `token` is the limit, so that the reboot is seen
+/// before the node is lost.
+const REBOOT_SILENCE_MS: u64 = 2000;
+
+pub type Boot = [u8; 16];
 type Salt = [u8; 16];
 type Challenge = [u8; 16];
 type Random = Box<dyn FnMut() -> [u8; 16] + Send>;
@@ -47,6 +55,8 @@ pub struct Sessions {
     incarnation: u64,
     cluster: u64,
     salt: Salt,
+    boot: Option<Boot>,
+    reboot_silence_ms: u64,
     secret: Secret,
     /// Adopted as soon as a peer is seen to use it.
     offered: Option<Secret>,
@@ -70,6 +80,11 @@ struct Peer {
 struct Life {
     salt: Salt,
     incarnation: u64,
+    /// Version 0.2.0 names none.
+    boot: Option<Boot>,
+    heard_ms: u64,
+    /// When a hello from another boot was first refused.
+    contested_ms: Option<u64>,
     keys: SessionKeys,
     /// Accepted but not used for data: those of a newer authkey before the change, the former ones after it.
     spare: Vec<SessionKeys>,
@@ -132,6 +147,8 @@ impl Sessions {
             incarnation,
             cluster,
             salt,
+            boot: None,
+            reboot_silence_ms: REBOOT_SILENCE_MS,
             secret,
             offered: None,
             probe_at_ms: 0,
@@ -144,7 +161,15 @@ impl Sessions {
         sessions
     }
 
-    /// With these hands are shaken; whoever was known before and stays is known still.
+    pub fn set_boot(&mut self, boot: Option<Boot>) {
+        self.boot = boot;
+    }
+
+    pub fn set_token(&mut self, token_ms: u64) {
+        self.reboot_silence_ms = REBOOT_SILENCE_MS.min(token_ms / 2);
+    }
+
+    /// Sets the peers. Those that remain keep their keys.
     pub fn set_peers(&mut self, peers: impl IntoIterator<Item = u32>) {
         let wanted: BTreeSet<u32> = peers.into_iter().filter(|peer| *peer != self.id).collect();
         self.peers.retain(|peer, _| wanted.contains(peer));
@@ -275,10 +300,10 @@ impl Sessions {
         if header.kind == Kind::Hello {
             return self.open_hello(now_ms, &header, packet);
         }
-        self.open_in_session(&header, packet)
+        self.open_in_session(now_ms, &header, packet)
     }
 
-    fn open_in_session(&mut self, header: &Header, packet: &[u8]) -> Result<Opened, Dropped> {
+    fn open_in_session(&mut self, now_ms: u64, header: &Header, packet: &[u8]) -> Result<Opened, Dropped> {
         let from = header.sender;
         let is_probe = header.kind == Kind::Beat && packet.len() == HEADER_BYTES + TAG_BYTES;
         if is_probe {
@@ -297,7 +322,7 @@ impl Sessions {
         if !life.window.accept(header.counter) {
             return Err(Dropped::Replay);
         }
-        life.mutual = true;
+        (life.mutual, life.heard_ms) = (true, now_ms);
         let switches = index > 0 && life.spare[index - 1].secret == self.secret;
         if switches {
             std::mem::swap(&mut life.keys, &mut life.spare[index - 1]);
@@ -322,12 +347,21 @@ impl Sessions {
         self.adopt_offered_if(|secret, _| open(secret).is_some());
         let body = open(&self.secret).ok_or(Dropped::WrongKey)?;
         // A later version may have more to say.
+        let boot: Option<Boot> = body.get(48..).and_then(<[u8]>::first_chunk).copied();
         let body = body.first_chunk::<48>().ok_or(Dropped::OtherVersion)?;
         let part = |at: usize| -> [u8; 16] { std::array::from_fn(|i| body[at + i]) };
         let (challenge, echo, accepted) = (part(0), part(16), part(32));
         let knows_us = accepted == self.salt;
         let fresh = (self.random)();
         let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;
+        if let Some(life) = &mut peer.life
+            && life.boot.zip(boot).is_some_and(|(known, other)| known != other)
+            && now_ms < life.heard_ms + self.reboot_silence_ms
+        {
+            let has_sent_since =
+                life.heard_ms > *life.contested_ms.get_or_insert(now_ms) + self.reboot_silence_ms;
+            return Err(if has_sent_since { Dropped::Duplicate } else { Dropped::OtherLife });
+        }
         let mut new_life = false;
         let echoed = echo == peer.challenge;
         if echoed {
@@ -339,6 +373,9 @@ impl Sessions {
                 peer.life = Some(Life {
                     salt: header.salt,
                     incarnation: header.incarnation,
+                    boot,
+                    heard_ms: now_ms,
+                    contested_ms: None,
                     keys: SessionKeys::new(&self.secret, &self.salt, &header.salt),
                     spare: Vec::new(),
                     window: Window::from(header.counter),
@@ -371,7 +408,7 @@ impl Sessions {
         let peer = self.peers.get_mut(&to)?;
         peer.hello_sent_ms = Some(now_ms);
         let accepted = peer.life.as_ref().map_or([0; 16], |life| life.salt);
-        let body = [peer.challenge, echo, accepted].concat();
+        let body: Vec<u8> = [peer.challenge, echo, accepted].into_iter().chain(self.boot).flatten().collect();
         Some(peer.hello_key.seal(&header.write(), header.counter, &body))
     }
 

@@ -246,3 +246,25 @@ fn an_authkey_that_one_node_lacks_keeps_the_link_up() {
     a.set_secret(secret("old"));
     assert_eq!(a.on_former_key().count(), 0);
 }
+
+#[test]
+fn another_boot_replaces_only_a_silent_session() {
+    let machine = |id, incarnation, boot: u8| {
+        let mut sessions = life(id, incarnation, "key", incarnation as u8);
+        sessions.set_boot(Some([boot; 16]));
+        sessions
+    };
+    let (mut peer, mut original, mut copy) = (machine(1, 10, 1), machine(2, 20, 2), machine(2, 30, 3));
+    shake(0, &mut peer, &mut original);
+    let refusals = [1000, 2500, 4000].map(|now| {
+        peer.open(now, &original.seal(1, Kind::Beat, b"beat").unwrap()).unwrap();
+        peer.open(now, &copy.hellos(now)[0].1).unwrap_err()
+    });
+    assert_eq!(refusals, [Dropped::OtherLife, Dropped::OtherLife, Dropped::Duplicate]);
+
+    // A restarted process of the same boot does not wait.
+    shake(4100, &mut peer, &mut machine(2, 21, 2));
+    assert_eq!(peer.incarnation_of(2), Some(21));
+    shake(4100 + REBOOT_SILENCE_MS, &mut peer, &mut copy);
+    assert_eq!(peer.incarnation_of(2), Some(30));
+}

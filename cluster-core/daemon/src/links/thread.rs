@@ -8,7 +8,7 @@ use super::handle::{Addresses, Heard, Order, Setup, Shared, State};
 use super::health::Health;
 use super::latency::Echo;
 use super::outlet::Route;
-use super::packet::{Dropped, Kind};
+use super::packet::{Dropped, Header, Kind};
 use super::{Secret, buffers, interfaces};
 use crate::{clock, sys};
 use rhapsody_node::{Connectivity, NodeId};
@@ -30,6 +30,7 @@ const REPORT_MS: u64 = 20;
 const PACKET_BYTES_MAX: usize = 2048;
 /// Packets under an unknown authkey have the disk looked at no more often than this.
 const KEY_LOOKUP_MS: u64 = 100;
+const DUPLICATE_REPORT_MS: u64 = 60_000;
 
 /// Refuses where another program has one of our addresses.
 pub fn check_free(id: NodeId, addresses: &Addresses) -> io::Result<()> {
@@ -82,6 +83,7 @@ pub(super) struct Runner {
     /// The authkey that the loop believes to be in use.
     reported_secret: Secret,
     key_lookup_at: u64,
+    duplicate_report_at: u64,
     /// A finding that the node's queue had no room for.
     unsent: Option<Connectivity>,
     stop: bool,
@@ -111,6 +113,7 @@ impl Runner {
             state,
             reported_secret: setup.sessions.secret().clone(),
             key_lookup_at: 0,
+            duplicate_report_at: 0,
             unsent: None,
             stop: false,
             to_node,
@@ -175,6 +178,12 @@ impl Runner {
             Err(Dropped::WrongKey | Dropped::NewerKey) if now >= self.key_lookup_at => {
                 self.key_lookup_at = now + KEY_LOOKUP_MS;
                 let _ = (self.to_node)(Heard::UnknownKey);
+                return;
+            }
+            Err(Dropped::Duplicate) if now >= self.duplicate_report_at => {
+                self.duplicate_report_at = now + DUPLICATE_REPORT_MS;
+                let _ = Header::read(packet)
+                    .map(|header| (self.to_node)(Heard::Duplicate(header.sender)).is_ok());
                 return;
             }
             Err(_) => return,
@@ -271,6 +280,7 @@ impl Runner {
                 Order::CorosyncConf { corosync, consensus_ms, addresses, routing } => {
                     self.setup.routing = routing;
                     self.setup.token_ms = corosync.token_ms;
+                    self.setup.sessions.set_token(corosync.token_ms);
                     self.setup.heartbeat.set_corosync_conf(&corosync);
                     self.setup.heartbeat.set_consensus(consensus_ms);
                     self.setup.sessions.set_peers(corosync.nodes.iter().map(|peer| peer.id));

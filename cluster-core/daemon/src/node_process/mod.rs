@@ -16,6 +16,7 @@ mod link_watch;
 mod names;
 mod notices;
 mod outputs;
+mod permits;
 mod requests;
 mod sbd;
 mod setup;
@@ -86,6 +87,8 @@ pub enum Happened {
         request: Request,
         turn: Turn,
     },
+    /// From the client of this connection to the permit socket.
+    Permit(u64, permits::ClientEvent),
     /// The ACLs let a client make this change.
     Permitted {
         client: ClientId,
@@ -155,6 +158,7 @@ struct Shell {
     alerts: Alerts,
     workers: Workers,
     clients: Clients,
+    permits: permits::Holders,
     requests: Requests,
     snapshots: Snapshots,
     recent: Arc<Recent>,
@@ -313,6 +317,13 @@ impl Shell {
             Happened::Permitted { client, id, request } => self.ask_machine(client, id, request),
             Happened::Written { key, response } => {
                 self.snapshots.written(&self.machine, key, response);
+                None
+            }
+            Happened::Permit(connection, event) => self.handle_permit_client(connection, event),
+            Happened::Heard(Heard::Duplicate(node)) => {
+                log::error(format!(
+                    "two running machines claim to be node {node}; the one that was here first counts. Shut the copy down"
+                ));
                 None
             }
             Happened::ClientGone { client } => self.client_gone(client),

@@ -13,6 +13,9 @@ impl Shell {
         self.at_once.push_back(input);
         while let Some(input) = self.at_once.pop_front() {
             self.machine.handle(now(), input);
+            while let Some(event) = self.machine.next_permit_event() {
+                self.permits.deliver(&event);
+            }
             while let Some(output) = self.machine.next_output() {
                 if let Some(code) = self.carry_out(output) {
                     return Some(code);

@@ -101,6 +101,7 @@ impl Shell {
         });
         let recent = Arc::new(Recent::open(&paths.journal()));
         let clients = socket::listen(&paths.core_socket(), hello, recent.clone(), to_loop.clone())?;
+        super::permits::listen(&paths.permit_socket(), to_loop.clone())?;
         let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
         let workers = Workers::start(paths, &setup.name, store, &to_loop)?;
         watch_signals(signals, to_loop.clone())?;
@@ -139,6 +140,7 @@ impl Shell {
             alerts,
             workers,
             clients,
+            permits: Default::default(),
             requests: Requests::of_life(incarnation),
             snapshots,
             recent,
@@ -205,7 +207,7 @@ fn start_links(
     feeder: Option<&FeederLink>,
     to_loop: &SyncSender<Happened>,
 ) -> anyhow::Result<Links> {
-    let sessions = Sessions::new(
+    let mut sessions = Sessions::new(
         setup.id,
         config.incarnation,
         &setup.cluster_name,
@@ -213,6 +215,8 @@ fn start_links(
         Secret::new(&setup.authkey, setup.encrypted),
         Box::new(sys::random_bytes),
     );
+    sessions.set_boot(sys::boot());
+    sessions.set_token(setup.token_ms);
     let to_loop = to_loop.clone();
     #[allow(clippy::result_large_err, reason = "the links keep what the queue has no room for")]
     let hear = move |heard| match to_loop.try_send(Happened::Heard(heard)) {

@@ -138,8 +138,10 @@ impl Duty {
         let Duty { id, incarnation, corosync, members, addresses, .. } = self;
         let (peers, secret) =
             (corosync.nodes.iter().map(|peer| peer.id), Secret::new(&self.authkey, self.encrypted));
-        let sessions =
+        let mut sessions =
             Sessions::new(id, incarnation, &self.cluster_name, peers, secret, Box::new(sys::random_bytes));
+        sessions.set_boot(sys::boot());
+        sessions.set_token(corosync.token_ms);
         let (token_ms, routing) = (corosync.token_ms, Routing::default());
         let (greeted, all_greeted) = sync_channel(1);
         #[allow(clippy::result_large_err, reason = "a box would allocate on the real-time thread")]

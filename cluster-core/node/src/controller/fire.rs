@@ -8,6 +8,8 @@ use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
 use crate::ocf::Task;
 use crate::replica::entry::{Entry, Intent};
+use crate::resources::primitive;
+use crate::resources::settings::requires_fencing;
 use crate::transition::op_key;
 use crate::transition::runner::Runner;
 use rhapsody_protocol::EventData;
@@ -119,7 +121,8 @@ impl Controller {
                     }
                     // Without quorum, nothing may delay the end of a service (S2).
                     let is_urgent = !cx.may_decide() && matches!(Task::of(action), Task::Stop | Task::Demote);
-                    match self.term.backoff.retry_at(node, &resource.id, &action.key) {
+                    let retry_at = self.term.backoff.retry_at(node, &resource.id, &action.key);
+                    match retry_at.max(cx.full_wait_for(action)) {
                         Some(at) if cx.now.mono_ms < at && !is_urgent => self.runner_do(|r| r.defer(id, at)),
                         _ => self.fire_operation(cx, action, node),
                     }
@@ -293,5 +296,22 @@ impl Reads<'_> {
     pub(super) fn action_node(&self, action: &Action) -> Option<NodeId> {
         let name = action.router_node.as_ref().or(action.node.as_ref())?;
         self.id_of(name).or_else(|| action.node_id.as_ref().and_then(|id| id.parse().ok()))
+    }
+}
+
+impl Reads<'_> {
+    /// Only a fencing shows that the power check was right. A resource that does not wait for one is activated no sooner
+    /// than without the check.
+    fn full_wait_for(&self, action: &Action) -> Option<u64> {
+        let is_unclean =
+            |node: &&NodeId| self.state_of(**node).is_some_and(|s| s.expected && !s.member && !s.fenced);
+        let found_off = self.net().powered_off.keys().filter(is_unclean);
+        let until = found_off.filter_map(|node| self.full_wait_until(*node)).max()?;
+        let resource = action.resource.as_ref().filter(|resource| resource.class != "stonith")?;
+        let waits = matches!(Task::of(action), Task::Start | Task::Promote)
+            && primitive(self.cib(), &resource.id)
+                .is_some_and(|e| !requires_fencing(self.cib(), e, self.wall_s()));
+        cover!(UnfencedStartAwaitsFullSilence, waits);
+        waits.then_some(until)
     }
 }

@@ -493,10 +493,9 @@ impl Fencer {
         uses.chain(calls.describing.values().map(|(_, at)| *at)).filter(|at| *at > now).min()
     }
 
-    /// The device of each call that runs or waits here, and of each power query.
+    /// The device of each call that runs or waits here.
     pub fn devices_in_use(&self) -> Vec<&str> {
-        let calls = self.calls.uses.iter().filter(|u| u.reset.is_none()).map(|u| u.call.device.as_str());
-        calls.chain(self.power.devices_in_use()).collect()
+        self.calls.uses.iter().filter(|u| u.reset.is_none()).map(|u| u.call.device.as_str()).collect()
     }
 }
 

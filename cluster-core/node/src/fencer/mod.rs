@@ -14,6 +14,7 @@ mod escalation;
 mod history;
 mod operation;
 mod partial_level;
+mod permits;
 mod power;
 mod reset;
 mod sbd;
@@ -26,6 +27,7 @@ use crate::fencing::wire::{Call, End, FenceAction};
 use crate::invariant::{Checked, ensure};
 use crate::local::LocalOperations;
 use crate::membership::Cluster;
+use crate::permit::{PermitKind, PermitMessage};
 use crate::replica::entry::{Entry, Origin};
 use crate::replica::log::Log;
 use crate::watchdog::Watchdog;
@@ -45,6 +47,7 @@ pub(crate) struct Fencer {
     last_number: u64,
     operations: Vec<FenceOperation>,
     calls: Calls,
+    permits: permits::Permits,
     power: power::PowerCheck,
     /// This node's history entries, until their final state is sequenced. `None`: cancelled.
     history: BTreeMap<u64, Option<FenceEvent>>,
@@ -85,6 +88,15 @@ pub(crate) enum Effect {
     AbortTransition(String),
     /// A call of this device has ended.
     DeviceFree(String),
+    /// To the node that has the resource's queue, which may be this one.
+    AskPermit {
+        grantor: NodeId,
+        id: u64,
+        resource: String,
+        kind: PermitKind,
+        timeout_ms: u64,
+    },
+    Permit(NodeId, PermitMessage),
     /// This node is the target of a call that waits for a reset.
     ResetThisNode,
     /// This device reports that the peer has fabric-fenced this node.
@@ -100,6 +112,19 @@ struct Failures {
 }
 
 impl Fencer {
+    /// Advances the permits and the power check. Returns true if one more round may achieve something.
+    pub fn tick_queries(&mut self, cx: &mut Context) -> bool {
+        let due = self.power.tick(cx);
+        if due.is_empty() && self.permits.is_idle() {
+            return false;
+        }
+        // Another member may be the delegate, and devices with different names may share an API.
+        let is_fencing = self.calls.has_calls() || cx.status().fencings.has_pending();
+        let has_changed = self.run_power_check(cx, due, is_fencing);
+        self.permits.advance(cx, is_fencing);
+        has_changed
+    }
+
     pub fn is_idle(&self) -> bool {
         self.operations.iter().all(FenceOperation::is_abandoned)
     }
@@ -168,6 +193,7 @@ impl Fencer {
     pub fn on_view(&mut self, cx: &mut Context) {
         self.request_metadata(cx);
         self.power.reassign(cx);
+        self.permits.on_view(cx);
         self.update_slot_length(cx);
         self.republish_history(cx);
         self.redelegate(cx);
@@ -202,6 +228,7 @@ impl Fencer {
             self.unfencing_deadline(cx),
             self.calls_deadline(cx),
             self.power.deadline(),
+            self.permits.deadline(),
         ]
         .into_iter()
         .flatten()
@@ -214,6 +241,7 @@ impl Fencer {
 
     pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
         self.power.on_entry(cx, entry);
+        self.permits.on_entry(entry);
         match entry {
             Entry::Fenced { node, incarnation } => self.on_fenced(cx, *node, *incarnation),
             Entry::FenceEvent { key, event } => self.on_history_entry(cx, *key, event.as_deref()),

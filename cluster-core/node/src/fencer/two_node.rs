@@ -175,7 +175,7 @@ impl Reads<'_> {
     fn racing_peer(&self) -> Option<NodeId> {
         // Otherwise at most one of them has quorum.
         let acts_alone = || self.config.corosync.quorum.is_two_node() || self.ignores_quorum();
-        self.two_node_peer().filter(|id| !self.is_member(*id) && acts_alone())
+        self.two_node_peer().filter(|id| !self.is_member(*id) && acts_alone() && !self.cannot_fence(*id))
     }
 
     /// The target, if it is the racing peer and no device delays separate the two.

@@ -77,8 +77,6 @@ struct PeerState {
     /// Not counted as heard before this: a link that was lost must hold for a while.
     trusted_from: u64,
     heard: bool,
-    /// How often the link was lost lately, for a growing `trusted_from`.
-    losses: u32,
     /// See [`Connectivity::silent`].
     silent_since: Option<u64>,
     /// See [`Connectivity::powered_off`].
@@ -203,6 +201,11 @@ impl Heartbeat {
             return;
         }
         self.learn(now_ms, from, beat.sequence, &beat.row);
+        if beat.row.beacon.is_of_stand_in()
+            && self.peers.get_mut(&from).and_then(|peer| peer.found_off_by.take()).is_some()
+        {
+            (self.reported, self.dirty) = (None, true);
+        }
         for &(id, sequence, ref row) in &beat.rows {
             if id != self.id && id != from && self.peers.contains_key(&id) {
                 self.learn(now_ms, id, sequence, row);
@@ -234,7 +237,6 @@ impl Heartbeat {
 
     /// Any other authenticated packet of that peer's present incarnation is a sign of life too.
     pub fn heard(&mut self, now_ms: u64, from: NodeId) {
-        let token = self.token_ms;
         let speaks = self.rows.get(&from).map(|heard| heard.row.beacon.speaks);
         let understood = speaks.is_some_and(|speaks| self.own.beacon.speaks.common(speaks).is_some());
         if let Some(peer) = self.peers.get_mut(&from) {
@@ -242,10 +244,6 @@ impl Heartbeat {
                 // This also discards a compatible earlier incarnation.
                 peer.last_heard = None;
                 return;
-            }
-            // It has held since, or was gone for long: neither is flapping.
-            if now_ms > peer.trusted_from + 16 * token {
-                peer.losses = 0;
             }
             peer.last_heard = Some(now_ms);
         }
@@ -310,7 +308,8 @@ impl Heartbeat {
         let mut rows = BTreeMap::from([(self.id, self.own.clone())]);
         for (id, heard) in &self.rows {
             // A row is as fresh as its last news; one that nobody renews any more says nothing.
-            if now_ms.saturating_sub(heard.seen) <= lifetime {
+            let is_off = heard.row.beacon.is_of_stand_in() && self.peers[id].found_off_by.is_some();
+            if now_ms.saturating_sub(heard.seen) <= lifetime && !is_off {
                 rows.insert(*id, heard.row.clone());
             }
         }
@@ -384,9 +383,8 @@ impl Heartbeat {
                 (peer.heard, peer.heard_before_loss) = (false, peer.last_heard);
                 Arc::make_mut(&mut self.own).hears.remove(id);
                 self.dirty = true;
-                peer.losses = (peer.losses + 1).min(4);
-                // A flapping link has to prove itself for longer each time, up to four tokens.
-                peer.trusted_from = now_ms + self.token_ms / 4 * (1 << peer.losses);
+                // About as long as Corosync tests a link. A longer time would get a node fenced after its return.
+                peer.trusted_from = now_ms + self.token_ms / 2;
                 // Advertise the change at once.
                 self.next_beat = 0;
             } else if !peer.heard && fresh && now_ms >= peer.trusted_from {

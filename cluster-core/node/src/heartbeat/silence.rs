@@ -1,6 +1,6 @@
 //! Reports peers that miss a few heartbeats, and loses them early if a power check has found them off.
 
-use super::{Heartbeat, Row, interval_ms};
+use super::{HeardRow, Heartbeat, PeerState, Row, interval_ms};
 use crate::NodeId;
 use std::sync::Arc;
 
@@ -40,9 +40,11 @@ impl Heartbeat {
             self.agree_on_interval();
         }
         let silent_after = overdue_ms(self.send_interval_ms);
-        let mut silent = Vec::new();
+        let (mut silent, lifetime) = (Vec::new(), self.row_lifetime_ms());
         for (id, peer) in &mut self.peers {
-            let since = peer.last_heard.filter(|at| peer.heard && now_ms >= at + silent_after);
+            let since = peer.watched_since(self.rows.get(id));
+            let since =
+                since.filter(|at| now_ms >= at + silent_after && (peer.heard || now_ms <= at + lifetime));
             if std::mem::replace(&mut peer.silent_since, since) != since {
                 (self.reported, self.dirty) = (None, true);
             }
@@ -51,8 +53,8 @@ impl Heartbeat {
         for id in silent {
             let (Some(by), Some(peer)) = (self.found_off_by(id), self.peers.get_mut(&id)) else { continue };
             // The link is not penalised: if the device was wrong, the peer's next heartbeat counts.
-            (peer.heard, peer.heard_before_loss) = (false, peer.last_heard.take());
-            (peer.silent_since, peer.found_off_by) = (None, Some(by));
+            (peer.heard, peer.heard_before_loss) = (false, peer.silent_since.take());
+            (peer.last_heard, peer.found_off_by) = (None, Some(by));
             Arc::make_mut(&mut self.own).hears.remove(&id);
             (self.next_beat, self.dirty) = (0, true);
         }
@@ -67,7 +69,19 @@ impl Heartbeat {
     }
 
     pub(super) fn silence_deadline(&self) -> Option<u64> {
-        let responsive = self.peers.values().filter(|peer| peer.heard && peer.silent_since.is_none());
-        Some(responsive.filter_map(|peer| peer.last_heard).min()? + overdue_ms(self.send_interval_ms))
+        let responsive = self.peers.iter().filter(|(_, peer)| peer.silent_since.is_none());
+        let overdue = responsive.filter_map(|(id, peer)| peer.watched_since(self.rows.get(id)));
+        let overdue = overdue.map(|at| at + overdue_ms(self.send_interval_ms));
+        overdue.filter(|at| Some(*at) > self.last_poll).min()
+    }
+}
+
+impl PeerState {
+    /// When a connected peer or the stand-in of a detached one was last heard.
+    fn watched_since(&self, row: Option<&HeardRow>) -> Option<u64> {
+        match row.filter(|heard| heard.row.beacon.is_of_stand_in()) {
+            Some(heard) => (!heard.row.beacon.broken && self.found_off_by.is_none()).then_some(heard.seen),
+            None => self.last_heard.filter(|_| self.heard),
+        }
     }
 }

@@ -140,22 +140,16 @@ fn local_stall_does_not_hide_a_lost_peer() {
 }
 
 #[test]
-fn a_flapping_link_is_trusted_later_each_time() {
+fn a_link_that_was_lost_counts_again_after_half_a_token_however_often() {
     let mut m = mesh(2);
     run(&mut m, 0, 500, |_, _, _| false);
-    run(&mut m, 500, 2000, |_, _, _| true);
-    assert!(!m[0].peers[&2].heard);
-    let first = m[0].peers[&2].trusted_from;
-    run(&mut m, 2000, 3500, |_, _, _| false);
-    assert!(m[0].peers[&2].heard);
-    run(&mut m, 3500, 5000, |_, _, _| true);
-    let lost = 5000;
-    assert!(!m[0].peers[&2].heard);
-    assert!(
-        m[0].peers[&2].trusted_from - 4450 > first - 1450,
-        "{first} {} {lost}",
-        m[0].peers[&2].trusted_from
-    );
+    for from in (500..8500).step_by(2000) {
+        run(&mut m, from, from + 1100, |_, _, _| true);
+        run(&mut m, from + 1100, from + 1300, |_, _, _| false);
+        assert!(!m[0].peers[&2].heard, "{from}");
+        run(&mut m, from + 1300, from + 2000, |_, _, _| false);
+        assert!(m[0].peers[&2].heard, "{from}");
+    }
 }
 
 #[test]
@@ -196,15 +190,6 @@ fn many_nodes_pass_on_the_rows_that_somebody_misses() {
     run(&mut m, 500, 3000, |from, to, _| (from, to) == (12, 1));
     let rows = m[0].changed(3000).unwrap().rows;
     assert!(!rows[&1].hears.contains(&12) && rows[&12].hears.len() == 11);
-}
-
-#[test]
-fn losses_that_lie_far_apart_are_no_flapping() {
-    let mut m = mesh(2);
-    for minute in (0..4).map(|n| n * 60_000) {
-        run(&mut m, minute, minute + 60_000, |_, _, now| (58_000..59_200).contains(&(now - minute)));
-        assert!(m[0].peers[&2].heard, "{minute}");
-    }
 }
 
 #[test]

@@ -10,10 +10,12 @@ mod migration;
 mod missing_agent;
 mod no_quorum;
 mod own_status;
+mod permits;
 mod queue;
 mod recover;
 mod recurring;
 mod reported_failure;
+mod restart;
 mod results;
 mod self_fence;
 pub(crate) mod started;
@@ -25,6 +27,7 @@ use crate::coverage::cover;
 use crate::membership::Cluster;
 use crate::membership::view::View;
 use crate::ocf::Task;
+use crate::permit::PermitMessage;
 use crate::replica::apply::pending_record;
 use crate::replica::entry::{Entry, Intent};
 use crate::replica::migration::ARRIVING;
@@ -52,10 +55,10 @@ pub(crate) struct LocalOperations {
     /// By (history resource, operation key).
     recurring: BTreeMap<(String, String), recurring::Recurring>,
     early_monitors: early_monitor::RateLimit,
-    /// When the regular monitor was due that an early one has preempted. A restart does not move it.
-    preempted: BTreeMap<String, u64>,
     /// Units that have become active although they are stopped here.
     strays: BTreeMap<String, early_monitor::Trigger>,
+    /// In the order of their requests.
+    permits: Vec<permits::Permit>,
     /// The start parameters of each resource that may be active.
     started: BTreeMap<String, started::Started>,
     /// Likewise for stopped resources, while they have a history.
@@ -98,6 +101,8 @@ extends!(Reads, cluster: Cluster<'a>);
 pub(crate) enum Effect {
     /// This node is declared fenced, and must be in no view.
     LeaveView,
+    /// To the holder of a permit, which may be this node.
+    Permit(NodeId, PermitMessage),
 }
 
 pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
@@ -131,7 +136,7 @@ pub(crate) struct Job {
 pub(crate) enum Purpose {
     /// Its result answers an intent.
     Ordered,
-    /// A further run of a recurring operation.
+    /// A further run of a recurring operation, or a step of its [restart in place](restart).
     Repeat,
     /// A probe that stands in for a lost result.
     Look,
@@ -163,7 +168,10 @@ impl LocalOperations {
                 Some(started::SLOT) => self.release(cx, resource),
                 slot => self.forget_history(cx, resource, slot),
             },
-            Entry::Commit { .. } => self.probe_after_maintenance(cx),
+            Entry::Commit { .. } => {
+                self.revoke_forbidden_permits(cx);
+                self.probe_after_maintenance(cx);
+            }
             // The local value of an arrival may be newer than the sequenced one, so it is not copied back.
             Entry::Attribute { name, .. } if name.starts_with(ARRIVING) => {
                 self.run_queue(cx, name[ARRIVING.len()..].to_owned())
@@ -242,6 +250,7 @@ impl LocalOperations {
             job.delayed_until().is_some_and(|at| cx.now.mono_ms < at) && job.intent.task != Task::Stop
         });
         self.cancel_obsolete_notifications(cx, was);
+        self.revoke_remote_permits(cx);
         self.probe_after_maintenance(cx);
         self.probe_removed(cx);
     }

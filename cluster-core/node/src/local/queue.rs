@@ -88,7 +88,8 @@ impl LocalOperations {
                 self.queues.remove(&key);
                 return;
             };
-            if job.purpose == Purpose::Repeat && !self.is_current_monitor(&job) {
+            let is_barred = job.is_restart() && !self.may_activate(cx, &key);
+            if job.purpose == Purpose::Repeat && (is_barred || !self.is_current_monitor(&job)) {
                 self.forget_job(cx, job.id);
                 continue;
             }
@@ -100,6 +101,7 @@ impl LocalOperations {
             if job.delayed_until().is_some_and(|at| cx.now.mono_ms < at)
                 || cx.awaits_target(&job)
                 || cx.awaits_device(&job)
+                || self.awaits_permit(cx, &job)
             {
                 cover!(MigrationAwaitsTarget, cx.awaits_target(&job));
                 return self.queues.entry(key).or_default().push_front(job);
@@ -177,7 +179,7 @@ impl LocalOperations {
             Purpose::Look => (Task::Monitor, 0),
             _ => (intent.task.clone(), intent.interval_ms),
         };
-        if matches!(task, Task::Stop | Task::Demote | Task::Promote | Task::MigrateTo) {
+        if matches!(task, Task::Stop | Task::Demote | Task::Promote | Task::MigrateTo) && !job.is_restart() {
             // The monitors watched the role that ends here.
             let resource = intent.resource.id.clone();
             self.drop_recurring_of(cx, &resource);
@@ -204,9 +206,9 @@ impl LocalOperations {
         cx.output(Output::Execute(Box::new(operation)));
     }
 
-    /// A fencing call has ended, so the device's monitor may run.
-    pub fn on_device_free(&mut self, cx: &mut Context, device: &str) {
-        for id in self.queues.keys().filter(|id| base(id) == device).cloned().collect::<Vec<_>>() {
+    /// A fencing call or a permit has ended, so the operations that waited for it may run.
+    pub fn resume_queues(&mut self, cx: &mut Context, resource: &str) {
+        for id in self.queues.keys().filter(|id| base(id) == resource).cloned().collect::<Vec<_>>() {
             self.run_queue(cx, id);
         }
     }

@@ -1,17 +1,19 @@
 //! Recurring monitors. Only a changed result is reported to the cluster.
 
 use super::early_monitor::Trigger;
+use super::restart::{self, Restart};
 use super::{Context, Job, LocalOperations, Purpose, Reads};
 use crate::bugs::planted;
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::replica::entry::{Entry, Intent, Outcome};
 use crate::{Executed, OpStatus};
-use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
 
 /// A unit is active as soon as its process is there. Pacemaker has every start wait this long and looks again; here
 /// the monitor does, and nothing waits.
 const RECHECK_MS: u64 = 2000;
+/// About the silence after which the power check asks a device.
+const STALL_MS: u64 = 350;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Recurring {
@@ -25,6 +27,8 @@ pub(crate) struct Recurring {
     /// During an early run: its event, and when the regular run is due.
     #[serde(skip)]
     cause: Option<(String, u64)>,
+    #[serde(skip)]
+    pub restart: Option<Restart>,
 }
 
 impl Recurring {
@@ -36,8 +40,14 @@ impl Recurring {
 impl LocalOperations {
     pub(super) fn add_recurring(&mut self, cx: &mut Context, intent: &Intent) {
         let key = (intent.resource.id.clone(), intent.key.clone());
-        let recurring =
-            Recurring { intent: intent.clone(), due: None, last: None, trigger: None, cause: None };
+        let recurring = Recurring {
+            intent: intent.clone(),
+            due: None,
+            last: None,
+            trigger: None,
+            cause: None,
+            restart: None,
+        };
         self.recurring.insert(key.clone(), recurring);
         self.remember_recurring(cx, &key);
     }
@@ -63,9 +73,7 @@ impl LocalOperations {
         let key = (intent.resource.id.clone(), intent.key.clone());
         if let Some(recurring) = self.recurring.get_mut(&key) {
             recurring.last = Some((outcome.record.status, outcome.record.rc));
-            let is_provisional = self.preempted.get(&key.0).is_some_and(|at| now < *at);
-            let soon =
-                if intent.resource.class == "systemd" && !is_provisional { RECHECK_MS } else { u64::MAX };
+            let soon = if intent.resource.class == "systemd" { RECHECK_MS } else { u64::MAX };
             let wait = Some(intent.delay_ms()).filter(|ms| *ms > 0).unwrap_or(intent.interval_ms.min(soon));
             recurring.due = Some(now.saturating_add(wait));
             self.remember_recurring(cx, &key);
@@ -99,25 +107,25 @@ impl LocalOperations {
         if matches!(executed.status, OpStatus::NotExecuted | OpStatus::Lost | OpStatus::Cancelled) {
             return;
         }
+        let restart = if cause.is_none() { recurring.restart.take() } else { None };
+        let executed = match &restart {
+            Some(Restart::Incomplete(early)) if executed.code() == Some(OcfCode::Success) => early,
+            _ => executed,
+        };
         let outcome = self.outcome_of(cx, job, executed, false);
         let seen = Some((outcome.record.status, outcome.record.rc));
+        // Events without an effect, such as the exit of an agent's helper process, are not logged.
         if seen == last {
             return;
         }
-        let regular_at = cause.as_ref().map(|(_, at)| *at).filter(|_| outcome.failed);
-        let waits = regular_at.is_some() && !self.only_restarts(cx, &outcome);
-        // Events without an effect, such as the exit of an agent's helper process, are not logged.
-        if let Some((reason, _)) = cause {
-            let data = EventData::EarlyMonitor {
-                node: cx.name(cx.me()),
-                resource: key.0.clone(),
-                reason: reason.to_owned(),
-            };
-            let rest = if waits { "; its failure counts only if the regular monitor agrees" } else { "" };
-            cx.event(format!("the monitor of {} ran early: {reason}{rest}", key.0), data);
-        }
-        if waits {
-            return;
+        match cause {
+            Some((cause, _)) if outcome.failed => {
+                return self.on_early_failure(cx, job, executed, &outcome, &cause);
+            }
+            Some((cause, _)) => {
+                restart::log(cx, job, &cause, &format!("the monitor of {} ran early: {cause}", key.0))
+            }
+            None => {}
         }
         if let Some(recurring) = self.recurring.get_mut(&key) {
             recurring.last = seen;
@@ -125,23 +133,12 @@ impl LocalOperations {
         // In this order, a crash between the two reports the result twice rather than never.
         self.publish_outcome(cx, outcome);
         self.remember_recurring(cx, &key);
-        if let Some(at) = regular_at {
-            self.begin_provisional(cx, &key.0, at);
-        }
     }
 
-    /// Erases the history entries of monitors that no longer run.
-    pub(super) fn forget_monitors(&mut self, cx: &mut Context, resource: &str) {
-        let ops = self.state.resources.get(resource).into_iter().flat_map(|history| &history.ops);
-        let monitors = ops.filter(|(slot, op)| op.interval_ms > 0 && *slot != "last_failure_0");
-        for slot in monitors.map(|(slot, _)| Some(slot.clone())).collect::<Vec<_>>() {
-            self.forget_history(cx, resource, slot.as_deref());
-            cx.submit(Entry::Forget {
-                node: cx.me(),
-                resource: resource.to_owned(),
-                slot,
-                transition_key: None,
-            });
+    /// Runs the monitor early. The daemon also begins to watch the service's new process with it.
+    pub(super) fn monitor_soon(&mut self, cx: &Reads, key: &(String, String), reason: &str) {
+        if let Some(recurring) = self.recurring.get_mut(key) {
+            recurring.trigger = Some(Trigger { at: cx.now.mono_ms, reason: reason.to_owned() });
         }
     }
 
@@ -176,6 +173,12 @@ impl LocalOperations {
             .collect();
         for key in due {
             let Some(recurring) = self.recurring.get_mut(&key) else { continue };
+            // A peer that misses this node's heartbeats may be asking the device, without a permit from here.
+            let was_stalled = recurring.due.is_some_and(|at| now > at + STALL_MS);
+            if recurring.intent.resource.class == "stonith" && (was_stalled || !cx.net().silent.is_empty()) {
+                recurring.due = Some(now + STALL_MS);
+                continue;
+            }
             let regular_at = recurring.due.take().filter(|at| now < *at);
             recurring.cause = recurring.trigger.take().map(|trigger| trigger.reason).zip(regular_at);
             let intent = recurring.intent.clone();
@@ -185,13 +188,13 @@ impl LocalOperations {
         let over: Vec<String> =
             self.delays().filter(|(_, at)| now >= *at).map(|(id, _)| id.clone()).collect();
         over.into_iter().for_each(|id| self.run_queue(cx, id));
-        self.expire_provisional(cx);
         self.tick_strays(cx);
         self.tick_local_stop(cx);
+        self.tick_permits(cx);
     }
 
     pub fn deadline(&self, cx: &Reads) -> Option<u64> {
-        let delays = self.delays().map(|(_, at)| at).chain(self.state.provisional().map(|(_, end)| end));
+        let delays = self.delays().map(|(_, at)| at);
         let delays =
             delays.chain(self.strays.values().map(|stray| stray.at)).filter(|at| *at > cx.now.mono_ms);
         self.recurring
@@ -199,6 +202,7 @@ impl LocalOperations {
             .filter_map(Recurring::next_run)
             .chain(delays)
             .chain(self.self_fence_deadline())
+            .chain(self.permits_deadline())
             .min()
     }
 }

@@ -27,11 +27,11 @@ impl LocalOperations {
         }
         let goes_on =
             self.probes_instead(cx, &mut job, &executed) || self.awaits_agent(cx, &job, &mut executed);
-        self.soften(cx, &job, &mut executed);
         match job.purpose {
             _ if goes_on => {}
             Purpose::Ordered if executed.status == OpStatus::Lost => self.verify_by_probe(cx, job),
             Purpose::Look => self.handle_verification(cx, job, &executed),
+            Purpose::Repeat if job.is_restart() => self.on_restart_step(cx, &job, &executed),
             Purpose::Repeat => self.repeated(cx, &job, &executed),
             Purpose::Ordered => self.finish(cx, &job, &executed),
         }

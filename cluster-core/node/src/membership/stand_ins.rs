@@ -9,7 +9,7 @@ use crate::heartbeat::{Beacon, Connectivity, Heartbeat};
 use crate::{Config, Incarnation, NodeId};
 use std::collections::BTreeMap;
 
-/// Beyond the usual silence, for the change from the stand-in to the new core.
+/// The least silence that counts. It covers the change from the stand-in to the new core, and a new view's first heartbeats.
 const GRACE_MS: u64 = 2000;
 const SPEAKS_NONE: Versions = Versions(u16::MAX, u16::MAX);
 
@@ -36,23 +36,21 @@ pub(super) struct StandIns(BTreeMap<NodeId, StandIn>);
 
 struct StandIn {
     incarnation: Incarnation,
-    /// It does not follow a new corosync.conf, whose links may differ.
-    corosync: u64,
-    silent_since: Option<u64>,
+    /// Since when it has been silent for as long as makes a member lost, or is known to be off.
+    lost_since: Option<u64>,
 }
 
 impl StandIns {
     pub fn update(&mut self, net: &Connectivity, now: u64) {
-        for (id, row) in net.rows.iter().filter(|(_, row)| row.beacon.is_of_stand_in()) {
-            let (incarnation, corosync) = (row.beacon.incarnation, row.beacon.corosync);
-            match row.beacon.broken {
-                true => self.0.remove(id),
-                false => self.0.insert(*id, StandIn { incarnation, corosync, silent_since: None }),
+        for (id, row) in &net.rows {
+            let incarnation = row.beacon.incarnation;
+            match row.beacon.is_of_stand_in() && !row.beacon.broken {
+                true => self.0.insert(*id, StandIn { incarnation, lost_since: None }),
+                false => self.0.remove(id),
             };
         }
         for (id, stand_in) in &mut self.0 {
-            stand_in.silent_since =
-                (!net.rows.contains_key(id)).then(|| stand_in.silent_since.unwrap_or(now));
+            stand_in.lost_since = (!net.rows.contains_key(id)).then(|| stand_in.lost_since.unwrap_or(now));
         }
     }
 }
@@ -60,11 +58,21 @@ impl StandIns {
 impl Cluster<'_> {
     /// When a node that detached in this incarnation counts as lost, if it has sent heartbeats and no longer does.
     /// Without quorum, it may be this node that is cut off.
+    ///
+    /// A stand-in does not follow a new corosync.conf, but one that changes its last working link is refused.
     pub fn stand_in_lost_at(&self, id: NodeId, incarnation: Incarnation) -> Option<u64> {
         let stand_in = self.membership.peers.stand_ins.0.get(&id)?;
-        let counts = self.quorate()
-            && stand_in.incarnation > incarnation
-            && stand_in.corosync == self.config.corosync.version;
-        Some(stand_in.silent_since.filter(|_| counts)?.max(self.installed_at()) + GRACE_MS)
+        let since = stand_in.lost_since.filter(|_| self.quorate() && stand_in.incarnation > incarnation)?;
+        if self.net().powered_off.contains_key(&id) {
+            return Some(since);
+        }
+        Some((since + GRACE_MS.saturating_sub(self.lost_after_ms())).max(self.installed_at() + GRACE_MS))
+    }
+
+    /// Whether the node was last heard as a stand-in. Its next core has no quorum until it has met this node.
+    pub fn cannot_fence(&self, id: NodeId) -> bool {
+        self.membership.peers.stand_ins.0.contains_key(&id)
+            && self.config.corosync.quorum.waits_for_all()
+            && !self.ignores_quorum()
     }
 }

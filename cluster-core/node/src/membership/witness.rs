@@ -9,9 +9,13 @@ use super::{Cluster, Context, Effect, Membership, Reads};
 use crate::config::CorosyncConf;
 use crate::context::Env;
 use crate::coverage::cover;
+use crate::fencing::devices;
 use crate::quorum::{self, DeviceVote, Verdict};
+use crate::resources::primitives;
+use crate::resources::settings::requires_fencing;
 use crate::wire::{Ballot, FlushState, Install};
 use crate::{Config, NodeId, Output};
+use rhapsody_cib::Element;
 use rhapsody_protocol::EventData;
 use rhapsody_witness::client::{self, Answer, Client, Identity};
 use rhapsody_witness::{Grant, Need, Partition, Position, Revision};
@@ -105,7 +109,7 @@ impl Membership {
             Answer::Stale => {
                 "the witness refuses its vote, because this partition lacks the latest configuration"
             }
-            Answer::Unreachable if cx.now.mono_ms < until && self.is_unopposed(cx) => {
+            Answer::Unreachable if cx.now.mono_ms < until && self.may_outwait_silence(cx) => {
                 cover!(SilentWitnessAwaited);
                 return;
             }
@@ -183,12 +187,32 @@ impl Membership {
             && cx.options().flag("startup-fencing")
     }
 
-    /// Unopposed members outlast as much silence as corosync-qdevice: two of its heartbeats. With a watchdog, the wait
+    /// Whether the resources can be held while the witness is silent, because no other node can start them before it has
+    /// switched this one off.
+    fn may_outwait_silence(&self, cx: &Reads) -> bool {
+        let cib = cx.cib();
+        let is_safe = |(_, e): (&str, Element)| {
+            cib.attr(devices::kind(cib, e), "class") == Some("stonith")
+                || requires_fencing(cib, e, cx.wall_s())
+        };
+        let is_switched_off_first = || {
+            self.witness.was_quorate
+                && cx.options().fencing_enabled()
+                && cx.options().flag("startup-fencing")
+                && !cx.own_devices().iter().any(|device| device.unfences)
+                && primitives(cib).all(is_safe)
+        };
+        self.is_unopposed(cx) || is_switched_off_first()
+    }
+
+    /// Where that is safe, members outlast as much silence as corosync-qdevice: two of its heartbeats. With a watchdog, the wait
     /// ends before another node can have counted them as fenced.
     fn hold_ms(&self, cx: &Reads) -> u64 {
         let usual_ms = cx.vote_wait_ms();
         let device = cx.config.corosync.quorum.device.as_ref();
-        let Some(device) = device.filter(|_| usual_ms > 0 && self.is_unopposed(cx)) else { return usual_ms };
+        let Some(device) = device.filter(|_| usual_ms > 0 && self.may_outwait_silence(cx)) else {
+            return usual_ms;
+        };
         let (theirs, ours) = DEFAULT_HEARTBEAT_MS;
         let silence_ms = 2 * if device.heartbeat_ms == ours { theirs } else { device.heartbeat_ms };
         let watchdogs = cx.replica.watchdogs().values().filter_map(|record| record.armed.as_ref());

@@ -7,6 +7,7 @@ use crate::local::LocalOperations;
 use crate::membership::Membership;
 use crate::membership::view::View;
 use crate::outbox::{BATCH_VERSION, linger_ms};
+use crate::permit::PermitMessage;
 use crate::replica::Replica;
 use crate::replica::disk::DISK_FAILING;
 use crate::replica::entry::Entry;
@@ -90,6 +91,7 @@ impl Node {
     pub(super) fn local_effect(&mut self, effect: local::Effect) {
         match effect {
             local::Effect::LeaveView => self.membership(Membership::stay_out),
+            local::Effect::Permit(to, message) => self.send_permit_message(to, message),
         }
     }
 
@@ -109,7 +111,14 @@ impl Node {
                 self.controller(|c, cx| c.on_fencing_finished(cx, &target, action, ok))
             }
             Effect::AbortTransition(why) => self.controller(|c, cx| c.abort_transition(cx, &why)),
-            Effect::DeviceFree(device) => self.local(|l, cx| l.on_device_free(cx, &device)),
+            Effect::DeviceFree(device) => self.local(|l, cx| l.resume_queues(cx, &device)),
+            Effect::AskPermit { grantor, id, resource, kind, timeout_ms } if grantor == self.env.me() => {
+                self.local(|l, cx| l.queue_permit(cx, (grantor, id), &resource, kind, timeout_ms))
+            }
+            Effect::AskPermit { grantor, id, resource: device, timeout_ms, .. } => {
+                self.send_permit_message(grantor, PermitMessage::AskPermit { id, device, timeout_ms })
+            }
+            Effect::Permit(to, message) => self.send_permit_message(to, message),
             Effect::ResetThisNode => self.watchdog(|w, cx| w.handle_reset(cx, cx.me())),
             Effect::FabricFenced(device) => {
                 // Otherwise the next incarnation would continue alone, and fence the winner.
@@ -228,10 +237,14 @@ impl Node {
         if message.may_overtake(self.cluster().last_view()) && self.transport.overtake(to, &bytes) {
             return;
         }
+        self.send_encoded(to, &bytes);
+    }
+
+    pub(super) fn send_encoded(&mut self, to: NodeId, bytes: &[u8]) {
         self.messages_sent += 1;
         // No other message overtakes an entry.
         self.send_batch(to);
-        self.send_bytes(to, &bytes);
+        self.send_bytes(to, bytes);
     }
 
     pub(super) fn send_batches(&mut self, due_by: u64) {

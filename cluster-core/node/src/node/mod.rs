@@ -14,6 +14,7 @@
 
 mod effects;
 mod inspect;
+mod permits;
 #[cfg(test)]
 pub(crate) mod testing;
 mod wiring;
@@ -247,7 +248,12 @@ impl Node {
                 break;
             }
         }
-        self.fencer(Fencer::tick_power_check);
+        // A permit that this node grants to itself is used in the next round.
+        for _ in 0..ROUNDS_MAX {
+            if !self.fencer(Fencer::tick_queries) {
+                break;
+            }
+        }
         self.clients(Clients::tick);
         let beacon = self.membership.beacon(&self.membership_reads(), || self.local.runs_nothing());
         let beacon = Beacon { powered_off: self.fencer.powered_off(), ..beacon };
@@ -361,7 +367,10 @@ impl Node {
     fn route_datagram(&mut self, from: NodeId, bytes: &[u8]) {
         for bytes in self.transport.receive(self.env.now.mono_ms, from, bytes) {
             let Some(messages) = outbox::read(&bytes) else {
-                self.counters.unreadable += 1;
+                match crate::format::read(&bytes) {
+                    Some(message) => self.route_permit_message(from, message),
+                    None => self.counters.unreadable += 1,
+                }
                 continue;
             };
             for message in messages {

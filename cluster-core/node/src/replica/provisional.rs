@@ -1,6 +1,5 @@
-//! A recovery is provisional if an early monitor has caused it, until it is complete or the regular monitor was due.
-//!
-//! Without early monitors its operations would not have run yet. So their failures are retried, and neither ban nor fence.
+//! A member of version 0.2.0 marks the recovery from an early monitor as provisional, until it is complete or the regular
+//! monitor was due. It relies on the DC not to count the failures of that recovery. No newer node sets the mark.
 
 use super::Replicated;
 use super::status::NodeState;

@@ -26,10 +26,36 @@ pub(crate) fn parents(cib: &Cib, primitive: Element) -> impl Iterator<Item = Ele
         .take_while(|e| cib.name(*e) != "resources")
 }
 
+/// False if it may start while the node that last ran it is lost and not yet fenced.
+pub(crate) fn requires_fencing(cib: &Cib, primitive: Element, now: i64) -> bool {
+    let requires = meta(cib, primitive, "requires", now).unwrap_or_default();
+    !["quorum", "nothing"].iter().any(|weak| requires.eq_ignore_ascii_case(weak))
+}
+
 pub(crate) fn stop_timeout_ms(cib: &Cib, primitive: Element) -> Option<u64> {
+    operations(cib, primitive, "stop").find_map(|op| duration::parse_ms(cib.attr(op, "timeout")?))
+}
+
+/// The definitions of an operation: the resource's own, then those of its template.
+pub(crate) fn operations<'a>(
+    cib: &'a Cib,
+    primitive: Element,
+    name: &'a str,
+) -> impl Iterator<Item = Element> + 'a {
     let all = [primitive, devices::kind(cib, primitive)].into_iter().flat_map(|e| cib.descendants(e));
-    let mut stops = all.filter(|e| cib.name(*e) == "op" && cib.attr(*e, "name") == Some("stop"));
-    stops.find_map(|op| duration::parse_ms(cib.attr(op, "timeout")?))
+    all.filter(move |e| cib.name(*e) == "op" && cib.attr(*e, "name") == Some(name))
+}
+
+/// The timeout of an operation without an interval: its own, or that of the defaults.
+pub(crate) fn timeout_ms(cib: &Cib, primitive: Element, name: &str, now: i64) -> Option<u64> {
+    let template = devices::kind(cib, primitive);
+    let part = |name| cib.attr(template, name).unwrap_or_default();
+    let agent = Some((part("class"), part("provider"), part("type")));
+    let context = RuleContext { agent, operation: Some((name, 0)), ..RuleContext::at(now) };
+    let of_sets =
+        |owner| duration::parse_ms(nvpair::resolve(cib, owner, "meta_attributes", &context).get("timeout")?);
+    let own = |op| cib.attr(op, "timeout").and_then(duration::parse_ms).or_else(|| of_sets(op));
+    operations(cib, primitive, name).find_map(own).or_else(|| of_sets(cib.section("op_defaults")?))
 }
 
 /// What is in maintenance, or has `is-managed=false`.

@@ -236,8 +236,8 @@ pub fn warn_meta_without_effect(work: &mut Work<'_>, what: &str, given: &Attribu
     let described = work.env.agents.described(Described::PrimitiveMeta);
     let mut known: Vec<&str> = described.parameters.iter().map(|parameter| parameter.name.as_str()).collect();
     if what == "stonith" {
-        // Says what a fence device is needed for; resources have no use for it.
-        known.push("provides");
+        // Only fence devices have these.
+        known.extend(["provides", "power-check"]);
     }
     let set = given.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name);
     let unknown: Vec<&String> = set.filter(|name| !known.contains(&name.as_str())).collect();

@@ -94,12 +94,11 @@ impl Rack {
             if device.unfences {
                 meta += &pair("provides", "unfencing");
             }
+            meta += &pair("power-check", "true");
             if device.disabled {
                 meta += &pair("target-role", "Stopped");
             }
-            if !meta.is_empty() {
-                meta = format!("<meta_attributes id=\"{id}-m\">{meta}</meta_attributes>");
-            }
+            meta = format!("<meta_attributes id=\"{id}-m\">{meta}</meta_attributes>");
             let _ = write!(
                 xml,
                 "<primitive id=\"{id}\" class=\"stonith\" type=\"fence_sim\"><instance_attributes id=\"{id}-i\">{params}</instance_attributes>{meta}</primitive>"

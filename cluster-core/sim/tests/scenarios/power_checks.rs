@@ -210,3 +210,51 @@ fn fence_race_has_one_survivor_if_the_device_lies_to_both() {
     }
     check(scenario, Cover::RaceUsesEarlySlot);
 }
+
+#[test]
+fn a_resource_that_does_not_wait_for_fencing_waits_for_the_full_silence() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = patient(seed, 3, Rack::one(|device| device.slow_ms = 8000));
+        plan.add_resource("eager", ("requires", "quorum"), "n3");
+        cut_power(&mut plan, 2);
+        let report = run(seed, plan, true);
+        let start_s = delay_s(&report, "eager_start_0");
+        must(
+            &report,
+            delay_s(&report, "FENCE n") < 0.6 && (6.4..7.5).contains(&start_s),
+            "only the start waits",
+        )
+    }
+    check_each(scenario, "UnfencedStartAwaitsFullSilence");
+}
+
+#[test]
+fn a_detached_node_is_recovered_as_fast_as_a_member() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let (nodes, is_checked, m) = (2 + seed as usize % 2, seed > 4, seed as usize / 2 % 2);
+        let mut plan = patient(seed, nodes, Rack::default());
+        plan.properties.push(("fencing-power-check", is_checked.to_string()));
+        plan.act(FAULT_MS - 3000, "a long upgrade", move |world| {
+            world.request(m, Request::Detach);
+            world.machines[m].enabled = false;
+        });
+        cut_power(&mut plan, m);
+        let report = run(seed, plan, true);
+        let range = if is_checked { 0.0..0.8 } else { 6.4..7.0 };
+        must(&report, range.contains(&delay_s(&report, "FENCE n")), "no more than a member's wait")
+    }
+    check_each(scenario, Cover::PowerOffEndsWait);
+}
+
+#[test]
+fn the_queries_of_all_members_take_turns() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = patient(seed, 3, Rack::default());
+        set_mode(&mut plan, 1, StatusMode::Late(1000));
+        let report = run(seed, plan, true);
+        let queries = after(&report, 0.0, "STATUS");
+        let are_apart = queries.windows(2).all(|two| two[1] - two[0] > 0.9995);
+        must(&report, queries.len() == 3 && are_apart, "each node is verified, one after the other")
+    }
+    check_each(scenario, "PermitOfAnotherMember");
+}

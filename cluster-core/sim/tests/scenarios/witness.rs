@@ -28,6 +28,11 @@ fn witnessed(seed: u64, nodes: usize) -> Plan {
     plan
 }
 
+/// Another node could start this resource before it has fenced n1, so n1 waits only briefly for the vote.
+fn add_unfenced_resource(plan: &mut Plan) {
+    plan.add_resource("eager", ("requires", "quorum"), "n1");
+}
+
 fn expect(plan: &mut Plan, at: u64, what: &'static str, holds: fn(&World) -> bool) {
     plan.act(at, "check", move |world| {
         if !holds(world) {
@@ -100,6 +105,7 @@ fn a_whole_cluster_does_not_notice_what_the_witness_does() {
 fn the_wait_for_a_vote_is_bounded() {
     check_briefly(Cover::WaitForVoteEnds, |seed| {
         let mut plan = witnessed(2 * seed, 2);
+        add_unfenced_resource(&mut plan);
         plan.act(5000, "the witness restarts, and cannot reserve view numbers", |world| {
             world.witness.disk_full_until = 19_000;
             world.stop_witness(true);
@@ -213,6 +219,7 @@ fn the_device_does_not_count_beside_older_nodes() {
 fn only_a_shutdown_that_a_member_saw_spares_a_node_after_a_gap_in_quorum() {
     check_briefly(Cover::PossibleHoldersDistrusted, |seed| {
         let (mut plan, is_lost) = (witnessed(seed, 3), seed > 4);
+        add_unfenced_resource(&mut plan);
         plan.act(8000, "n3 leaves", |world| _ = world.request(2, Request::Stop));
         plan.act(11_000, "the witness fails", |world| world.stop_witness(false));
         plan.act(14_000, "n2 goes", move |world| match is_lost {
@@ -286,5 +293,34 @@ fn the_last_node_outlasts_a_silent_witness_only_with_fencing() {
         expect(&mut plan, 29_000, "n1 has quorum again", |world| is_quorate(world, 0));
         let report = run(seed, plan, true);
         must(&report, fenced(&report).is_empty(), "no node is fenced")
+    });
+}
+
+#[test]
+fn the_survivor_outlasts_a_silent_witness() {
+    check_briefly(Cover::SilentWitnessAwaited, |seed| {
+        let mut plan = Plan { fencing: true, ..witnessed(seed, 2) };
+        plan.act(8000, "the witness is silent", move |world| {
+            world.witness.cut.extend([0]);
+            world.later(8000, |world| world.witness.cut.clear());
+        });
+        plan.act(8000 + 500 * seed, "n2 is lost", |world| world.power_off(1, "crash"));
+        keeps_running(&mut plan);
+        expect(&mut plan, 29_000, "n1 has quorum again", |world| is_quorate(world, 0));
+        no_violation(&run(seed, plan, true))
+    });
+}
+
+#[test]
+fn the_wait_for_a_silent_witness_is_bounded() {
+    check_briefly(Cover::WaitForVoteEnds, |seed| {
+        let mut plan = Plan { fencing: true, ..witnessed(seed, 2) };
+        plan.act(5000, "the witness and n2 are lost", |world| {
+            world.witness.cut.extend([0]);
+            world.power_off(1, "crash");
+        });
+        expect(&mut plan, 24_000, "n1 holds", |world| world.machines[0].active.contains("mine"));
+        expect(&mut plan, 27_000, "n1 has stopped", |world| !world.machines[0].active.contains("mine"));
+        no_violation(&run(seed, plan, true))
     });
 }

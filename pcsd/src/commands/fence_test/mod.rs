@@ -38,6 +38,8 @@ struct Facts {
     watchdogs: BTreeMap<String, sbd::Watchdog>,
     /// The engine is Corosync and Pacemaker with the sbd daemon.
     external_daemons: bool,
+    /// Devices are queried even where that cannot be kept apart from their monitor.
+    is_forced: bool,
 }
 
 impl Facts {
@@ -56,6 +58,7 @@ impl Facts {
             probes,
             watchdogs,
             external_daemons: false,
+            is_forced: false,
         }
     }
 
@@ -80,14 +83,31 @@ impl Facts {
         device.timeout_ms(self.action(), self.options().duration_ms("fencing-timeout"))
     }
 
+    /// Pacemaker has no queue that a query could join. A disk has no session, and a higher `pcmk_action_limit` says that
+    /// the device has several.
+    fn may_query(&self, device: &Device) -> bool {
+        !self.external_daemons
+            || self.is_forced
+            || device.limit() > 1
+            || rhapsody_cib::sbd::is_sbd(&device.agent)
+    }
+
     fn action(&self) -> &'static str {
         FenceAction::read(self.options().choice("fencing-action")).as_str()
     }
 }
 
 pub async fn run(ctx: &Ctx, request: Test) -> Done<Vec<TestedNode>> {
+    test(ctx, request, false).await
+}
+
+pub async fn run_forced(ctx: &Ctx, request: Test) -> Done<Vec<TestedNode>> {
+    test(ctx, request, true).await
+}
+
+async fn test(ctx: &Ctx, request: Test, is_forced: bool) -> Done<Vec<TestedNode>> {
     cluster::check_acls(ctx).await?;
-    let mut facts = read_cluster(ctx).await?;
+    let mut facts = Facts { is_forced, ..read_cluster(ctx).await? };
     let targets = match &request.node {
         Some(node) if facts.nodes.contains(node) => vec![node.clone()],
         Some(node) => return Err(ctx.stop(messages::node_not_found_in_cluster(&[node], &facts.nodes))),

@@ -9,6 +9,7 @@ use futures_util::{StreamExt, stream};
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::fence_query::{Query, Reply};
 use rhapsody_agents_run::local_secrets;
+use rhapsody_agents_run::permit::{Kind, Permit};
 use rhapsody_cib::{ClusterOptions, secrets};
 use rhapsody_fencing::agents::{Agent, parse_list};
 use rhapsody_fencing::bans::is_banned;
@@ -23,6 +24,11 @@ const ANSWERS_WANTED: usize = 2;
 const CONCURRENT_DEVICES: usize = 8;
 /// For all queries of one member.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(300);
+/// How often a query is begun, if the cluster keeps ending it.
+const PERMIT_TRIES: usize = 3;
+/// Begins the reason of a query that says nothing about the device.
+pub(super) const NOT_ASKED: &str = "unknown, because ";
+pub(super) const BESIDE_PACEMAKER: &str = "a query could make Pacemaker's monitor of the device fail";
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const REASON_CHARS_MAX: usize = 300;
 
@@ -44,7 +50,9 @@ pub(super) fn request_for(facts: &Facts, member: &str, targets: &[String]) -> Pr
     let mut request = ProbeDevices::default();
     for target in targets.iter().filter(|target| *target != member) {
         let levels = facts.levels(target);
-        for device in facts.devices.iter().filter(|device| !sbd::is_watchdog(device)) {
+        for device in
+            facts.devices.iter().filter(|device| !sbd::is_watchdog(device) && facts.may_query(device))
+        {
             let answers =
                 facts.probes_of(&device.id, target).filter(|p| !matches!(p.result, ProbeResult::Failed(_)));
             if levels.iter().flatten().any(|used| used.device == device.id)
@@ -100,7 +108,7 @@ struct Prober<'a> {
     app: &'a App,
     device: Device,
     name: AgentName,
-    /// Also an error after a timeout, so that a dead device is waited for only once.
+    /// Also an error after a timeout or a refused permit, so that a dead or busy device is waited for only once.
     agent: Result<Agent, String>,
     default_timeout_ms: u64,
     divisor: u64,
@@ -136,7 +144,11 @@ impl Prober<'_> {
         let is_listed = match self.device.check(target, &agent) {
             Check::List => match self.query("list", None) {
                 Ok(list) => parse_list(&list.stdout).contains(&self.device.port(target).to_ascii_lowercase()),
-                Err(reason) if self.device.must_list() || !agent.has_status => return Err(reason),
+                Err(reason)
+                    if self.device.must_list() || !agent.has_status || reason.starts_with(NOT_ASKED) =>
+                {
+                    return Err(reason);
+                }
                 Err(_) => true,
             },
             check => check != Check::No,
@@ -150,20 +162,53 @@ impl Prober<'_> {
         Ok(if self.query("status", Some(target))?.is_off { ProbeResult::Off } else { ProbeResult::On })
     }
 
-    /// Tries twice, because the cluster's monitor may be using the device.
+    /// Tries twice, as a fencing does.
     fn query(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
-        self.query_once(action, target).or_else(|_| {
+        self.query_in_turn(action, target).or_else(|reason| {
+            if self.agent.is_err() {
+                return Err(reason);
+            }
             std::thread::sleep(RETRY_PAUSE);
-            self.query_once(action, target)
+            self.query_in_turn(action, target)
         })
     }
 
-    fn query_once(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
-        let params = self.device.call(action, target, &self.agent.clone()?);
+    fn query_in_turn(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
+        self.agent.as_ref().map_err(String::clone)?;
         let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms) / self.divisor;
+        if self.app.engine().capabilities().external_daemons {
+            return self.query_once(action, target, timeout_ms, |_| ());
+        }
+        let mut refusal = "the core on this node grants no permits".to_owned();
+        for _ in 0..PERMIT_TRIES {
+            match Permit::acquire(&self.app.paths, Kind::Query, &self.device.id, timeout_ms) {
+                Some(Ok(permit)) => {
+                    let reply = self.query_once(action, target, timeout_ms, |pid| permit.started(pid));
+                    let Err(reason) = permit.release() else { return reply };
+                    refusal = reason;
+                }
+                refused => {
+                    refusal = refused.and_then(Result::err).unwrap_or(refusal);
+                    break;
+                }
+            }
+        }
+        let reason = format!("{NOT_ASKED}{refusal}");
+        self.agent = Err(reason.clone());
+        Err(reason)
+    }
+
+    fn query_once(
+        &mut self,
+        action: &str,
+        target: Option<&str>,
+        timeout_ms: u64,
+        started: impl FnOnce(u32),
+    ) -> Result<Reply, String> {
+        let params = self.device.call(action, target, &self.agent.clone()?);
         let query = Query { device: &self.device.id, agent: &self.name, action, params, timeout_ms };
         let began = Instant::now();
-        let reply = self.app.agents.query_fence_device(&self.app.paths, query);
+        let reply = self.app.agents.query_fence_device_announced(&self.app.paths, query, started);
         self.last_query_ms = began.elapsed().as_millis() as u64;
         if let Some(reason) = reply.as_ref().err().filter(|_| self.last_query_ms >= timeout_ms) {
             self.agent = Err(reason.clone());

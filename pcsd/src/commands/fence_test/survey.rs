@@ -3,7 +3,7 @@
 use super::{Facts, probe, read_cluster, risks, sbd, verdict};
 use crate::commands::{Ctx, Done};
 use crate::peers;
-use rhapsody_readiness::{DeviceEvidence, Finding, warning};
+use rhapsody_readiness::{DeviceEvidence, Evidence, Finding, ResourceProblem, warning};
 use rhapsody_rest::CLUSTER_CHECK_DEVICES;
 use rhapsody_rest::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
 use std::time::Duration;
@@ -20,16 +20,16 @@ pub async fn query(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     probe::query_devices(ctx, request, TIMEOUT_DIVISOR).await
 }
 
-/// One member after the other, because many devices take one connection at a time. `silent` ones are left out.
-pub async fn run(ctx: &Ctx, silent: &[String]) -> Done<(Vec<DeviceEvidence>, Vec<Finding>)> {
+/// Adds the devices to the evidence. One member asks after the other, and those whose pcsd is silent are left out.
+pub async fn run(ctx: &Ctx, evidence: &mut Evidence) -> Done {
     let mut facts = read_cluster(ctx).await?;
     if !facts.options().fencing_enabled() {
-        return Ok(Default::default());
+        return Ok(());
     }
     let (deadline, here) = (Instant::now() + SURVEY_TIME, crate::cluster_files::own_name(&ctx.app));
     for member in facts.members.clone() {
         let request = probe::request_for(&facts, &member, &facts.nodes);
-        if request.targets.is_empty() || silent.contains(&member) {
+        if request.targets.is_empty() || evidence.silent.contains(&member) {
             continue;
         }
         let ask = async {
@@ -44,14 +44,26 @@ pub async fn run(ctx: &Ctx, silent: &[String]) -> Done<(Vec<DeviceEvidence>, Vec
         let Ok(answer) = timeout_at(deadline, ask).await else { break };
         facts.probes.extend(answer.into_iter().flat_map(|answer| answer.probes));
     }
-    let evidence = |probe: &DeviceProbe| DeviceEvidence {
+    let skipped = facts.devices.iter().filter(|device| !sbd::is_watchdog(device) && !facts.may_query(device));
+    let mut unknown: Vec<_> =
+        skipped.map(|device| (device.id.clone(), probe::BESIDE_PACEMAKER.to_owned())).collect();
+    facts.probes.retain(|probe| {
+        let ProbeResult::Failed(reason) = &probe.result else { return true };
+        let Some(why) = reason.strip_prefix(probe::NOT_ASKED) else { return true };
+        unknown.push((probe.device.clone(), why.to_owned()));
+        false
+    });
+    let unknown = unknown.into_iter().map(|(device, text)| (device, ResourceProblem::Unknown { text }));
+    evidence.nodes.entry(here).and_modify(|own| own.resources.extend(unknown));
+    let answer = |probe: &DeviceProbe| DeviceEvidence {
         device: probe.device.clone(),
         target: probe.target.clone(),
         from: probe.from.clone(),
         problem: verdict::problem(&facts, probe),
         fencing_ms: probe.msgwait_s.map_or(REQUESTS_UNTIL_OFF * probe.elapsed_ms, |s| u64::from(s) * 1000),
     };
-    Ok((facts.probes.iter().map(evidence).collect(), findings(&facts)))
+    (evidence.devices, evidence.findings) = (facts.probes.iter().map(answer).collect(), findings(&facts));
+    Ok(())
 }
 
 fn findings(facts: &Facts) -> Vec<Finding> {

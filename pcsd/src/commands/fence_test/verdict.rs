@@ -45,6 +45,9 @@ fn of_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
             "the same parameters are used for {other}, so one of the two is the wrong machine"
         ));
     }
+    if !facts.may_query(device) {
+        return Err(format!("unknown: {}; --force queries it all the same", super::probe::BESIDE_PACEMAKER));
+    }
     let (good, bad): (Vec<_>, Vec<_>) =
         facts.probes_of(id, node).partition(|probe| problem(facts, probe).is_none());
     let Some(slowest) = good.iter().max_by_key(|probe| probe.elapsed_ms) else {

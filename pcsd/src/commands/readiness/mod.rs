@@ -39,6 +39,7 @@ pub struct Cache {
 struct Kept {
     answer: Option<Answer>,
     evidence: Option<Evidence>,
+    validations: resources::Validations,
     /// Counts the changes of `evidence`.
     generation: u64,
 }
@@ -157,7 +158,7 @@ pub async fn check(ctx: &Ctx, request: Check) -> Done<Readiness> {
     require_whole_view(ctx).await?;
     let refused = |error| cluster::refused(ctx, &error);
     if request.probe && Access::Needs(Permission::Write).allows(&ctx.user, &ctx.app.paths) {
-        probes::renew(&ctx.app).await.map_err(refused)?;
+        probes::renew(&ctx.app, resources::Depth::Validate).await.map_err(refused)?;
     }
     if !request.fail.is_empty() {
         return combination(ctx, cib::whole(ctx).await?, request.fail).await;

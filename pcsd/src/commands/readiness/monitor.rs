@@ -1,9 +1,11 @@
 //! Keeps the answer current. It works only while the CIB is quiet, so that it never competes with a failover.
 
+use super::resources::Depth;
 use super::{predict, probes};
 use crate::app::App;
+use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_engine::node_state;
-use rhapsody_readiness::{Evidence, Scope, text};
+use rhapsody_readiness::{Evidence, ResourceProblem, Scope, text};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -36,8 +38,8 @@ pub async fn run(app: Arc<App>) {
         }
         if probed.elapsed() > if has_problems { PROBE_INTERVAL_WITH_PROBLEMS } else { PROBE_INTERVAL } {
             probed = Instant::now();
-            if is_dc(&app).await
-                && let Err(error) = probes::renew(&app).await
+            if may_probe(&app).await
+                && let Err(error) = probes::renew(&app, Depth::Read).await
             {
                 tracing::warn!("cannot probe the nodes for 'cluster check': {error}");
             }
@@ -56,21 +58,20 @@ pub async fn run(app: Arc<App>) {
     }
 }
 
+/// A device's problem does not count, because more failed logins could lock its account.
 fn has_problems(evidence: &Evidence) -> bool {
-    evidence.devices.iter().any(|answer| answer.problem.is_some())
-        || evidence.nodes.values().any(|node| node.has_witness_vote == Some(false))
-        || evidence.nodes.values().flat_map(|node| node.resources.values()).any(|problem| {
-            matches!(
-                problem,
-                rhapsody_readiness::ResourceProblem::Missing { .. }
-                    | rhapsody_readiness::ResourceProblem::Invalid { .. }
-            )
-        })
+    let is_missing = |problem: &ResourceProblem| matches!(problem, ResourceProblem::Missing { .. });
+    evidence
+        .nodes
+        .values()
+        .any(|node| node.has_witness_vote == Some(false) || node.resources.values().any(is_missing))
 }
 
-/// The DC probes for all.
-async fn is_dc(app: &App) -> bool {
+/// The DC probes for all. In maintenance mode the nodes and devices are the administrator's.
+async fn may_probe(app: &App) -> bool {
     let Ok(snapshot) = app.engine().snapshot().await else { return false };
-    let here = crate::cluster_files::own_name(app);
-    rhapsody_cib::Cib::parse(&snapshot.cib).is_ok_and(|cib| node_state::dc(&cib) == Some(here.as_str()))
+    let (here, now) = (crate::cluster_files::own_name(app), rhapsody_host::unix_seconds() as i64);
+    Cib::parse(&snapshot.cib).is_ok_and(|cib| {
+        node_state::dc(&cib) == Some(here.as_str()) && !ClusterOptions::at(&cib, now).maintenance_mode()
+    })
 }

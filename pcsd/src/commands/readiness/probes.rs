@@ -1,5 +1,6 @@
 //! Collects the probes of all members, and gives each of them the result.
 
+use super::resources::Depth;
 use super::{blocking, host, resources};
 use crate::app::App;
 use crate::auth::User;
@@ -12,7 +13,7 @@ use rhapsody_engine::EngineError;
 use rhapsody_readiness::{Evidence, NodeEvidence};
 use rhapsody_rest::fencing::{ProbeDevices, Probed};
 use rhapsody_rest::readiness::Share;
-use rhapsody_rest::{CLUSTER_CHECK_NODE, CLUSTER_CHECK_SHARE, Nothing};
+use rhapsody_rest::{CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_SHARE, Nothing};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use std::time::Duration;
 const NODE_TIME: Duration = Duration::from_secs(40);
 const SHARE_TIME: Duration = Duration::from_secs(5);
 
-pub async fn renew(app: &Arc<App>) -> Result<(), EngineError> {
+pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let _probing = app.readiness.probing.lock().await;
     let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
     let (snapshot, view) = tokio::try_join!(app.engine().snapshot(), app.engine().members())?;
@@ -32,9 +33,10 @@ pub async fn renew(app: &Arc<App>) -> Result<(), EngineError> {
         definitions: blocking(definitions).await?.unwrap_or_default(),
         ..Evidence::default()
     };
+    let call = if depth == Depth::Validate { CLUSTER_CHECK_NODE } else { CLUSTER_CHECK_READ };
     let (own, theirs) = tokio::join!(
-        tokio::time::timeout(NODE_TIME, of_node(&ctx, Nothing {})),
-        peers::call_all(app, &others, CLUSTER_CHECK_NODE, &Nothing {}, &ctx.user, NODE_TIME)
+        tokio::time::timeout(NODE_TIME, probe_node(&ctx, depth)),
+        peers::call_all(app, &others, call, &Nothing {}, &ctx.user, NODE_TIME)
     );
     let own = (view.local.clone(), own.ok().and_then(Result::ok));
     for (node, answer) in theirs.into_iter().map(|(node, answer)| (node, answer.ok())).chain([own]) {
@@ -43,7 +45,7 @@ pub async fn renew(app: &Arc<App>) -> Result<(), EngineError> {
             None => evidence.silent.push(node),
         }
     }
-    (evidence.devices, evidence.findings) = survey::run(&ctx, &evidence.silent).await.unwrap_or_default();
+    let _ = survey::run(&ctx, &mut evidence).await;
     let reached: Vec<String> = others.into_iter().filter(|node| evidence.nodes.contains_key(node)).collect();
     let share = Share { evidence };
     peers::call_all(app, &reached, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIME).await;
@@ -51,13 +53,21 @@ pub async fn renew(app: &Arc<App>) -> Result<(), EngineError> {
     Ok(())
 }
 
-/// Agents and parameters come from the CIB, never from the request.
 pub async fn of_node(ctx: &Ctx, _: Nothing) -> Done<NodeEvidence> {
+    probe_node(ctx, Depth::Validate).await
+}
+
+pub async fn read_node(ctx: &Ctx, _: Nothing) -> Done<NodeEvidence> {
+    probe_node(ctx, Depth::Read).await
+}
+
+/// Agents and parameters come from the CIB, never from the request.
+async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeEvidence> {
     let (cib, app) = (cib::whole(ctx).await?, ctx.app.clone());
     let (here, now) = (cluster_files::own_name(&app), rhapsody_host::unix_seconds() as i64);
     let probe = blocking(move || {
         let candidates = rhapsody_readiness::candidates(&cib, &here, now);
-        (resources::probe(&app, &here, &candidates), candidates)
+        (resources::probe(&app, &here, &candidates, depth), candidates)
     });
     let (mut evidence, candidates) = probe.await.map_err(|error| cluster::refused(ctx, &error))?;
     host::probe(&ctx.app, &candidates, &mut evidence).await;

@@ -1,10 +1,13 @@
 //! Finds out whether each resource could start on this node. The only action that an agent gets is `validate-all`.
+//!
+//! That action may write, so it runs only when an administrator asks, and only with a permit of the core.
 
 use crate::app::App;
 use rhapsody_agents_catalog::{AgentName, Agents};
 use rhapsody_agents_run::by_hand::Call;
 use rhapsody_agents_run::exec::End;
 use rhapsody_agents_run::local_secrets;
+use rhapsody_agents_run::permit::{Kind, Permit};
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_cib::secrets;
 use rhapsody_readiness::{Candidate, NodeEvidence, ResourceProblem};
@@ -21,12 +24,30 @@ const VALIDATE_TIMEOUT_MS: u64 = 10_000;
 const PROBES_TIME: Duration = Duration::from_secs(15);
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const REASON_CHARS_MAX: usize = 200;
+/// How often a validation is begun, if the resource's own operations keep ending it.
+const TRIES: usize = 2;
 
-pub fn probe(app: &App, here: &str, candidates: &[Candidate]) -> NodeEvidence {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Depth {
+    /// No agent is called. The last validation of each resource stands while its definition does.
+    Read,
+    Validate,
+}
+
+/// The last validation of each resource on this node, with the parameters that it had.
+pub type Validations = BTreeMap<String, (String, Option<ResourceProblem>)>;
+
+fn unknown(text: impl Into<String>) -> Option<ResourceProblem> {
+    Some(ResourceProblem::Unknown { text: text.into() })
+}
+
+pub fn probe(app: &App, here: &str, candidates: &[Candidate], depth: Depth) -> NodeEvidence {
+    app.readiness.kept().validations.retain(|id, _| candidates.iter().any(|candidate| candidate.id == *id));
     let paths = &app.paths;
     let surroundings =
         Surroundings::find(&paths.run(), &paths.log(), paths.at("/run/resource-agents"), paths.root());
-    let (prober, next) = (Prober { app, here, surroundings, began: Instant::now() }, AtomicUsize::new(0));
+    let (prober, next) =
+        (Prober { app, here, depth, surroundings, began: Instant::now() }, AtomicUsize::new(0));
     let work = || {
         let own = std::iter::from_fn(|| candidates.get(next.fetch_add(1, Ordering::Relaxed)));
         own.filter_map(|candidate| Some((candidate.id.clone(), prober.problem(candidate)?)))
@@ -62,6 +83,7 @@ fn digest(path: &str) -> Option<String> {
 struct Prober<'a> {
     app: &'a App,
     here: &'a str,
+    depth: Depth,
     surroundings: Surroundings,
     began: Instant,
 }
@@ -90,15 +112,55 @@ impl Prober<'_> {
         if agent.standard != "ocf" {
             return None;
         }
-        if self.began.elapsed() > PROBES_TIME {
-            return Some(ResourceProblem::Unknown {
-                text: "there was no time left to validate it".to_owned(),
-            });
+        if self.app.engine().capabilities().external_daemons {
+            return unknown("it is not validated, because Pacemaker could call its agent at the same time");
         }
+        let definition = rhapsody_cib::digest::md5_hex(format!("{agent} {parameters:?}").as_bytes());
+        if self.depth == Depth::Read {
+            let last = self.app.readiness.kept().validations.get(id).cloned();
+            let last = last.filter(|(validated, _)| *validated == definition);
+            return last.map_or_else(
+                || unknown("it is not validated yet; run 'rhapsody cluster check'"),
+                |(_, it)| it,
+            );
+        }
+        let mut refusal = String::new();
+        for _ in 0..TRIES {
+            if self.began.elapsed() > PROBES_TIME {
+                return unknown("there was no time left to validate it");
+            }
+            let permit = Permit::acquire(&self.app.paths, Kind::Probe, id, VALIDATE_TIMEOUT_MS);
+            let permit =
+                match permit.unwrap_or_else(|| Err("the core on this node grants no permits".to_owned())) {
+                    Ok(permit) => permit,
+                    Err(reason) => return unknown(format!("it is not validated, because {reason}")),
+                };
+            let problem = self.validate(candidate, agent, &parameters, &permit);
+            match permit.release() {
+                Ok(()) => {
+                    self.app.readiness.kept().validations.insert(id.clone(), (definition, problem.clone()));
+                    return problem;
+                }
+                Err(reason) => refusal = reason,
+            }
+        }
+        unknown(format!("its validation was ended, because {refusal}"))
+    }
+
+    fn validate(
+        &self,
+        candidate: &Candidate,
+        agent: &AgentName,
+        parameters: &BTreeMap<String, String>,
+        permit: &Permit,
+    ) -> Option<ResourceProblem> {
+        let id = &candidate.id;
         // Level 10 asks whether this host is suitable, and not only whether the parameters are consistent.
+        let added = [("OCF_CHECK_LEVEL", "10"), ("crm_feature_set", rhapsody_cib::CRM_FEATURE_SET)];
         let options =
-            [&candidate.parameters[..], &[("OCF_CHECK_LEVEL".to_owned(), "10".to_owned())]].concat();
-        let finished = self.app.agents.call(&Call {
+            [&candidate.parameters[..], &added.map(|(name, value)| (name.to_owned(), value.to_owned()))]
+                .concat();
+        let call = Call {
             agent,
             action: "validate-all",
             instance: id,
@@ -106,11 +168,11 @@ impl Prober<'_> {
             meta: &candidate.meta,
             timeout_ms: VALIDATE_TIMEOUT_MS,
             surroundings: &self.surroundings,
-        })?;
+        };
+        let finished = self.app.agents.call_announced(&call, |pid| permit.started(pid))?;
         let said = finished.exit_reason().or(finished.stderr.lines().rfind(|line| !line.trim().is_empty()));
         let local = local_secrets::values(&self.surroundings.secrets, id).collect();
-        let said =
-            said.map(|said| secrets::scrub(secrets::scrub_given(said.to_owned(), &parameters), &local));
+        let said = said.map(|said| secrets::scrub(secrets::scrub_given(said.to_owned(), parameters), &local));
         match finished.end {
             End::Exited(rc::OK | rc::UNIMPLEMENTED) => None,
             // An agent without the action may answer with its usage and any code.
@@ -126,8 +188,8 @@ impl Prober<'_> {
                     text: said.unwrap_or_else(|| format!("exit code {code}")),
                 })
             }
-            End::TimedOut => Some(ResourceProblem::Unknown { text: "its validation timed out".to_owned() }),
-            _ => Some(ResourceProblem::Unknown { text: "its validation gave no result".to_owned() }),
+            End::TimedOut => unknown("its validation timed out"),
+            _ => unknown("its validation gave no result"),
         }
     }
 }

@@ -1,54 +1,47 @@
-//! A node that loses power, hangs or pauses, under both engines, with fencing and the same totem settings.
+//! A node that loses power, hangs or pauses, under both engines, with fencing and the defaults of each.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};
 use std::thread::sleep;
 use std::time::{Duration, SystemTime};
 
-const TOKEN_MS: u64 = 3000;
+/// Longer than either stack waits for a node.
+const PAUSE_MS_MAX: u64 = 12_000;
 /// Dummy creates this file when it starts.
 const STATE: &str = "/run/service.state";
-/// The search for the longest pause halves four tokens this often, down to 188 ms.
+/// The search for the longest pause halves that time this often, down to 188 ms.
 const BISECTIONS: usize = 6;
 
 pub fn measure_failovers(table: &mut Table, runs: usize) {
     let series = |lab: &Lab, fault| (0..runs).map(|_| lab.failover_ms(fault)).collect::<Vec<_>>();
     let (ours, peer) = both(|lab| [series(lab, "crash"), series(lab, "pause")]);
     let ([our_cut, our_hang], [peer_cut, peer_hang]) = (ours, peer);
-    let patient = series(&Lab::start("embedded", 10 * TOKEN_MS), "crash");
-    table.add(
-        "power cut that the device can see, token 3000: failover",
-        "ms",
-        "0.1",
-        our_cut.clone(),
-        peer_cut,
-    );
-    table.add("the same with token 30000, beside ours with 3000", "ms", "1", patient, our_cut);
-    table.add("hung node, token 3000: failover", "ms", "at most 1", our_hang, peer_hang);
+    let patient = series(&Lab::start("embedded", "totem token=30000"), "crash");
+    table.add("power cut that the device can see: failover", "ms", "0.1", our_cut.clone(), peer_cut);
+    table.add("the same with token 30000, beside our default", "ms", "1", patient, our_cut);
+    table.add("hung node: failover", "ms", "at most 0.75", our_hang, peer_hang);
 }
 
 pub fn measure_pauses(table: &mut Table, runs: usize) {
     let (ours, peer) = both(|lab| (0..runs).map(|_| lab.longest_pause_ms() as f64).collect());
-    table.add("longest pause that fences nobody, token 3000", "ms", "at least 1", ours, peer);
+    table.add("longest pause that fences nobody", "ms", "at least 1", ours, peer);
 }
 
 fn both<T: Default>(measure: impl Fn(&Lab) -> T) -> (T, T) {
-    let ours = measure(&Lab::start("embedded", TOKEN_MS));
-    (ours, if has("pacemakerd") { measure(&Lab::start("pacemaker", TOKEN_MS)) } else { T::default() })
+    let ours = measure(&Lab::start("embedded", ""));
+    (ours, if has("pacemakerd") { measure(&Lab::start("pacemaker", "")) } else { T::default() })
 }
 
 /// Three nodes. The service runs on n3, which gets the faults, and fails over to n2.
 struct Lab(Cluster);
 
 impl Lab {
-    fn start(engine: &str, token_ms: u64) -> Lab {
-        let lab = Cluster::boot_with("bench-detection", 3, &["--systemd"]);
+    fn start(engine: &str, options: &str) -> Lab {
+        let lab = Cluster::boot_with_defaults("bench-detection", 3, &["--systemd"]);
         lab.on_each(|node| drop(lab.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
         lab.authenticate();
         for command in [
-            &format!(
-                "cluster setup bench n1 n2 n3 totem token={token_ms} token_coefficient=0 --engine {engine} --enable --start --wait=180"
-            ),
+            &format!("cluster setup bench n1 n2 n3 {options} --engine {engine} --enable --start --wait=180"),
             "stonith create switch fence_rhapsody_lab pcmk_host_list=n1,n2,n3 pcmk_reboot_action=off",
             &format!("resource create service ocf:heartbeat:Dummy state={STATE} --disabled"),
             "constraint location service prefers n3=100 n2=50",
@@ -92,7 +85,7 @@ impl Lab {
     }
 
     fn longest_pause_ms(&self) -> u64 {
-        let (mut survived, mut fenced) = (0, 4 * TOKEN_MS);
+        let (mut survived, mut fenced) = (0, PAUSE_MS_MAX);
         for _ in 0..BISECTIONS {
             let ms = u64::midpoint(survived, fenced);
             if self.survives_pause(ms) {
@@ -110,7 +103,7 @@ impl Lab {
         sleep(Duration::from_millis(ms));
         // This fails if the node is fenced already.
         self.0.lab(&["resume", "n3"]);
-        sleep(Duration::from_millis(TOKEN_MS));
+        sleep(Duration::from_secs(3));
         self.0.ok("n1", "rhapsody status wait 120");
         self.0.nodes().iter().all(|node| self.has_power(node))
     }

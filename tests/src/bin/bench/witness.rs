@@ -77,7 +77,7 @@ fn both<T>(runs: usize, run: impl Fn(&Stack) -> T) -> (Vec<T>, Vec<T>) {
 
 /// A stopped cluster of n1 and n2, with its witness on n3.
 fn set_up(stack: &Stack, lab_options: &[&str], device_options: &str) -> Cluster {
-    let lab = Cluster::boot_with("bench-witness", 3, &[&["--systemd"], lab_options].concat());
+    let lab = Cluster::boot_with_defaults("bench-witness", 3, &[&["--systemd"], lab_options].concat());
     // The peer's daemons would reboot the node themselves, ahead of its watchdog.
     let prepare = "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab && for unit in sbd corosync pacemaker; do \
         printf '[Service]\\nCapabilityBoundingSet=~CAP_SYS_BOOT\\n' | \

@@ -3,7 +3,7 @@
 use super::{PowerCheck, Query, RESERVE_MS};
 use crate::FenceResult;
 use crate::coverage::cover;
-use crate::fencer::{Context, Effect};
+use crate::fencer::Context;
 use crate::fencing::agents::parse_list;
 use rhapsody_protocol::EventData;
 
@@ -45,7 +45,6 @@ impl PowerCheck {
             }
             _ => self.on_running_member(cx, &device, query, power),
         }
-        cx.emit(Effect::DeviceFree(device));
     }
 
     fn on_list(&mut self, cx: &Context, device: &str, stdout: &str) {
@@ -100,7 +99,7 @@ impl PowerCheck {
             node: node.clone(),
             device: device.to_owned(),
             power: power.as_str().to_owned(),
-            exec_ms: now - query.began,
+            exec_ms: now - query.began.unwrap_or(now),
         };
         cx.event(format!("{node} misses heartbeats; {}", power.describe(device, "it")), data);
         if !watch.is_off(silence) {
@@ -108,8 +107,10 @@ impl PowerCheck {
             return;
         }
         cover!(PowerOffEndsWait);
-        // After the full wait, every node has lost it anyway.
-        self.off.insert(query.target, (watch.incarnation, now + cx.lost_after_ms()));
+        // A stand-in has an incarnation of its own. After the full wait, every node has lost it anyway.
+        let stand_in = cx.net().rows.get(&query.target).filter(|row| row.beacon.is_of_stand_in());
+        let incarnation = stand_in.map_or(watch.incarnation, |row| row.beacon.incarnation);
+        self.off.insert(query.target, (incarnation, now + cx.lost_after_ms()));
         for device in watch.level() {
             self.rates.entry(device.clone()).or_default().refund();
         }

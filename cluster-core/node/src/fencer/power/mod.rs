@@ -3,18 +3,19 @@
 //! The result goes into this node's heartbeats, and every node that misses the member too then counts it as lost. That
 //! only ends the detection: the member is fenced like any other (S6).
 //!
-//! A device is trusted after a *verification*, in which it reported the running member as on. A wrong port or a
-//! virtual machine on another host would look like a node that is off.
+//! Only [some agents](rhapsody_fencing::power) are asked, and each query has a [permit](crate::permit). A device is trusted
+//! after a *verification*, in which it reported the running member as on. A wrong port would look like a node that is off.
 
 mod answers;
 mod rate;
 mod watch;
 
-use super::{Context, Effect, Fencer, Reads};
+use super::permits::{Asker, Permits, State};
+use super::{Context, Fencer, Reads};
 use crate::coverage::cover;
 use crate::fencing::agents::{Agent, reports_power};
+use crate::permit::PermitKind;
 use crate::replica::entry::Entry;
-use crate::resources::base;
 use crate::{FenceRequest, Incarnation, NodeId, Output};
 use rate::Rate;
 use std::collections::BTreeMap;
@@ -24,7 +25,8 @@ use watch::{Outlet, Watch};
 const ASSIGN_MS: u64 = 100;
 /// The longest query. The device's monitor may have to wait for it.
 const TIMEOUT_MS: u64 = 20_000;
-/// If a fencing may follow a query, a monitor waits this much longer, so that the fencing need not wait for it.
+/// A permit is kept this much longer if its agent is being killed, or if a fencing may follow. That fencing then need not
+/// wait for a monitor.
 const RESERVE_MS: u64 = 1_000;
 
 #[derive(Default)]
@@ -49,27 +51,39 @@ struct Query {
     target: NodeId,
     /// The start of the silence that it is about; `None` for a verification.
     silence: Option<u64>,
-    began: u64,
+    /// `None` while it waits for its permit.
+    began: Option<u64>,
 }
 
 impl Fencer {
-    pub fn tick_power_check(&mut self, cx: &mut Context) {
-        self.power.expire(cx);
-        self.power.assign(cx);
-        let due = self.power.due(cx);
-        if due.is_empty() && self.power.running.is_empty() {
-            return;
-        }
-        // Another member may be the delegate, and devices with different names may share an API.
-        if self.calls.has_calls() || cx.status().fencings.has_pending() || cx.local.is_leaving() {
-            return self.power.yield_to_fencing(cx);
-        }
-        for (target, device) in due {
-            if self.power.acquire(cx, target, &device) {
-                let id = self.number(cx.config.incarnation);
-                self.power.ask(cx, id, target, device);
+    /// Returns true if a query was added.
+    pub(super) fn run_power_check(
+        &mut self,
+        cx: &mut Context,
+        due: Vec<(NodeId, String)>,
+        is_fencing: bool,
+    ) -> bool {
+        let mut is_added = false;
+        if is_fencing || cx.local.is_leaving() {
+            self.power.yield_to_fencing(cx);
+        } else {
+            self.power.follow_permits(cx, &self.permits);
+            for (target, device) in due {
+                let silence = cx.silent_since(target);
+                if self.power.make_room(cx, silence.is_some(), &device) {
+                    let id = self.number(cx.config.incarnation);
+                    let asker = if silence.is_some() { Asker::Silence } else { Asker::Verification };
+                    self.permits.add(id, asker, &device, PermitKind::Query, TIMEOUT_MS);
+                    self.power.running.insert(device, Query { id, target, silence, began: None });
+                    is_added = true;
+                }
             }
         }
+        let PowerCheck { running, reserved_until, .. } = &self.power;
+        self.permits.retain_own(|id, device| {
+            running.get(device).map_or(reserved_until.contains_key(device), |query| query.id == id)
+        });
+        is_added
     }
 
     /// For this node's heartbeats.
@@ -86,11 +100,8 @@ impl PowerCheck {
         }
     }
 
-    pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
+    pub fn on_entry(&mut self, cx: &Reads, entry: &Entry) {
         match entry {
-            Entry::Intent(intent) if intent.resource.class == "stonith" => {
-                self.cancel(cx, base(&intent.resource.id))
-            }
             Entry::Outcome(outcome) if outcome.resource.class == "stonith" => self.reassign(cx),
             Entry::Commit { .. } => self.reassign(cx),
             _ => {}
@@ -105,38 +116,46 @@ impl PowerCheck {
 
     /// Ends all queries, without waiting for their agents.
     pub fn yield_to_fencing(&mut self, cx: &mut Context) {
-        for (device, query) in std::mem::take(&mut self.running) {
+        for device in self.running.keys().cloned().collect::<Vec<_>>() {
             cover!(PowerQueryYieldsToFencing);
-            cx.output(Output::Cancel(query.id));
-            self.reserved_until.insert(device, cx.now.mono_ms + RESERVE_MS);
+            self.cancel(cx, &device);
         }
     }
 
-    pub fn devices_in_use(&self) -> impl Iterator<Item = &str> {
-        self.running.keys().chain(self.reserved_until.keys()).map(String::as_str)
-    }
-
     pub fn deadline(&self) -> Option<u64> {
-        let timeouts = self.running.values().map(|query| query.began + TIMEOUT_MS);
+        let timeouts = self.running.values().filter_map(|query| Some(query.began? + TIMEOUT_MS));
         let ends = self.off.values().map(|(_, until)| until).chain(self.reserved_until.values());
         timeouts.chain(ends.copied()).chain(self.assign_at).chain(self.ask_at).min()
     }
 
-    fn expire(&mut self, cx: &mut Context) {
+    /// Returns the targets and devices to ask now.
+    pub(super) fn tick(&mut self, cx: &mut Context) -> Vec<(NodeId, String)> {
         let now = cx.now.mono_ms;
         self.off.retain(|node, (_, until)| now < *until && !cx.is_responsive(*node));
         while let Some(&Query { id, .. }) =
-            self.running.values().find(|query| now >= query.began + TIMEOUT_MS)
+            self.running.values().find(|query| query.began.is_some_and(|at| now >= at + TIMEOUT_MS))
         {
             cx.output(Output::Cancel(id));
             self.handle_result(cx, id, &crate::FenceResult::Timeout);
         }
-        self.reserved_until.retain(|device, until| {
-            if now >= *until {
-                cx.emit(Effect::DeviceFree(device.clone()));
+        self.reserved_until.retain(|_, until| now < *until);
+        self.assign(cx);
+        self.due(cx)
+    }
+
+    fn follow_permits(&mut self, cx: &mut Context, permits: &Permits) {
+        for (device, query) in self.running.clone() {
+            let is_outdated = query.silence != cx.silent_since(query.target);
+            // The target is back, and its monitor of the device does not know of this query.
+            let must_end =
+                is_outdated && (query.began.is_none() || permits.bypasses(cx, query.id, query.target));
+            match permits.state(query.id) {
+                State::Denied | State::Released => self.cancel(cx, &device),
+                _ if must_end => self.cancel(cx, &device),
+                State::Granted if query.began.is_none() => self.ask(cx, device, query),
+                State::Unasked | State::Asking | State::Granted => {}
             }
-            now < *until
-        });
+        }
     }
 
     /// The watches outlast a view, because the next one may wait for a second dead member.
@@ -151,9 +170,7 @@ impl PowerCheck {
                 Some((watch.incarnation, &watch.outlets.get(&device)?.device))
             });
             if before != after {
-                cx.output(Output::Cancel(query.id));
-                self.running.remove(&device);
-                self.reserved_until.insert(device, cx.now.mono_ms + RESERVE_MS);
+                self.cancel(cx, &device);
             }
         }
         for (target, old) in old {
@@ -176,9 +193,9 @@ impl PowerCheck {
                     ask_at = Some(ask_at.map_or(at, |earliest| earliest.min(at)));
                 }
             };
-            if let Some(silence) =
-                cx.silent_since(*target).filter(|_| cx.is_expected(*target, watch.incarnation))
-            {
+            let matters =
+                |_: &u64| cx.is_expected(*target, watch.incarnation) && cx.could_fence_silent_peers();
+            if let Some(silence) = cx.silent_since(*target).filter(matters) {
                 for outlet in watch.unasked(silence) {
                     cover!(PowerQueriesLimited, rate(outlet, Rate::next_query) > cx.now.mono_ms);
                     add(outlet, rate(outlet, Rate::next_query));
@@ -193,25 +210,18 @@ impl PowerCheck {
         due
     }
 
-    /// Whether the device is free. A query about a silent member displaces one that nothing waits for.
-    fn acquire(&mut self, cx: &mut Context, target: NodeId, device: &str) -> bool {
-        let is_urgent = cx.silent_since(target).is_some();
-        match self.running.get(device) {
-            Some(query)
-                if is_urgent
-                    && (query.silence.is_none() || query.silence != cx.silent_since(query.target)) =>
-            {
-                cx.output(Output::Cancel(query.id));
-                true
-            }
-            Some(_) => false,
-            // A silent node's pending operation may never end.
-            None => cx.local.monitors_of(device) == 0 && (is_urgent || !cx.has_pending_operation(device)),
+    /// Whether this node has no other query of the device. One about a silent node displaces one that nothing waits for.
+    fn make_room(&mut self, cx: &mut Context, is_urgent: bool, device: &str) -> bool {
+        let is_needed =
+            |query: &Query| query.silence.is_some() && query.silence == cx.silent_since(query.target);
+        if is_urgent && !self.running.get(device).is_some_and(is_needed) {
+            self.cancel(cx, device);
         }
+        !self.running.contains_key(device) && (is_urgent || !self.reserved_until.contains_key(device))
     }
 
-    fn ask(&mut self, cx: &mut Context, id: u64, target: NodeId, device: String) {
-        let (now, silence) = (cx.now.mono_ms, cx.silent_since(target));
+    fn ask(&mut self, cx: &mut Context, device: String, query: Query) {
+        let (now, Query { id, target, silence, .. }) = (cx.now.mono_ms, query);
         let outlet = &self.watches[&target].outlets[&device];
         let (action, name) =
             if outlet.needs_list { ("list", None) } else { ("status", Some(cx.name(target))) };
@@ -228,45 +238,54 @@ impl PowerCheck {
         if silence.is_some() {
             self.rates.entry(device.clone()).or_default().charge(now);
         }
-        self.running.insert(device, Query { id, target, silence, began: now });
+        self.running.insert(device, Query { began: Some(now), ..query });
     }
 
     fn cancel(&mut self, cx: &mut Context, device: &str) {
-        if let Some((device, query)) = self.running.remove_entry(device) {
+        if let Some(query) = self.running.remove(device).filter(|query| query.began.is_some()) {
             cx.output(Output::Cancel(query.id));
-            cx.emit(Effect::DeviceFree(device));
+            self.reserved_until.insert(device.to_owned(), cx.now.mono_ms + RESERVE_MS);
         }
     }
 }
 
 impl Reads<'_> {
-    /// The power check has ended the wait for this node, which would otherwise still go on.
-    pub(super) fn was_just_found_off(&self, node: NodeId) -> bool {
+    /// If the power check has ended the wait for this node: until when that would otherwise go on.
+    pub(crate) fn full_wait_until(&self, node: NodeId) -> Option<u64> {
         let last_heard =
             self.net().last_heard.get(&node).filter(|_| self.net().powered_off.contains_key(&node));
-        last_heard.is_some_and(|at| self.now.mono_ms < at + self.lost_after_ms())
+        last_heard.map(|at| at + self.lost_after_ms()).filter(|until| self.now.mono_ms < *until)
+    }
+
+    pub(super) fn was_just_found_off(&self, node: NodeId) -> bool {
+        self.full_wait_until(node).is_some()
     }
 
     fn silent_since(&self, node: NodeId) -> Option<u64> {
         self.net().silent.get(&node).copied()
     }
 
-    fn is_responsive(&self, node: NodeId) -> bool {
-        self.silent_since(node).is_none()
-            && self.net().rows.get(&self.me()).is_some_and(|own| own.hears.contains(&node))
+    pub(super) fn is_responsive(&self, node: NodeId) -> bool {
+        let is_connected = self.net().rows.get(&self.me()).is_some_and(|own| own.hears.contains(&node));
+        self.silent_since(node).is_none() && (is_connected || self.has_stand_in(node))
     }
 
-    /// Silence is normal after a shutdown, a detaching or a fencing.
+    fn has_stand_in(&self, node: NodeId) -> bool {
+        self.net().rows.get(&node).is_some_and(|row| row.beacon.is_of_stand_in() && !row.beacon.broken)
+    }
+
+    /// Silence is normal after a shutdown or a fencing, and from a detached node without a stand-in.
     fn is_expected(&self, node: NodeId, incarnation: Incarnation) -> bool {
         self.state_of(node).is_some_and(|s| {
-            s.incarnation == incarnation && s.member && s.expected && !s.fenced && !s.detached
+            let sends_heartbeats = if s.detached { self.has_stand_in(node) } else { s.member };
+            s.incarnation == incarnation && s.expected && !s.fenced && sends_heartbeats
         })
     }
 
-    fn has_pending_operation(&self, device: &str) -> bool {
-        let members = self.status().nodes.values().filter(|state| state.member);
-        members
-            .filter_map(|state| state.resources.get(device))
-            .any(|history| history.ops.values().any(|op| op.is_pending()))
+    /// A node that is cut off itself leaves the devices to the others.
+    fn could_fence_silent_peers(&self) -> bool {
+        let members = self.last_view().into_iter().flat_map(|view| view.members.keys().copied());
+        let left = members.filter(|node| *node == self.me() || self.is_responsive(*node)).collect();
+        self.ignores_quorum() || self.would_have_quorum(&left)
     }
 }

@@ -8,13 +8,13 @@ use crate::fencing::topology::{Level, levels};
 use crate::fencing::wire::FenceAction;
 use crate::membership::view::View;
 use crate::{Incarnation, NodeId};
-use rhapsody_cib::sbd;
+use rhapsody_fencing::power;
 use std::collections::BTreeMap;
 
 /// Older members send too few heartbeats, and would ignore the result.
 const VERSION: u16 = 3;
 
-/// A member whose power this node checks.
+/// A member or a detached node whose power this node checks.
 pub(super) struct Watch {
     pub incarnation: Incarnation,
     /// Its fencing levels that consist of power devices, by the devices' ids.
@@ -75,12 +75,14 @@ impl Watch {
 }
 
 /// This node's watches. All members derive the same assignment: a target goes to the member that would be asked first to
-/// fence it, so that `pcmk_action_limit` covers the queries too. `agents` are those that report a power state.
+/// fence it. `agents` are those that report a power state.
 pub(super) fn assign(cx: &Reads, view: &View, agents: &BTreeMap<String, Agent>) -> BTreeMap<NodeId, Watch> {
-    let options = cx.options();
-    if view.version < VERSION || !options.fencing_enabled() || !options.flag("fencing-power-check") {
+    if view.version < VERSION || !power::is_enabled(cx.cib(), cx.wall_s()) {
         return BTreeMap::new();
     }
+    let detached = cx.status().nodes.iter().filter(|(_, state)| state.detached && !state.member);
+    let mut nodes = view.members.clone();
+    nodes.extend(detached.map(|(id, state)| (*id, state.incarnation)));
     let devices = cx.own_devices();
     let members = || view.members.keys().copied();
     let is_banned =
@@ -89,8 +91,9 @@ pub(super) fn assign(cx: &Reads, view: &View, agents: &BTreeMap<String, Agent>) 
         let name = cx.name(target);
         let is_usable = |device: &&Device| {
             agents.contains_key(&device.agent)
-                && !(device.unfences || sbd::is_sbd(&device.agent) || device.excludes(&name))
-                && members().any(|node| cx.device_runs_on(&device.id, node))
+                && !device.excludes(&name)
+                && power::may_ask(cx.cib(), device, cx.wall_s())
+                && nodes.keys().any(|node| cx.device_runs_on(&device.id, *node))
         };
         let usable = |level: Level| -> Option<Vec<&Device>> {
             level
@@ -114,7 +117,7 @@ pub(super) fn assign(cx: &Reads, view: &View, agents: &BTreeMap<String, Agent>) 
             answer: None,
         };
         Some(Watch {
-            incarnation: view.members[&target],
+            incarnation: nodes[&target],
             outlets: levels.iter().flatten().map(|device| (device.id.clone(), outlet(device))).collect(),
             levels: levels
                 .iter()
@@ -122,5 +125,9 @@ pub(super) fn assign(cx: &Reads, view: &View, agents: &BTreeMap<String, Agent>) 
                 .collect(),
         })
     };
-    cx.other_members().filter_map(|target| Some((target, watch(target)?))).collect()
+    nodes
+        .keys()
+        .filter(|node| **node != cx.me())
+        .filter_map(|target| Some((*target, watch(*target)?)))
+        .collect()
 }

@@ -45,6 +45,6 @@ impl World {
         {
             heartbeat.peers().for_each(|to| self.send(m, to as usize - 1, Packet::Beat(beat.clone())));
         }
-        self.later(interval_ms(self.plan.token_ms), move |world| world.stand_in(m, life, heartbeat));
+        self.later(interval_ms(self.plan.token_ms).min(100), move |world| world.stand_in(m, life, heartbeat));
     }
 }

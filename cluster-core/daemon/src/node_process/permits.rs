@@ -1,0 +1,127 @@
+//! Serves the [permit socket](rhapsody_agents_run::permit). The node decides; this module answers, and kills the agent
+//! of a revoked permit.
+
+use super::{Happened, Shell};
+use crate::log;
+use anyhow::Context;
+use rhapsody_agents_run::permit::{Kind, Request, line};
+use rhapsody_host::Process;
+use rhapsody_node::{Input, PermitEvent, PermitKind};
+use rustix::process::Signal;
+use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::Path;
+use std::sync::mpsc::SyncSender;
+use std::{fs, thread};
+
+/// All that one client may send.
+const BYTES_MAX: u64 = 4096;
+const STACK_BYTES: usize = 128 << 10;
+
+pub enum ClientEvent {
+    Requested(Request, UnixStream),
+    Started(Process),
+    Closed,
+}
+
+/// By connection number.
+#[derive(Default)]
+pub struct Holders(BTreeMap<u64, Holder>);
+
+struct Holder {
+    permit: u64,
+    stream: UnixStream,
+    agent: Option<Process>,
+    is_revoked: bool,
+}
+
+impl Holder {
+    /// A process that has ended may have left a daemon in its group, or passed its id on.
+    fn kill_agent(&self) {
+        if let Some(agent) = self.agent.filter(|agent| agent.is_alive()) {
+            agent.signal_group(Signal::KILL);
+        }
+    }
+}
+
+/// Only the core's own user is served, because a client names a process to be killed.
+pub fn listen(path: &Path, to_loop: SyncSender<Happened>) -> anyhow::Result<()> {
+    let _ = fs::remove_file(path);
+    let listener =
+        UnixListener::bind(path).with_context(|| format!("cannot listen at {}", path.display()))?;
+    fs::set_permissions(path, fs::Permissions::from_mode(0o600))?;
+    let spawn = || thread::Builder::new().name("permits".to_owned()).stack_size(STACK_BYTES);
+    spawn().spawn(move || {
+        for (connection, stream) in (0..).zip(listener.incoming()) {
+            let Ok(stream) = stream else {
+                // Descriptors have run out, and the client is still waiting.
+                thread::sleep(std::time::Duration::from_millis(100));
+                continue;
+            };
+            let peer = rustix::net::sockopt::socket_peercred(&stream);
+            let to_loop = to_loop.clone();
+            let report = move |event| drop(to_loop.send(Happened::Permit(connection, event)));
+            if peer.is_ok_and(|peer| peer.uid == rustix::process::geteuid())
+                && let Err(error) = spawn().spawn(move || read(&stream, report))
+            {
+                log::warning(format!("cannot serve a request for a permit: {error}"));
+            }
+        }
+    })?;
+    Ok(())
+}
+
+fn read(stream: &UnixStream, report: impl Fn(ClientEvent)) {
+    let mut lines = BufReader::new(stream.take(BYTES_MAX)).lines().map_while(Result::ok);
+    let request = lines.next().and_then(|text| serde_json::from_str(&text).ok());
+    let Some((request, answers)) = request.zip(stream.try_clone().ok()) else { return };
+    report(ClientEvent::Requested(request, answers));
+    for agent in lines.filter_map(|text| serde_json::from_str::<String>(&text).ok()?.parse().ok()) {
+        report(ClientEvent::Started(agent));
+    }
+    report(ClientEvent::Closed);
+}
+
+impl Holders {
+    /// The answer comes first, so that the client knows why its agent has ended.
+    pub fn deliver(&mut self, event: &PermitEvent) {
+        let Some(holder) = self.0.values_mut().find(|holder| holder.permit == event.id) else { return };
+        let _ = holder.stream.write_all(line(&event.result).as_bytes());
+        holder.is_revoked = event.result.is_err();
+        if holder.is_revoked {
+            holder.kill_agent();
+        }
+    }
+}
+
+impl Shell {
+    pub(super) fn handle_permit_client(&mut self, connection: u64, event: ClientEvent) -> Option<i32> {
+        match event {
+            ClientEvent::Requested(request, stream) => {
+                let kind = match request.kind {
+                    Kind::Query => PermitKind::Query,
+                    Kind::Manual => PermitKind::Manual,
+                    _ => PermitKind::Probe,
+                };
+                let permit = self.machine.request_permit(&request.resource, kind, request.timeout_ms);
+                self.permits.0.insert(connection, Holder { permit, stream, agent: None, is_revoked: false });
+            }
+            ClientEvent::Started(agent) => {
+                let holder = self.permits.0.get_mut(&connection)?;
+                holder.agent = Some(agent);
+                if holder.is_revoked {
+                    holder.kill_agent();
+                }
+            }
+            ClientEvent::Closed => {
+                let holder = self.permits.0.remove(&connection)?;
+                // It still runs if the client has died.
+                holder.kill_agent();
+                self.machine.release_permit(holder.permit);
+            }
+        }
+        self.handle(Input::Timer)
+    }
+}

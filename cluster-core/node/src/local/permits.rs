@@ -1,0 +1,217 @@
+//! Grants [permits](crate::permit) while a resource's queue is empty, and revokes them when the cluster needs it.
+
+use super::queue::monitored_device;
+use super::{Context, Effect, Job, LocalOperations, Reads};
+use crate::NodeId;
+use crate::coverage::cover;
+use crate::permit::{PermitKind, PermitMessage};
+use crate::resources::base;
+
+/// For the holder to kill its agent. After that the queue goes on without its answer.
+const REVOKE_MS: u64 = 1_000;
+/// Beyond the call's timeout, for the signals that end the agent.
+const GRACE_MS: u64 = 6_000;
+
+pub(super) struct Permit {
+    holder: NodeId,
+    id: u64,
+    resource: String,
+    kind: PermitKind,
+    timeout_ms: u64,
+    state: State,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Waiting,
+    Granted { until: u64 },
+    Revoked { until: u64 },
+}
+
+impl Permit {
+    fn until(&self) -> Option<u64> {
+        match self.state {
+            State::Waiting => None,
+            State::Granted { until } | State::Revoked { until } => Some(until),
+        }
+    }
+
+    fn revoke(&mut self, cx: &mut Context, reason: &str) {
+        let until = match self.state {
+            State::Waiting => cx.now.mono_ms,
+            State::Granted { .. } => cx.now.mono_ms + REVOKE_MS,
+            State::Revoked { .. } => return,
+        };
+        self.state = State::Revoked { until };
+        cx.emit(Effect::Permit(
+            self.holder,
+            PermitMessage::Revoke { id: self.id, reason: reason.to_owned() },
+        ));
+    }
+
+    fn yields_to(&self, job: &Job) -> bool {
+        match self.kind {
+            PermitKind::Probe => true,
+            PermitKind::Query => monitored_device(job).is_none(),
+            PermitKind::Manual => false,
+        }
+    }
+
+    fn is_forbidden(&self, cx: &Reads) -> bool {
+        self.kind == PermitKind::Probe && cx.is_unmanaged(&self.resource)
+    }
+}
+
+const UNMANAGED: &str = "it is unmanaged or in maintenance";
+
+impl LocalOperations {
+    pub fn queue_permit(
+        &mut self,
+        cx: &mut Context,
+        (holder, id): (NodeId, u64),
+        resource: &str,
+        kind: PermitKind,
+        timeout_ms: u64,
+    ) {
+        let resource = base(resource).to_owned();
+        let mut permit = Permit { holder, id, resource, kind, timeout_ms, state: State::Waiting };
+        if permit.is_forbidden(cx) {
+            return permit.revoke(cx, UNMANAGED);
+        }
+        self.permits.push(permit);
+        self.tick_permits(cx);
+    }
+
+    pub fn release_permit(&mut self, cx: &mut Context, holder: NodeId, id: u64) {
+        let Some(i) = self.permits.iter().position(|p| (p.holder, p.id) == (holder, id)) else { return };
+        let permit = self.permits.remove(i);
+        self.resume_queues(cx, &permit.resource);
+        self.tick_permits(cx);
+    }
+
+    pub(super) fn tick_permits(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        for permit in self.permits.iter_mut().filter(|p| p.until().is_some_and(|until| now >= until)) {
+            permit.revoke(cx, "it has taken too long");
+        }
+        let is_over = |p: &mut Permit| matches!(p.state, State::Revoked { until } if now >= until);
+        for permit in self.permits.extract_if(.., is_over).collect::<Vec<_>>() {
+            self.resume_queues(cx, &permit.resource);
+        }
+        for i in 0..self.permits.len() {
+            if self.permits[i].state == State::Waiting && self.is_free(cx, &self.permits[i].resource) {
+                let permit = &mut self.permits[i];
+                permit.state =
+                    State::Granted { until: now.saturating_add(permit.timeout_ms).saturating_add(GRACE_MS) };
+                cx.emit(Effect::Permit(permit.holder, PermitMessage::Grant { id: permit.id }));
+            }
+        }
+    }
+
+    fn is_free(&self, cx: &Reads, resource: &str) -> bool {
+        let mut jobs = self.running.values().chain(self.queues.values().flatten());
+        !jobs.any(|job| base(&job.intent.resource.id) == resource)
+            && !self.permits.iter().any(|p| p.resource == resource && p.state != State::Waiting)
+            && !cx.fence_calls.contains(&resource)
+    }
+
+    /// Whether a permit holds the job back. One that yields to it is revoked.
+    pub(super) fn awaits_permit(&mut self, cx: &mut Context, job: &Job) -> bool {
+        let is_held =
+            |p: &&mut Permit| p.state != State::Waiting && p.resource == base(&job.intent.resource.id);
+        let Some(permit) = self.permits.iter_mut().find(is_held) else { return false };
+        cover!(OperationAwaitsPermit);
+        if permit.yields_to(job) {
+            permit.revoke(cx, &format!("the cluster needed it for a {}", job.intent.task));
+        }
+        true
+    }
+
+    pub(super) fn revoke_forbidden_permits(&mut self, cx: &mut Context) {
+        for permit in &mut self.permits {
+            if permit.is_forbidden(cx) {
+                permit.revoke(cx, UNMANAGED);
+            }
+        }
+    }
+
+    /// Messages to and from other nodes may have been lost with the last view.
+    pub(super) fn revoke_remote_permits(&mut self, cx: &mut Context) {
+        let me = cx.me();
+        for permit in self.permits.iter_mut().filter(|permit| permit.holder != me) {
+            permit.revoke(cx, "the members have changed");
+        }
+    }
+
+    pub(super) fn permits_deadline(&self) -> Option<u64> {
+        self.permits.iter().filter_map(Permit::until).min()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{SingleNode, action};
+
+    fn running(meta: &str) -> SingleNode {
+        let mut one = SingleNode::new(&format!(
+            "<resources><primitive id='a'><meta_attributes id='m'>{meta}</meta_attributes></primitive></resources>"
+        ));
+        one.plan(vec![action(1, "start", "a", "")]);
+        one
+    }
+
+    fn request(one: &mut SingleNode, kind: PermitKind) -> u64 {
+        let id = one.node.request_permit("a", kind, 10_000);
+        one.pass(0);
+        id
+    }
+
+    fn answers(one: &mut SingleNode) -> Vec<bool> {
+        std::iter::from_fn(|| one.node.next_permit_event()).map(|event| event.result.is_ok()).collect()
+    }
+
+    #[test]
+    fn a_probe_waits_for_a_start_and_yields_to_a_stop() {
+        for is_released in [true, false] {
+            let mut one = running("");
+            let id = request(&mut one, PermitKind::Probe);
+            assert!(answers(&mut one).is_empty());
+            one.ends(0);
+            assert_eq!(answers(&mut one), [true]);
+            one.plan(vec![action(1, "stop", "a", "")]);
+            assert_eq!((answers(&mut one), one.executes.len()), (vec![false], 0));
+            if is_released {
+                one.node.release_permit(id);
+            }
+            one.pass(if is_released { 0 } else { REVOKE_MS });
+            assert_eq!(one.ends(0).task, "stop");
+        }
+    }
+
+    #[test]
+    fn manual_calls_take_turns_and_delay_an_operation_for_at_most_their_timeout() {
+        let mut one = running("");
+        one.ends(0);
+        let first = request(&mut one, PermitKind::Manual);
+        request(&mut one, PermitKind::Manual);
+        assert_eq!(answers(&mut one), [true]);
+        one.node.release_permit(first);
+        one.pass(0);
+        assert_eq!(answers(&mut one), [true]);
+        one.plan(vec![action(1, "stop", "a", "")]);
+        assert!(answers(&mut one).is_empty() && one.executes.is_empty());
+        one.pass(10_000 + GRACE_MS);
+        one.pass(REVOKE_MS);
+        assert_eq!(one.ends(0).task, "stop");
+    }
+
+    #[test]
+    fn an_unmanaged_resource_is_not_probed() {
+        let mut one = running("<nvpair id='n' name='is-managed' value='false'/>");
+        one.ends(0);
+        request(&mut one, PermitKind::Probe);
+        request(&mut one, PermitKind::Manual);
+        assert_eq!(answers(&mut one), [false, true]);
+    }
+}

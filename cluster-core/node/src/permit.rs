@@ -1,0 +1,38 @@
+//! A permit is a place in the operation queue of a resource, for a call of its agent that no transition has ordered.
+//!
+//! The node that has the queue grants it (`local::permits`). For a fence device that is the member on which the device
+//! is started, so its queries overlap neither each other nor its monitor. `fencer::permits` collects the grants.
+
+use serde::{Deserialize, Serialize};
+
+/// Who goes first when the cluster needs the resource while the permit is held.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum PermitKind {
+    /// A validation. Any operation revokes it, and an unmanaged resource has none.
+    Probe,
+    /// A query of a fence device. A fencing, start or stop revokes it. A monitor waits, because a killed agent can
+    /// leave its session open on the device.
+    Query,
+    /// An administrator's own call. All operations wait for it.
+    Manual,
+}
+
+/// The answer to [`Node::request_permit`](crate::Node::request_permit).
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PermitEvent {
+    pub id: u64,
+    /// An error after a grant revokes the permit: the agent must be killed at once.
+    pub result: Result<(), String>,
+}
+
+/// Between the node that wants a permit and the one that grants it. It is sent like a [`Message`](crate::wire::Message).
+/// An older node ignores it, and so grants nothing.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) enum PermitMessage {
+    AskPermit { id: u64, device: String, timeout_ms: u64 },
+    Grant { id: u64 },
+    Revoke { id: u64, reason: String },
+    Release { id: u64 },
+}
