@@ -115,7 +115,7 @@ differential:
 .PHONY: twin test-twin
 twin: SEEDS = 1-30
 twin: programs
-	@tests/setup/packages --only python3 iproute2 nftables util-linux e2fsprogs pacemaker pacemaker-cli-utils corosync corosync-qdevice corosync-qnetd sbd fence-agents
+	@tests/setup/packages --only python3 iproute2 nftables util-linux e2fsprogs pacemaker pacemaker-cli-utils corosync corosync-qdevice corosync-qnetd sbd fence-agents $(if $(filter installed,$(FAMILY)),pcs systemd dbus)
 	@python3 -m tests.twin $(SEEDS) --programs $(BIN) $(FAMILY:%=--family %) $(LABS:%=--labs %)
 
 test-twin:

@@ -9,8 +9,8 @@ import sys
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
-from .families import FAMILIES, generate
-from .judge import Judge, MispredictionError, Verdict
+from .families import NAMES, generate, packages
+from .judge import PACEMAKER_RUNS, Judge, MispredictionError, Verdict
 from .lab import LabError, interrupted
 from .recordings import Recordings
 
@@ -29,10 +29,13 @@ def seed_list(text: str) -> list[int]:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m tests.twin", description=__doc__)
     parser.add_argument("seeds", type=seed_list, help="for example 1-30 or 4,17")
-    parser.add_argument("--family", choices=FAMILIES, default="general")
+    parser.add_argument("--family", choices=NAMES, default="general")
     parser.add_argument("--programs", type=Path, default="target/debug", help="the directory of our programs")
     parser.add_argument("--directory", type=Path, default="target/twin", help="where recordings and logs are kept")
     parser.add_argument("--labs", type=int, default=4, help="how many seeds run at once")
+    parser.add_argument(
+        "--pacemaker-runs", type=int, default=PACEMAKER_RUNS, help="how often Pacemaker runs before ours is worse"
+    )
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--show", action="store_true", help="print the scenarios, and run nothing")
     mode.add_argument("--record", action="store_true", help="run only Pacemaker, and add to its recordings")
@@ -47,13 +50,14 @@ def parse_arguments() -> argparse.Namespace:
 def show(family: str, seeds: list[int]) -> None:
     for seed in seeds:
         scenario = generate(family, seed)
-        print(f"seed {seed}: {scenario}", *(f"step {n}: {step}" for n, step in enumerate(scenario.steps)), sep="\n    ")
+        print(f"seed {seed}: {scenario}", *map(scenario.describe, range(len(scenario.steps))), sep="\n    ")
 
 
 def run_seeds(arguments: argparse.Namespace) -> bool:
     directory = arguments.directory.resolve()
+    recordings = Recordings(directory / "recordings", packages(arguments.family))
     judge = Judge(
-        arguments.programs.resolve(), directory / "runs", Recordings(directory / "recordings"), arguments.family
+        arguments.programs.resolve(), directory / "runs", recordings, arguments.family, arguments.pacemaker_runs
     )
 
     def run_seed(seed: int) -> Verdict:

@@ -10,6 +10,7 @@ from random import Random
 
 from . import steps
 from .cib import Configuration
+from .installed import family as installed
 from .layouts import TEXTBOOK
 from .scenario import SBD_DISK, WATCHDOG_S, Fencing, Scenario, Step
 
@@ -50,9 +51,18 @@ FAMILIES = {
         [Site(2, quorum_device=True), Site(2, "watchdog", quorum_device=True)], FENCING | {steps.witness_outage: 4}
     ),
 }
+NAMES = [*FAMILIES, installed.NAME]
+
+
+def packages(family: str) -> list[str]:
+    """Those whose versions decide Pacemaker's outcomes."""
+    more = ["pcs", "systemd", "fence-agents"] if family == installed.NAME else ["sbd", "corosync-qdevice"]
+    return ["pacemaker", "corosync", *more]
 
 
 def generate(family: str, seed: int) -> Scenario:
+    if family == installed.NAME:
+        return installed.generate(seed)
     random = Random(f"{family} {seed}")
     site, layout = random.choice(FAMILIES[family].sites), random.choice(TEXTBOOK)
     nodes = tuple(f"n{number + 1}" for number in range(site.nodes))

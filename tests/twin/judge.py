@@ -10,6 +10,9 @@ from typing import Literal, NamedTuple
 from .cluster import Cluster
 from .engines import EMBEDDED, PACEMAKER, Engine
 from .families import generate
+from .installed.cluster import InstalledCluster
+from .installed.play import InstalledPlayer
+from .installed.scenario import InstalledScenario
 from .lab import Lab, LabError
 from .outcome import Outcome, matches, worse
 from .play import Player
@@ -34,15 +37,19 @@ class Judge:
     runs: Path
     recordings: Recordings
     family: str
+    pacemaker_runs: int = PACEMAKER_RUNS
 
-    def cluster(self, seed: int, engine: Engine) -> Cluster:
+    def player(self, seed: int, engine: Engine) -> Player:
         directory = self.runs / f"{self.family}-{seed}" / engine.name
         shutil.rmtree(directory, ignore_errors=True)
-        return Cluster(Lab(self.programs, f"twin-{os.getpid()}-{seed}"), engine, generate(self.family, seed), directory)
+        lab, scenario = Lab(self.programs, f"twin-{os.getpid()}-{seed}"), generate(self.family, seed)
+        if isinstance(scenario, InstalledScenario):
+            return InstalledPlayer(InstalledCluster(lab, engine, scenario, directory))
+        return Player(Cluster(lab, engine, scenario, directory))
 
     def record(self, seed: int) -> list[Outcome]:
-        cluster = self.cluster(seed, PACEMAKER)
-        player, outcomes = Player(cluster), []
+        player = self.player(seed, PACEMAKER)
+        cluster, outcomes = player.cluster, []
         with cluster.running():
             for step in cluster.scenario.steps:
                 outcomes.append(player.play(step))
@@ -57,8 +64,8 @@ class Judge:
 
     def compare(self, seed: int) -> Verdict:
         """Ends at the first difference, since later steps would not meet the same situation."""
-        cluster = self.cluster(seed, EMBEDDED)
-        scenario, player = cluster.scenario, Player(cluster)
+        player = self.player(seed, EMBEDDED)
+        cluster, scenario = player.cluster, player.cluster.scenario
         recording = next(iter(self.recordings.load(scenario)), None) or self.record(seed)
         outcomes = []
         with cluster.running():
@@ -73,13 +80,14 @@ class Judge:
             steps = f"{len(outcomes) - 1} of {len(scenario.steps) - 1} steps"
             return Verdict("same", f"{scenario}, {steps}, {player.predictions} predicted")
         reasons = list(worse(ours, theirs))
-        lines = [str(scenario), f"step {len(outcomes) - 1}: {step}", *reasons]
+        lines = [str(scenario), scenario.describe(len(outcomes) - 1), *reasons]
         detail = "\n    ".join([*lines, f"ours:      {ours}", f"Pacemaker: {theirs}"])
         if not reasons:
             return Verdict("different", detail)
-        return Verdict("race" if not ours.twice and self.pacemaker_can_reach(seed, outcomes) else "worse", detail)
+        is_race = not ours.twice and not ours.overlaps and self.pacemaker_can_reach(seed, outcomes)
+        return Verdict("race" if is_race else "worse", detail)
 
     def pacemaker_can_reach(self, seed: int, ours: list[Outcome]) -> bool:
         known = self.recordings.load(generate(self.family, seed))
-        runs = chain(known, (self.record(seed) for _ in range(len(known), PACEMAKER_RUNS)))
+        runs = chain(known, (self.record(seed) for _ in range(len(known), self.pacemaker_runs)))
         return any(len(theirs) >= len(ours) and all(map(matches, ours, theirs)) for theirs in runs)

@@ -18,6 +18,9 @@ class Outcome:
     demotions: dict[str, int] = field(default_factory=dict)
     command: CommandResult = "succeeds"
     settled: bool = True
+    # Only the family `installed` observes these: a device or RESOURCE@NODE, and "DEVICE for NODE".
+    overlaps: list[str] = field(default_factory=list)
+    switched: list[str] = field(default_factory=list)
 
     def instances(self, resource: str) -> int:
         return len(self.roles.get(resource, {}))
@@ -50,6 +53,8 @@ def matches(ours: Outcome, theirs: Outcome) -> bool:
 def worse(ours: Outcome, theirs: Outcome) -> Iterator[str]:
     yield from (f"{resource} runs twice" for resource in ours.twice if resource not in theirs.twice)
     yield from (f"{node} is fenced" for node in ours.off if node not in theirs.off)
+    yield from (f"calls of {subject} overlap" for subject in ours.overlaps if subject not in theirs.overlaps)
+    yield from (f"{device} is switched" for device in ours.switched if device not in theirs.switched)
     if ours.command in ("fails", "hangs") and theirs.command not in (ours.command, "hangs"):
         yield f"the command {ours.command}"
     if theirs.settled and not ours.settled:

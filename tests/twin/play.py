@@ -72,7 +72,7 @@ class Player:
 
     def trigger(self, step: Step, node: str) -> CommandResult:
         try:
-            EVENTS[step.event](self.cluster, node, step.argument)
+            self.act(step, node)
         except NeedsQuorum:
             return "needs quorum"
         except CommandFailed:
@@ -80,6 +80,9 @@ class Player:
         except subprocess.TimeoutExpired:
             return "hangs"
         return "succeeds"
+
+    def act(self, step: Step, node: str) -> None:
+        EVENTS[step.event](self.cluster, node, step.argument)
 
     def observe(self, command: CommandResult = "succeeds", *, settled: bool = True) -> Outcome:
         cluster = self.cluster

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import time
+from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
 
@@ -15,13 +16,14 @@ FORMAT = 1
 
 
 class Recordings:
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, packages: Sequence[str]) -> None:
         directory.mkdir(parents=True, exist_ok=True)
         self.directory = directory
-        self.versions = checked(run("dpkg-query", "-W", "pacemaker", "corosync", "sbd", "corosync-qdevice"))
+        self.versions = checked(run("dpkg-query", "-W", *packages))
 
     def name(self, scenario: Scenario) -> str:
-        return hashlib.sha256(json.dumps([FORMAT, self.versions, asdict(scenario)]).encode()).hexdigest()[:20]
+        content = json.dumps([FORMAT, self.versions, scenario.seen_by_pacemaker()])
+        return hashlib.sha256(content.encode()).hexdigest()[:20]
 
     def load(self, scenario: Scenario) -> list[list[Outcome]]:
         """Every run, oldest first."""

@@ -1,6 +1,6 @@
 """A scenario is plain data, and its hash names its recording."""
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Literal
 
 # Long enough for a machine that is busy with many labs.
@@ -62,6 +62,12 @@ class Scenario:
     def witness(self) -> str:
         """The host of the quorum device's server."""
         return f"n{len(self.nodes) + 1}"
+
+    def seen_by_pacemaker(self) -> dict[str, object]:
+        return asdict(self)
+
+    def describe(self, number: int) -> str:
+        return f"step {number}: {self.steps[number]}"
 
     def __str__(self) -> str:
         device = ", quorum device" * self.quorum_device
