@@ -11,7 +11,7 @@ from pathlib import Path
 
 from .families import NAMES, generate, packages
 from .judge import PACEMAKER_RUNS, Judge, MispredictionError, Verdict
-from .lab import LabError, interrupted
+from .lab import LabError, TooBusy, interrupted
 from .recordings import Recordings
 
 
@@ -60,13 +60,15 @@ def run_seeds(arguments: argparse.Namespace) -> bool:
         arguments.programs.resolve(), directory / "runs", recordings, arguments.family, arguments.pacemaker_runs
     )
 
-    def run_seed(seed: int) -> Verdict:
+    def run_seed(seed: int, attempts: int = 3) -> Verdict:
         if interrupted.is_set():
             return Verdict("not run", "interrupted")
         try:
             return Verdict("recorded", str(judge.record(seed)[-1])) if arguments.record else judge.compare(seed)
         except MispredictionError as error:
             return Verdict("mispredicted", str(error))
+        except TooBusy as error:
+            return run_seed(seed, attempts - 1) if attempts > 1 else Verdict("not run", str(error))
         except (LabError, OSError, subprocess.TimeoutExpired) as error:
             return Verdict("not run", str(error))
 

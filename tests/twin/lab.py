@@ -15,6 +15,10 @@ class LabError(Exception):
     """The scenario could not be run, so it has no verdict."""
 
 
+class TooBusy(LabError):
+    """The machine has stretched a fault, so the run says nothing and can be repeated."""
+
+
 def sleep(seconds: float) -> None:
     if interrupted.wait(seconds):
         raise LabError("interrupted")

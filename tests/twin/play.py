@@ -50,7 +50,8 @@ class Player:
         calls = cluster.services.calls()[self.calls_seen :]
         self.calls_seen += len(calls)
         cluster.note("\n    ".join([str(outcome), *map(" ".join, calls)]))
-        (cluster.directory / f"cib-{number}.xml").write_text(cluster.last_cib)
+        if cluster.last_cib:
+            (cluster.directory / f"cib-{number}.xml").write_text(cluster.last_cib)
         return outcome
 
     def resolve(self, target: str | int) -> str:

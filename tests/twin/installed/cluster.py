@@ -90,8 +90,8 @@ class InstalledCluster(Cluster):
                 for name in "rhapsody", "pacemaker", "corosync":
                     if (logs / name).is_dir():
                         shutil.copytree(logs / name, self.directory / node / name)
-        for file in self.services.directory.glob("all-calls"):
-            shutil.copy(file, self.directory)
+        if (calls := self.services.directory / "all-calls").exists():
+            shutil.copy(calls, self.directory)
 
     def command(self, script: str, node: str | None = None) -> None:
         """An operator does not use the node that is being upgraded."""

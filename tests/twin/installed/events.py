@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 
 from ..events import await_fencing, paused
-from ..lab import LabError, sleep, wait_until
+from ..lab import TooBusy, sleep, wait_until
 from ..scenario import Step
 from .cluster import SHARED, InstalledCluster
 from .scenario import BACKEND_OUTAGE_S
@@ -72,14 +72,16 @@ def short_silence() -> Iterator[None]:
     yield
     length = time.monotonic() - began
     if length > SILENCE_MAX_S:
-        raise LabError(f"the machine is too busy: a short fault took {length:.1f} s")
+        raise TooBusy(f"the machine is too busy: a short fault took {length:.1f} s")
     sleep(DETECTION_S - length)
 
 
 def pause(cluster: InstalledCluster, node: str, step: Step) -> None:
     if node in cluster.members():
+        # To resume takes as long as to pause, so the time counts from before the command.
+        end = time.monotonic() + float(step.argument)
         with short_silence(), cluster.services.during("paused", node), paused(cluster, node):
-            sleep(float(step.argument))
+            sleep(end - time.monotonic())
 
 
 def migrate(cluster: InstalledCluster, node: str, step: Step) -> None:
@@ -89,8 +91,9 @@ def migrate(cluster: InstalledCluster, node: str, step: Step) -> None:
 
 
 def unplug(cluster: InstalledCluster, node: str, seconds: float) -> None:
+    end = time.monotonic() + seconds
     cluster.lab.do("link", node, "down")
-    sleep(seconds)
+    sleep(end - time.monotonic())
     cluster.lab.do("link", node, "up")
 
 

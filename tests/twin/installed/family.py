@@ -106,7 +106,7 @@ def draw_steps(
         weights |= {Step("kill", "store"): 2, Step("hang", "store"): 2, Step("move", "store", "store"): 3}
         weights |= {Step("edit-in-maintenance", "store"): 4}
     if devices.kind == "hypervisor":
-        weights |= {Step("migrate", "app", "2"): 6}
+        weights |= {Step("migrate", "app", "3.5"): 6}
     steps = [Step("configure")]
     for _ in range(2):
         steps += random.choices(list(weights), list(weights.values()))

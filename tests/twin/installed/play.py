@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
+from ..cluster import CommandFailed
 from ..lab import sleep
 from ..outcome import CommandResult, Outcome
 from ..play import Player
@@ -48,7 +49,12 @@ class InstalledPlayer(Player):
             sleep(max(0, -extra.offset_s))
             yield
         cluster.upgrading = None
-        running.result()
+        try:
+            running.result()
+        except CommandFailed:
+            # Its processes end before a node counts as off, and only the end of the event waits for that.
+            if cluster.lab.is_on(node):
+                raise
 
     def observe(self, command: CommandResult = "succeeds", *, settled: bool = True) -> Outcome:
         calls = self.cluster.services.calls()[self.calls_seen :]
