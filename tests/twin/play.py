@@ -50,7 +50,8 @@ class Player:
         calls = cluster.services.calls()[self.calls_seen :]
         self.calls_seen += len(calls)
         cluster.note("\n    ".join([str(outcome), *map(" ".join, calls)]))
-        (cluster.directory / f"cib-{number}.xml").write_text(cluster.last_cib)
+        if cluster.last_cib:
+            (cluster.directory / f"cib-{number}.xml").write_text(cluster.last_cib)
         return outcome
 
     def resolve(self, target: str | int) -> str:
@@ -72,7 +73,7 @@ class Player:
 
     def trigger(self, step: Step, node: str) -> CommandResult:
         try:
-            EVENTS[step.event](self.cluster, node, step.argument)
+            self.act(step, node)
         except NeedsQuorum:
             return "needs quorum"
         except CommandFailed:
@@ -80,6 +81,9 @@ class Player:
         except subprocess.TimeoutExpired:
             return "hangs"
         return "succeeds"
+
+    def act(self, step: Step, node: str) -> None:
+        EVENTS[step.event](self.cluster, node, step.argument)
 
     def observe(self, command: CommandResult = "succeeds", *, settled: bool = True) -> Outcome:
         cluster = self.cluster
