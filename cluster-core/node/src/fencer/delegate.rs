@@ -19,6 +19,8 @@ const LIST_MS: u64 = 60_000;
 const RETRY_MS: u64 = 1_000;
 /// The shell kills an agent at its timeout; its answer is awaited a little longer.
 const GRACE_MS: u64 = 5_000;
+/// A fencing kills the queries of its device. It waits this long at most until their sessions have ended.
+const QUERY_END_MS: u64 = 200;
 const METADATA_TIMEOUT_MS: u64 = 5_000;
 /// For the second request, which no fencing waits for.
 const METADATA_RETRY_TIMEOUT_MS: u64 = 120_000;
@@ -64,6 +66,8 @@ struct DeviceCall {
     /// It has waited for a monitor of the device, and may have missed its time slot in a fence race.
     delayed: bool,
     tries: u32,
+    /// Until when it waits for the queries that it has ended.
+    queries_end_by: u64,
     began: u64,
     not_before: u64,
 }
@@ -135,6 +139,7 @@ impl Fencer {
                     query_began: 0,
                     delayed: false,
                     tries,
+                    queries_end_by: not_before + QUERY_END_MS,
                     began,
                     not_before,
                 });
@@ -155,7 +160,8 @@ impl Fencer {
                 continue;
             }
             let one = &self.calls.uses[i];
-            if one.running.is_some() || now < one.not_before {
+            let awaits_query = now < one.queries_end_by && self.is_queried(cx, &one.call.device);
+            if one.running.is_some() || now < one.not_before || awaits_query {
                 i += 1;
                 continue;
             }
@@ -178,6 +184,12 @@ impl Fencer {
                 Next::End(end) => self.end_call(cx, i, end),
             }
         }
+    }
+
+    fn is_queried(&self, cx: &Reads, device: &str) -> bool {
+        self.power.is_ending(device)
+            || self.permits.is_held_by_client(device)
+            || cx.local.is_lent(device, cx.me())
     }
 
     fn next_of_call(&self, cx: &Reads, one: &DeviceCall) -> Next {
@@ -489,6 +501,7 @@ impl Fencer {
         let now = cx.now.mono_ms;
         let calls = &self.calls;
         let uses = calls.uses.iter().map(|u| u.running.as_ref().map_or(u.not_before, |run| run.deadline));
+        let uses = uses.chain(calls.uses.iter().filter(|u| u.running.is_none()).map(|u| u.queries_end_by));
         // A call that waits for a device needs no timer.
         uses.chain(calls.describing.values().map(|(_, at)| *at)).filter(|at| *at > now).min()
     }

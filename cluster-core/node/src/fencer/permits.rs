@@ -74,6 +74,11 @@ impl Permits {
             .is_some_and(|r| !r.grantors.contains(&node) && cx.device_runs_on(&r.resource, node))
     }
 
+    pub fn is_held_by_client(&self, device: &str) -> bool {
+        let is_held = |request: &Request| matches!(request.state, State::Granted | State::Denied);
+        self.requests.values().any(|r| r.asker == Asker::Client && r.resource == device && is_held(r))
+    }
+
     /// Releases the power check's permits, except those that it still needs.
     pub fn retain_own(&mut self, is_needed: impl Fn(u64, &str) -> bool) {
         for (id, request) in self.requests.iter_mut().filter(|(_, request)| request.asker != Asker::Client) {

@@ -127,6 +127,11 @@ impl LocalOperations {
         true
     }
 
+    /// Whether another node holds a permit for the resource.
+    pub fn is_lent(&self, resource: &str, me: NodeId) -> bool {
+        self.permits.iter().any(|p| p.resource == resource && p.holder != me && p.state != State::Waiting)
+    }
+
     pub(super) fn revoke_forbidden_permits(&mut self, cx: &mut Context) {
         for permit in &mut self.permits {
             if permit.is_forbidden(cx) {

@@ -269,7 +269,7 @@ impl World {
                 }
             }
             Output::Execute(operation) => self.execute(m, *operation),
-            Output::Cancel(id) if self.status.end(m, id) => {}
+            Output::Cancel(id) if self.status.is_running(m, id) => self.kill_query(m, id),
             Output::Cancel(id) => self.cancel(m, id),
             Output::Fence(request) => self.fence(m, *request),
             Output::Watchdog(lease) => self.grant_lease(m, lease),

@@ -26,9 +26,12 @@ pub(super) struct StatusQueries {
 }
 
 impl StatusQueries {
-    /// Returns false if this is no running query.
-    pub fn end(&mut self, m: usize, id: u64) -> bool {
-        self.running.remove(&(m, id)).is_some()
+    pub fn is_running(&self, m: usize, id: u64) -> bool {
+        self.running.contains_key(&(m, id))
+    }
+
+    pub fn end(&mut self, m: usize, id: u64) {
+        self.running.remove(&(m, id));
     }
 }
 
@@ -65,6 +68,13 @@ impl World {
         self.check_device_is_free(m, request);
         self.status.running.insert((m, id), (life, request.device.clone()));
         self.after(delay, Event::FenceEnd { m, life, id, result });
+    }
+
+    /// The agent keeps its session until the signal has ended it.
+    pub(super) fn kill_query(&mut self, m: usize, id: u64) {
+        let (life, result) =
+            (self.machines[m].life, FenceResult::Failed { rc: 1, reason: "killed".to_owned() });
+        self.after(3, Event::FenceEnd { m, life, id, result });
     }
 
     /// A device with one session would refuse this request.

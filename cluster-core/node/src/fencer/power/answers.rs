@@ -22,6 +22,7 @@ enum Power {
 impl PowerCheck {
     /// Ignores results of other calls, and of cancelled queries.
     pub fn handle_result(&mut self, cx: &mut Context, id: u64, result: &FenceResult) {
+        self.ending.retain(|_, cancelled| *cancelled != id);
         let Some((device, &query)) = self.running.iter().find(|(_, query)| query.id == id) else { return };
         let (device, now) = (device.clone(), cx.now.mono_ms);
         self.running.remove(&device);

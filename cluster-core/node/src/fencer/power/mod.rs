@@ -41,6 +41,8 @@ pub(super) struct PowerCheck {
     running: BTreeMap<String, Query>,
     rates: BTreeMap<String, Rate>,
     reserved_until: BTreeMap<String, u64>,
+    /// The cancelled query of a reserved device, until its agent has ended.
+    ending: BTreeMap<String, u64>,
     /// The incarnations that were found off, and until when that is advertised.
     off: BTreeMap<NodeId, (Incarnation, u64)>,
 }
@@ -139,6 +141,7 @@ impl PowerCheck {
             self.handle_result(cx, id, &crate::FenceResult::Timeout);
         }
         self.reserved_until.retain(|_, until| now < *until);
+        self.ending.retain(|device, _| self.reserved_until.contains_key(device));
         self.assign(cx);
         self.due(cx)
     }
@@ -152,7 +155,9 @@ impl PowerCheck {
             match permits.state(query.id) {
                 State::Denied | State::Released => self.cancel(cx, &device),
                 _ if must_end => self.cancel(cx, &device),
-                State::Granted if query.began.is_none() => self.ask(cx, device, query),
+                State::Granted if query.began.is_none() && !self.is_ending(&device) => {
+                    self.ask(cx, device, query)
+                }
                 State::Unasked | State::Asking | State::Granted => {}
             }
         }
@@ -245,7 +250,12 @@ impl PowerCheck {
         if let Some(query) = self.running.remove(device).filter(|query| query.began.is_some()) {
             cx.output(Output::Cancel(query.id));
             self.reserved_until.insert(device.to_owned(), cx.now.mono_ms + RESERVE_MS);
+            self.ending.insert(device.to_owned(), query.id);
         }
+    }
+
+    pub fn is_ending(&self, device: &str) -> bool {
+        self.ending.contains_key(device)
     }
 }
 
