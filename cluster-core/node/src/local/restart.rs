@@ -102,6 +102,7 @@ impl LocalOperations {
             name.starts_with("CRM_meta_") && name != "CRM_meta_interval" || name == "crm_feature_set"
         });
         params.extend(self.started.get(&id).into_iter().flat_map(|started| started.params.clone()));
+        params.insert("CRM_meta_in_place".to_owned(), "true".to_owned());
         params.insert("CRM_meta_name".to_owned(), task.to_string());
         params.insert("CRM_meta_timeout".to_owned(), timeout_ms.to_string());
         let intent = Intent { task, interval_ms: 0, timeout_ms, params, ..before.intent.clone() };

@@ -142,7 +142,10 @@ impl World {
                 }
                 "stop" if meant => {
                     machine.active.remove(rsc);
-                    machine.stopped.insert(rsc.clone());
+                    // For the cluster, a resource stays started through a restart in place.
+                    if !operation.params.contains_key("CRM_meta_in_place") {
+                        machine.stopped.insert(rsc.clone());
+                    }
                 }
                 "monitor" if !machine.active.contains(rsc) || !meant => rc = 7,
                 _ => {}
