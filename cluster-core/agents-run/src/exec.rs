@@ -120,8 +120,12 @@ pub fn run_announced(command: &Command, started: impl FnOnce(u32)) -> Finished {
     let end = match spawn(command) {
         Ok(child) => {
             started(child.id());
-            attend(child, command, begin, &mut stdout, &mut stderr)
-                .unwrap_or_else(|error| End::NotStarted(format!("lost sight of it: {error}")))
+            let group = Pid::from_child(&child);
+            attend(child, command, begin, &mut stdout, &mut stderr).unwrap_or_else(|error| {
+                // The caller may retry, and two calls must not overlap.
+                let _ = kill_process_group(group, Signal::KILL);
+                End::NotStarted(format!("lost sight of it: {error}"))
+            })
         }
         Err(error) => not_started(command, &error),
     };

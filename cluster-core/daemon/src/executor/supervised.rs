@@ -102,6 +102,8 @@ impl Supervised {
         };
         self.memory = Some(memory);
         let pid = rustix::process::Pid::from_raw(child as i32).context("no pid")?;
+        // This frees a descriptor, so that a shortage cannot leave the child without a watch.
+        drop(lock);
         // Our own child, not reaped: the pid is its own whatever has become of it.
         Ok(rustix::process::pidfd_open(pid, rustix::process::PidfdFlags::empty())?)
     }

@@ -21,6 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const FENCE_NUMBERS: u64 = 1 << 63;
 /// Between two tries of a fence device's monitor: some take one connection at a time.
 const AGAIN_MS: u64 = 1_000;
+/// Between two tries to start an agent, while the system lacks descriptors or memory.
+const SPAWN_RETRY_MS: u64 = 200;
 /// At this size agents.log is rotated; one older file is kept.
 const LOG_BYTES_MAX: u64 = 8 << 20;
 
@@ -60,12 +62,15 @@ enum Running {
     Description(Box<ActionResource>, Option<Program>),
 }
 
-/// A fence device is asked again when it does not answer well, as Pacemaker does.
+/// An agent that could not be started is retried until its timeout. A fence device is also asked again when it fails, as
+/// Pacemaker does.
 struct Again {
     run: Run,
     tries: u32,
     /// On the monotonic clock: not when most of the time is used up.
     before: u64,
+    /// The last time at which a failed attempt to start the agent is repeated.
+    spawn_before: u64,
     /// Waits until then.
     due: Option<u64>,
 }
@@ -167,7 +172,7 @@ impl Agents {
             command,
             start_before_mono_ms: Some(operation.exec_before_ms).filter(|at| active && *at > 0),
         };
-        let again = tag.device.is_some().then(|| Box::new(Again::of(operation, &run)));
+        let again = Some(Box::new(Again::of(operation, &run)));
         self.running.insert(operation.id, Running::Operation { tag, cancelled: false, again });
         if resource.class == "stonith" { self.vet(&resource.agent, run) } else { Begun::Run(Box::new(run)) }
     }
@@ -308,7 +313,8 @@ impl Agents {
                 let mut executed = self.read(id, &tag, result);
                 if cancelled && executed.status != OpStatus::NotExecuted {
                     executed.status = OpStatus::Cancelled;
-                } else if again.as_mut().is_some_and(|again| again.wants(&executed)) {
+                } else if again.as_mut().is_some_and(|again| again.respawns(result) || again.wants(&executed))
+                {
                     self.running.insert(id, Running::Operation { tag, cancelled, again });
                     return (None, None);
                 }
@@ -384,7 +390,18 @@ impl Again {
     fn of(operation: &Operation, run: &Run) -> Again {
         let tries = operation.params.get("pcmk_monitor_retries").and_then(|n| n.trim().parse().ok());
         let before = clock::mono_ms() + operation.timeout_ms * 7 / 10;
-        Again { run: run.clone(), tries: tries.unwrap_or(2), before, due: None }
+        let tries = if operation.resource.class == "stonith" { tries.unwrap_or(2) } else { 1 };
+        // The executor refuses a later activation, which would never count as a failure.
+        let limit = run.start_before_mono_ms.map_or(u64::MAX, |at| at.saturating_sub(2 * SPAWN_RETRY_MS));
+        let spawn_before = clock::mono_ms().saturating_add(operation.timeout_ms).min(limit);
+        Again { run: run.clone(), tries, before, spawn_before, due: None }
+    }
+
+    fn respawns(&mut self, result: &OperationResult) -> bool {
+        let now = clock::mono_ms();
+        let never_ran = matches!(result.finished.end, End::NotStarted(_)) && !result.lost && !result.refused;
+        self.due = (never_ran && now < self.spawn_before).then_some(now + SPAWN_RETRY_MS);
+        self.due.is_some()
     }
 
     fn wants(&mut self, executed: &Executed) -> bool {

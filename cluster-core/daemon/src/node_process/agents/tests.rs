@@ -242,3 +242,13 @@ fn the_log_of_agents_is_rotated() {
     }
     std::fs::remove_dir_all(root).unwrap();
 }
+
+#[test]
+fn an_agent_that_could_not_be_started_is_retried_until_its_timeout() {
+    for (timeout_ms, is_retried) in [(60_000, true), (0, false)] {
+        let mut agents = agents();
+        agents.execute(&Operation { timeout_ms, ..operation(1, "ocf", "stop", 0) });
+        let (input, _) = agents.finished(1, &OperationResult::never("too many open files"));
+        assert_eq!((input.is_none(), agents.deadline().is_some()), (is_retried, is_retried));
+    }
+}
