@@ -135,6 +135,14 @@ pub fn corosync_quorum_will_be_lost(stopping: &[String]) -> Message {
     Message::new(code::COROSYNC_QUORUM_WILL_BE_LOST, text).with("node_list", stopping)
 }
 
+pub fn corosync_quorum_will_be_lost_by_adding(new: &[String]) -> Message {
+    let text = format!(
+        "Adding {} would end the quorum until more nodes run; start the stopped nodes first, or add one node at a time",
+        new.join(", ")
+    );
+    Message::new(code::COROSYNC_QUORUM_WILL_BE_LOST, text).with("node_list", new)
+}
+
 pub fn corosync_quorum_loss_unable_to_check() -> Message {
     let text = "Cannot tell whether the remaining nodes would keep quorum";
     Message::new(code::COROSYNC_QUORUM_LOSS_UNABLE_TO_CHECK, text)

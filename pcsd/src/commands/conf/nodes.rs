@@ -58,6 +58,10 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     quorum_device::check_installed(ctx, &after, &new).await?;
     let sbd_plan = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
     let after = sbd::safety::keep_tie_breaker(ctx, &before, after, &there.running).await?;
+    if !forced && lacks_quorum(&after, &there.running) && has_services_to_lose(ctx).await {
+        return Err(ctx
+            .fail(Report::error(messages::corosync_quorum_will_be_lost_by_adding(&new)).forceable("FORCE")));
+    }
     let after = push::next(ctx, &before, after, &there.reached).await?;
 
     if prepare(ctx, &new, &push::names(&after), &there.reached, &known).await.is_err() {
@@ -79,6 +83,28 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     }
     ctx.unlock_cluster();
     lifecycle::enable_and_start(ctx, &new, params.enable, params.start, params.wait).await
+}
+
+/// The new nodes count as expected votes before they have started.
+fn lacks_quorum(conf: &Conf, running: &[String]) -> bool {
+    let (settings, device) = (conf.settings(), conf.witness().map_or(0, |witness| u64::from(witness.votes)));
+    let votes = |only_running: bool| -> u64 {
+        let counted = settings.nodes.iter().filter(|node| !only_running || running.contains(&node.name));
+        counted.map(|node| u64::from(node.votes)).sum::<u64>() + device
+    };
+    let half_is_enough = settings.quorum.two_node || settings.quorum.auto_tie_breaker.is_some();
+    2 * votes(true) + u64::from(half_is_enough) <= votes(false)
+}
+
+async fn has_services_to_lose(ctx: &Ctx) -> bool {
+    let engine = ctx.app.engine();
+    let Ok((quorum, snapshot)) = tokio::try_join!(engine.quorum(), engine.snapshot()) else { return false };
+    let Ok(cib) = rhapsody_cib::Cib::parse(&snapshot.cib) else { return false };
+    let options = rhapsody_cib::ClusterOptions::at(&cib, unix_seconds() as i64);
+    let mut resources = cib.resources().into_iter().flat_map(|all| cib.descendants(all));
+    quorum.quorate
+        && options.choice("no-quorum-policy") != "ignore"
+        && resources.any(|e| cib.name(e) == "primitive" && cib.attr(e, "class") != Some("stonith"))
 }
 
 /// Everything that makes a host one of ours, but for corosync.conf.
@@ -302,4 +328,25 @@ pub async fn rename(ctx: &Ctx, params: rename::Node) -> Done {
     let had = push::Had::unchanged(&nodes.reached, &before);
     push::send(ctx, &nodes.reached, Some(&had), &after, skip_offline).await?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_nodes_raise_the_quorum_before_they_vote() {
+        for (nodes, running, quorum, lacks) in
+            [(4, 3, "", false), (4, 2, "", true), (2, 1, "two_node: 1", false)]
+        {
+            let node = |id| format!("node {{\nname: n{id}\nnodeid: {id}\nring0_addr: n{id}\n}}\n");
+            let nodes: Vec<String> = (1..=nodes).map(node).collect();
+            let text = format!(
+                "nodelist {{\n{}}}\nquorum {{\nprovider: corosync_votequorum\n{quorum}\n}}\n",
+                nodes.concat()
+            );
+            let running: Vec<String> = (1..=running).map(|id| format!("n{id}")).collect();
+            assert_eq!(lacks_quorum(&Conf::parse(&text).unwrap(), &running), lacks, "{text}");
+        }
+    }
 }
