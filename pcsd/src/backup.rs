@@ -92,6 +92,14 @@ fn uidgid_files(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     Ok(found)
 }
 
+#[derive(Clone, Copy)]
+pub enum Scope {
+    /// All nodes go back to the backup.
+    Cluster,
+    /// One node is repaired. Anything newer on another node replaces what it gets.
+    Node,
+}
+
 impl Backup {
     /// Reads a tarball and checks that a node could be started from it.
     pub fn parse(bytes: &[u8]) -> anyhow::Result<Backup> {
@@ -172,13 +180,19 @@ impl Backup {
     }
 
     /// Puts the files in place on this host. The membership comes last: it makes the host a node.
-    pub fn restore(&self, app: &App) -> anyhow::Result<()> {
+    pub fn restore(&self, app: &App, scope: Scope) -> anyhow::Result<()> {
         if app.engine().is_running() {
             bail!("the cluster is running on this node, stop it in order to restore the configuration");
         }
-        app.engine().store_cib(&self.cib())?;
+        match scope {
+            Scope::Cluster => app.engine().store_cib(&self.cib())?,
+            Scope::Node => app.engine().store_old_cib(&self.cib())?,
+        }
         for (name, value) in &self.secrets {
-            app.secrets.store().put(name, Some(value.clone()))?;
+            match scope {
+                Scope::Cluster => app.secrets.store().put(name, Some(value.clone()))?,
+                Scope::Node => app.secrets.store().put_old(name, value)?,
+            }
         }
         for (name, bytes) in &self.uidgid {
             let path = app.paths.corosync_uidgid().join(name);

@@ -140,6 +140,10 @@ pub trait Storage {
     fn stored_cib(&self) -> anyhow::Result<Option<String>>;
     /// Replaces it. The engine must be stopped.
     fn store_cib(&self, xml: &str) -> anyhow::Result<()>;
+    /// Replaces it with an older copy, which keeps its version and so loses to a newer one on any other node.
+    fn store_old_cib(&self, xml: &str) -> anyhow::Result<()> {
+        self.store_cib(xml)
+    }
     /// Removes the stored configurations and state. The engine must be stopped.
     fn erase(&self) -> anyhow::Result<()>;
     /// Contains the scheduler inputs, as `pe-*.bz2`.

@@ -122,6 +122,21 @@ impl Store {
         self.put_at(now_us() / 1000, name, value)
     }
 
+    /// For a backup that is restored on one node. It gets the lowest version, so any other node's value replaces it.
+    pub fn put_old(&mut self, name: &SecretName, value: &str) -> Result<()> {
+        let mut versions = self.versions()?;
+        self.write(name, Some(value))?;
+        versions.insert(name.clone(), Version { number: 0, deleted: false });
+        self.write_index(&versions)
+    }
+
+    fn write_index(&self, versions: &BTreeMap<SecretName, Version>) -> Result<()> {
+        let index =
+            Index { format_version: format::CURRENT, versions: versions.clone().into_iter().collect() };
+        files::write_whole(&self.index, &serde_json::to_vec(&index)?, 0o600)
+            .with_context(|| format!("cannot write {}", self.index.display()))
+    }
+
     fn put_at(&mut self, now: u64, name: &SecretName, value: Option<String>) -> Result<()> {
         let version = self.versions()?.get(name).map_or(now, |old| now.max(old.number.saturating_add(1)));
         self.merge(vec![SecretRecord { name: name.clone(), version, value }])
@@ -138,12 +153,7 @@ impl Store {
             {
                 self.write(&name, value.as_deref())?;
                 versions.insert(name, Version { number: version, deleted: value.is_none() });
-                let index = Index {
-                    format_version: format::CURRENT,
-                    versions: versions.clone().into_iter().collect(),
-                };
-                files::write_whole(&self.index, &serde_json::to_vec(&index)?, 0o600)
-                    .with_context(|| format!("cannot write {}", self.index.display()))?;
+                self.write_index(&versions)?;
             }
         }
         Ok(())
@@ -202,6 +212,18 @@ mod tests {
 
     fn name(resource: &str, parameter: &str) -> SecretName {
         SecretName { resource: resource.into(), parameter: parameter.into() }
+    }
+
+    #[test]
+    fn a_secret_from_a_backup_yields_to_any_other_value() {
+        let mut store = Store::new(&Paths::below(crate::testing::folder("secrets-old")));
+        let password = name("db", "password");
+        store.put(&password, Some("autumn".into())).unwrap();
+        let of_others = store.records().unwrap();
+        store.put_old(&password, "spring").unwrap();
+        assert_eq!(store.verified(&password).unwrap(), "spring");
+        store.merge(of_others).unwrap();
+        assert_eq!(store.verified(&password).unwrap(), "autumn");
     }
 
     #[test]

@@ -66,13 +66,17 @@ fn newest_stored(paths: &Paths) -> anyhow::Result<Option<Stored>> {
 
 /// Makes a configuration the newest one; the core must not be running.
 pub fn add(paths: &Paths, xml: &str) -> anyhow::Result<()> {
+    add_after(paths, xml, newest_stored(paths)?)
+}
+
+/// It continues the version and the persistent state of `before`, and so outranks the copy of a node that was away.
+/// Without one it has no rank.
+pub(crate) fn add_after(paths: &Paths, xml: &str, before: Option<Stored>) -> anyhow::Result<()> {
     let mut cib = match Cib::parse(xml) {
         Ok(cib) => cib,
         Err(error) => bail!("the CIB cannot be read: {error}"),
     };
     let files = list(paths)?;
-    // The notes of the core go on, and so do the versions: otherwise a node that was away would know better.
-    let before = newest_stored(paths)?;
     let mut version = cib.version();
     if let Some(before) = &before
         && (version.admin_epoch, version.epoch) <= (before.admin_epoch, before.epoch)
@@ -112,6 +116,8 @@ mod tests {
         let newest = newest(&paths).unwrap().unwrap();
         assert!(newest.contains("was=\"3\"") && newest.contains("epoch=\"8\""), "{newest}");
         assert_eq!(read(&paths, 9).unwrap(), None);
+        add_after(&paths, "<cib epoch=\"3\"><configuration/><status/></cib>", None).unwrap();
+        assert_eq!(newest_stored(&paths).unwrap().unwrap().epoch, 3);
         assert!(
             format!("{:#}", read(&paths, 10).unwrap_err()).contains("10.xml: the header line is missing")
         );

@@ -24,6 +24,10 @@ impl Storage for Embedded {
         checkpoints::add(&self.paths, xml)
     }
 
+    fn store_old_cib(&self, xml: &str) -> anyhow::Result<()> {
+        checkpoints::add_after(&self.paths, xml, None)
+    }
+
     fn erase(&self) -> anyhow::Result<()> {
         let paths = &self.paths;
         // The executor's directory has what the core keeps for its next start, such as tickets.

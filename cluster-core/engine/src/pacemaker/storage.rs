@@ -40,7 +40,7 @@ impl Storage for Pacemaker {
     }
 
     fn store_cib(&self, xml: &str) -> anyhow::Result<()> {
-        let mut cib = import::prepare(Cib::parse(xml).context("the CIB cannot be read")?);
+        let mut cib = Cib::parse(xml).context("the CIB cannot be read")?;
         // Otherwise the copy of a node that was away would win.
         if let Some(stored) = self.stored_cib()?.and_then(|xml| Cib::parse(&xml).ok())
             && stored.version().base() >= cib.version().base()
@@ -48,6 +48,11 @@ impl Storage for Pacemaker {
             let (admin_epoch, epoch) = stored.version().base();
             cib.set_version(rhapsody_cib::Version::new(admin_epoch, epoch + 1, 0));
         }
+        self.store_old_cib(&cib.to_xml())
+    }
+
+    fn store_old_cib(&self, xml: &str) -> anyhow::Result<()> {
+        let cib = import::prepare(Cib::parse(xml).context("the CIB cannot be read")?);
         let path = cib_path(&self.paths);
         let write = || {
             let owner = self.paths.at(CIB_DIRECTORY).metadata()?;

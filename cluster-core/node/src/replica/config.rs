@@ -87,6 +87,11 @@ impl Lineage {
         self.0.iter().any(|one| *one == wanted || (one.shares_view(&wanted) && one.version > wanted.version))
     }
 
+    /// Whether both have had the same configuration at the end of one view.
+    pub(crate) fn is_related_to(&self, other: &Lineage) -> bool {
+        self.0.iter().any(|one| one.made_in.counter > 0 && other.0.contains(one))
+    }
+
     /// The version that it had at the end of a view.
     pub fn version_in(&self, view: ViewId) -> Option<(u64, u64)> {
         self.0.iter().rev().find(|one| one.made_in <= view).map(|one| one.version)

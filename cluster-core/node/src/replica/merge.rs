@@ -34,6 +34,7 @@ pub enum Rule {
 /// descendant of the winner replaces it, because a node that was forced to work alone may know less than those that
 /// return. `None` only if there are no members.
 pub fn winner(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<NodeId> {
+    let started_over = started_over(flushes);
     let rank = |s: &FlushState| match rule {
         // A version that a merge without quorum has raised gains nothing.
         Rule::LatestQuorum => (false, s.persistent.since, s.lineage.version_in(s.persistent.since)),
@@ -46,12 +47,31 @@ pub fn winner(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<Node
         });
         best.map(|(id, _)| *id)
     };
-    let standing = || flushes.iter().filter(|(_, s)| !is_withdrawn(s, flushes));
+    let standing =
+        || flushes.iter().filter(|(id, s)| !is_withdrawn(s, flushes) && !started_over.contains(id));
     let first = best(&mut standing()).or_else(|| best(&mut flushes.iter()))?;
     let base = &flushes.get(&first)?.stamp;
     let adds = |(_, s): &(&NodeId, &FlushState)| s.stamp != *base && s.lineage.contains(base);
     let heir = best(&mut standing().filter(adds));
     heir.or(Some(first))
+}
+
+/// Members that began a second history after their disks were erased, and had quorum among themselves. The numbers of
+/// their views say nothing about the first one.
+///
+/// Another member shows that: it has shared a quorum with the member, which does not remember it, and its copy is
+/// unrelated and has the higher version.
+fn started_over(flushes: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
+    let has_started_over = |(id, own): &(&NodeId, &FlushState)| {
+        flushes.iter().any(|(other_id, other)| {
+            other.persistent.holders.contains(id)
+                && !own.persistent.holders.is_empty()
+                && !own.persistent.holders.contains(other_id)
+                && other.stamp.version() > own.stamp.version()
+                && !other.lineage.is_related_to(&own.lineage)
+        })
+    };
+    flushes.iter().filter(has_started_over).map(|(id, _)| *id).collect()
 }
 
 /// Whether the member missed the rollback of its change, and no later quorate view has committed it.
@@ -61,17 +81,18 @@ fn is_withdrawn(flush: &FlushState, flushes: &BTreeMap<NodeId, FlushState>) -> b
     flush.persistent.since <= stamp.made_in && flushes.values().any(takes_back)
 }
 
-/// Members that have lost something: their disks say so, or they have nothing although the others
-/// know that they had. They do not vote before they have caught up; nor do new nodes that have met no old one.
+/// Members that have lost something: their disks say so, or they remember no quorum although the others have shared one
+/// with them. A change made alone or a restored backup does not alter that. They do not vote before they have caught
+/// up; nor do new nodes that have met no old one.
 pub fn doubtful(flushes: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
     if flushes.values().all(|s| s.persistent.added) {
         cover!(AddedNodesDoNotVote);
         return flushes.keys().copied().collect();
     }
     let had = |id: &NodeId| flushes.values().any(|s| s.persistent.holders.contains(id));
-    let lost =
-        |(id, s): &(&NodeId, &FlushState)| s.persistent.lost || (s.stamp.version() == (0, 0) && had(id));
-    flushes.iter().filter(lost).map(|(id, _)| *id).collect()
+    let is_blank = |s: &FlushState| s.stamp.version() == (0, 0) || s.persistent.holders.is_empty();
+    let lost = |(id, s): &(&NodeId, &FlushState)| s.persistent.lost || (is_blank(s) && had(id));
+    flushes.iter().filter(lost).map(|(id, _)| *id).chain(started_over(flushes)).collect()
 }
 
 /// The configuration of a new view. After a conflict the winner gets an epoch above all known ones, so that it cannot
@@ -99,7 +120,9 @@ pub fn configuration(
     };
     let losers: Vec<(NodeId, Stamp)> =
         flushes.iter().filter(|(_, s)| loses(s)).map(|(id, s)| (*id, s.stamp.clone())).collect();
-    let since = flushes.values().filter(|s| !loses(s)).map(|s| s.persistent.since).max().unwrap_or_default();
+    let started_over = started_over(flushes);
+    let ancestors = flushes.iter().filter(|(id, s)| !loses(s) && !started_over.contains(id));
+    let since = ancestors.map(|(_, s)| s.persistent.since).max().unwrap_or_default();
     if losers.is_empty() {
         return Ok(Winner { held, since, losers });
     }

@@ -24,7 +24,7 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     let bytes = bytes.map_err(|_| failed(anyhow!("the tarball is not valid base64")))?;
     let backup = Backup::parse(&bytes).map_err(failed)?;
     if params.local {
-        backup.restore(&ctx.app).map_err(failed)?;
+        backup.restore(&ctx.app, backup::Scope::Node).map_err(failed)?;
         return Ok(());
     }
     let nodes = nodes_of(&backup);

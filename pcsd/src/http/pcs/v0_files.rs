@@ -177,7 +177,8 @@ pub async fn config_restore(call: Call) -> Reply {
     let Some(tarball) = call.form_bytes("tarball") else {
         return Reply::text("No backup file provided");
     };
-    match Backup::parse(&tarball).and_then(|backup| backup.restore(&call.app)) {
+    match Backup::parse(&tarball).and_then(|backup| backup.restore(&call.app, crate::backup::Scope::Cluster))
+    {
         Ok(()) => Reply::text("Succeeded"),
         Err(error) => Reply::text(format!("unable to restore the cluster: {error:#}")),
     }

@@ -211,3 +211,42 @@ fn a_returning_node_brings_no_history_but_finds_its_shutdown_locks() {
     let merged = status(VIEW, &BTreeMap::from([(1, returned), (2, other)]));
     assert!(!merged.nodes[&1].resources.contains_key("locked"));
 }
+
+fn with_holders(held: &Configuration, holders: &[NodeId]) -> FlushState {
+    let mut flush = flush(held, !holders.is_empty());
+    flush.persistent.holders = holders.iter().copied().collect();
+    flush
+}
+
+#[test]
+fn a_change_made_alone_gives_an_erased_node_no_vote() {
+    let flushes = [
+        (2, with_holders(&held(4, 2, "stale", None), &[1, 2, 3])),
+        (3, with_holders(&held(9, 1, "alone", None), &[])),
+    ];
+    assert_eq!(doubtful(&flushes.into()), [3].into());
+}
+
+#[test]
+fn later_views_of_erased_nodes_do_not_outrank_the_first_history() {
+    let (real, second) = (held(20, 3, "real", None), held(2, 8, "second", None));
+    let flushes = [
+        (1, with_holders(&real, &[1, 2, 3])),
+        (2, with_holders(&second, &[2, 3])),
+        (3, with_holders(&second, &[2, 3])),
+    ]
+    .into();
+    let won = configuration(VIEW, RULE, &second, &flushes).unwrap();
+    assert_eq!((test_name(&won.held), won.losers.len(), won.since.counter), ("real".to_owned(), 2, 3));
+    assert_eq!(doubtful(&flushes), [2, 3].into());
+}
+
+#[test]
+fn a_node_that_has_caught_up_after_an_erasure_keeps_its_rank() {
+    let base = held(4, 1, "base", None);
+    let (unacknowledged, acknowledged) =
+        (held(7, 2, "skipped epochs", Some(&base)), held(5, 4, "later", Some(&base)));
+    let flushes =
+        [(1, with_holders(&unacknowledged, &[1, 2, 3])), (2, with_holders(&acknowledged, &[2, 3]))].into();
+    assert_eq!((winner(RULE, &flushes), doubtful(&flushes)), (Some(2), [].into()));
+}
