@@ -6,10 +6,11 @@ use super::exit::{Exit, Problem};
 use super::tickets;
 use crate::live::Live;
 use rhapsody_api::core::{ConfigVersion, CoreError, FenceEvent, Request, Response};
-use rhapsody_api::messages;
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, patch, secrets};
 use rhapsody_client::ClientError;
+use rhapsody_engine::migration::guard::Guard;
 use rhapsody_engine::session::Session;
 use rhapsody_host::{Paths, text_file};
 use rhapsody_ops::property::set::risk_of_quorum_policy;
@@ -132,6 +133,7 @@ impl Store {
                 {
                     return Err(Problem::denied());
                 }
+                switch_guard().check_change(&old, &new).map_err(refused)?;
                 for request in requests {
                     self.request(request)?;
                 }
@@ -221,7 +223,10 @@ impl Store {
             Store::File(_) => {
                 Err(Problem::new(Exit::Disconnect, "this needs a running cluster, not CIB_file"))
             }
-            _ => Ok(self.ask(request)?),
+            _ => {
+                switch_guard().check_request(&request).map_err(refused)?;
+                Ok(self.ask(request)?)
+            }
         }
     }
 
@@ -246,6 +251,18 @@ impl Store {
             Store::File(path) => Err(odd(format!("{} is no cluster", path.display()))),
         }
     }
+}
+
+/// Agents are exempt: a probe that cannot set an attribute may fail, and the switch carries their values over.
+fn switch_guard() -> Guard {
+    match std::env::var_os("OCF_RESOURCE_INSTANCE") {
+        Some(_) => Guard::Off,
+        None => Guard::load(&Paths::from_env()),
+    }
+}
+
+fn refused(refusal: Message) -> ClientError {
+    ClientError::Core(CoreError::Refused { text: refusal.message })
 }
 
 fn warn_of_policy(old: &Cib, new: &Cib) {

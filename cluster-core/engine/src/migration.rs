@@ -1,6 +1,7 @@
 //! What a move from one engine to another has to check and to carry over. These are functions of the CIB and
 //! corosync.conf; pcsd takes the steps.
 
+pub mod guard;
 pub mod pending;
 
 use crate::{AttributeUpdate, Capabilities, Feature, TicketValues, node_state};

@@ -35,6 +35,10 @@ impl Lease {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub fn is_held(&self) -> bool {
+        self.now().as_ref().is_some_and(|(_, until)| *until > Instant::now())
+    }
+
     /// Grants or renews the lease. Returns the holder if that is another command.
     fn take(&self, wanted: &Holder) -> Option<Holder> {
         let mut lease = self.now();

@@ -9,6 +9,7 @@ use rhapsody_api::core::{ConfigVersion, CoreError, Request, Response};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, patch::Patch};
 use rhapsody_engine::EngineError;
+use rhapsody_engine::migration::guard::Guard;
 use rhapsody_ops::cib_diff::masked;
 use rhapsody_rest::state::Asked;
 
@@ -48,10 +49,12 @@ fn deed(request: &Request) -> Option<String> {
     })
 }
 
-/// Applies a patch to a copy, to find the permission that it needs. Returns the engine's error for a patch that does
+/// Applies a patch to a copy, to check it against permissions and an engine switch. Returns the engine's error for a patch that does
 /// not fit this version, because what it would do to another is unknown.
 async fn check_patch(ctx: &Ctx, patch: &str, base: ConfigVersion) -> Done<Option<CoreError>> {
-    if Access::Needs(Permission::Grant).allows(&ctx.user, &ctx.app.paths) || patch.is_empty() {
+    let guard = Guard::load(&ctx.app.paths);
+    let is_unrestricted = Access::Needs(Permission::Grant).allows(&ctx.user, &ctx.app.paths);
+    if (is_unrestricted && guard == Guard::Off) || patch.is_empty() {
         return Ok(None);
     }
     let old = cib::whole(ctx).await?;
@@ -64,7 +67,7 @@ async fn check_patch(ctx: &Ctx, patch: &str, base: ConfigVersion) -> Done<Option
         return Ok(Some(CoreError::Invalid { text: error.to_string() }));
     }
     changes::authorize(&ctx.app.paths, &ctx.user, &old, &new).map_err(|denied| ctx.stop(denied))?;
-    Ok(None)
+    Ok(guard.check_change(&old, &new).err().map(|refusal| CoreError::Refused { text: refusal.message }))
 }
 
 pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
@@ -73,6 +76,9 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
         needs(&request).is_some_and(|needed| Access::Needs(needed).allows(&ctx.user, &ctx.app.paths));
     if !allowed {
         return Err(ctx.stop(messages::not_authorized_to_ask(&ctx.user.name)));
+    }
+    if let Err(refusal) = Guard::load(&ctx.app.paths).check_request(&request) {
+        return Ok(Response::Error(CoreError::Refused { text: refusal.message }));
     }
     match &mut request {
         Request::Snapshot => {

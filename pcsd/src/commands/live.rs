@@ -182,6 +182,12 @@ async fn still_lacks_quorum(ctx: &Ctx) -> bool {
 /// Also when they are the same: that is known only from this node's copy, which a change under way or the part of
 /// the cluster with quorum may be leaving behind.
 pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool) -> Result<bool, Stop> {
+    super::engine::guard::check_change(ctx, old, &new, force)?;
+    apply_unguarded(ctx, old, new, force, may_retry).await
+}
+
+/// As [`apply`], for the changes of an engine switch itself.
+pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool) -> Done<bool> {
     crate::auth::changes::authorize(&ctx.app.paths, &ctx.user, old, &new)
         .map_err(|denied| ctx.stop(denied))?;
     super::sbd::safety::check_timeout(ctx, old, &new).await?;

@@ -36,6 +36,7 @@ pub async fn cleanup_unconfigured(ctx: &Ctx, request: BoothInstance) -> Done {
 
 async fn set(ctx: &Ctx, request: BoothTicket, values: Option<TicketValues>) -> Done {
     cluster::check_acls(ctx).await?;
+    super::engine::guard::check_status_change(ctx)?;
     let ticket = request.ticket_name;
     if !in_cib(ctx).await?.contains(&ticket) {
         return Err(ctx.stop(messages::booth_ticket_does_not_exist(&ticket)));

@@ -64,6 +64,36 @@ fn a_killed_command_is_finished_on_another_node() {
     }
 }
 
+#[test]
+#[ignore = "takes a minute: make engines"]
+fn changes_and_leased_tickets_do_not_meet_a_switch() {
+    let Some(c) = cluster("guarded", 2) else { return };
+    let ticket = "rhapsody tools crm_ticket --force -t lease";
+    c.ok("n1", &format!("{ticket} -g && {ticket} -S expires -v 9999999999"));
+    c.refused("n1", &format!("{SWITCH} pacemaker"), &["ticket 'lease'", "two sites"]);
+    c.ok("n1", &format!("{ticket} -r"));
+
+    // Only the first step is recorded, so the old engine keeps running.
+    interrupt(&c, "pacemaker", 1);
+    c.ok("n2", "rhapsody property set maintenance-mode=true");
+    c.ok("n2", "rhapsody cluster cib | sed '/maintenance-mode/s/true/false/' > /tmp/managed.xml");
+    for change in [
+        "property set maintenance-mode=false",
+        "cluster cib-push /tmp/managed.xml --config",
+        "crm configure property maintenance-mode=false",
+        "tools crm_attribute -n maintenance-mode -D",
+        "resource meta app maintenance=false",
+        "resource cleanup",
+        "tools attrd_updater -n storage -N n1 -D",
+        "tools crm_ticket --force -r -t site",
+    ] {
+        c.refused("n2", &format!("rhapsody {change}"), &["engine switch is in progress"]);
+    }
+    c.ok("n2", &format!("{SWITCH} pacemaker"));
+    c.ok("n2", "rhapsody property set maintenance-mode=");
+    nothing_is_lost(&c, "pacemaker");
+}
+
 /// The switch to `engine` loses n2, and the others go on to `finally`.
 fn lose_a_node(c: &Cluster, step: usize, engine: &str, finally: &str) {
     interrupt(c, engine, step);

@@ -42,6 +42,14 @@ pub fn engine_switch_unfinished(engine: impl Display + Copy, previous: impl Disp
     about(code::ENGINE_SWITCH_UNFINISHED, engine, text)
 }
 
+pub fn engine_switch_in_progress(consequence: &str) -> Message {
+    let text = format!(
+        "An engine switch is in progress, and {consequence}. Repeat this when the switch has ended; \
+         'rhapsody cluster engine' shows how to finish an interrupted one"
+    );
+    Message::new(code::ENGINE_SWITCH_IN_PROGRESS, text)
+}
+
 pub fn engine_in_use(engine: impl Display + Copy) -> Message {
     about(code::ENGINE_IN_USE, engine, format!("The cluster runs on the {engine} engine"))
 }

@@ -1,16 +1,13 @@
 //! A boothd keeps calling the tools of the engine that started it, and no ticket can be revoked during a switch.
 
+use crate::commands::cluster::refused;
 use crate::commands::{Ctx, Done, cib, resource};
 use rhapsody_api::{Report, messages};
-use rhapsody_cib::{Cib, duration};
+use rhapsody_cib::Cib;
 use rhapsody_engine::{EngineKind, migration};
 use rhapsody_host::unix_seconds;
 use rhapsody_rest::resource::Restart;
-use rhapsody_status::{Resource, Status};
-
-/// The least that a switch takes, beside Pacemaker's wait for a DC.
-const SWITCH_S: u64 = 5;
-const DC_DEADTIME_S: u64 = 20;
+use rhapsody_status::{Resource, Status, Ticket};
 
 fn daemons(status: &Status) -> impl Iterator<Item = &Resource> {
     let all = status.resources.iter().flat_map(|entry| entry.primitives());
@@ -23,23 +20,42 @@ pub fn check(ctx: &Ctx, to: EngineKind, cib: &Cib, forced: bool) -> Done {
         let reason = format!("'{}' must be restarted after the switch, but is not managed", daemon.id);
         return Err(ctx.stop(messages::engine_switch_refused(to, &reason)));
     }
-    let election_s =
-        cib.property("dc-deadtime").and_then(duration::parse_ms).map_or(DC_DEADTIME_S, |ms| ms / 1000);
-    let needed_s = SWITCH_S + if to == EngineKind::Pacemaker { election_s + SWITCH_S } else { 0 };
-    for ticket in status.tickets.iter().filter(|ticket| ticket.granted) {
-        let expires =
-            ticket.attributes.get("expires").and_then(|at| at.parse::<u64>().ok()).filter(|at| *at > 0);
-        if expires.is_some_and(|at| at < unix_seconds() + needed_s) {
-            let reason = format!(
-                "the lease of ticket '{}' could end during the switch; wait for its renewal, or raise its 'expire'",
-                ticket.id
+    check_tickets(ctx, to, cib, forced)
+}
+
+/// The granted tickets that have a lease, each with its end.
+fn leases(cib: &Cib) -> Vec<(String, u64)> {
+    let lease = |ticket: Ticket| {
+        let expires = ticket.attributes.get("expires")?.parse::<u64>().ok()?;
+        (ticket.granted && expires > 0).then_some((ticket.id, expires))
+    };
+    Status::new(cib, unix_seconds() as i64).tickets.into_iter().filter_map(lease).collect()
+}
+
+/// A switch can be interrupted for any length of time, so no lease is long enough.
+pub fn check_tickets(ctx: &Ctx, to: EngineKind, cib: &Cib, forced: bool) -> Done {
+    for (ticket, _) in leases(cib) {
+        let risk = format!(
+            "ticket '{ticket}' is granted to this site, which cannot give it up during the switch, so its resources \
+             could run at two sites"
+        );
+        if !forced {
+            let reason = format!("{risk}; move the ticket to another site first");
+            return Err(
+                ctx.fail(Report::error(messages::engine_switch_refused(to, &reason)).forceable("FORCE"))
             );
-            if !forced {
-                return Err(
-                    ctx.fail(Report::error(messages::engine_switch_refused(to, &reason)).forceable("FORCE"))
-                );
-            }
-            ctx.warning(messages::engine_switch_caveat(to, reason));
+        }
+        ctx.warning(messages::engine_switch_caveat(to, format!("The {risk}")));
+    }
+    Ok(())
+}
+
+/// Revokes the tickets whose lease has ended since the switch `began`. booth's own revocation may have found no engine.
+pub async fn revoke_expired(ctx: &Ctx, began: u64) -> Done {
+    for (ticket, expires) in leases(&cib::whole(ctx).await?) {
+        if (began..unix_seconds()).contains(&expires) {
+            let revoked = [("granted".to_owned(), Some("false".to_owned()))].into();
+            ctx.app.engine().set_ticket(ticket, Some(revoked)).await.map_err(|error| refused(ctx, &error))?;
         }
     }
     Ok(())
@@ -83,6 +99,15 @@ pub async fn restart(ctx: &Ctx) -> Done {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_granted_ticket_with_an_end_is_a_lease() {
+        let cib = Cib::parse(
+            "<cib><configuration/><status><tickets><ticket_state id='a' granted='false' expires='9'/>\
+             <ticket_state id='b' granted='true' expires='9'/><ticket_state id='c' granted='true'/></tickets></status></cib>",
+        );
+        assert_eq!(leases(&cib.unwrap()), [("b".to_owned(), 9)]);
+    }
 
     #[test]
     fn each_lost_ticket_and_all_of_them_are_tried_as_the_cause_of_a_plan() {

@@ -2,6 +2,7 @@
 
 mod absent;
 mod booth;
+pub mod guard;
 mod last_status;
 pub mod node;
 mod preflight;

@@ -1,5 +1,6 @@
 //! One node's part of a switch.
 
+use super::guard;
 use super::last_status::{self, LastStatus};
 use super::state::{self, Finished, State};
 use crate::app::App;
@@ -10,6 +11,7 @@ use crate::peers;
 use anyhow::{Context, ensure};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
+use rhapsody_engine::migration::guard::Guard;
 use rhapsody_engine::{EngineError, EngineKind, migration};
 use rhapsody_rest::ENGINE_SWITCH_PART;
 use rhapsody_rest::cluster::engine::SwitchPart;
@@ -127,6 +129,7 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
             // Once the engine is stopped, it could no longer be detected.
             app.engines.record(engine.capabilities().engine)?;
             state::store(&app.paths, state.as_ref())?;
+            guard::update(app)?;
         }
         Task::Stop => return Ok(json!(stop(app).await?)),
         Task::StopMembership => engine.stop_membership().await?,
@@ -139,7 +142,11 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
         Task::Finish(finished) => state::finish(&app.paths, &finished)?,
         Task::CatchUp(to, finished) => catch_up(app, to, &finished).await?,
         Task::Install => install(app).await?,
-        Task::Start => engine.start().await?,
+        Task::Start => {
+            // A reboot has removed it.
+            guard::update(app)?;
+            engine.start().await?;
+        }
         Task::Enable => engine.set_enabled(true).await?,
     }
     Ok(Value::Null)
@@ -157,7 +164,9 @@ async fn stop(app: &App) -> anyhow::Result<LastStatus> {
     }
     // A node that reboots from here on must not come back with this engine.
     engine.set_enabled(false).await?;
-    last_status::stop_engine(app).await
+    let last = last_status::stop_engine(app).await?;
+    Guard::Off.store(&app.paths)?;
+    Ok(last)
 }
 
 fn stored_by_other_engine(app: &App) -> Option<String> {

@@ -55,6 +55,7 @@ pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced:
         left_out: Default::default(),
         to_fence: Default::default(),
         is_reversed: false,
+        began: rhapsody_host::unix_seconds(),
     })
 }
 

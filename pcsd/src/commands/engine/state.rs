@@ -3,6 +3,7 @@
 use anyhow::Context;
 use rhapsody_api::{Message, messages};
 use rhapsody_engine::EngineKind;
+use rhapsody_engine::migration::guard::Guard;
 use rhapsody_host::{Paths, files};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -70,6 +71,9 @@ pub struct State {
     pub to_fence: BTreeMap<String, i64>,
     #[serde(default)]
     pub is_reversed: bool,
+    /// When the switch began, in seconds since 1970.
+    #[serde(default)]
+    pub began: u64,
 }
 
 /// The last switch that this node has finished. A node that missed its end still has an older [`State`].
@@ -132,6 +136,7 @@ pub fn finish(paths: &Paths, finished: &Finished) -> anyhow::Result<()> {
     let path = finished_path(paths);
     files::write_whole(&path, &serde_json::to_vec(finished)?, 0o600)
         .with_context(|| format!("cannot write {}", path.display()))?;
+    Guard::Off.store(paths)?;
     store(paths, None)
 }
 

@@ -29,6 +29,9 @@ pub async fn take(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
         Step::Stop => stop(ctx, state).await,
         Step::Install => {
             // Somebody may have started the cluster since an interruption.
+            if let Ok(running) = ctx.app.engine().snapshot().await {
+                super::booth::check_tickets(ctx, state.to, &parse(ctx, &running.cib)?, forced)?;
+            }
             stop(ctx, state).await?;
             super::record(ctx, state).await?;
             everywhere(ctx, state, Task::Install).await
@@ -41,6 +44,7 @@ pub async fn take(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
         }
         Step::Resume => {
             start(ctx, state).await?;
+            super::booth::revoke_expired(ctx, state.began).await?;
             // The resources of a node that was left out are recovered now.
             resume(ctx, state, forced || !state.left_out.is_empty()).await?;
             super::booth::restart(ctx).await
@@ -53,7 +57,7 @@ async fn set_maintenance(ctx: &Ctx, value: Option<&str>) -> Done {
         let old = cib::whole(ctx).await?;
         let mut new = old.clone();
         migration::set_maintenance(&mut new, value);
-        if live::apply(ctx, &old, new, false, attempt < live::ATTEMPTS_MAX).await? {
+        if live::apply_unguarded(ctx, &old, new, false, attempt < live::ATTEMPTS_MAX).await? {
             return Ok(());
         }
     }
@@ -68,6 +72,9 @@ async fn stop(ctx: &Ctx, state: &mut State) -> Done {
     if let Ok(running) = ctx.app.engine().snapshot().await {
         super::preflight::check_pending_changes(ctx, state.to, parse(ctx, &running.cib)?).await?;
     }
+    // No node may stop before all of them refuse changes, also after a reboot or a manual start.
+    state.serial += 1;
+    everywhere(ctx, state, Task::Record(Some(State { step: Step::Stop, ..state.clone() }))).await?;
     let (nodes, mut saved) = (participants(ctx, state)?, parse(ctx, &state.cib)?);
     let statuses = node::on::<LastStatus>(ctx, &nodes, Task::Stop).await?;
     for (node, last) in &statuses {

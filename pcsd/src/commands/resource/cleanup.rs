@@ -2,6 +2,7 @@
 
 use super::awaited::Expectation;
 use crate::commands::cluster::{check_acls, refused};
+use crate::commands::engine::guard;
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, cib};
 use rhapsody_api::messages;
@@ -16,6 +17,7 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
     let interval_ms = interval_ms(ctx, &params)?;
     let Cleanup { resource, node, operation, strict, .. } = params;
     check_acls(ctx).await?;
+    guard::check_status_change(ctx)?;
     let is_awaited = ctx.reports.expectation().is_some();
     if let Some(id) = resource.as_deref().filter(|_| is_awaited) {
         let expectation = Expectation::of_resource(id, Wish::Any, &cib::current(ctx).await?);
@@ -46,6 +48,7 @@ async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
 pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
     let Refresh { resource, node, strict } = params;
     check_acls(ctx).await?;
+    guard::check_status_change(ctx)?;
     let done = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
     ctx.app.engine().refresh(Scope { resource, node, strict }).await.map_err(|error| refused(ctx, &error))?;
     let text = Cleaned { text: done.message.clone() };

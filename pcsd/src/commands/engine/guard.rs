@@ -1,0 +1,45 @@
+//! When pcsd sets the guard of a switch, and how its commands obey it.
+
+use super::state::{self, Step};
+use crate::app::App;
+use crate::commands::{Ctx, Done};
+use anyhow::Context;
+use rhapsody_api::Report;
+use rhapsody_cib::Cib;
+use rhapsody_engine::migration::guard::Guard;
+use std::time::Duration;
+
+/// Far longer than the pause between two steps, in which the switch does not hold the cluster lock.
+const BETWEEN_STEPS: Duration = Duration::from_secs(5);
+
+/// Sets this node's guard for the recorded step.
+pub(super) fn update(app: &App) -> anyhow::Result<()> {
+    let guard = match state::load(&app.paths)?.map(|state| state.step) {
+        // A cluster that is started manually after an interruption here has to be usable.
+        None | Some(Step::Install) => Guard::Off,
+        Some(Step::Stop) if !app.engine().is_running() => Guard::Off,
+        // The administrator may have to remove the cause of a planned action.
+        Some(Step::Resume) => Guard::Maintenance,
+        Some(Step::Freeze | Step::Stop | Step::Start | Step::Restore) => Guard::All,
+    };
+    guard.store(&app.paths).context("cannot guard the cluster against changes")
+}
+
+/// `forced` counts only after an interruption, because scripts pass `--force` by habit.
+pub fn check_change(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool) -> Done {
+    let Err(refusal) = Guard::load(&ctx.app.paths).check_change(old, new) else { return Ok(()) };
+    let is_interrupted =
+        !ctx.app.lease.is_held() && Guard::age(&ctx.app.paths).is_some_and(|age| age > BETWEEN_STEPS);
+    match (is_interrupted, forced) {
+        (false, _) => Err(ctx.stop(refusal)),
+        (true, false) => Err(ctx.fail(Report::error(refusal).forceable("FORCE"))),
+        (true, true) => {
+            ctx.warning(refusal);
+            Ok(())
+        }
+    }
+}
+
+pub fn check_status_change(ctx: &Ctx) -> Done {
+    Guard::load(&ctx.app.paths).check_status_change().map_err(|refusal| ctx.stop(refusal))
+}
