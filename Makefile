@@ -32,6 +32,10 @@ demo: ## boots three nodes on this machine, crashes one, shows the failover
 	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace --exclude rhapsody-tests --bins
 	@tests/demo $(BIN)
 
+.PHONY: test-demo
+test-demo: programs
+	@tests/demo-output $(BIN)
+
 setup:
 	@tests/setup/packages
 
@@ -155,7 +159,7 @@ watchdog: programs
 
 .PHONY: recovery
 recovery: setup programs
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test::
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits::
 
 witness: programs
 	@tests/witness $(BIN) $(ONLY)

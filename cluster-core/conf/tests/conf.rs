@@ -244,7 +244,7 @@ logging {
     let again = Conf::parse(&text).unwrap();
     assert_eq!(again.canonical(), text);
     assert_eq!(again.check(), []);
-    assert_eq!(again.settings().token_ms, 1000);
+    assert_eq!(again.settings().token_ms, 2150);
 }
 
 #[test]

@@ -18,6 +18,7 @@ mod moving_resources;
 mod operating;
 mod package;
 mod peers_read_our_cib;
+mod permits;
 mod plans;
 mod power_check;
 mod readiness;
