@@ -52,7 +52,7 @@ pub fn measure_watchdog(table: &mut Table, runs: usize) {
             &format!("rhapsody stonith sbd enable watchdog=/dev/watchdog {sbd} --no-watchdog-validation"),
         );
         start(&lab, &format!("property set stonith-watchdog-timeout={wait}"), "n1");
-        lab.ok("n1", "rhapsody stonith test");
+        lab.ok("n1", "rhapsody stonith test --force");
         lab.ok("n3", "systemctl stop rhapsody-pcsd");
         let witness = memory_mib(&lab, "n3", stack, "Rss");
         let failover = failover_ms(&lab, "n1 / n2,n3", "n1", "n2");
