@@ -9,19 +9,25 @@ fn check(c: &Cluster, engine: &str) {
     c.refused("n1", "rhapsody stonith test n9", &["n9"]);
 
     c.ok("n1", "rhapsody stonith create switch fence_rhapsody_lab pcmk_host_map='n1:n1;n2:typo' --wait=120");
-    let out = c.refused("n1", "rhapsody stonith test", &["'n2'"]).stdout;
+    let test = if engine == "embedded" { "rhapsody stonith test" } else { "rhapsody stonith test --force" };
+    if engine != "embedded" {
+        assert!(
+            c.refused("n1", "rhapsody stonith test", &["'n2'"]).stdout.contains("unknown: a query could")
+        );
+    }
+    let out = c.refused("n1", test, &["'n2'"]).stdout;
     assert!(out.contains("'n1' is on, asked from n2") && out.contains("no node typo"), "{out}");
 
     c.ok("n1", "rhapsody stonith update switch pcmk_host_map='n1:n1;n2:n2' --wait=120");
     c.ok("n2", "touch /run/same-boot");
-    let out = c.on("n1", "rhapsody stonith test");
+    let out = c.on("n1", test);
     assert_eq!(out.code, 0, "{}", out.all());
     assert!(engine == "embedded" || out.stderr.contains("Fence race"), "{}", out.all());
     c.refused("n1", "rhapsody stonith test --really", &["name of the node"]);
     c.refused("n1", "rhapsody stonith test n1 --really", &["this node"]);
     c.ok("n2", "test -e /run/same-boot");
 
-    let out = c.ok("n1", "rhapsody stonith test n2 --really --wait=120 --output-format=json");
+    let out = c.ok("n1", &format!("{test} n2 --really --wait=120 --output-format=json"));
     let node = &serde_json::from_str::<serde_json::Value>(&out).unwrap()[0];
     assert!(node["fenced_after_ms"].as_u64().unwrap() <= node["rejoined_after_ms"].as_u64().unwrap());
     c.ok("n2", "test ! -e /run/same-boot && rhapsody status");

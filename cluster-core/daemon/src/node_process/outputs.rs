@@ -144,6 +144,7 @@ impl Shell {
     /// Tells everybody and waits until they have heard it. `leave`: the executor ends too, and
     /// whether it keeps what it knows.
     fn end(&mut self, leave: Option<bool>) {
+        self.permits.revoke_all();
         self.links.stop();
         if let Some(detach) = leave {
             self.deliver_last_alerts();

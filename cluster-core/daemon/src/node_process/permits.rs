@@ -38,6 +38,15 @@ struct Holder {
 }
 
 impl Holder {
+    /// The answer comes first, so that the client knows why its agent has ended.
+    fn answer(&mut self, result: &Result<(), String>) {
+        let _ = self.stream.write_all(line(result).as_bytes());
+        self.is_revoked = result.is_err();
+        if self.is_revoked {
+            self.kill_agent();
+        }
+    }
+
     /// A process that has ended may have left a daemon in its group, or passed its id on.
     fn kill_agent(&self) {
         if let Some(agent) = self.agent.filter(|agent| agent.is_alive()) {
@@ -85,13 +94,16 @@ fn read(stream: &UnixStream, report: impl Fn(ClientEvent)) {
 }
 
 impl Holders {
-    /// The answer comes first, so that the client knows why its agent has ended.
+    /// The next core knows nothing of these permits.
+    pub fn revoke_all(&mut self) {
+        for holder in self.0.values_mut() {
+            holder.answer(&Err("the core is ending".to_owned()));
+        }
+    }
+
     pub fn deliver(&mut self, event: &PermitEvent) {
-        let Some(holder) = self.0.values_mut().find(|holder| holder.permit == event.id) else { return };
-        let _ = holder.stream.write_all(line(&event.result).as_bytes());
-        holder.is_revoked = event.result.is_err();
-        if holder.is_revoked {
-            holder.kill_agent();
+        if let Some(holder) = self.0.values_mut().find(|holder| holder.permit == event.id) {
+            holder.answer(&event.result);
         }
     }
 }
