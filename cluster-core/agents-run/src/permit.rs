@@ -8,10 +8,13 @@ use rhapsody_host::{Paths, Process};
 use serde::{Deserialize, Serialize};
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::UnixStream;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The core refuses a request sooner; this is for one that hangs.
 const ANSWER_TIME: Duration = Duration::from_secs(65);
+/// A query is begun again for this long, while the cluster keeps ending it.
+const QUERY_RETRY_TIME: Duration = Duration::from_secs(25);
+const QUERY_RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -50,6 +53,26 @@ impl Permit {
         permit.send(&Request { kind, resource: resource.to_owned(), timeout_ms });
         let answer = permit.receive().unwrap_or_else(|| Err("the core did not answer".to_owned()));
         Some(answer.map(|()| permit))
+    }
+
+    /// Runs a query of a device under a permit, and again if that is revoked. `None`: as for [`acquire`](Self::acquire).
+    pub fn for_query<T>(
+        paths: &Paths,
+        device: &str,
+        timeout_ms: u64,
+        mut query: impl FnMut(&Permit) -> T,
+    ) -> Option<Result<T, String>> {
+        let began = Instant::now();
+        loop {
+            let result = Permit::acquire(paths, Kind::Query, device, timeout_ms)?.and_then(|permit| {
+                let answer = query(&permit);
+                permit.release().map(|()| answer)
+            });
+            if result.is_ok() || began.elapsed() >= QUERY_RETRY_TIME {
+                return Some(result);
+            }
+            std::thread::sleep(QUERY_RETRY_PAUSE);
+        }
     }
 
     /// Lets the core end the agent with this process id.

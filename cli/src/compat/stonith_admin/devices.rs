@@ -4,7 +4,7 @@ use crate::compat::now;
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::fence_query::Query;
 use rhapsody_agents_run::installed::Installed;
-use rhapsody_agents_run::permit::{Kind, Permit};
+use rhapsody_agents_run::permit::Permit;
 use rhapsody_cib::Cib;
 use rhapsody_fencing::agents::Agent;
 use rhapsody_fencing::devices::{self, Check};
@@ -59,13 +59,21 @@ impl Device {
         // The metadata only say how to name the target.
         let params = self.configured.call(action, node, &node.map(|_| self.agent()).unwrap_or_default());
         let agent = &AgentName::stonith(&self.configured.agent);
-        let query = Query { device: &self.id, agent, action, params, timeout_ms: self.timeout_ms };
         let paths = Paths::from_env();
-        let permit = Permit::acquire(&paths, Kind::Query, &self.id, self.timeout_ms).transpose()?;
-        let started = |pid| permit.iter().for_each(|permit| permit.started(pid));
-        let reply = Installed::system().query_fence_device_announced(&paths, query, started);
-        permit.map_or(Ok(()), Permit::release)?;
-        reply.map(|reply| reply.stdout)
+        let ask = |permit: Option<&Permit>| {
+            let query = Query {
+                device: &self.id,
+                agent,
+                action,
+                params: params.clone(),
+                timeout_ms: self.timeout_ms,
+            };
+            let started = |pid| permit.iter().for_each(|permit| permit.started(pid));
+            Installed::system().query_fence_device_announced(&paths, query, started).map(|reply| reply.stdout)
+        };
+        // Without our core there is no queue to join.
+        Permit::for_query(&paths, &self.id, self.timeout_ms, |permit| ask(Some(permit)))
+            .unwrap_or_else(|| Ok(ask(None)))?
     }
 }
 

@@ -9,7 +9,7 @@ use futures_util::{StreamExt, stream};
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::fence_query::{Query, Reply};
 use rhapsody_agents_run::local_secrets;
-use rhapsody_agents_run::permit::{Kind, Permit};
+use rhapsody_agents_run::permit::Permit;
 use rhapsody_cib::{ClusterOptions, secrets};
 use rhapsody_fencing::agents::{Agent, parse_list};
 use rhapsody_fencing::bans::is_banned;
@@ -24,8 +24,6 @@ const ANSWERS_WANTED: usize = 2;
 const CONCURRENT_DEVICES: usize = 8;
 /// For all queries of one member.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(300);
-/// How often a query is begun, if the cluster keeps ending it.
-const PERMIT_TRIES: usize = 3;
 /// Begins the reason of a query that says nothing about the device.
 pub(super) const NOT_ASKED: &str = "unknown, because ";
 pub(super) const BESIDE_PACEMAKER: &str = "a query could make Pacemaker's monitor of the device fail";
@@ -179,20 +177,13 @@ impl Prober<'_> {
         if self.app.engine().capabilities().external_daemons {
             return self.query_once(action, target, timeout_ms, |_| ());
         }
-        let mut refusal = "the core on this node grants no permits".to_owned();
-        for _ in 0..PERMIT_TRIES {
-            match Permit::acquire(&self.app.paths, Kind::Query, &self.device.id, timeout_ms) {
-                Some(Ok(permit)) => {
-                    let reply = self.query_once(action, target, timeout_ms, |pid| permit.started(pid));
-                    let Err(reason) = permit.release() else { return reply };
-                    refusal = reason;
-                }
-                refused => {
-                    refusal = refused.and_then(Result::err).unwrap_or(refusal);
-                    break;
-                }
-            }
-        }
+        let (app, device) = (self.app, self.device.id.clone());
+        let query = |permit: &Permit| self.query_once(action, target, timeout_ms, |pid| permit.started(pid));
+        let refusal = match Permit::for_query(&app.paths, &device, timeout_ms, query) {
+            Some(Ok(reply)) => return reply,
+            Some(Err(refusal)) => refusal,
+            None => "the core on this node grants no permits".to_owned(),
+        };
         let reason = format!("{NOT_ASKED}{refusal}");
         self.agent = Err(reason.clone());
         Err(reason)
