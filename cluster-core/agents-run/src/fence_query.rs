@@ -14,6 +14,9 @@ const OFF: i32 = 2;
 const READING: &[&str] =
     &["status", "stat", "monitor", "list", "list-status", "gethosts", "hostlist", "metadata", "validate-all"];
 
+/// Ends the error of a query that was refused. It says nothing about the device.
+pub const NOT_RUN: &str = "could switch the machine, so it was not run";
+
 pub struct Query<'a> {
     /// The id of the stonith resource.
     pub device: &'a str,
@@ -51,7 +54,7 @@ impl Installed {
         let mut command = Command { args, ..Command::new(program) }.timeout_ms(timeout_ms);
         surroundings.give_to_fence_agent(&mut command);
         command.stdout_bytes_max = LIST_BYTES_MAX;
-        let unsafe_action = || format!("pcmk_{action}_action could switch the machine, so it was not run");
+        let unsafe_action = || format!("pcmk_{action}_action {NOT_RUN}");
         command.stdin = Some(input(params).ok_or_else(unsafe_action)?);
         let finished = exec::run_announced(&command, started);
         match finished.end {

@@ -5,7 +5,9 @@ use super::{Context, Effect, Job, LocalOperations, Reads};
 use crate::NodeId;
 use crate::coverage::cover;
 use crate::permit::{PermitKind, PermitMessage};
+use crate::replica::status::NodeState;
 use crate::resources::base;
+use crate::resources::settings::Unmanaged;
 
 /// For the holder to kill its agent. After that the queue goes on without its answer.
 const REVOKE_MS: u64 = 1_000;
@@ -58,7 +60,16 @@ impl Permit {
     }
 
     fn is_forbidden(&self, cx: &Reads) -> bool {
-        self.kind == PermitKind::Probe && cx.is_unmanaged(&self.resource)
+        if self.kind != PermitKind::Probe {
+            return false;
+        }
+        // A resource is also unmanaged while the node on which it runs is in maintenance.
+        let unmanaged = Unmanaged::of(cx.cib(), cx.wall_s());
+        let runs_on = |state: &NodeState| {
+            state.resources.get(&self.resource).is_some_and(|history| history.shows_active())
+        };
+        let mut hosts = cx.status().nodes.iter().filter(|(id, state)| **id == cx.me() || runs_on(state));
+        hosts.any(|(id, state)| state.detached || unmanaged.has(&cx.name(*id), &self.resource))
     }
 }
 

@@ -25,7 +25,7 @@ impl Membership {
         self.net = net;
         self.restart_if_outdated(cx);
         self.log_incompatible_peers(cx);
-        self.peers.stand_ins.update(&self.net, cx.now.mono_ms);
+        self.peers.stand_ins.update(cx, &self.net);
         self.invalidate_target();
         let heard = self.connected_peers(cx);
         for (id, row) in self.net.rows.clone() {

@@ -3,14 +3,16 @@
 //! They name a protocol version that no node speaks, so the sender is in no view and counts for no quorum.
 //! Every member notes when they end, because it may become the DC.
 
-use super::Cluster;
+use super::{Cluster, Context};
 use crate::format::Versions;
 use crate::heartbeat::{Beacon, Connectivity, Heartbeat};
-use crate::{Config, Incarnation, NodeId};
+use crate::{Config, Incarnation, NodeId, Start, kept};
 use std::collections::BTreeMap;
 
 /// The least silence that counts. It covers the change from the stand-in to the new core, and a new view's first heartbeats.
 const GRACE_MS: u64 = 2000;
+/// The stand-ins that this node has heard, for its next process.
+const KEY: &str = "stand-ins";
 const SPEAKS_NONE: Versions = Versions(u16::MAX, u16::MAX);
 
 impl Heartbeat {
@@ -41,7 +43,21 @@ struct StandIn {
 }
 
 impl StandIns {
-    pub fn update(&mut self, net: &Connectivity, now: u64) {
+    /// One that has died while this node was detached too will never be heard. It counts as lost from `silent_by`.
+    pub fn restore(&mut self, start: &Start, silent_by: u64) {
+        let heard: Option<BTreeMap<NodeId, Incarnation>> =
+            start.remembered.get(KEY).and_then(|bytes| kept::read(bytes));
+        for (id, incarnation) in heard.unwrap_or_default() {
+            self.0.insert(id, StandIn { incarnation, lost_since: Some(silent_by) });
+        }
+    }
+
+    fn incarnations(&self) -> BTreeMap<NodeId, Incarnation> {
+        self.0.iter().map(|(id, stand_in)| (*id, stand_in.incarnation)).collect()
+    }
+
+    pub fn update(&mut self, cx: &mut Context, net: &Connectivity) {
+        let (now, before) = (cx.now.mono_ms, self.incarnations());
         for (id, row) in &net.rows {
             let incarnation = row.beacon.incarnation;
             match row.beacon.is_of_stand_in() && !row.beacon.broken {
@@ -51,6 +67,10 @@ impl StandIns {
         }
         for (id, stand_in) in &mut self.0 {
             stand_in.lost_since = (!net.rows.contains_key(id)).then(|| stand_in.lost_since.unwrap_or(now));
+        }
+        let after = self.incarnations();
+        if after != before {
+            cx.remember(KEY, (!after.is_empty()).then(|| kept::write(&after)));
         }
     }
 }

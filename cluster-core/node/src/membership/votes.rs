@@ -22,6 +22,8 @@ impl Membership {
     pub fn restore(&mut self, cx: &Reads, start: &Start, promised: ViewId) {
         self.await_peers(cx);
         self.promised = promised;
+        // `consensus` is not known yet, and by default a little longer than `token`.
+        self.peers.stand_ins.restore(start, cx.now.mono_ms + 3 * cx.token_ms());
         if let Some(boot) = start.remembered.get("boot").and_then(|value| kept::read::<Boot>(value)) {
             self.quorum = boot.quorum;
             // If its configuration is gone, this node alone would put an empty one in force.

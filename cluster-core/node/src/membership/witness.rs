@@ -113,6 +113,7 @@ impl Membership {
                 cover!(SilentWitnessAwaited);
                 return;
             }
+            Answer::Unreachable if cx.now.mono_ms < until && self.wait_saved_ms(cx) > 0 => return,
             Answer::Unreachable => "the witness is unreachable",
             _ if cx.now.mono_ms >= until => "the witness has not voted in time",
             _ => return,
@@ -205,10 +206,19 @@ impl Membership {
         self.is_unopposed(cx) || is_switched_off_first()
     }
 
+    /// How much longer the wait for a peer would last without the power check. The vote would not be needed before then.
+    fn wait_saved_ms(&self, cx: &Reads) -> u64 {
+        let last_heard = self.net.powered_off.keys().filter_map(|id| self.net.last_heard.get(id));
+        last_heard.map(|at| (at + self.lost_after_ms(cx)).saturating_sub(cx.now.mono_ms)).max().unwrap_or(0)
+    }
+
     /// Where that is safe, members outlast as much silence as corosync-qdevice: two of its heartbeats. With a watchdog, the wait
     /// ends before another node can have counted them as fenced.
     fn hold_ms(&self, cx: &Reads) -> u64 {
         let usual_ms = cx.vote_wait_ms();
+        if usual_ms > 0 && self.wait_saved_ms(cx) > 0 && !self.may_outwait_silence(cx) {
+            return usual_ms + self.wait_saved_ms(cx);
+        }
         let device = cx.config.corosync.quorum.device.as_ref();
         let Some(device) = device.filter(|_| usual_ms > 0 && self.may_outwait_silence(cx)) else {
             return usual_ms;

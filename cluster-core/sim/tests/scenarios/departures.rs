@@ -94,3 +94,25 @@ fn a_detached_node_is_lost_only_when_its_heartbeats_end() {
         must(&report, moves, "far moves after the loss").unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
 }
+
+#[test]
+fn a_node_that_dies_while_both_are_detached_is_fenced() {
+    for seed in 1..=6 {
+        let mut plan = quiet(seed, 2, Rack::default());
+        for (at, m) in [(6000, 1), (8000, 0)] {
+            plan.act(at, "a long upgrade", move |world| {
+                world.request(m, Request::Detach);
+                world.machines[m].enabled = false;
+            });
+        }
+        plan.act(10_000, "n2 is lost", |world| world.power_off(1, "crash"));
+        plan.act(12_000, "the upgrade of n1 ends", |world| {
+            world.machines[0].enabled = true;
+            let boot = world.machines[0].boot;
+            world.after(1, Event::StartProcess { m: 0, boot });
+        });
+        let report = run(seed, plan, true);
+        let fenced_at = after(&report, 12.0, "FENCE n2");
+        must(&report, fenced_at.first().is_some_and(|at| *at < 18.0), "n2 is fenced").unwrap();
+    }
+}

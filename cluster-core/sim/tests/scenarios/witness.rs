@@ -324,3 +324,18 @@ fn the_wait_for_a_silent_witness_is_bounded() {
         no_violation(&run(seed, plan, true))
     });
 }
+
+#[test]
+fn the_power_check_does_not_shorten_the_wait_for_the_witness() {
+    check_briefly(Cover::PowerOffEndsWait, |seed| {
+        let mut plan = Plan { fencing: true, token_ms: 3000, consensus_ms: 3600, ..witnessed(2 * seed, 2) };
+        add_unfenced_resource(&mut plan);
+        plan.act(8000, "the witness is silent", |world| {
+            world.witness.cut.extend([0]);
+            world.later(3000, |world| world.witness.cut.clear());
+        });
+        plan.act(8500, "n2 is lost", |world| world.power_off(1, "crash"));
+        keeps_running(&mut plan);
+        no_violation(&run(seed, plan, true))
+    });
+}

@@ -8,6 +8,7 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_engine::migration::pending;
+use rhapsody_engine::node_state;
 use rhapsody_engine::{Capabilities, EngineKind, migration};
 use rhapsody_rest::wait::Wait;
 use std::time::Duration;
@@ -22,6 +23,10 @@ pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced:
     let migration::Findings { mut obstacles, warnings } = migration::check(Capabilities::of(to), &cib, &conf);
     warnings.into_iter().for_each(|text| ctx.warning(messages::engine_switch_caveat(to, text)));
     obstacles.extend(steps::absent(&cib, &nodes).iter().map(|node| format!("node '{node}' is not online")));
+    // It shows as online, but its stand-in keeps the port that the new engine needs.
+    let detached = node_state::all(&cib)
+        .filter(|(_, state)| node_state::attributes(&cib, *state).any(|(name, _)| name == "#away"));
+    obstacles.extend(detached.map(|(node, _)| format!("the core of '{node}' is detached; start it first")));
     for (node, facts) in facts {
         if facts.engine != from {
             obstacles.push(format!("node '{node}' uses the {} engine, unlike this one", facts.engine));

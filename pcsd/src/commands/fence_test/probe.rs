@@ -7,7 +7,7 @@ use crate::commands::{Ctx, Done, cib, cluster};
 use crate::{cluster_files, peers};
 use futures_util::{StreamExt, stream};
 use rhapsody_agents_catalog::AgentName;
-use rhapsody_agents_run::fence_query::{Query, Reply};
+use rhapsody_agents_run::fence_query::{NOT_RUN, Query, Reply};
 use rhapsody_agents_run::local_secrets;
 use rhapsody_agents_run::permit::Permit;
 use rhapsody_cib::{ClusterOptions, secrets};
@@ -205,6 +205,7 @@ impl Prober<'_> {
             self.agent = Err(reason.clone());
         }
         reply
+            .map_err(|reason| if reason.ends_with(NOT_RUN) { format!("{NOT_ASKED}{reason}") } else { reason })
     }
 
     /// One short line without secrets.
