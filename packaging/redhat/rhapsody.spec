@@ -25,7 +25,13 @@ Summary: The commands of pcs, crmsh, Pacemaker and Corosync, as links to Rhapsod
 Group: System Environment/Daemons
 BuildArch: noarch
 Requires: rhapsody = %{version}-%{release}
-Conflicts: pcs crmsh pacemaker pacemaker-cli corosync
+Requires(post): coreutils
+# For booth, corosync-qdevice and the SAP agents. The versions are those that the tools report.
+Provides: pacemaker = 2.1.5
+Provides: corosync = 3.1.7
+Provides: pcs = 0.11.5
+Provides: crmsh = 4.4.1
+Conflicts: pcs crmsh pacemaker corosync
 
 %description commands
 Provides the command names that people and programs call, in place of the
@@ -61,6 +67,19 @@ find /usr/share/zsh -name _rhapsody -xtype l -delete 2> /dev/null || :
 find /run/rhapsody /run/systemd/logind.conf.d/*-rhapsody.conf -delete 2> /dev/null || :
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 
+%post commands
+/usr/lib/rhapsody-commands/link-tools add
+
+%triggerin commands -- pacemaker-cli
+/usr/lib/rhapsody-commands/link-tools add
+
+%triggerpostun commands -- pacemaker-cli
+[ "$2" != 0 ] || rm -rf /usr/lib/rhapsody-commands/pacemaker-cli
+/usr/lib/rhapsody-commands/link-tools add
+
+%preun commands
+[ "$1" != 0 ] || /usr/lib/rhapsody-commands/link-tools remove
+
 %files
 %ghost %config(noreplace) /etc/pam.d/rhapsody
 %ghost /usr/share/zsh/site-functions/_rhapsody
@@ -81,6 +100,7 @@ find /run/rhapsody /run/systemd/logind.conf.d/*-rhapsody.conf -delete 2> /dev/nu
 %license /usr/share/licenses/rhapsody
 
 %files commands -f %{stage}/commands
+/usr/lib/rhapsody-commands
 
 %changelog
 * %{change_date} %{maintainer} - %{version}-%{release}
