@@ -90,8 +90,8 @@ fn changes_and_leased_tickets_do_not_meet_a_switch() {
         c.refused("n2", &format!("rhapsody {change}"), &["engine switch is in progress"]);
     }
     c.ok("n2", &format!("{SWITCH} pacemaker"));
-    c.ok("n2", "rhapsody property set maintenance-mode=");
     nothing_is_lost(&c, "pacemaker");
+    c.ok("n2", "rhapsody property set maintenance-mode=false");
 }
 
 /// The switch to `engine` loses n2, and the others go on to `finally`.
