@@ -1,4 +1,4 @@
-//! Colour for `status` on a terminal: green for healthy, yellow for stopped or unmanaged, red for failed.
+//! Colour for `status` and `log` on a terminal: green for healthy, yellow for stopped or unmanaged, red for failed.
 //!
 //! The text is coloured here, not where it is written, because it may come from the pcsd of another
 //! version. Colour adds no information, and output that is piped does not change.
@@ -7,6 +7,7 @@ use crate::Done;
 use crate::context::Context;
 use anstream::{AutoStream, ColorChoice};
 use anstyle::{AnsiColor, Style};
+use rhapsody_story::Priority;
 use std::fmt::Write as _;
 use std::io::Write as _;
 
@@ -29,6 +30,20 @@ pub fn status(context: &mut Context, text: &str) -> Done {
     // A terminal that has gone away is no error of the command.
     let _ = anstream::stdout().write_all(coloured(&rhapsody_text::printable::lines(text)).as_bytes());
     Ok(())
+}
+
+/// Prints a line of the log: errors are red, warnings yellow, and notices bold.
+pub fn log_line(context: &mut Context, priority: Priority, text: &str) {
+    if !is_wanted() {
+        return context.line(text);
+    }
+    let style = match priority {
+        Priority::Error => FAILED,
+        Priority::Warning => STOPPED,
+        Priority::Notice => Style::new().bold(),
+        Priority::Info => Style::new(),
+    };
+    let _ = writeln!(anstream::stdout(), "{style}{}{style:#}", rhapsody_text::printable::line(text));
 }
 
 fn coloured(text: &str) -> String {

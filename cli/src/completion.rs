@@ -4,8 +4,10 @@
 //! the last of which is being typed ([`candidates`]), and treat the answer as text, never as code: names
 //! come from a CIB that others may have written. `completions/` holds copies for the packages.
 
+mod arguments;
 mod candidates;
 mod parameters;
+mod synopsis;
 mod tables;
 
 use crate::live::Live;
@@ -103,6 +105,10 @@ fn names(cib: &Cib, kind: &str) -> BTreeSet<String> {
     if let "tags" | "constraints" = kind {
         let sections = cib.descendants(cib.root()).filter(|e| cib.name(*e) == kind);
         return sections.flat_map(|section| cib.children(section)).filter_map(id).collect();
+    }
+    if !matches!(kind, "groups" | "stonith" | "resources") {
+        let all = cib.configuration().into_iter().flat_map(|all| cib.descendants(all));
+        return all.filter(|e| cib.name(*e) == kind).filter_map(id).collect();
     }
     let all = cib.resources().into_iter().flat_map(|resources| cib.descendants(resources));
     all.filter(|e| {

@@ -161,6 +161,9 @@ impl Context {
         if self.options.has("--skip-offline") {
             flags.push("SKIP_OFFLINE_NODES");
         }
+        if self.options.has("--no-stop") {
+            flags.push("NO_STOP");
+        }
         flags.into()
     }
 

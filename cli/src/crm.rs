@@ -11,6 +11,7 @@ use rhapsody_api::report::Level;
 use rhapsody_api::task::{TaskFinish, TaskResult};
 use rhapsody_cib::Cib;
 use rhapsody_crm::{Input, Node, Sbd};
+use rhapsody_engine::link_addresses::ServiceAddresses;
 use rhapsody_host::Paths;
 use rhapsody_ops::Call;
 use rhapsody_ops::property::set::risk_of_quorum_policy;
@@ -158,6 +159,14 @@ impl rhapsody_crm::Host for Here {
             sbd.timeouts = all.map(|(name, seconds)| (format!("{name}-timeout"), seconds)).into();
         }
         Ok(sbd)
+    }
+
+    fn objections(&self, before: &Cib, after: &Cib) -> Vec<String> {
+        if self.file().is_some() {
+            return Vec::new();
+        }
+        let conflicts = ServiceAddresses::only_in(after, before).conflicts(&rhapsody_host::Paths::from_env());
+        conflicts.into_iter().map(|conflict| conflict.message).collect()
     }
 
     fn read(&mut self) -> Result<Cib, String> {

@@ -96,7 +96,7 @@ const RULES: &[fn(&mut Line) -> Option<Change>] = &[
 pub fn today(words: Vec<String>) -> Vec<String> {
     let (words, changes) = rewrite(words);
     for (old, new) in changes {
-        eprintln!("Deprecation Warning: '{old}' is the old spelling, please use '{new}' instead");
+        deprecated!("'{old}' is the old spelling, please use '{new}' instead");
     }
     words
 }

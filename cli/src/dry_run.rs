@@ -19,6 +19,7 @@ pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
     context.hold()?;
     (verb.run)(context, words)?;
     context.verify_held().map_err(|_| crate::failure::Failure::Reported)?;
+    context.warn_of_held();
     if context.options.value("--output-format") == Some("json") {
         // Its answer has all of it.
         return Ok(());

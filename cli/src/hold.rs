@@ -76,6 +76,15 @@ impl Context {
         })
     }
 
+    /// Warns of what the held changes add, for a command that does not write them.
+    pub fn warn_of_held(&self) {
+        let Some((before, after)) = self.held() else { return };
+        crate::output::reports::tell(&rhapsody_ops::misread_since(before, after), false);
+        if self.origin.is_some() && !self.options.has("--host") {
+            crate::output::reports::warn_of_addresses(before, after);
+        }
+    }
+
     /// Anything but the version is different.
     pub fn has_changed(&self) -> bool {
         self.held().is_some_and(|(before, after)| {
@@ -97,6 +106,7 @@ impl Context {
         let wait = self.wait()?;
         let force_flags = self.force_flags();
         let Some((before, after)) = self.held() else { return Ok(false) };
+        crate::output::reports::tell(&rhapsody_ops::misread_since(before, after), false);
         let primitives = tree::primitives(before).into_iter().map(|primitive| tree::id(before, primitive));
         let ids: Vec<String> = primitives.filter(|id| tree::find(after, id).is_none()).collect();
         let must_stop = !ids.is_empty() && !force_flags.force();

@@ -130,7 +130,7 @@ impl Options {
                 options.letters(&word, &mut line)?;
             } else {
                 if word.len() > 1 && word.starts_with('-') {
-                    eprintln!("Deprecation Warning: Put '--' before '{word}', which looks like an option");
+                    deprecated!("Put '--' before '{word}', which looks like an option");
                 }
                 words.push(word);
             }

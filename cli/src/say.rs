@@ -23,6 +23,15 @@ macro_rules! say_part {
     ($($arg:tt)*) => { $crate::say::to_stdout(&format!($($arg)*)) };
 }
 
+/// Warns of a form that pcs is going to remove. Rhapsody keeps them all, so only the name `pcs` warns.
+macro_rules! deprecated {
+    ($($arg:tt)*) => {
+        if $crate::version::is_called_pcs() {
+            $crate::say::to_stderr(&format!("Deprecation Warning: {}\n", format_args!($($arg)*)));
+        }
+    };
+}
+
 /// In place of std's in the whole program: that one panics when nobody can be told.
 macro_rules! eprintln {
     () => { $crate::say::to_stderr("\n") };

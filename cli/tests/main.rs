@@ -7,3 +7,4 @@ mod crm_remote;
 mod crm_shell;
 mod sessions;
 mod simulate;
+mod spellings;

@@ -4,7 +4,7 @@
 //! `$ command` (`% command`: without `-f`; `EDITOR=program $ command`: with an editor), `< ` before each line of its standard input, then what
 //! goes to stdout, `! ` before each line of stderr, `? code` when the exit code is not 0, and `> `
 //! before lines that the file holds afterwards (somewhere, in this order). `= file` shows another file
-//! as it is by then. `UPDATE=1` writes what came back; the files are then read by people.
+//! as it is by then. `as: NAME` runs the following commands under that name. `UPDATE=1` writes what came back; the files are then read by people.
 
 #[path = "help/completion.rs"]
 mod completion;
@@ -14,6 +14,7 @@ mod help_examples;
 use std::fmt::Write;
 use std::fs;
 use std::io::Write as _;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -81,10 +82,15 @@ fn play(name: &str, text: &str, folder: &Path) -> String {
     let cib = folder.join("cib.xml");
     fs::write(&cib, EMPTY).unwrap();
     let agents = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/agents");
-    let mut played = String::new();
+    let (mut played, mut program) = (String::new(), "rhapsody");
     let mut lines = text.lines().peekable();
     while let Some(line) = lines.next() {
         if line.starts_with('#') {
+            let _ = writeln!(played, "{line}");
+            continue;
+        }
+        if let Some(name) = line.strip_prefix("as: ") {
+            program = name;
             let _ = writeln!(played, "{line}");
             continue;
         }
@@ -131,6 +137,7 @@ fn play(name: &str, text: &str, folder: &Path) -> String {
             let _ = writeln!(input, "{}", line[1..].strip_prefix(' ').unwrap_or(&line[1..]));
         }
         let mut child = Command::new(env!("CARGO_BIN_EXE_rhapsody"))
+            .arg0(program)
             .args(on_file.then_some(["-f".as_ref(), cib.as_os_str()]).into_iter().flatten())
             .args(words(command))
             .current_dir(folder)

@@ -98,3 +98,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.name }} certificate of {{ $labels.instance }} expires within 30 days"
+      - alert: ClusterScrapeTokenExpires
+        expr: min by (job, name) (rhapsody_token_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The token {{ $labels.name }}, with which Prometheus reads the cluster, expires within 14 days"

@@ -1,7 +1,7 @@
 //! What every route does first: it finds out who calls, and only then reads a body of bounded size and time.
 
 use crate::app::App;
-use crate::auth::{User, api_tokens, cookies};
+use crate::auth::{User, api_tokens, cookies, pcs_users};
 use crate::permissions::{Access, Permission};
 use crate::request_cost::{cost, is_too_costly};
 use crate::serve::{Peer, kib};
@@ -37,7 +37,8 @@ pub async fn owner(app: &App, token: &str) -> Option<User> {
     {
         return Some(user);
     }
-    app.tokens.user(token, &app.paths).map(|name| User::named(&name))
+    let issued = app.tokens.user(token, &app.paths).map(|name| User::named(&name));
+    issued.or_else(|| pcs_users::user(app, token).map(|name| User::named(&name)))
 }
 
 pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option<User> {

@@ -2,8 +2,9 @@
 
 use crate::app::App;
 use crate::daemons::Daemon;
-use rhapsody_engine::EngineKind;
+use rhapsody_engine::{EngineKind, link_addresses};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{IpAddr, UdpSocket};
 
@@ -41,6 +42,9 @@ pub const CAPABILITIES: &[&str] = &[
     "status.pcmk.xml",
 ];
 
+/// Of a new cluster, at most this many addresses are looked up.
+const LINKS_MAX: usize = 128;
+
 /// The programs whose part ours plays, in the versions it behaves as.
 const PCS: [u32; 3] = [0, 11, 5];
 const PACEMAKER: [u32; 3] = [2, 1, 5];
@@ -63,6 +67,9 @@ pub fn versions() -> Value {
 
 /// `addresses`: those that the hosts of a new cluster shall have; this one says which it does not.
 pub async fn check_host(app: &App, addresses: &str) -> Value {
+    // The caller chooses them, and each lookup takes a thread.
+    let names: Vec<String> = addresses.split_whitespace().take(LINKS_MAX).map(str::to_owned).collect();
+    let on_loopback = tokio::task::spawn_blocking(move || link_addresses::names_on_loopback(&names));
     let running = app.engine().is_running();
     let enabled = app.engine().is_enabled();
     let (remote, sbd, qdevice) = tokio::join!(
@@ -88,6 +95,7 @@ pub async fn check_host(app: &App, addresses: &str) -> Value {
         },
         "cluster_configuration_exists": configuration_exists(app),
         "engines": engines(app),
+        "names_on_loopback": on_loopback.await.unwrap_or_default().into_iter().collect::<BTreeMap<_, _>>(),
         "addresses_elsewhere": addresses.split_whitespace().filter(|a| is_elsewhere(a)).collect::<Vec<_>>(),
     })
 }

@@ -3,6 +3,7 @@
 //! any time, and no resource notices.
 
 mod acl_filter;
+mod address_warnings;
 mod admission;
 mod app;
 mod auth;

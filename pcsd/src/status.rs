@@ -120,6 +120,7 @@ pub async fn get(
         status.warnings.retain(|warning| !(all_settings && warning.code == "SETTING_NOT_SUPPORTED"));
         warnings.extend(crate::commands::tickets::expired(&status.tickets, second));
         warnings.extend(crate::secrets::warnings(&of_maker, &cib));
+        warnings.extend(crate::address_warnings::all(&of_maker, &cib, &status));
         status.warnings.splice(..0, warnings);
         if acl_filter::elements(&cib) < elements {
             status.seen_in_part();

@@ -171,6 +171,9 @@ fn chain_of(certificate: &[u8]) -> anyhow::Result<Vec<CertificateDer<'static>>> 
 /// Refuses a key that does not belong to the certificate.
 fn config_of(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerConfig> {
     let chain = chain_of(certificate)?;
+    if String::from_utf8_lossy(key).lines().any(|line| line.contains("ENCRYPTED") && line.contains(' ')) {
+        bail!("the key has a passphrase; remove it with 'openssl pkey -in KEY -out NEW'");
+    }
     let key = PrivateKeyDer::from_pem_slice(key)
         .map_err(|error| anyhow!("the key is not a PEM private key: {error}"))?;
     let key = rhapsody_tls::provider().key_provider.load_private_key(key).map_err(|_| {

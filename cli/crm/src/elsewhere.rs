@@ -50,10 +50,10 @@ static OF_CLUSTER: [Command; 16] = [
     command("start", (0, MANY), "[--all|<node> ...]", "start cluster services", ours),
     command("stop", (0, MANY), "[--all|<node> ...]", "stop cluster services", stop),
     command("restart", (0, MANY), "[--all|<node> ...]", "stop and start cluster services", restart),
-    command("enable", (0, MANY), "[--all|<node> ...]", "start at boot", ours),
-    command("disable", (0, MANY), "[--all|<node> ...]", "do not start at boot", ours),
+    command("enable", (0, MANY), "[--now] [--all|<node> ...]", "start at boot", at_boot),
+    command("disable", (0, MANY), "[--now] [--all|<node> ...]", "do not start at boot", at_boot),
     command("status", (0, 0), "", "are the services running?", ours),
-    command("health", (0, 0), "", "is everything in order?", health),
+    command("health", (0, MANY), "[sbd]", "is everything in order?", health),
     command("wait_for_startup", (0, 1), "[<seconds>]", "until the cluster has settled", ours),
     command(
         "init",
@@ -136,8 +136,6 @@ static OF_ASSIST: [Command; 2] = [
 
 const ROWS: &[Row] = &[
     ("start", &["cluster", "start"]),
-    ("enable", &["cluster", "enable"]),
-    ("disable", &["cluster", "disable"]),
     ("wait_for_startup", &["status", "wait"]),
     ("status", &["cluster", "status"]),
     ("rename", &["cluster", "rename"]),
@@ -198,7 +196,21 @@ pub fn log(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// The configuration, and how nodes and resources are.
-fn health(shell: &mut Shell, _: &[String]) -> Done {
+fn health(shell: &mut Shell, words: &[String]) -> Done {
+    match &words[1..] {
+        [] => {}
+        [topic] if topic == "sbd" => {
+            run(shell, &["stonith", "sbd", "status"], &[])?;
+            return run(shell, &["cluster", "check"], &[]);
+        }
+        _ => {
+            return Err(format!(
+                "'crm cluster {}' is not built; 'rhapsody cluster check' looks for risks",
+                words.join(" ")
+            )
+            .into());
+        }
+    }
     let verified = run(shell, &["cluster", "verify", "--full"], &[]);
     let now = std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_secs() as i64);
     let status = Status::new(&shell.host.read()?, now);
@@ -212,6 +224,17 @@ fn health(shell: &mut Shell, _: &[String]) -> Done {
         return Err(wrong.join("\n").into());
     }
     verified.map(|()| say::line("The configuration is valid, all nodes are online, no action has failed."))
+}
+
+/// `enable` and `disable`. With `--now`, the cluster is also started or stopped.
+fn at_boot(shell: &mut Shell, words: &[String]) -> Done {
+    let nodes: Vec<String> = words.iter().filter(|word| *word != "--now").cloned().collect();
+    run(shell, &["cluster", &words[0]], &nodes[1..])?;
+    match words[0].as_str() {
+        _ if nodes.len() == words.len() => Ok(()),
+        "enable" => run(shell, &["cluster", "start"], &nodes[1..]),
+        _ => stop(shell, &nodes),
+    }
 }
 
 /// With `-F` also where the others lose quorum by it.

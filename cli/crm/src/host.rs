@@ -40,6 +40,10 @@ pub trait Host {
     fn sbd(&mut self) -> Result<Sbd, String> {
         Err("sbd needs a live cluster".to_owned())
     }
+    /// Why this change would harm the cluster, beyond what its configuration shows.
+    fn objections(&self, _before: &Cib, _after: &Cib) -> Vec<String> {
+        Vec::new()
+    }
     /// The configuration and status as they are now.
     fn read(&mut self) -> Result<Cib, String>;
     /// Makes of the configuration what `change` makes of it; that is asked again when somebody else is faster.

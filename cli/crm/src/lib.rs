@@ -17,6 +17,7 @@ mod complete;
 mod configure;
 mod corosync;
 mod difference;
+mod display;
 mod elsewhere;
 mod help;
 mod history;
@@ -117,7 +118,15 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
             "-w" | "--wait" => settings.wait = true,
             // Nothing more is told than otherwise.
             "-d" | "--debug" | "-R" | "--regression-tests" | "-n" | "--no" => {}
-            "-D" | "--display" | "-o" | "--opt" => _ = value(),
+            "-D" | "--display" => {
+                let styles = value().unwrap_or_default();
+                if let Err(problem) = display::check(&styles) {
+                    say::error(problem);
+                    return 1;
+                }
+                settings.display = Some(styles);
+            }
+            "-o" | "--opt" => _ = value(),
             "-H" | "--history" => given.report = value().filter(|source| source != "live"),
             "-f" | "--file" => given.script = value(),
             "-c" | "--cib" => given.cib = value(),

@@ -8,6 +8,8 @@ pub struct Settings {
     pub force: bool,
     /// Wait until the cluster has done what was asked (`-w`).
     pub wait: bool,
+    /// `-D`, which is not kept.
+    pub display: Option<String>,
     /// Name and value, in the order of the file.
     pub kept: Vec<(String, String)>,
 }
@@ -52,6 +54,10 @@ impl Settings {
     pub fn get(&self, name: &str) -> &str {
         let kept = self.kept.iter().find(|(kept, _)| kept == name).map(|(_, value)| value.as_str());
         kept.or_else(|| Some(NAMES.iter().find(|(known, _, _)| *known == name)?.1)).unwrap_or_default()
+    }
+
+    pub fn display(&self) -> &str {
+        self.display.as_deref().unwrap_or_else(|| self.get("output"))
     }
 
     pub fn is_on(&self, name: &str) -> bool {

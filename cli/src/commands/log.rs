@@ -12,7 +12,7 @@ use rhapsody_cib::{Cib, duration};
 use rhapsody_engine::session::Session;
 use rhapsody_rest as rest;
 use rhapsody_rest::journal::{Log, OfNode};
-use rhapsody_story::{Line, Story};
+use rhapsody_story::{Line, Priority, Story};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -28,6 +28,7 @@ pub const NOUN: Noun = Noun {
             "--resource",
             "--all",
             "--follow",
+            "--full",
             "--output-format",
             "--request-timeout",
         ],
@@ -56,6 +57,32 @@ struct Wanted {
     /// The one that was named, and those in it.
     resources: Option<Vec<String>>,
     json: bool,
+}
+
+/// The lines to print. The beginning of an operation is dropped when its result comes.
+#[derive(Default)]
+struct Lines {
+    all: Vec<Option<(Priority, String)>>,
+    /// The index of each operation's line, by node, resource and action.
+    begun: BTreeMap<(String, String, String), usize>,
+}
+
+impl Lines {
+    fn add(&mut self, event: &Event, priority: Priority, text: String, keeps_all: bool) {
+        match event.data() {
+            _ if keeps_all => {}
+            EventData::OperationStarted { node, resource, operation, .. } => {
+                self.begun.insert((node, resource, operation), self.all.len());
+            }
+            EventData::OperationDone { node, resource, operation, .. } => {
+                if let Some(index) = self.begun.remove(&(node, resource, operation)) {
+                    self.all[index] = None;
+                }
+            }
+            _ => {}
+        }
+        self.all.push(Some((priority, text)));
+    }
 }
 
 fn run(context: &mut Context, words: &[String]) -> Done {
@@ -89,11 +116,15 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     let here = found.first().map(|first| first.node.clone()).unwrap_or_default();
     let last = found.first().and_then(|first| first.events.last()).map_or(0, |event| event.number);
     let mut story = Story::default();
+    let mut lines = Lines::default();
     merge(&found, &mut story, |node, event, line| {
         if let Some(text) = wanted.shown(node, event, line) {
-            context.line(text);
+            lines.add(event, line.priority, text, wanted.json || context.options.has("--full"));
         }
     });
+    for (priority, text) in lines.all.into_iter().flatten() {
+        wanted.print(context, priority, &text);
+    }
     if !follow {
         return Ok(());
     }
@@ -106,7 +137,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
         let Some(event) = events.next(Duration::from_secs(3600)).map_err(failed)? else { continue };
         for line in story.tell(&event) {
             if let Some(text) = wanted.shown(&here, &event, &line) {
-                context.line(text);
+                wanted.print(context, line.priority, &text);
             }
         }
         context.flush()?;
@@ -133,7 +164,7 @@ fn moment(text: &str, now: i64) -> Option<i64> {
     let on =
         |day: i64, time: &str| parse_local(&format!("{} {time}", civil(day, local_offset_s(day))?.date()));
     let ago = || {
-        let seconds = duration::parse_seconds(&text.trim_end_matches("ago").replace(' ', ""))?;
+        let seconds = duration::parse_exact_ms(&text.trim_end_matches("ago").replace(' ', ""))? / 1000;
         now.checked_sub(i64::try_from(seconds).ok()?)
     };
     match text.split_once(' ').unwrap_or((text, "0:0")) {
@@ -151,6 +182,10 @@ fn parts(cib: &Cib, id: &str) -> Option<Vec<String>> {
 }
 
 impl Wanted {
+    fn print(&self, context: &mut Context, priority: Priority, text: &str) {
+        if self.json { context.line(text) } else { crate::colour::log_line(context, priority, text) }
+    }
+
     /// As it is printed; none if it was not asked for.
     fn shown(&self, node: &str, event: &Event, line: &Line) -> Option<String> {
         let is_about = |subject: Option<&str>, wanted: &str| match subject {
@@ -277,6 +312,20 @@ mod tests {
                 "n3 Resource web started on n3. (rc=0, 0.005 s)",
                 "n1 Fail-over is complete after 0.200 s: web on n3.",
             ]
+        );
+    }
+
+    #[test]
+    fn only_an_operation_without_a_result_keeps_its_beginning() {
+        let mut lines = Lines::default();
+        for (resource, phase) in [("a", "start"), ("b", "start"), ("a", "done")] {
+            let fields =
+                json!({"node": "n1", "resource": resource, "operation": "start", "phase": phase, "rc": 0});
+            lines.add(&event(0, "operation", fields), Priority::Info, format!("{resource} {phase}"), false);
+        }
+        assert_eq!(
+            Vec::from_iter(lines.all.into_iter().flatten().map(|(_, text)| text)),
+            ["b start", "a done"]
         );
     }
 

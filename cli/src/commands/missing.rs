@@ -68,7 +68,13 @@ pub fn answer(words: &[String]) -> Failure {
     if built.is_none() && known.is_none() {
         let nouns = NOUNS.iter().map(|noun| noun.name).chain(KNOWN.iter().map(|(noun, _)| *noun));
         let near = suggest::nearest(name, nouns.chain(["completion", "lab", "man", "simulate"]));
-        return unknown(name, near, "rhapsody --help");
+        // `why` and `check` are commands below a noun.
+        let has_verb =
+            |noun: &&Noun| noun.verbs.iter().flat_map(Verb::spellings).any(|words| words == [name]);
+        let below: Vec<String> =
+            NOUNS.iter().filter(has_verb).map(|noun| format!("{} {name}", noun.name)).collect();
+        let below = Some(below.join("' or '")).filter(|text| !text.is_empty());
+        return unknown(name, below.as_deref().or(near), "rhapsody --help");
     }
     if let Some(failure) = built.and_then(|noun| half_known(noun, &words[1..])) {
         return failure;

@@ -1,18 +1,19 @@
 //! `plan FILE`, `apply FILE`: reads the file, runs the planner of `ops` on a held copy, and prints its steps.
 
-use super::{Noun, Verb, usage};
+use super::{Noun, Verb, confirm, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::dry_run;
 use crate::failure::Failure;
 use crate::output::{json, reports, step_cmd};
 use crate::target::Target;
-use rhapsody_ops::plan::{Cause, Options, Reference, Wanted};
+use rhapsody_ops::plan::{self, Cause, Options, Reference, Wanted};
 use rhapsody_ops::{cib_diff, values};
 use rhapsody_text::input::{self, Kind};
 use rhapsody_text::printable;
 use serde_json::json;
 use std::env::VarError;
+use std::io::IsTerminal;
 use std::path::Path;
 
 /// The exit code of `plan --exit-code` when the cluster differs from the file.
@@ -27,7 +28,7 @@ pub const APPLY: Noun = Noun {
     name: "apply",
     verbs: &[Verb {
         words: "",
-        options: &["-f", "--dry-run", "--force", "--output-format", "--wait"],
+        options: &["-f", "--dry-run", "--force", "--output-format", "--wait", "--yes"],
         run: apply,
     }],
 };
@@ -65,7 +66,10 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
             cib_diff::lines(before, after).into_iter().map(|line| context.without_secrets(line)).collect();
         moves = dry_run::moves(after);
     }
-    if write {
+    if !write {
+        context.warn_of_held();
+    } else {
+        confirm_deletions(context)?;
         context.commit()?;
         context.await_all_resources()?;
     }
@@ -90,6 +94,31 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
         context.line(line);
     }
     Ok(())
+}
+
+/// Asks on a terminal. A pipeline has `plan` for its review.
+fn confirm_deletions(context: &Context) -> Done {
+    let is_asked = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+    if !is_asked || context.options.has("--yes") || context.options.has("--dry-run") {
+        return Ok(());
+    }
+    let deleted = context.held().map(|(before, after)| plan::deleted(before, after)).unwrap_or_default();
+    let list: String = deleted.iter().map(|object| format!("\n  {}", printable::line(object))).collect();
+    if deleted.is_empty()
+        || confirm::answered(&format!("These are not in the file, and will be deleted:{list}"))?
+    {
+        return Ok(());
+    }
+    Err(Failure::message("cancelled; nothing was changed"))
+}
+
+/// A command in an error. One with a long rule would hide the reason above it.
+fn shortened(command: String) -> String {
+    const CHARS_MAX: usize = 400;
+    command
+        .char_indices()
+        .nth(CHARS_MAX)
+        .map_or(command.clone(), |(end, _)| format!("{} ...", &command[..end]))
 }
 
 /// Reads a file, or standard input for `-`.
@@ -137,10 +166,10 @@ pub fn carry_out(
     };
     let problem = match refusal.cause {
         Cause::Impossible(text) => text,
-        Cause::Failed(step) => format!("'{}': did not succeed", step_cmd::command(&step, force)),
+        Cause::Failed(step) => format!("'{}': did not succeed", shortened(step_cmd::command(&step, force))),
         Cause::NoProgress(step) => format!(
             "commands cannot produce the configuration in the file; this one makes no progress: {}",
-            step_cmd::command(&step, force)
+            shortened(step_cmd::command(&step, force))
         ),
     };
     let place = refusal.place.map(|place| place + ": ").unwrap_or_default();

@@ -8,8 +8,8 @@ pub fn refuse_on_file(context: &Context) -> Result<(), Failure> {
     if !context.options.has("--wait") {
         return Ok(());
     }
-    eprintln!(
-        "Deprecation Warning: '--wait' is deprecated; 'rhapsody status wait' waits until the cluster is \
+    deprecated!(
+        "'--wait' is deprecated; 'rhapsody status wait' waits until the cluster is \
          idle, and 'rhapsody status query resource' checks the result"
     );
     if context.options.has("-f") {

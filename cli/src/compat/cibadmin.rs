@@ -46,7 +46,22 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
-const HELP: &str = "Usage: cibadmin -Q [-l] [-o SCOPE | -A XPATH [-e]] [-n]
+const NO_QUERY: &[&str] = &[
+    "upgrade",
+    "erase",
+    "bump",
+    "create",
+    "modify",
+    "patch",
+    "replace",
+    "delete",
+    "delete-all",
+    "xml-text",
+    "xml-file",
+    "xml-pipe",
+];
+
+const HELP: &str = "Usage: cibadmin [-Q] [-l] [-o SCOPE | -A XPATH [-e]] [-n]
        cibadmin -C|-M|-R|-D [-o SCOPE] -X XML | -x FILE | -p
        cibadmin -D|--delete-all -A XPATH
        cibadmin -P -x PATCH    cibadmin -B    cibadmin -a    cibadmin -5|-6 -x FILE
@@ -77,7 +92,8 @@ pub fn run(words: &[String]) -> Outcome {
         return Err(Problem::new(Exit::Unsafe, text));
     }
     let mut store = Store::open("cibadmin")?;
-    if has("query") {
+    // XML without a command is a forgotten command, and must not pass as a query.
+    if has("query") || !NO_QUERY.iter().any(|name| has(name)) {
         let text = query(&mut store, &args)?;
         return tell(words, "output", &text);
     }

@@ -53,6 +53,9 @@ pub fn run(words: &[String]) -> Outcome {
         replace(Path::new(path), &text)?;
     }
     let found = findings(&cib);
+    if !args.has("quiet") && !super::xml::is_wanted(words) {
+        crate::commands::cluster::warn_of_misread(&cib);
+    }
     if found.errors.is_empty() && found.warnings.is_empty() {
         return match super::xml::is_wanted(words) {
             true => answer("crm_verify", words, |_, _| {}),

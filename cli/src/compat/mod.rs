@@ -36,6 +36,7 @@ mod output_to;
 mod stonith_admin;
 pub mod store;
 mod tickets;
+mod transient;
 mod wrappers;
 mod xml;
 
@@ -154,6 +155,13 @@ fn call(name: &str, tool: Tool, words: &[String]) -> u8 {
     {
         log_refusal(name, problem);
     }
+    // Corosync's tools have one exit code for all errors.
+    let outcome = match name.starts_with("corosync-") {
+        true => outcome.map_err(|problem| {
+            if problem.exit == Exit::Disconnect { Problem { exit: Exit::Error, ..problem } } else { problem }
+        }),
+        false => outcome,
+    };
     finish(name, words, outcome)
 }
 

@@ -3,8 +3,9 @@
 
 pub use super::cib_file::shadow_path;
 use super::exit::{Exit, Problem};
-use super::tickets;
+use super::{tickets, transient};
 use crate::live::Live;
+use crate::output::reports::{tell, warn_of_addresses};
 use rhapsody_api::core::{ConfigVersion, CoreError, FenceEvent, Request, Response};
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::acl::{self, Who};
@@ -125,7 +126,8 @@ impl Store {
             if !self.is_file() {
                 let wanted = new.clone();
                 // The status is not configuration: what can be changed in it has a request of its own.
-                let requests = tickets::take_changes(&old, &mut new);
+                let mut requests = tickets::take_changes(&old, &mut new);
+                requests.extend(transient::take_changes(&old, &mut new));
                 let who = Who { user: user.as_deref().unwrap_or_default(), groups: &groups };
                 if !requests.is_empty()
                     && acl::concern(&old, who.user)
@@ -158,6 +160,7 @@ impl Store {
                     version.num_updates = 0;
                     new.set_version(version);
                     replace(path, &new.to_xml())?;
+                    tell(&rhapsody_ops::misread_since(&old, &new), false);
                     return Ok(result);
                 }
                 Store::Engine(_) | Store::Pcsd(_) => {
@@ -171,6 +174,8 @@ impl Store {
                                 eprintln!("Warning: {}", messages::changed_before_quorum().message);
                             }
                             warn_of_policy(&old, &new);
+                            tell(&rhapsody_ops::misread_since(&old, &new), false);
+                            warn_of_addresses(&old, &new);
                             return Ok(result);
                         }
                         Err(ClientError::Core(CoreError::Invalid { .. })) if is_empty => return Ok(result),

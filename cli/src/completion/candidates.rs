@@ -1,6 +1,6 @@
 //! What may stand where somebody is typing: commands, options, names, each with what it is.
 
-use super::{cib, is_one_line, names, parameters};
+use super::{arguments, is_one_line};
 use crate::commands::{NOUNS, Noun, Verb};
 use crate::help::{self, Topic};
 use crate::options::{LETTERS, OPTIONS, Takes};
@@ -8,49 +8,25 @@ use crate::options::{LETTERS, OPTIONS, Takes};
 /// A word, and a few words about it.
 pub type Candidate = (String, String);
 
-/// The placeholders of a synopsis that stand for existing things, and the kind of their names.
-const KINDS: &[(&str, &str)] = &[
-    ("<resource id>", "resources"),
-    ("<resource or pattern>", "resources"),
-    ("<node>", "nodes"),
-    ("<target>", "nodes"),
-    ("<stonith id>", "stonith"),
-    ("<group id>", "groups"),
-    ("<tag id>", "tags"),
-    ("<constraint id>", "constraints"),
-    ("<file>", "files"),
-    ("<certificate file>", "files"),
-];
-
 /// Prints candidates for the last word, a line each; `@files` asks the shell for file names.
 pub fn print(words: &[&str]) {
     let (current, before) = words.split_last().unwrap_or((&"", &[]));
     let line = Line::read(before);
-    if line.wants_file {
-        say!("@files");
-        return;
-    }
-    let mut found = if line.wants_value {
-        Vec::new()
-    } else if current.starts_with('-') {
-        options(&line)
-    } else if let Some(found) = parameters::candidates(&line.words, current, line.file) {
-        found
-    } else {
-        let kinds = line.kinds();
-        if kinds.contains(&"files") {
-            say!("@files");
+    let topic =
+        line.noun().zip(line.verb()).map(|(noun, (verb, _))| Topic::of(noun, verb)).unwrap_or_default();
+    let mut position =
+        arguments::Position::new(&line.words, line.verb().map_or(0, |(_, used)| used + 1), &topic, line.file);
+    let mut found = match (line.option, current.split_once('=')) {
+        (Some(option), _) => position.of_option(option),
+        (None, Some((option, _))) if option.starts_with("--") => {
+            arguments::prefixed(option, position.of_option(option))
         }
-        let mut found = next(&line);
-        let kinds: Vec<&str> = kinds.into_iter().filter(|kind| *kind != "files").collect();
-        if let Some(cib) = (!kinds.is_empty()).then(|| cib(line.file)).flatten() {
-            for kind in kinds {
-                let about = kind.trim_end_matches('s');
-                found.extend(names(&cib, kind).into_iter().map(|name| (name, about.to_owned())));
-            }
-        }
-        found
+        _ if current.starts_with('-') => options(&line),
+        _ => [next(&line), position.of_arguments(current)].concat(),
     };
+    if position.wants_files {
+        say!("@files");
+    }
     found.sort();
     found.dedup_by(|a, b| a.0 == b.0);
     for (word, about) in found.iter().filter(|(word, _)| word.starts_with(current) && is_one_line(word)) {
@@ -65,9 +41,8 @@ pub fn print(words: &[&str]) {
 struct Line<'a> {
     words: Vec<&'a str>,
     file: Option<&'a str>,
-    /// The word is the value of an option.
-    wants_value: bool,
-    wants_file: bool,
+    /// The option whose value is being typed.
+    option: Option<&'a str>,
 }
 
 impl<'a> Line<'a> {
@@ -90,9 +65,7 @@ impl<'a> Line<'a> {
             if word == "-f" {
                 line.file = value;
             }
-            line.wants_value = value.is_none();
-            line.wants_file = value.is_none()
-                && matches!(word, "-f" | "--corosync_conf" | "--booth-conf" | "--booth-key" | "--token");
+            line.option = value.is_none().then_some(word);
         }
         line
     }
@@ -109,25 +82,11 @@ impl<'a> Line<'a> {
             .flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
     }
 
-    /// The command that is there already, the longest one.
-    fn verb(&self) -> Option<&'static Verb> {
+    /// The longest command that is there already, and the number of its words after the noun.
+    fn verb(&self) -> Option<(&'static Verb, usize)> {
         let typed = self.words.get(1..)?;
-        let fits =
-            |words: &[&str]| words.len() <= typed.len() && words.iter().zip(typed).all(|(a, b)| a == b);
-        self.verbs()
-            .filter(|(_, words)| fits(words))
-            .max_by_key(|(_, words)| words.len())
-            .map(|(verb, _)| verb)
-    }
-
-    /// Kinds of names that the command wants.
-    fn kinds(&self) -> Vec<&'static str> {
-        let synopsis = self.verb().map_or("", |verb| help::synopsis(self.words[0], verb));
-        KINDS
-            .iter()
-            .filter(|(placeholder, _)| synopsis.contains(placeholder))
-            .map(|(_, kind)| *kind)
-            .collect()
+        let fitting = self.verbs().filter(|(_, words)| typed.starts_with(words));
+        fitting.map(|(verb, words)| (verb, words.len())).max_by_key(|(_, used)| *used)
     }
 }
 
@@ -151,7 +110,7 @@ fn next(line: &Line<'_>) -> Vec<Candidate> {
 }
 
 fn options(line: &Line<'_>) -> Vec<Candidate> {
-    let own = line.noun().zip(line.verb()).map(|(noun, verb)| Topic::of(noun, verb).options);
+    let own = line.noun().zip(line.verb()).map(|(noun, (verb, _))| Topic::of(noun, verb).options);
     let everywhere = ["--help", "--host", "--debug", "-f"].into_iter().filter_map(help::option);
     let all = own.into_iter().flatten().chain(everywhere);
     all.map(|(name, about)| (help::name_of(name).to_owned(), about.to_owned())).collect()
@@ -171,8 +130,7 @@ mod tests {
         assert!(words(next(&line(""))).contains(&"resource".to_owned()));
         let after_group = words(next(&line("-f x.xml resource group")));
         assert!(after_group.contains(&"add".to_owned()) && !after_group.contains(&"create".to_owned()));
-        assert_eq!(line("-f x.xml resource delete").kinds(), ["resources"]);
-        assert!(line("-f").wants_file && line("--name").wants_value && !line("--force").wants_value);
+        assert_eq!([line("-f").option, line("--force").option], [Some("-f"), None]);
         assert!(words(options(&line("property set"))).contains(&"--dry-run".to_owned()));
         assert!(!words(options(&line("property config"))).contains(&"--dry-run".to_owned()));
     }

@@ -94,6 +94,7 @@ impl Topic {
 }
 
 /// What follows the words of a command, without options.
+#[cfg(test)]
 pub fn synopsis(noun: &str, verb: &Verb) -> &'static str {
     NOUNS.iter().find(|known| known.name == noun).map_or("", |noun| Topic::of(noun, verb).synopsis)
 }

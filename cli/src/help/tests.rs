@@ -88,10 +88,8 @@ fn help_fits_a_terminal() {
 #[test]
 fn the_overview_lists_every_first_word_with_a_capital() {
     let overview = text::help(&[]);
-    for name in ["resource", "crm", "tools", "completion", "lab", "simulate"] {
-        assert!(overview.contains(&format!("\n  {name} ")), "{name}");
-    }
     for (name, about) in first_words() {
+        assert_eq!(overview.matches(&format!("\n  {name}  ")).count(), 1, "{name}");
         assert!(is_sentence(&format!("{about}.")), "{name}: {about}");
     }
 }

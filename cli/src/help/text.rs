@@ -9,6 +9,24 @@ pub const WIDTH: usize = 80;
 /// A longer term has its description on the next line.
 const TERM_WIDTH_MAX: usize = 26;
 
+const FIRST_STEPS: &str = "  rhapsody host auth n1 n2 n3 -u hacluster
+  rhapsody cluster setup web n1 n2 n3 --start --enable --wait
+  rhapsody stonith create --help
+  rhapsody resource create vip ocf:heartbeat:IPaddr2 ip=192.0.2.10
+  rhapsody status
+  rhapsody cluster check
+";
+
+/// Every first word of a command, by what it is for.
+const TASKS: &[(&str, &str)] = &[
+    ("Watch and troubleshoot", "status log explain simulate"),
+    ("Run services", "resource constraint tag node property alert"),
+    ("Set up a cluster", "host cluster stonith quorum qdevice booth dr"),
+    ("Change the whole configuration", "config plan apply batch cib"),
+    ("Control access", "permission acl token client pcsd"),
+    ("Other tools", "crm tools lab completion man help"),
+];
+
 /// Help for a command, for all commands that begin with the words, or for the whole program.
 pub fn help(words: &[&str]) -> String {
     let Some(name) = words.first() else { return overview() };
@@ -38,9 +56,15 @@ pub fn usage(topic: &Topic) -> String {
 fn overview() -> String {
     let mut text = usage_line("rhapsody [-f FILE] [-h] [options] <command> ...");
     text.push_str("\nConfigure and watch a high-availability cluster.\n");
-    section(&mut text, "Commands", &first_words());
+    let _ = write!(text, "\nFirst steps:\n{FIRST_STEPS}");
+    let all = first_words();
+    for (task, names) in TASKS {
+        let terms = names.split(' ').filter_map(|name| all.iter().copied().find(|(word, _)| *word == name));
+        section(&mut text, task, &Vec::from_iter(terms));
+    }
     section(&mut text, "Common options", &global_options());
     text.push_str("\n'rhapsody <command> --help' shows the arguments and options of a command.\n");
+    text.push_str("The manual is in /usr/share/doc/rhapsody/docs; begin with first-cluster.md.\n");
     text
 }
 

@@ -17,7 +17,8 @@ pub enum LiveError {
 
     #[error(
         "you are not root, and not authenticated to this machine\n\
-         Type `rhapsody host auth localhost -u hacluster`, or run the command as root"
+         Members of the group haclient need no login while rhapsody-pcsd runs; others type\n\
+         `rhapsody host auth localhost -u hacluster`, or run the command as root"
     )]
     NotRoot,
 

@@ -1,6 +1,6 @@
 //! Where a command acts when it is not given a file: the local `rhapsody-pcsd` over its unix
-//! socket (root), or a `rhapsody-pcsd` over HTTPS with a token and a pinned certificate
-//! (`--host NODE`, or anybody who is not root).
+//! socket, or a `rhapsody-pcsd` over HTTPS with a token and a pinned certificate
+//! (`--host NODE`, or a user who has logged in).
 //!
 //! It only carries `POST /api/v2/task/run` and log-ins. What a command means is decided on the
 //! other side; what its reports look like is decided by `report.rs`.
@@ -37,23 +37,27 @@ pub enum Live {
 }
 
 impl Live {
-    /// The local pcsd: its socket for root, else HTTPS to this machine with the user's token.
+    /// The local pcsd. Its socket identifies root and the members of `haclient` by their credentials. A user who has
+    /// logged in to this machine, perhaps under another name, uses that token over HTTPS.
     pub fn local() -> Result<Live, LiveError> {
-        // pcsd sets the variable when it runs a command for a user of pcs. The socket tells it who that is.
+        let socket = Paths::from_env().pcsd_socket();
+        // pcsd sets the variable when it runs a command for a user of pcs.
         if is_root() || std::env::var_os("RHAPSODY_USE_SOCKET").is_some() {
-            return Ok(Live::Socket(Paths::from_env().pcsd_socket()));
+            return Ok(Live::Socket(socket));
         }
-        // A user who authenticated to exactly one host means that one; else this machine.
         let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let known = known_hosts::load()?;
-        let target = if known.known_hosts.contains_key(&name) {
-            name
-        } else if known.known_hosts.contains_key("localhost") {
-            "localhost".to_owned()
-        } else {
-            return Err(LiveError::NotRoot);
-        };
-        Live::host(&target)
+        let logged_in = known_hosts::load().map(|known| {
+            [name.as_str(), "localhost"].into_iter().find(|host| known.known_hosts.contains_key(*host))
+        });
+        match logged_in {
+            Ok(Some(host)) => Live::host(host),
+            // A system account may have no home directory.
+            _ if rustix::fs::access(&socket, rustix::fs::Access::WRITE_OK).is_ok() => {
+                Ok(Live::Socket(socket))
+            }
+            Ok(None) => Err(LiveError::NotRoot),
+            Err(error) => Err(error),
+        }
     }
 
     /// A named host: a name in known-hosts, or the address it was authenticated with.

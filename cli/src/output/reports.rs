@@ -2,25 +2,55 @@
 
 use rhapsody_api::report::Level;
 use rhapsody_api::{Report, messages};
-use std::sync::atomic::{AtomicBool, Ordering};
+use rhapsody_cib::Cib;
+use rhapsody_engine::link_addresses::ServiceAddresses;
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
 
 /// Prints what a command told; debug reports only when asked for.
 pub fn tell(reports: &[Report], debug: bool) {
     for report in reports {
-        if (report.severity.level != Level::Debug || debug) && !is_repeated(report) {
+        if (report.severity.level != Level::Debug || debug)
+            && !is_only_for_pcs(report)
+            && !is_repeated(report)
+        {
             eprintln!("{}", line(report));
         }
     }
 }
 
-/// A command such as `config` makes many reads, and each of them warns.
+/// The old names of roles stay valid here, and meta attributes are checked by every command.
+fn is_only_for_pcs(report: &Report) -> bool {
+    let message = &report.message;
+    let is_old_role = report.severity.level == Level::Deprecation
+        && message.payload.get("option_name").is_some_and(|name| name == "role");
+    let is_checked_here =
+        ["META_ATTRS_NOT_VALIDATED_BY_COMMAND", "META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE"]
+            .contains(&&*message.code);
+    (is_old_role || is_checked_here) && !crate::version::is_called_pcs()
+}
+
+/// A command such as `config` makes many reads, and each of them warns. A held change is checked on its copy, and
+/// again by pcsd.
 fn is_repeated(report: &Report) -> bool {
-    static WARNED: AtomicBool = AtomicBool::new(false);
-    report.message.code == messages::read_without_quorum().code && WARNED.swap(true, Ordering::Relaxed)
+    static WARNED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let message = &report.message;
+    let key = match message.code.as_str() {
+        "SETTING_MISREAD" => message.payload.get("reason").map(ToString::to_string).unwrap_or_default(),
+        code if code == messages::read_without_quorum().code => code.to_owned(),
+        _ => return false,
+    };
+    !WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert(key)
+}
+
+/// For a change of this host's cluster that pcsd does not check.
+pub fn warn_of_addresses(old: &Cib, new: &Cib) {
+    let conflicts = ServiceAddresses::only_in(new, old).conflicts(&rhapsody_host::Paths::from_env());
+    tell(&Vec::from_iter(conflicts.into_iter().map(Report::warning)), false);
 }
 
 /// For a copy of the live CIB.
-pub fn warn_if_stale(cib: &rhapsody_cib::Cib) {
+pub fn warn_if_stale(cib: &Cib) {
     if rhapsody_engine::node_state::lacks_quorum(cib) {
         tell(&[Report::warning(messages::read_without_quorum())], false);
     }

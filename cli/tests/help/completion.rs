@@ -49,9 +49,23 @@ fn bash_completes_commands_names_agents_parameters_and_properties() {
     assert_eq!(after("rhapsody property set no-quorum-p"), ["no-quorum-policy="]);
     assert_eq!(after("rhapsody property set no-quorum-policy=fr"), ["freeze"]);
     assert_eq!(after("rhapsody property set maintenance-mode="), ["false", "true"]);
-    let parameters = after("rhapsody resource create a ocf:test:Service ");
-    assert!(parameters.iter().any(|word| word.ends_with('=')), "{parameters:?}");
-    assert_eq!(after("rhapsody -f cib.xml resource update vip "), parameters);
+    assert_eq!(
+        after("rhapsody resource create a ocf:test:Service "),
+        ["bundle", "clone", "config=", "group", "meta", "op", "port=", "promotable"]
+    );
+    assert_eq!(after("rhapsody -f cib.xml resource update vip "), ["config=", "meta", "op", "port="]);
+
+    // The position decides.
+    let on_file = |line: &str| after(&format!("rhapsody -f cib.xml {line}"));
+    assert_eq!(on_file("resource create a ocf:test:Service op mo"), ["monitor"]);
+    assert_eq!(on_file("resource op add vip monitor on-fail=b"), ["block"]);
+    assert_eq!(on_file("constraint location vip "), ["avoids", "prefers", "rule"]);
+    assert_eq!(on_file("constraint colocation add vip "), ["with"]);
+    assert_eq!(on_file("constraint order vip then vip kind=O"), ["Optional"]);
+    assert!(!on_file("resource move vip ").contains(&"vip".to_owned()));
+    assert_eq!(on_file("resource cleanup node=n"), ["n1"]);
+    assert_eq!(on_file("log --resource "), ["vip"]);
+    assert_eq!(on_file("status --output-format "), ["json", "text"]);
 
     // Names from a CIB are quoted text: none is run, and none forges a second candidate.
     assert_eq!(after("rhapsody -f cib.xml node standby "), [r"\$\(touch\$\{IFS\}ran\)", "n1"]);

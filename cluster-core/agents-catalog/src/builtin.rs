@@ -1,7 +1,7 @@
 //! Options that the cluster itself understands: cluster properties, options of every fence device,
 //! meta attributes of primitives.
 //!
-//! The first two come from the table in `rhapsody-options`.
+//! They come from the table in `rhapsody-options`.
 
 use crate::Described;
 use crate::metadata::{Metadata, Parameter};
@@ -26,7 +26,7 @@ pub fn described(what: Described) -> Arc<Metadata> {
         parameters: match what {
             Described::ClusterProperties => offered(rhapsody_options::PROPERTIES),
             Described::FencingDevice => offered(rhapsody_options::FENCING),
-            Described::PrimitiveMeta => META.iter().copied().map(parameter).collect(),
+            Described::PrimitiveMeta => offered(rhapsody_options::PRIMITIVE_META),
         },
         actions: Vec::new(),
         ocf_1_1: true,
@@ -61,38 +61,6 @@ fn parameter((name, kind, default, about): Row) -> Parameter {
         ..Parameter::default()
     }
 }
-
-const META: &[Row] = &[
-    ("priority", "score", Some("0"), "Which resources stay when not all can run"),
-    ("critical", "boolean", Some("true"), "Default for influence in colocations"),
-    (
-        "target-role",
-        "select:Stopped,Started,Unpromoted,Promoted",
-        Some("Started"),
-        "Role that the cluster should bring the resource to",
-    ),
-    ("is-managed", "boolean", Some("true"), "May the cluster start and stop it"),
-    ("maintenance", "boolean", Some("false"), "Leave it as it is, monitor nothing"),
-    ("resource-stickiness", "score", None, "How much it prefers to stay where it is"),
-    ("requires", "select:nothing,quorum,fencing,unfencing", None, "What must hold before it may start"),
-    ("migration-threshold", "score", Some("INFINITY"), "Failures on a node after which it leaves"),
-    ("failure-timeout", "duration", Some("0"), "After how long a failure is forgotten; 0 is never"),
-    ("early-monitor", "boolean", Some("true"), "Watch it between its monitors (embedded engine only)"),
-    (
-        "multiple-active",
-        "select:block,stop_only,stop_start,stop_unexpected",
-        Some("stop_start"),
-        "What to do when it is found active in two places",
-    ),
-    ("allow-migrate", "boolean", None, "Use live migration if the agent supports it"),
-    ("allow-unhealthy-nodes", "boolean", Some("false"), "May run on unhealthy nodes"),
-    ("container-attribute-target", "string", None, "Where attributes of a bundle's instances are looked up"),
-    ("remote-node", "string", None, "Name of the guest node that this resource is"),
-    ("remote-addr", "string", None, "Address of the guest node"),
-    ("remote-port", "port", Some("3121"), "Port of the guest node"),
-    ("remote-connect-timeout", "timeout", Some("60s"), "How long connecting to the guest node may take"),
-    ("remote-allow-migrate", "boolean", Some("true"), "Whether the guest node's connection may migrate live"),
-];
 
 #[cfg(test)]
 mod tests {

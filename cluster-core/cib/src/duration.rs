@@ -1,30 +1,44 @@
 //! Intervals and timeouts, and durations of the calendar.
 
-/// Milliseconds of `10`, `10s`, `1min`, `2h`, `100ms`, `5us` or an ISO 8601 duration (`PT10S`).
-/// Plain numbers are seconds. Too large ones are clamped. A month counts 30 days, a year 365.
+/// Each unit in microseconds, with its names. The first name is the beginning of all others, and `ms` precedes `m`.
+const UNITS: [(u64, &[&str]); 5] = [
+    (1_000, &["ms", "msec", "msecs"]),
+    (1, &["us", "usec", "usecs"]),
+    (1_000_000, &["s", "sec", "secs", "second", "seconds"]),
+    (60_000_000, &["m", "min", "mins", "minute", "minutes"]),
+    (3_600_000_000, &["h", "hr", "hrs", "hour", "hours"]),
+];
+
+/// Milliseconds of a stored time, as Pacemaker reads it: `10`, `10s`, `1min`, `2hours`, `100ms`, `5us` or an ISO 8601
+/// duration (`PT10S`). Plain numbers are seconds. A fraction is dropped, and only the beginning of the unit counts.
+/// Too large ones are clamped. A month counts 30 days, a year 365.
 pub fn parse_ms(text: &str) -> Option<u64> {
+    read(text).map(|(ms, _)| ms)
+}
+
+/// As [`parse_ms`], but `None` if a part of the text would be dropped. For what a user types.
+pub fn parse_exact_ms(text: &str) -> Option<u64> {
+    read(text).filter(|(_, is_exact)| *is_exact).map(|(ms, _)| ms)
+}
+
+/// The milliseconds, and whether all of the text counts.
+fn read(text: &str) -> Option<(u64, bool)> {
     let text = text.trim();
     if text.starts_with('P') {
-        return u64::try_from(iso(text)?.approximate_seconds().saturating_mul(1000)).ok();
+        return Some((u64::try_from(iso(text)?.approximate_seconds().saturating_mul(1000)).ok()?, true));
     }
-    let digits = text.strip_prefix('+').unwrap_or(text);
-    let end = digits.bytes().position(|b| !b.is_ascii_digit()).unwrap_or(digits.len());
-    let (digits, unit) = digits.split_at(end);
-    if digits.is_empty() {
-        return None;
-    }
+    let text = text.strip_prefix('+').unwrap_or(text);
+    let after_digits = text.trim_start_matches(|c: char| c.is_ascii_digit());
+    let digits = Some(&text[..text.len() - after_digits.len()]).filter(|digits| !digits.is_empty())?;
+    let after_fraction = after_digits.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+    let is_whole =
+        after_digits[..after_digits.len() - after_fraction.len()].bytes().all(|b| matches!(b, b'.' | b'0'));
+    let unit = after_fraction.trim_start().to_ascii_lowercase();
+    let unit = if unit.is_empty() { "s" } else { &unit };
+    let (size_us, names) = UNITS.iter().find(|(_, names)| unit.starts_with(names[0]))?;
+    let ms = u128::from(digits.parse().unwrap_or(u64::MAX)) * u128::from(*size_us) / 1000;
     // Clamped so that it also fits where it is signed.
-    let number: u64 = digits.parse().unwrap_or(u64::MAX);
-    let unit = unit.trim().to_ascii_lowercase();
-    let (multiply, divide) = match unit.as_str() {
-        "" | "s" | "sec" => (1000, 1),
-        "ms" | "msec" => (1, 1),
-        "us" | "usec" => (1, 1000),
-        "m" | "min" => (60_000, 1),
-        "h" | "hr" => (3_600_000, 1),
-        _ => return None,
-    };
-    Some((number.saturating_mul(multiply) / divide).min(i64::MAX as u64))
+    Some((ms.min(i64::MAX as u128) as u64, is_whole && names.contains(&unit)))
 }
 
 /// As [`parse_ms`], in whole seconds rounded down.
@@ -113,6 +127,20 @@ mod tests {
             assert_eq!(parse_ms(text), None, "{text}");
         }
         assert!(parse_ms("99999999999999999999h").is_some());
+    }
+
+    #[test]
+    fn a_stored_time_is_read_by_its_beginning_and_a_typed_one_whole() {
+        for (text, ms, is_exact) in [
+            ("30seconds", 30_000, true),
+            ("5 Minutes", 300_000, true),
+            ("2.0h", 7_200_000, true),
+            ("1.5min", 60_000, false),
+            ("1m30s", 60_000, false),
+            ("5milliseconds", 300_000, false),
+        ] {
+            assert_eq!((parse_ms(text), parse_exact_ms(text)), (Some(ms), is_exact.then_some(ms)), "{text}");
+        }
     }
 
     #[test]

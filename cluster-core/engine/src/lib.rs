@@ -8,6 +8,7 @@ mod coalesce;
 mod embedded;
 mod error;
 pub mod files;
+pub mod link_addresses;
 pub mod migration;
 pub mod node_state;
 mod pacemaker;

@@ -7,8 +7,8 @@ use crate::resource::tree;
 use crate::rule_text::{self, Rule, Takes};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, nvset, rules, sections};
-use rhapsody_agents_catalog::Described;
 use rhapsody_api::messages;
+use rhapsody_options::{CLONE_META, OPERATION, OTHER_META, PRIMITIVE_META, Setting};
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -108,21 +108,21 @@ fn tell_overridden(work: &mut Work<'_>) {
     work.warning(messages::defaults_can_be_overridden());
 }
 
+/// A rule about the agent limits a set to primitives.
 fn check_names(work: &mut Work<'_>, section: &str, about_resource: bool, pairs: &Attributes) {
-    if section != "rsc_defaults" {
-        return;
-    }
-    if !about_resource {
-        work.warning(messages::meta_attrs_not_validated_unsupported_type(tree::KINDS));
-        return;
-    }
+    let (types, tables): (&[&str], &[&[Setting]]) = match section {
+        "rsc_defaults" if about_resource => (&["primitive", "stonith"], &[PRIMITIVE_META, OTHER_META]),
+        "rsc_defaults" => (&["resource"], &[PRIMITIVE_META, CLONE_META, OTHER_META]),
+        _ => (&["operation"], &[OPERATION]),
+    };
+    let known: Vec<&str> = tables.iter().copied().flatten().flat_map(Setting::names).collect();
     let given = pairs.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name);
-    let described = work.env.agents.described(Described::PrimitiveMeta);
-    let known = described.parameters.iter().map(|parameter| parameter.name.as_str());
-    let known: Vec<&str> = known.chain(["provides"]).collect();
     let unknown: Vec<&String> = given.filter(|name| !known.contains(&name.as_str())).collect();
+    if section == "rsc_defaults" && !about_resource {
+        work.warning(messages::meta_attrs_not_validated_unsupported_type(tree::KINDS));
+    }
     if !unknown.is_empty() {
-        work.warning(messages::meta_attrs_unknown_to_pcmk(&["primitive", "stonith"], &unknown, &known));
+        work.warning(messages::meta_attrs_unknown_to_pcmk(types, &unknown, &known));
     }
 }
 

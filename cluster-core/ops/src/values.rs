@@ -6,7 +6,7 @@ use rhapsody_cib::{Role, Score, duration};
 pub fn interval_ms(text: &str) -> Option<u64> {
     let is_plain = text.starts_with(|c: char| c.is_ascii_digit()) && !text.contains(char::is_whitespace);
     // What had to be clamped is no time that anybody meant.
-    duration::parse_ms(text).filter(|ms| is_plain && *ms < i64::MAX as u64)
+    duration::parse_exact_ms(text).filter(|ms| is_plain && *ms < i64::MAX as u64)
 }
 
 /// Also ISO 8601 durations.

@@ -37,7 +37,6 @@ pub const FENCING: &[Setting] = &[
 ];
 
 pub const RESOURCES: &[Setting] = &[
-    Setting::new("record-pending", "", "true", "Show an operation in the status while it runs")
-        .harmless("Running operations are always recorded, because a new DC needs them."),
+    crate::meta::RECORD_PENDING,
     Setting::new("lrm://", "", "", "Value of a parameter that `cibsecret` keeps in a file"),
 ];

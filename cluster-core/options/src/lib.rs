@@ -1,5 +1,5 @@
-//! The table of all settings: options of corosync.conf, cluster properties and `pcmk_*` parameters, each with
-//! its default, its meaning and whether it is supported.
+//! The table of all settings: options of corosync.conf, cluster properties, meta attributes, options of
+//! operations and `pcmk_*` parameters, each with its default, its meaning and whether it is supported.
 //!
 //! This crate only holds the data. `conf` and `cib` compare a configuration with it, `agents-catalog` describes
 //! the settings to users, and `docs/reference/options.md` is generated from it.
@@ -11,6 +11,7 @@
 
 mod corosync;
 mod fencing;
+mod meta;
 #[cfg(test)]
 mod page;
 mod properties;
@@ -18,6 +19,7 @@ mod sbd;
 
 pub use corosync::COROSYNC;
 pub use fencing::{FENCING, RESOURCES};
+pub use meta::{CLONE_META, OPERATION, OTHER_META, PRIMITIVE_META};
 pub use properties::PROPERTIES;
 pub use sbd::SBD;
 
@@ -146,7 +148,9 @@ mod tests {
 
     #[test]
     fn names_are_unique_and_every_deviation_is_explained() {
-        for table in [COROSYNC, PROPERTIES, FENCING, RESOURCES, SBD] {
+        for table in
+            [COROSYNC, PROPERTIES, FENCING, RESOURCES, SBD, PRIMITIVE_META, CLONE_META, OTHER_META, OPERATION]
+        {
             let mut seen = BTreeSet::new();
             for row in table {
                 assert!(row.names().all(|name| seen.insert(name)), "{} is listed twice", row.name);

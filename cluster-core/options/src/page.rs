@@ -1,6 +1,9 @@
 //! Generates `docs/reference/options.md`. `UPDATE=1 cargo test -p rhapsody-options` rewrites the page.
 
-use crate::{COROSYNC, FENCING, PROPERTIES, RESOURCES, SBD, Setting, Support};
+use crate::{
+    CLONE_META, COROSYNC, FENCING, OPERATION, OTHER_META, PRIMITIVE_META, PROPERTIES, RESOURCES, SBD,
+    Setting, Support,
+};
 use std::path::Path;
 
 const INTRODUCTION: &str = "\
@@ -22,6 +25,21 @@ An unknown option of corosync.conf or an unknown `pcmk_*` parameter is a warning
 A stored CIB that already has a refused setting still opens: `status` warns of it, and other changes are accepted.
 A node that is upgraded while it runs also keeps running with its corosync.conf. Commands on a file (`-f`,
 `--corosync_conf`) accept all of these settings, because the file may be meant for Pacemaker.
+
+## Values
+
+| type | write | the cluster also reads |
+|---|---|---|
+| time | a whole number with `ms`, `s`, `min` or `h`, or with the whole word, as in `30seconds`. A plain number is seconds. | Only the beginning of a unit counts, and a fraction is dropped: `1.5min`, `1m30s` and `1month` are all one minute. There is no unit for days. |
+| score | a whole number, `INFINITY` or `-INFINITY` | Text after a number is dropped, so `1,000` is 1. |
+| boolean | `true`, `yes`, `y`, `on`, `1`, or `false`, `no`, `n`, `off`, `0`, in any case | In a meta attribute, anything else is false. |
+| role | `Started`, `Stopped`, `Promoted` or `Unpromoted`, in any case | `Master` and `Slave` |
+
+These are Pacemaker's rules, with two exceptions. Rhapsody also reads `infinity` in lower case, which is 0 for Pacemaker, and
+an ISO 8601 duration such as `PT30S` in a timeout, which Pacemaker ignores.
+
+Every command, the API, `crm` and the low-level tools warn when they store a value that would be misread, or a name that is
+nearly one of those below. `status` and `cluster verify` warn of those that are stored already.
 ";
 
 fn page() -> String {
@@ -34,7 +52,15 @@ fn page() -> String {
             PROPERTIES,
         ),
         ("Parameters of fence devices", "They are set beside the parameters of the fence agent.", FENCING),
-        ("Resources", "An attribute of operations and a special value of parameters.", RESOURCES),
+        (
+            "Meta attributes of resources",
+            "Groups, clones and the resource defaults pass them on.",
+            PRIMITIVE_META,
+        ),
+        ("Meta attributes of clones", "A group has `ordered` too, where it is true by default.", CLONE_META),
+        ("Other meta attributes", "They apply to groups or to fence devices.", OTHER_META),
+        ("Options of operations", "They are also the names of the operation defaults.", OPERATION),
+        ("Parameters of resources", "One value has a special meaning.", &RESOURCES[1..]),
         (
             "sbd",
             "Variables of `/etc/default/sbd` or `/etc/sysconfig/sbd`. `status` warns of any other `SBD_*` variable.",

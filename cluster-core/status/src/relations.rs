@@ -97,10 +97,12 @@ impl Relations {
                 p.node, p.score, p.constraint, self.resource
             ))
         };
-        let company = |c: &Company| match &c.relations {
+        let company = |c: &Company, verb: &str| match &c.relations {
             None => Line::new(format!("{} (id={} - loop)", c.other, c.constraint)),
             Some(relations) => {
-                let text = format!("{} (score={}, id={})", c.other, c.score, c.constraint);
+                let role = c.roles[1].filter(|role| *role != Role::Started.as_str());
+                let role = role.map(|role| format!("{verb} role={role}, ")).unwrap_or_default();
+                let text = format!("{} (score={}, {role}id={})", c.other, c.score, c.constraint);
                 let below = Some(relations.lines()).filter(|lines| !lines.is_empty());
                 Line { text, below, ..Line::default() }
             }
@@ -109,11 +111,11 @@ impl Relations {
             ("Locations".to_owned(), self.places.iter().map(place).collect::<Vec<_>>()),
             (
                 format!("Resources colocated with {}", self.resource),
-                self.dependents.iter().map(company).collect(),
+                self.dependents.iter().map(|c| company(c, "needs")).collect(),
             ),
             (
                 format!("Resources {} is colocated with", self.resource),
-                self.leaders.iter().map(company).collect(),
+                self.leaders.iter().map(|c| company(c, "with")).collect(),
             ),
         ];
         let there = sections.into_iter().filter(|(_, lines)| !lines.is_empty());

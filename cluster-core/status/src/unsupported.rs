@@ -1,15 +1,28 @@
 //! Warnings about settings that have no effect, from the table in `rhapsody-options`.
 
 use crate::types::Warning;
-use rhapsody_cib::{Cib, Element, nvpair, sbd, unsupported};
+use rhapsody_cib::{Cib, Element, misread, nvpair, sbd, unsupported};
 use rhapsody_options::{AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, corosync_option};
 use std::collections::BTreeMap;
+
+const MISREAD_MAX: usize = 10;
 
 pub fn warnings(cib: &Cib) -> Vec<Warning> {
     let mut warnings = Vec::new();
     let mut warn = |code, text: String| warnings.push(Warning { code, text });
     for found in unsupported::all(cib) {
         warn("SETTING_NOT_SUPPORTED", found.to_string());
+    }
+    let misread = misread::all(cib);
+    for found in misread.iter().take(MISREAD_MAX) {
+        warn("SETTING_MISREAD", found.to_string());
+    }
+    if misread.len() > MISREAD_MAX {
+        let more = misread.len() - MISREAD_MAX;
+        warn(
+            "SETTING_MISREAD",
+            format!("{more} more settings are misread; 'rhapsody cluster verify' lists all"),
+        );
     }
 
     let nodes = online_nodes(cib);

@@ -16,6 +16,8 @@ use Unit::{Bytes, Count};
 const LIMITS: &[(&str, Unit, &str)] = &[
     ("CIB or other XML, from a file or standard input, after decompression", Bytes, "cluster-core/text/src/input.rs:CIB_BYTES_MAX"),
     ("Input of `batch`, `plan`, `apply` and `crm`", Bytes, "cluster-core/text/src/input.rs:COMMANDS_BYTES_MAX"),
+    ("Cluster file: keys, values, punctuation, spaces and line ends", Count("tokens"), "cluster-core/ops/src/plan/file/syntax.rs:TOKENS_MAX"),
+    ("JSON of `plan` and `apply`", Count("values"), "cluster-core/ops/src/plan/json.rs:VALUES_MAX"),
     ("`corosync.conf`, `pcsd.toml`, booth and sbd configuration, certificates, keys, tokens", Bytes, "cluster-core/text/src/input.rs:SETTINGS_BYTES_MAX"),
     ("XML nesting", Count("levels"), "cluster-core/xml/src/parse/mod.rs:MAX_DEPTH"),
     ("Attributes of one XML element", Count("attributes"), "cluster-core/xml/src/parse/mod.rs:MAX_ATTRIBUTES"),
@@ -25,7 +27,7 @@ const LIMITS: &[(&str, Unit, &str)] = &[
     ("Length of a rule in a command", Count("words"), "cluster-core/ops/src/rule_text/parse.rs:WORDS_MAX"),
     ("Cluster name", Count("characters"), "cluster-core/ops/src/cluster/setup.rs:NAME_LETTERS_MAX"),
     ("Booth ticket name", Count("characters"), "cluster-core/ops/src/booth/file.rs:TICKET_NAME_MAX"),
-    ("Nodes in `cluster setup`", Count("nodes"), "pcsd/src/commands/setup.rs:NODES_MAX"),
+    ("Nodes in `cluster setup`", Count("nodes"), "cluster-core/ops/src/cluster/setup.rs:NODES_MAX"),
     ("Nodes discovered without a node list", Count("nodes"), "cluster-core/conf/src/discovery.rs:NODES_MAX"),
     ("Known hosts", Count("hosts"), "cluster-core/host/src/known_hosts.rs:HOSTS_MAX"),
     ("Cluster authkey", Bytes, "cluster-core/daemon/src/node_process/authkey.rs:BYTES"),

@@ -42,10 +42,9 @@ impl Authority {
     ) -> Result<(), String> {
         let refused =
             |reason: &str| format!("the certificate is not valid under {}: {reason}", self.path.display());
-        let parsed =
-            ParsedCertificate::try_from(certificate).map_err(|_| refused("it is not X.509 version 3"))?;
-        let algorithms = crate::provider().signature_verification_algorithms.all;
-        verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, algorithms)
+        let parsed = ParsedCertificate::try_from(certificate).map_err(|error| refused(&reason(&error)))?;
+        let algorithms = crate::signatures::of_authorities();
+        verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, &algorithms)
             .map_err(|error| refused(&reason(&error)))?;
         let is_named = |name: &String| {
             ServerName::try_from(name.trim_matches(['[', ']']))
@@ -61,15 +60,107 @@ impl Authority {
 }
 
 fn reason(error: &Error) -> String {
-    use CertificateError::{
-        BadSignature, Expired, ExpiredContext, NotValidYet, NotValidYetContext, UnknownIssuer,
-    };
-    match error {
-        Error::InvalidCertificate(UnknownIssuer | BadSignature) => {
-            "none of these authorities issued it".into()
+    use CertificateError::*;
+    let Error::InvalidCertificate(problem) = error else { return error.to_string() };
+    let text = match problem {
+        UnknownIssuer => "none of these authorities issued it",
+        BadSignature => {
+            "none of these authorities issued it, or its issuer has an RSA key of under 2048 bits"
         }
-        Error::InvalidCertificate(Expired | ExpiredContext { .. }) => "it has expired".into(),
-        Error::InvalidCertificate(NotValidYet | NotValidYetContext { .. }) => "it is not valid yet".into(),
-        other => other.to_string(),
+        Expired | ExpiredContext { .. } => "it has expired",
+        NotValidYet | NotValidYetContext { .. } => "it is not valid yet",
+        BadEncoding => "it is not X.509 version 3",
+        InvalidPurpose | InvalidPurposeContext { .. } => {
+            "an extended key usage in its chain lacks serverAuth"
+        }
+        UnsupportedSignatureAlgorithmContext { .. }
+        | UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+            "a signature algorithm in its chain is not supported; sign with RSA, ECDSA (P-256, P-384, P-521) or \
+             Ed25519, and with SHA-256, SHA-384 or SHA-512; RSA-PSS needs a plain RSA key and a salt as long as the hash"
+        }
+        Other(other) => {
+            return other.0.downcast_ref().and_then(chain_reason).map_or(error.to_string(), str::to_owned);
+        }
+        _ => return error.to_string(),
+    };
+    text.to_owned()
+}
+
+fn chain_reason(error: &webpki::Error) -> Option<&'static str> {
+    use webpki::Error::*;
+    Some(match error {
+        UnsupportedCertVersion => "it is not X.509 version 3",
+        UnsupportedCriticalExtension => {
+            "its chain has a critical extension that is not supported, such as certificatePolicies, policyConstraints \
+             or inhibitAnyPolicy; issue it without 'critical', or put the issuing CA itself into that file"
+        }
+        NameConstraintViolation => {
+            "a name constraint of its CA excludes one of its names, or is of a kind that is not supported, such as a \
+             directory name"
+        }
+        CaUsedAsEndEntity => "it is the certificate of a CA (CA:true), not of a host",
+        EndEntityUsedAsCa => "one of its issuers is not marked as a CA (CA:true)",
+        PathLenConstraintViolated | MaximumPathDepthExceeded => {
+            "its chain is longer than a CA in it allows, or than six"
+        }
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::process::Command;
+
+    /// Lets OpenSSL make a CA with this key, and a certificate with these options and extensions.
+    fn verify(key: &str, signing: &str, extensions: &str) -> Option<Result<(), String>> {
+        let directory = std::env::temp_dir().join(format!("rhapsody-tls-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
+        std::fs::write(directory.join("ext"), format!("subjectAltName=DNS:n1\n{extensions}")).unwrap();
+        for words in [
+            format!("req -x509 -nodes -newkey {key} -keyout ca.key -subj /CN=ca -out ca.pem"),
+            "req -nodes -newkey ed25519 -keyout n1.key -subj /CN=n1 -out n1.csr".to_owned(),
+            format!(
+                "x509 -req -in n1.csr -CA ca.pem -CAkey ca.key -set_serial 2 -extfile ext -out n1.pem {signing}"
+            ),
+        ] {
+            let made = Command::new("openssl")
+                .args(words.split_whitespace())
+                .current_dir(&directory)
+                .output()
+                .ok()?;
+            assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
+        }
+        let authority = Authority::load(&directory.join("ca.pem")).unwrap().unwrap();
+        let mut der = CertificateDer::from_pem_slice(&std::fs::read(directory.join("n1.pem")).unwrap())
+            .unwrap()
+            .to_vec();
+        std::fs::remove_dir_all(directory).unwrap();
+        let check = |der: &[u8]| authority.verify(&der.into(), &[], &["n1".to_owned()], UnixTime::now());
+        let outcome = check(&der);
+        *der.last_mut().unwrap() ^= 1;
+        assert!(check(&der).is_err(), "a wrong signature passes with {key} {signing}");
+        Some(outcome)
+    }
+
+    #[test]
+    fn what_openssl_issues_is_accepted_or_refused_with_its_reason() {
+        for curve in ["P-256", "P-384", "P-521"] {
+            for hash in ["-sha256", "-sha384", "-sha512"] {
+                let Some(outcome) = verify(&format!("ec -pkeyopt ec_paramgen_curve:{curve}"), hash, "")
+                else {
+                    return rhapsody_needs::missing("openssl");
+                };
+                assert_eq!(outcome, Ok(()), "{curve} {hash}");
+            }
+        }
+        for (key, extensions, expected) in [
+            ("ed448", "", "signature algorithm"),
+            ("ed25519", "certificatePolicies=critical,1.2.3", "critical extension"),
+            ("ed25519", "extendedKeyUsage=clientAuth", "serverAuth"),
+        ] {
+            let refusal = verify(key, "", extensions).unwrap().unwrap_err();
+            assert!(refusal.contains(expected), "{refusal}");
+        }
     }
 }

@@ -2,6 +2,7 @@
 //! SHA-256, and neither names nor dates count. With a file of [authorities](Authority), those decide instead.
 
 mod authority;
+mod signatures;
 mod x509;
 
 pub use authority::Authority;

@@ -43,8 +43,8 @@ pub struct Move {
     pub resource_id: String,
     #[serde(default)]
     pub node: Option<String>,
-    /// Only the promoted role.
-    #[serde(default)]
+    /// The older name of `promoted`.
+    #[serde(default, alias = "promoted")]
     pub master: bool,
     /// Seconds; 0 is as long as it takes.
     #[serde(default)]

@@ -35,7 +35,7 @@ impl Wait {
             Value::Null | Value::Bool(false) => return Some(Wait::No),
             Value::Bool(true) => return Some(Wait::AsLongAsUsual),
             Value::String(text) if text.is_empty() => return Some(Wait::AsLongAsUsual),
-            Value::String(text) => rhapsody_cib::duration::parse_seconds(text)?,
+            Value::String(text) => rhapsody_cib::duration::parse_exact_ms(text)? / 1000,
             Value::Number(number) => number.as_u64()?,
             _ => return None,
         };

@@ -69,6 +69,11 @@ impl ApiTokens {
         Some(User::of_token(&record.token.name, record.token.scope))
     }
 
+    /// The description of the token with this secret.
+    pub fn token(&self, secret: &str) -> Option<Token> {
+        Some(self.load().ok()?.get(&fingerprint(secret.as_bytes()))?.token.clone())
+    }
+
     pub fn records(&self) -> anyhow::Result<Vec<TokenRecord>> {
         Ok(self.load()?.values().cloned().collect())
     }

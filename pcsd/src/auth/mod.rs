@@ -10,6 +10,7 @@ pub mod cluster_key;
 pub mod cookies;
 pub mod local;
 mod pam;
+pub mod pcs_users;
 pub mod refusals;
 pub mod standing;
 pub mod throttle;

@@ -51,6 +51,9 @@ impl Request {
         let command =
             rhapsody_ops::declaration(name).ok_or_else(|| ctx.stop(messages::command_unknown(name)))?;
         let force = conf::has_flag(params, "FORCE");
+        // The commands that create and update resources have fields of their own for `--force`.
+        let accepts_values =
+            force || params["force"] == true || params["allow_invalid_instance_attributes"] == true;
         for attempt in 1..=ATTEMPTS_MAX {
             let old = if command.exports { cib::copy(ctx).await? } else { current(ctx).await? };
             let (new, outcome) = operate(ctx, name, params.clone(), old.clone()).await?;
@@ -59,6 +62,7 @@ impl Request {
                 (self.wait != Wait::No).then(|| Expectation::of_command(&self.step, &old, &new));
             if done && command.effect != Effect::Read {
                 let new = if changed { new } else { old.clone() };
+                super::addresses::check(ctx, &new, &old, accepts_values).await?;
                 if self.dry_run {
                     check_change(ctx, &old, &new).await?;
                 } else if !apply(ctx, &old, new, force, attempt < ATTEMPTS_MAX).await? {

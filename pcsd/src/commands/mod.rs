@@ -1,6 +1,7 @@
 //! Commands of `/api/v2`: ours are in the table of `rhapsody_rest`; every other name is an operation of
 //! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
+mod addresses;
 pub mod api_tokens;
 pub mod audit;
 mod booth;

@@ -77,7 +77,7 @@ async fn run(ctx: &Ctx, change: Change, command: &str, mut params: Value) -> Don
         }
         return added;
     }
-    if !force {
+    if resource::remove::stops_first(&step.params) {
         resource::remove::stop_first(ctx, &step).await?;
     }
     let result = change_cib(ctx, command, params, all_reached).await?;

@@ -12,7 +12,7 @@ use base64::Engine as _;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_engine::{Capabilities, EngineKind};
-use rhapsody_ops::cluster::setup;
+use rhapsody_ops::cluster::setup::{self, NODES_MAX};
 use rhapsody_ops::conf::Env;
 use rhapsody_ops::reports::Reports;
 use rhapsody_rest::cluster::Setup;
@@ -22,7 +22,6 @@ use std::time::Duration;
 
 /// As pcs: enough for corosync's strongest key.
 const KEY_BYTES: usize = 256;
-const NODES_MAX: usize = 64;
 const CHECK_TIME: Duration = Duration::from_secs(30);
 /// A running cluster that is destroyed by force stops its resources first.
 const DESTROY_TIME: Duration = Duration::from_secs(180);
@@ -109,7 +108,7 @@ pub async fn check_hosts(
         let node = settings.nodes.iter().find(|node| node.name == name);
         node.into_iter().flat_map(|node| &node.addresses).map(|(_, address)| address.as_str())
     };
-    let addresses: Vec<&str> = nodes.iter().flat_map(|name| addresses_of(name)).collect();
+    let addresses: Vec<&str> = settings.nodes.iter().flat_map(|node| addresses_of(&node.name)).collect();
     let ask = Ask::post("remote/check_host", &ctx.user, &[("addresses", &addresses.join(" "))]);
     let ask = ask.within(ctx.request_time(CHECK_TIME));
     let mut taken = false;
@@ -138,6 +137,13 @@ pub async fn check_hosts(
             let message = messages::node_addresses_elsewhere(&elsewhere);
             ctx.report(Report::unless_forced(forced, message).on_node(&*node));
             failed |= !forced;
+        }
+        for name in addresses_of(&node) {
+            if let Some(address) = answer["names_on_loopback"][name].as_str() {
+                let message = messages::node_address_on_loopback(name, address);
+                ctx.report(Report::unless_forced(forced, message).on_node(&*node));
+                failed |= !forced;
+            }
         }
         if let Some(reason) = lacks_engine(&answer, engine) {
             ctx.report(Report::error(messages::cluster_request_failed(reason)).on_node(&*node));

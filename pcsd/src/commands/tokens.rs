@@ -1,17 +1,23 @@
 //! `pcsd deauth` and `pcsd accept_token`: tokens that open this host.
 
 use super::{Ctx, Done};
+use crate::auth::pcs_users;
 use rhapsody_api::messages;
 use rhapsody_rest::hosts::{AcceptToken, DropTokens};
 
 /// The tokens stop working: who has them has to authenticate to this host again.
 pub async fn deauth(ctx: &Ctx, params: DropTokens) -> Done {
+    let mut issued = params.tokens.clone();
+    issued.retain(|token| {
+        !pcs_users::has(&ctx.app, token) || ctx.app.tokens.user(token, &ctx.app.paths).is_some()
+    });
     let done = match params.tokens.as_slice() {
         [] => ctx.app.tokens.clear().map(|()| Vec::new()),
-        tokens => ctx.app.tokens.remove(tokens),
+        _ => ctx.app.tokens.remove(&issued),
     };
     match done {
-        Ok(unknown) if unknown.is_empty() => Ok(()),
+        Ok(unknown) if unknown.is_empty() => pcs_users::remove(&ctx.app, &params.tokens)
+            .map_err(|error| ctx.stop(messages::unable_to_save_tokens(error))),
         Ok(unknown) => Err(ctx.stop(messages::token_not_found(&unknown))),
         Err(error) => Err(ctx.stop(messages::unable_to_save_tokens(error))),
     }

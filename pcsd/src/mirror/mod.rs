@@ -6,7 +6,7 @@
 pub mod cib;
 mod pcs;
 
-pub use pcs::PcsFiles;
+pub use pcs::{PcsFiles, is_foreign};
 
 use crate::app::App;
 use rhapsody_host::Paths;

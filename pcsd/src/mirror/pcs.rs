@@ -50,8 +50,13 @@ pub struct PcsFiles {
     seen: BTreeMap<String, Digests>,
     /// A certificate that was generated and never served gives way to one that pcs has left.
     had_certificate: bool,
-    /// The original pcsd may be serving on another port, and then the directory is its own.
     is_foreign: bool,
+}
+
+/// The original pcsd may be serving on another port than ours, and then the directory is its own.
+pub fn is_foreign(paths: &Paths, port: u16) -> bool {
+    let pcs_port = || PcsDefaults::load(paths).ok()?.port().ok()?;
+    super::has_original_pcs(paths) && pcs_port().unwrap_or(DEFAULT_PORT) != port
 }
 
 impl PcsFiles {
@@ -59,12 +64,11 @@ impl PcsFiles {
     pub fn load(paths: &Paths, port: u16) -> PcsFiles {
         // Without the state, the newer side wins.
         let state = files::read_optional(&paths.pcsd(STATE)).ok().flatten().unwrap_or_default();
-        let pcs_port = || PcsDefaults::load(paths).ok()?.port().ok()?;
         PcsFiles {
             seen: serde_json::from_slice(&state).unwrap_or_default(),
             had_certificate: paths.pcsd(CERTIFICATE).exists()
                 && !paths.pcsd(crate::tls::NEVER_SERVED).exists(),
-            is_foreign: super::has_original_pcs(paths) && pcs_port().unwrap_or(DEFAULT_PORT) != port,
+            is_foreign: is_foreign(paths, port),
         }
     }
 

@@ -62,7 +62,7 @@ async fn bad_requests_name_their_fault_and_change_nothing() {
     let before = core.cib();
     for (line, body, status, named) in [
         ("PUT /v1/nodes/n1", r#"{"standby": true, "stanby": true}"#, 422, "/stanby"),
-        ("PATCH /v1/nodes/n1", r#"{"attributes": {"rack": 1}}"#, 422, "/attributes/rack"),
+        ("PATCH /v1/nodes/n1", r#"{"attributes": {"rack": 1.10}}"#, 422, "/attributes/rack"),
         ("PUT /v1/nodes/n9", "{}", 404, "n9"),
         ("PUT /v1/resources/r", "{}", 422, "/agent"),
         ("PUT /v1/groups/g", r#"{"members": ["ghost"]}"#, 422, "ghost"),
@@ -82,6 +82,17 @@ async fn bad_requests_name_their_fault_and_change_nothing() {
     core.state.lock().unwrap().no_quorum = true;
     assert_eq!(api.call("POST /v1/nodes/n1/standby").await.0, 503);
     assert_eq!(core.cib(), before);
+}
+
+#[tokio::test]
+async fn a_whole_number_is_stored_as_text() {
+    let (_pcsd, _core, api) = start("v1-number").await;
+    assert_eq!(
+        answer(api.request("PATCH /v1/nodes/n1").json(&json!({"attributes": {"rack": 3}}))).await.0,
+        200
+    );
+    let node = api.call("GET /v1/nodes/n1").await.1.to_string();
+    assert!(node.contains(r#""rack":"3""#), "{node}");
 }
 
 #[tokio::test]

@@ -56,7 +56,7 @@ fn a_killed_apache_and_a_lost_gateway_are_shown_and_told() {
     );
     c.shows(
         "n2",
-        "rhapsody log --all --resource web",
+        "rhapsody log --all --full --resource web",
         &[
             &format!("Start fail-over: resource httpd has failed on {first}."),
             &format!("Resource vip stopped on {first}."),

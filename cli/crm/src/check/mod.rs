@@ -49,6 +49,10 @@ pub fn check(work: &Work, agents: &dyn Agents, all: bool) -> Findings {
             look(work, agents, object, name, &mut findings);
         }
     }
+    // A commit warns of its own when it is written.
+    if all {
+        findings.warnings.extend(rhapsody_cib::misread::all(&work.cib).iter().map(ToString::to_string));
+    }
     findings
 }
 

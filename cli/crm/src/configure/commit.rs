@@ -34,7 +34,8 @@ pub fn leave(shell: &mut Shell) -> Done {
 fn push(shell: &mut Shell, force: bool) -> Done {
     shell.work()?;
     let Some(work) = &shell.work else { return Err(Failure::Reported) };
-    let findings = check(work, shell.host.agents(), false);
+    let mut findings = check(work, shell.host.agents(), false);
+    findings.errors.extend(shell.host.objections(&work.before, &work.cib));
     if !findings.tell() {
         let go_on = force || (shell.interactive && shell.confirm("Do you still want to commit?"));
         if !go_on {

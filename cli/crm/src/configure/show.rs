@@ -1,9 +1,9 @@
 //! Showing and saving.
 
 use super::select::{Picked, pick, sort};
-use crate::say;
 use crate::shell::{Done, Failure, Shell};
 use crate::work::{Object, Work};
+use crate::{display, say};
 use rhapsody_agents_catalog::Described;
 use rhapsody_cib::Cib;
 use rhapsody_xml::{Document, Element};
@@ -73,11 +73,12 @@ fn told<'a>(
 }
 
 pub fn run(shell: &mut Shell, words: &[String]) -> Done {
-    let (text, _) = text(shell, &words[1..], true)?;
+    let (text, is_missing) = text(shell, &words[1..], true)?;
     if !text.is_empty() {
-        say::line(text.trim_end());
+        display::print(&shell.settings, text.trim_end());
     }
-    Ok(())
+    // Scripts ask in this way whether they have to create an object.
+    if is_missing && shell.one_shot { Err(Failure::Reported) } else { Ok(()) }
 }
 
 pub fn save(shell: &mut Shell, words: &[String]) -> Done {

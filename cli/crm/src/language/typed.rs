@@ -36,7 +36,7 @@ fn set(doc: &mut rhapsody_xml::Document, e: Element, name: &str, text: &str) {
 
 /// `10` is `10s`; what is no duration is refused.
 pub fn seconds(text: &str) -> Result<String, String> {
-    if rhapsody_cib::duration::parse_ms(text).is_none() {
+    if rhapsody_cib::duration::parse_exact_ms(text).is_none() {
         return Err(format!("'{text}' is not a valid interval: type a number with s, m or h"));
     }
     let is_number = text.bytes().all(|b| b.is_ascii_digit());

@@ -31,7 +31,7 @@ fn set(shell: &mut Shell, id: &str, node: &str, value: &str, operation: &[String
         return Err(format!("resource.failcount: node {node} not found").into());
     }
     let interval = operation.get(1).map(|text| {
-        duration::parse_ms(text).ok_or_else(|| format!("resource.failcount: {text} is not an interval"))
+        duration::parse_exact_ms(text).ok_or_else(|| format!("resource.failcount: {text} is not an interval"))
     });
     let interval_ms = interval.transpose()?;
     let mut names = counts(&cib, id, node)?;

@@ -44,7 +44,7 @@ pub fn permit(context: &mut Context, words: &[String]) -> Done {
 fn warn_autodelete(context: &Context) -> bool {
     let given = context.options.has("--autodelete");
     if given {
-        eprintln!("Deprecation Warning: '--autodelete' is deprecated");
+        deprecated!("'--autodelete' is deprecated");
     }
     given
 }
@@ -106,8 +106,8 @@ fn run(
             context.change(operations.group, &request)
         }
         [id] => {
-            eprintln!(
-                "Deprecation Warning: Write 'user' or 'group' before the name; leaving it out is \
+            deprecated!(
+                "Write 'user' or 'group' before the name; leaving it out is \
                  deprecated"
             );
             context.change(operations.any, &AssignAny { role_id, id: id.clone(), autodelete })

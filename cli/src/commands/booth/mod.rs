@@ -26,7 +26,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "create", options: &["-f", "--dry-run", "--name", "--force"], run: resource::create },
         Verb {
             words: "delete|remove",
-            options: &["-f", "--dry-run", "--name", "--force"],
+            options: &["-f", "--dry-run", "--name", "--force", "--no-stop"],
             run: resource::remove,
         },
         Verb { words: "restart", options: &["--name"], run: resource::restart },

@@ -11,7 +11,7 @@ pub const NOUN: Noun = Noun {
     verbs: &[Verb { words: "element description", options: &["-f", "--dry-run"], run: description }],
 };
 
-fn description(context: &mut Context, words: &[String]) -> Done {
+pub fn description(context: &mut Context, words: &[String]) -> Done {
     match words {
         [id] => {
             let request = GetDescriptionRequest { element_id: id.clone() };

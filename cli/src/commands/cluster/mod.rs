@@ -22,14 +22,18 @@ use super::{Noun, Verb, pcsd, status};
 
 pub use check::regressions;
 pub use cib::whole_text as cib_text;
-pub use verify::{dropped, problems};
+pub use verify::{dropped, problems, warn_of_misread};
 
 pub const NOUN: Noun = Noun {
     name: "cluster",
     verbs: &[
         Verb { words: "setup", options: setup::OPTIONS, run: setup::run },
         Verb { words: "start", options: &["--all", "--wait"], run: nodes::start },
-        Verb { words: "stop", options: &["--all", "--dry-run", "--force", "--wait"], run: nodes::stop },
+        Verb {
+            words: "stop",
+            options: &["--all", "--corosync", "--dry-run", "--force", "--pacemaker", "--wait"],
+            run: nodes::stop,
+        },
         Verb { words: "enable", options: &["--all"], run: nodes::enable },
         Verb { words: "disable", options: &["--all"], run: nodes::disable },
         Verb { words: "destroy", options: &["--all", "--force", "--yes"], run: destroy::run },
@@ -42,8 +46,8 @@ pub const NOUN: Noun = Noun {
             options: &["-f", "--config", "--dry-run", "--wait", "--force"],
             run: cib::push,
         },
-        Verb { words: "edit", options: &["-f", "--config", "--dry-run"], run: edit::run },
-        Verb { words: "report", options: &["--force", "--from", "--to"], run: report::run },
+        Verb { words: "edit", options: &["-f", "--config", "--dry-run", "--wait"], run: edit::run },
+        Verb { words: "report", options: &["--force", "--from", "--overwrite", "--to"], run: report::run },
         Verb { words: "config", options: &["--output-format", "--corosync_conf"], run: config::show },
         Verb { words: "config show", options: &["--output-format", "--corosync_conf"], run: config::show },
         Verb {
@@ -98,7 +102,7 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "node delete-remote|remove-remote",
-            options: &["-f", "--dry-run", "--corosync_conf", "--force", "--skip-offline"],
+            options: &["-f", "--dry-run", "--corosync_conf", "--force", "--no-stop", "--skip-offline"],
             run: node::remove_remote,
         },
         Verb {
@@ -143,7 +147,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "sync", options: &["--skip-offline"], run: everywhere::sync },
         Verb { words: "sync corosync", options: &["--skip-offline"], run: everywhere::sync },
         Verb { words: "reload corosync", options: &[], run: everywhere::reload },
-        Verb { words: "authkey corosync", options: &["--skip-offline"], run: everywhere::authkey },
+        Verb { words: "authkey corosync", options: &["--force", "--skip-offline"], run: everywhere::authkey },
         Verb { words: "kill", options: &[], run: everywhere::kill },
         Verb { words: "node rename-cib", options: &["-f", "--dry-run", "--force"], run: node::rename_cib },
         Verb { words: "cib-upgrade", options: &["-f", "--dry-run"], run: cib::upgrade },

@@ -17,6 +17,11 @@ pub fn stop(context: &mut Context, words: &[String]) -> Done {
     // A stop always waits, but a mistyped time is still an error.
     context.wait()?;
     request.force_flags = context.force_flags();
+    let (pacemaker, corosync) = (context.options.has("--pacemaker"), context.options.has("--corosync"));
+    if (pacemaker || corosync) && (request.all || !request.nodes.is_empty()) {
+        return Err(Failure::message("--pacemaker and --corosync act only on this node"));
+    }
+    request.force_flags.0.extend((pacemaker && !corosync).then(|| "KEEP_MEMBERSHIP".to_owned()));
     crate::dry_run::run_or_preview(context, rest::CLUSTER_STOP, &request)
 }
 

@@ -27,7 +27,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("--from is later than --to"));
     }
     let path = format!("{}.tar.bz2", destination.trim_end_matches(".tar.bz2"));
-    let force = context.options.force();
+    let force = context.options.force() || context.options.has("--overwrite");
     tarball::check_free(&path, force)?;
     let folder = Path::new(path.trim_end_matches(".tar.bz2")).file_name().unwrap_or_default();
     let request = ReportOf {

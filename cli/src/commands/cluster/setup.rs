@@ -28,8 +28,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let mut words = words.to_vec();
     // The name of a cluster was an option once.
     if let Some(name) = context.options.value("--name").map(str::to_owned) {
-        eprintln!(
-            "Deprecation Warning: 'cluster setup --name {name}' is the old spelling, please use 'cluster setup {name}' \
+        deprecated!(
+            "'cluster setup --name {name}' is the old spelling, please use 'cluster setup {name}' \
              instead"
         );
         words.insert(0, name);

@@ -15,6 +15,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let text = super::cib::text(context, None)?;
     let cib = Cib::parse(&text).map_err(|error| Failure::Message(format!("invalid cib: {error}")))?;
+    warn_of_misread(&cib);
     let found = problems(&cib);
     let dropped = dropped(&cib);
     if found.is_empty() && dropped.is_empty() {
@@ -34,6 +35,11 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         let _ = write!(told, "\n{errors} errors, {warnings} warnings\nUse --full for more details.");
     }
     Err(Failure::Message(told))
+}
+
+/// These do not change the exit code, because Pacemaker calls such a CIB valid.
+pub fn warn_of_misread(cib: &Cib) {
+    rhapsody_cib::misread::all(cib).iter().for_each(|found| eprintln!("Warning: {found}"));
 }
 
 /// What the newest schema has no words for, as Pacemaker's tools say it before all else.

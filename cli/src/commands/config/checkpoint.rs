@@ -15,6 +15,10 @@ use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::files::{Checkpoint, CheckpointOf};
 use similar::{Algorithm, ChangeTag, capture_diff_slices};
+use std::collections::BTreeMap;
+
+/// The newest checkpoints, which are listed with their user and their changes.
+const DESCRIBED: usize = 10;
 
 pub fn list(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
@@ -24,11 +28,59 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     if found.checkpoints.is_empty() {
         eprintln!("No checkpoints available");
     }
-    for Checkpoint { number, written } in found.checkpoints {
-        context
-            .line(format!("checkpoint {number}: date {}", rhapsody_cib::time::format_local(written as i64)));
+    // Each description takes a request for a whole CIB. Under the name pcs, programs read these lines.
+    let described = match context.options.has("--full") {
+        true => usize::MAX,
+        false if crate::version::is_called_pcs() => 0,
+        false => DESCRIBED,
+    };
+    let (first, mut previous) = (found.checkpoints.len().saturating_sub(described), None);
+    for (index, Checkpoint { number, written }) in found.checkpoints.into_iter().enumerate() {
+        let mut line =
+            format!("checkpoint {number}: date {}", rhapsody_cib::time::format_local(written as i64));
+        if described > 0 && index + 1 >= first {
+            let answer = context.ask(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
+            let cib = answer.result.as_str().and_then(|text| Cib::parse(text).ok());
+            if let Some(cib) = cib.as_ref().filter(|_| index >= first) {
+                line += &describe(previous.as_ref(), cib);
+            }
+            previous = cib;
+        }
+        context.line(rhapsody_text::printable::line(&line));
     }
     Ok(())
+}
+
+/// Who wrote a checkpoint, and the objects in which it differs from the one before.
+fn describe(before: Option<&Cib>, after: &Cib) -> String {
+    const NAMED_MAX: usize = 4;
+    let objects = |cib: &Cib| -> BTreeMap<String, String> {
+        let sections = cib.configuration().into_iter().flat_map(|all| cib.children(all));
+        let name = |object| match cib.name(object) {
+            "cluster_property_set" => "properties".to_owned(),
+            _ => cib.attr(object, "uname").or(cib.attr(object, "id")).unwrap_or_default().to_owned(),
+        };
+        let mut found: BTreeMap<String, String> = BTreeMap::new();
+        for object in sections.flat_map(|section| cib.children(section)) {
+            found.entry(name(object)).or_default().push_str(&cib.write(object));
+        }
+        found
+    };
+    let mut changes = Vec::new();
+    if let Some((old, new)) = before.map(|before| (objects(before), objects(after))) {
+        let differing = new.iter().filter(|(id, xml)| old.get(*id) != Some(xml));
+        changes.extend(
+            differing
+                .map(|(id, _)| format!("{id} {}", if old.contains_key(id) { "changed" } else { "added" })),
+        );
+        changes.extend(old.keys().filter(|id| !new.contains_key(*id)).map(|id| format!("{id} removed")));
+    }
+    if changes.len() > NAMED_MAX {
+        let more = changes.split_off(NAMED_MAX).len();
+        changes.push(format!("and {more} more"));
+    }
+    let user = after.attr(after.root(), "update-user").map(|user| format!(" by {user}")).unwrap_or_default();
+    if changes.is_empty() { user } else { format!("{user}: {}", changes.join(", ")) }
 }
 
 pub fn view(context: &mut Context, words: &[String]) -> Done {
@@ -128,6 +180,13 @@ mod tests {
              <nvpair id='v' name='stonith-enabled' value='{value}'/></cluster_property_set></crm_config>\
              <nodes/><resources>{resource}</resources><constraints/></configuration><status/></cib>"
         )
+    }
+
+    #[test]
+    fn a_checkpoint_names_its_user_and_its_changes() {
+        let after = cib("<primitive id='a'/>", "true").replace("<cib ", "<cib update-user='joe' ");
+        let (before, after) = (parse(&cib("", "false")).unwrap(), parse(&after).unwrap());
+        assert_eq!(describe(Some(&before), &after), " by joe: a added, properties changed");
     }
 
     #[test]

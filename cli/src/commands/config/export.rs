@@ -18,6 +18,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     match context.format(&["cmd", "json", "text"])? {
+        "cmd" | "json" if context.options.has("--show-secrets") => {
+            return Err(Failure::message("--show-secrets needs the text format"));
+        }
         "json" => {
             let found = copy(context)?;
             context.line(json::pretty(&found));

@@ -10,7 +10,7 @@ pub mod tarball;
 
 use super::{Noun, Verb};
 
-const SHOW: &[&str] = &["-f", "--corosync_conf", "--output-format"];
+const SHOW: &[&str] = &["-f", "--corosync_conf", "--output-format", "--show-secrets"];
 
 pub const NOUN: Noun = Noun {
     name: "config",
@@ -20,8 +20,8 @@ pub const NOUN: Noun = Noun {
         Verb { words: "export", options: &["-f", "--show-secrets"], run: cluster_file::run },
         Verb { words: "backup", options: &["--force"], run: backup::run },
         Verb { words: "restore", options: &["--local"], run: restore::run },
-        Verb { words: "checkpoint", options: &[], run: checkpoint::list },
-        Verb { words: "checkpoint list", options: &[], run: checkpoint::list },
+        Verb { words: "checkpoint", options: &["--full"], run: checkpoint::list },
+        Verb { words: "checkpoint list", options: &["--full"], run: checkpoint::list },
         Verb { words: "checkpoint view", options: &[], run: checkpoint::view },
         Verb { words: "checkpoint diff", options: &["-f"], run: checkpoint::diff },
         Verb { words: "checkpoint restore", options: &["-f", "--dry-run"], run: checkpoint::restore },

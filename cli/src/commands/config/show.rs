@@ -20,7 +20,10 @@ const QUORUM: &[&str] =
 
 pub fn run(context: &mut Context) -> Done {
     let conf = corosync(context)?;
-    let all = super::export::get(context)?;
+    let mut all = super::export::get(context)?;
+    if let Some(resources) = all.resources.as_mut().filter(|_| context.options.has("--show-secrets")) {
+        *resources = resource::config::with_secrets(context, "text", resources)?;
+    }
     let mut sections = vec![head(conf.as_ref(), &all)];
     sections.extend(of_cib(context, all)?);
     sections.push(quorum(conf.as_ref()));

@@ -39,7 +39,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     };
     let mut options: Vec<String> = rest.to_vec();
     if let Some(first) = rest.first().filter(|first| !first.contains('=')) {
-        eprintln!("Deprecation Warning: A score without its name is deprecated; write score=<value>");
+        deprecated!("A score without its name is deprecated; write score=<value>");
         options[0] = format!("score={first}");
     }
     let request = Request {

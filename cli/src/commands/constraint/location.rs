@@ -58,7 +58,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     if let Some((first, others)) = rest.split_first()
         && !first.contains('=')
     {
-        eprintln!("Deprecation Warning: A score without its name is deprecated; write score=<value>");
+        deprecated!("A score without its name is deprecated; write score=<value>");
         score = first.clone();
         options = others;
     }

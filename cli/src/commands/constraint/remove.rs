@@ -14,7 +14,7 @@ pub fn by_id(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn location(context: &mut Context, words: &[String]) -> Done {
-    eprintln!("Deprecation Warning: This command is deprecated; use 'rhapsody constraint delete'");
+    deprecated!("This command is deprecated; use 'rhapsody constraint delete'");
     by_id(context, words)
 }
 

@@ -61,6 +61,6 @@ fn request(context: &Context, words: &[String]) -> Result<Request, Failure> {
 /// A rule is best written as one word.
 pub fn warn_many_words(rule: &[String]) {
     if rule.len() > 1 {
-        eprintln!("Deprecation Warning: A rule in several arguments is deprecated; quote it as one");
+        deprecated!("A rule in several arguments is deprecated; quote it as one");
     }
 }

@@ -4,6 +4,8 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
+use rhapsody_api::Report;
+use rhapsody_api::report::Level;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::hosts::CertKey;
@@ -25,5 +27,15 @@ pub fn sync(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    context.run(rest::PCSD_SYNC_CERTIFICATES, &Nothing {})
+    // pcsd serves the nodes that answer in any case.
+    let mut answer = context.ask(rest::PCSD_SYNC_CERTIFICATES, &Nothing {})?;
+    if context.options.has("--skip-offline") {
+        const OFFLINE: [&str; 2] =
+            ["NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT", "NODE_COMMUNICATION_ERROR_TIMED_OUT"];
+        let offline =
+            answer.reports.iter_mut().filter(|report| OFFLINE.contains(&report.message.code.as_str()));
+        offline.for_each(|report| report.severity.level = Level::Warning);
+        answer.done = !answer.reports.iter().any(Report::is_error);
+    }
+    context.told(answer).map(drop)
 }

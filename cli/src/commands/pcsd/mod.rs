@@ -17,7 +17,7 @@ pub const NOUN: Noun = Noun {
     verbs: &[
         Verb { words: "status", options: &[], run: status },
         Verb { words: "certkey", options: &["--force"], run: certificate::certkey },
-        Verb { words: "sync-certificates", options: &[], run: certificate::sync },
+        Verb { words: "sync-certificates", options: &["--skip-offline"], run: certificate::sync },
         Verb { words: "deauth", options: &[], run: tokens::deauth },
         Verb { words: "accept_token", options: &[], run: tokens::accept_token },
     ],

@@ -27,7 +27,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         )));
     }
     if context.options.has("--defaults") {
-        eprintln!("Deprecation Warning: --defaults is deprecated; use 'rhapsody property defaults'");
+        deprecated!("--defaults is deprecated; use 'rhapsody property defaults'");
         let known = metadata(context)?;
         let all: Vec<&Parameter> = known.properties_metadata.iter().collect();
         return print_defaults(context, &all);

@@ -27,9 +27,7 @@ fn run(context: &mut Context, words: &[String], promotable: bool) -> Done {
     let mut meta = grammar::Pairs::new();
     if !parts.head.is_empty() {
         let word = if promotable { "promotable" } else { "clone" };
-        eprintln!(
-            "Deprecation Warning: Write 'meta' before the {word} options; leaving it out is deprecated"
-        );
+        deprecated!("Write 'meta' before the {word} options; leaving it out is deprecated");
         meta.extend(grammar::pairs(&parts.head)?);
     }
     meta.extend(grammar::pairs(&parts.flat("meta"))?);

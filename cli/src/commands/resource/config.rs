@@ -90,9 +90,16 @@ fn add(all: &Resources, id: &str, wanted: &mut Vec<String>) {
     }
 }
 
-fn with_secrets(context: &mut Context, format: &str, resources: &Resources) -> Result<Resources, Failure> {
+pub fn with_secrets(
+    context: &mut Context,
+    format: &str,
+    resources: &Resources,
+) -> Result<Resources, Failure> {
     // Importing the other formats would put the values into the CIB.
-    if format != "text" || context.options.has("-f") {
+    let pairs =
+        resources.primitives.iter().flat_map(|it| &it.instance_attributes).flat_map(|set| &set.nvpairs);
+    let has_secrets = pairs.into_iter().any(|pair| pair.value == PLACEHOLDER);
+    if format != "text" || (has_secrets && context.options.has("-f")) {
         return Err(Failure::message("--show-secrets needs a live cluster and the text format"));
     }
     let mut resources = resources.clone();

@@ -129,10 +129,14 @@ const INNER: [&str; 2] = ["op", "meta"];
 fn warn_inner(keyword: &str, inner: &Groups) {
     let clone = keyword == "clone" || keyword == "promotable";
     for (word, what) in [("op", "operations"), ("meta", "meta attributes")] {
-        if inner.has(word) {
-            let future = if clone && word == "meta" { "set those of the clone" } else { "be removed" };
+        if inner.has(word) && clone && word == "meta" && !crate::version::is_called_pcs() {
             eprintln!(
-                "Deprecation Warning: '{word}' after '{keyword}' sets {what} of the resource itself, but \
+                "Warning: 'meta' after '{keyword}' sets those of the resource itself; add --future for the clone's"
+            );
+        } else if inner.has(word) {
+            let future = if clone && word == "meta" { "set those of the clone" } else { "be removed" };
+            deprecated!(
+                "'{word}' after '{keyword}' sets {what} of the resource itself, but \
                  with --future it will {future}; write '{word}' before '{keyword}'"
             );
         }
@@ -161,8 +165,8 @@ fn clone_place(keyword: &str, words: &Groups, future: bool) -> Result<Place, Fai
         if future {
             return Err(usage());
         }
-        eprintln!(
-            "Deprecation Warning: Options directly after '{keyword}' are deprecated; write 'meta' before \
+        deprecated!(
+            "Options directly after '{keyword}' are deprecated; write 'meta' before \
              them and add --future"
         );
         all.extend(grammar::pairs(rest)?);
@@ -222,7 +226,7 @@ fn option_group(context: &Context, future: bool) -> Result<Place, Failure> {
 fn warn_group_options(context: &Context) {
     for (old, new) in [("--group", "group"), ("--before", "before"), ("--after", "after")] {
         if context.options.has(old) {
-            eprintln!("Deprecation Warning: '{old}' is deprecated; write '{new}' and add --future");
+            deprecated!("'{old}' is deprecated; write '{new}' and add --future");
         }
     }
 }

@@ -9,6 +9,7 @@ mod create;
 pub mod debug;
 pub mod defaults;
 pub mod describe;
+pub mod description;
 pub mod failcount;
 mod group;
 mod moving;
@@ -52,7 +53,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "config", options: &["-f", "--output-format", "--show-secrets"], run: config::run },
         Verb {
             words: "delete|remove",
-            options: &["-f", "--force", "--dry-run", "--no-stop", "--wait"],
+            options: &["-f", "--force", "--dry-run", "--future", "--no-stop", "--wait"],
             run: remove::run,
         },
         Verb { words: "enable", options: &["-f", "--dry-run", "--wait"], run: switch::enable },
@@ -234,10 +235,15 @@ pub const NOUN: Noun = Noun {
         Verb { words: "relations", options: &["-f", "--full"], run: relations::run },
         Verb { words: "list", options: &["--nodesc"], run: describe::list },
         Verb { words: "describe", options: &["--full"], run: describe::resource },
+        Verb {
+            words: "description",
+            options: &["-f", "--dry-run"],
+            run: |context, words| description::run(context, words, false),
+        },
         Verb { words: "standards", options: &[], run: describe::standards },
         Verb { words: "providers", options: &[], run: describe::providers },
         Verb { words: "agents", options: &[], run: describe::agents },
         Verb { words: "cleanup", options: &["--dry-run", "--strict"], run: cleanup::cleanup },
-        Verb { words: "refresh", options: &["--strict"], run: cleanup::refresh },
+        Verb { words: "refresh", options: &["--force", "--strict"], run: cleanup::refresh },
     ],
 };

@@ -13,9 +13,7 @@ use rhapsody_rest::resource::{Move, Restart};
 
 fn promoted(context: &Context) -> bool {
     if context.options.has("--master") {
-        eprintln!(
-            "Deprecation Warning: option '--master' is the old spelling of '--promoted', please use that"
-        );
+        deprecated!("option '--master' is the old spelling of '--promoted', please use that");
     }
     context.options.has("--master") || context.options.has("--promoted")
 }

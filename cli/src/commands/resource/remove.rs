@@ -53,6 +53,7 @@ pub fn remove(context: &mut Context, words: &[String], stonith: bool) -> Done {
             list.join(", ")
         )));
     }
-    let request = Request { ids: words.to_vec(), force_flags: context.force_flags() };
+    let mut request = Request { ids: words.to_vec(), force_flags: context.force_flags() };
+    request.force_flags.0.extend(context.options.has("--future").then(|| "STOP".to_owned()));
     context.change(table::CIB_REMOVE_ELEMENTS, &request)
 }

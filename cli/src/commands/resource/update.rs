@@ -23,10 +23,7 @@ fn warn_of_stonith(context: &mut Context, words: &[String], verb: &str) -> Done 
         return super::refuse_stonith(context, words, Some(verb));
     }
     if super::configured::has_stonith(context, &words[..1])? {
-        eprintln!(
-            "Deprecation Warning: '{}' is a fence device, please use 'stonith {verb}' instead",
-            words[0]
-        );
+        deprecated!("'{}' is a fence device, please use 'stonith {verb}' instead", words[0]);
     }
     Ok(())
 }
@@ -98,8 +95,8 @@ fn operation(name: &str, options: &[String]) -> Result<Pairs, Failure> {
     operation.insert("name".to_owned(), name.to_owned());
     let given = grammar::pairs(options)?;
     if given.contains_key("name") {
-        eprintln!(
-            "Deprecation Warning: 'name=<value>' is deprecated in an operation; its first argument is \
+        deprecated!(
+            "'name=<value>' is deprecated in an operation; its first argument is \
              its name"
         );
     }

@@ -32,7 +32,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     // From the journal on disk: a loss is looked at after some hours, too.
     let events = context.run(rest::LOG_PART, &Period { from: 0, to: u64::MAX })?;
     let last = last_failover(&events);
-    let steps = last.as_ref().map(|(_, events)| timeline(events)).unwrap_or_default();
+    let worded =
+        last.as_ref().map(|(_, events)| if format == "json" { events.to_vec() } else { in_words(events) });
+    let steps = worded.map(|events| timeline(&events)).unwrap_or_default();
     context.line(match last {
         _ if format == "json" => serde_json::to_string_pretty(&steps).unwrap_or_default(),
         None => "No node was lost and no resource has failed as far as the journal of this node goes back."
@@ -40,6 +42,17 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         Some((failover, _)) => text(&failover, &steps).trim_end().to_owned(),
     });
     Ok(())
+}
+
+/// The journal's text of a new membership is only its number.
+fn in_words(events: &[Event]) -> Vec<Event> {
+    let worded = |event: &Event| match event.data() {
+        EventData::ViewInstalled { members, .. } => {
+            Event { text: format!("the members are {}", members.join(", ")), ..event.clone() }
+        }
+        _ => event.clone(),
+    };
+    events.iter().map(worded).collect()
 }
 
 /// The last failover, with the events from its start to its end.
@@ -124,6 +137,12 @@ fn text(failover: &Failover, steps: &[Step]) -> String {
     for step in steps {
         let took = step.took_ms.map(|ms| format!(" ({ms} ms)")).unwrap_or_default();
         let _ = writeln!(text, "{:>8}  {:<15} {}{took}", step.at_ms, step.code, step.text);
+    }
+    if !failover.phases.is_empty() {
+        text += "\nPhases (start and length in ms):\n";
+    }
+    for phase in &failover.phases {
+        let _ = writeln!(text, "{:>8}  {:<15} {}", phase.start_ms, phase.name, phase.duration_ms);
     }
     text
 }

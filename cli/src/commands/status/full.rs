@@ -6,21 +6,22 @@ use crate::colour;
 use crate::commands::{cluster, usage};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::output::json;
 use crate::target_conf;
 use rhapsody_cib::Cib;
 use rhapsody_ops::nvset;
 use rhapsody_ops::resource::tree;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
-use rhapsody_rest::state::StatusOf;
+use rhapsody_rest::state::{Shown, StatusOf};
 use rhapsody_status::{PcsOptions, Sections, Show, Status, Surroundings, Warning};
+use serde_json::Value;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let full = context.options.has("--full");
-    let hide_inactive = context.options.has("--hide-inactive");
+    let is_json = context.format(&["json", "text"])? == "json";
     match (context.options.has("-f"), context.options.has("--corosync_conf")) {
         (true, false) => {
             return Err(Failure::message("When -f is specified, --corosync_conf must be specified as well"));
@@ -28,11 +29,26 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         (false, true) => {
             return Err(Failure::message("When --corosync_conf is specified, -f must be specified as well"));
         }
-        (true, true) => return of_files(context, PcsOptions { full, hide_inactive }),
-        (false, false) => {}
+        _ => {}
     }
-    let answer = context.run(rest::STATUS, &StatusOf { full, hide_inactive })?;
-    colour::status(context, answer.text.trim_end())
+    if context.options.has("--follow") {
+        return super::follow::run(context, is_json);
+    }
+    let shown = get(context)?;
+    if is_json {
+        context.line(json::pretty(&shown.status));
+        return Ok(());
+    }
+    colour::status(context, shown.text.trim_end())
+}
+
+pub fn get(context: &mut Context) -> Result<Shown<Value>, Failure> {
+    let (full, hide_inactive) = (context.options.has("--full"), context.options.has("--hide-inactive"));
+    if context.options.has("-f") {
+        return of_files(context, PcsOptions { full, hide_inactive });
+    }
+    let answer = context.ask(rest::STATUS, &StatusOf { full, hide_inactive })?;
+    serde_json::from_value(context.told(answer)?).map_err(|error| Failure::Message(error.to_string()))
 }
 
 pub fn xml(context: &mut Context, words: &[String]) -> Done {
@@ -50,7 +66,7 @@ pub fn xml(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-fn of_files(context: &mut Context, options: PcsOptions) -> Done {
+fn of_files(context: &mut Context, options: PcsOptions) -> Result<Shown<Value>, Failure> {
     let membership = target_conf::membership(context)?;
     let cib = model::cib(context)?;
     let mut status = Status::new(&cib, model::now());
@@ -65,13 +81,14 @@ fn of_files(context: &mut Context, options: PcsOptions) -> Done {
         let verdict = if invalid { "Configuration invalid" } else { "Configuration may need attention" };
         warnings.push(verdict.to_owned());
     }
-    status.warnings = warnings.into_iter().map(|text| Warning { code: "VERIFY", text }).collect();
+    status.warnings.retain(|warning| warning.code == "SETTING_MISREAD");
+    status.warnings.extend(warnings.into_iter().map(|text| Warning { code: "VERIFY", text }));
     let around = Surroundings {
         cluster_name: membership.map(|found| found.cluster_name),
         agent_stderr: rhapsody_status::AgentStderr::all(&cib),
         ..Surroundings::default()
     };
-    colour::status(context, status.pcs_text(&around, options).trim_end())
+    Ok(Shown { text: status.pcs_text(&around, options), status: serde_json::json!(status) })
 }
 
 /// Options of fence devices that are taken and should not be used.

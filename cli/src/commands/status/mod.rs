@@ -1,6 +1,7 @@
 //! `status`: what the cluster is doing.
 
 mod failover;
+mod follow;
 mod full;
 mod links;
 pub mod model;
@@ -14,15 +15,13 @@ use super::{Noun, Verb, booth, pcsd, qdevice, quorum};
 pub use model::{cib, get as model, now};
 pub use sections::cluster;
 
+const FULL: &[&str] = &["-f", "--corosync_conf", "--follow", "--full", "--hide-inactive", "--output-format"];
+
 pub const NOUN: Noun = Noun {
     name: "status",
     verbs: &[
-        Verb { words: "", options: &["-f", "--corosync_conf", "--full", "--hide-inactive"], run: full::run },
-        Verb {
-            words: "status",
-            options: &["-f", "--corosync_conf", "--full", "--hide-inactive"],
-            run: full::run,
-        },
+        Verb { words: "", options: FULL, run: full::run },
+        Verb { words: "status", options: FULL, run: full::run },
         Verb {
             words: "resources",
             options: &["-f", "--hide-inactive"],

@@ -17,7 +17,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn seconds(text: &str) -> Result<u64, Failure> {
-    duration::parse_ms(text).map(|ms| ms.div_ceil(1000)).ok_or_else(|| {
+    duration::parse_exact_ms(text).map(|ms| ms.div_ceil(1000)).ok_or_else(|| {
         Failure::Message(format!(
             "'{text}' is not a valid interval value, use a number of seconds, or for example 2min"
         ))

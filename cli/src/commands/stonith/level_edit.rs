@@ -113,8 +113,8 @@ pub fn clear(context: &mut Context, words: &[String]) -> Done {
 /// Before pcs 0.12, a word without a keyword named a target or a device.
 fn clear_legacy(context: &mut Context, words: &[String]) -> Done {
     let [word] = words else { return Err(usage()) };
-    eprintln!(
-        "Deprecation Warning: 'level clear <name>' is the old spelling, please use 'level clear target|stonith \
+    deprecated!(
+        "'level clear <name>' is the old spelling, please use 'level clear target|stonith \
          <name>' instead"
     );
     let resources = context.run(table::RESOURCE_GET_CONFIGURED_RESOURCES, &Default::default())?;

@@ -44,7 +44,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "meta", options: &["-f", "--dry-run", "--force", "--wait"], run: update::meta },
         Verb {
             words: "delete|remove",
-            options: &["-f", "--force", "--dry-run", "--no-stop", "--wait"],
+            options: &["-f", "--force", "--dry-run", "--future", "--no-stop", "--wait"],
             run: |context, words| resource::remove::remove(context, words, true),
         },
         Verb {
@@ -73,9 +73,18 @@ pub const NOUN: Noun = Noun {
             options: &["--dry-run", "--strict"],
             run: crate::commands::resource::cleanup::cleanup,
         },
-        Verb { words: "refresh", options: &["--strict"], run: crate::commands::resource::cleanup::refresh },
+        Verb {
+            words: "refresh",
+            options: &["--force", "--strict"],
+            run: crate::commands::resource::cleanup::refresh,
+        },
         Verb { words: "list", options: &["--nodesc"], run: resource::describe::stonith_list },
         Verb { words: "describe", options: &["--full"], run: resource::describe::stonith },
+        Verb {
+            words: "description",
+            options: &["-f", "--dry-run"],
+            run: |context, words| resource::description::run(context, words, true),
+        },
         Verb { words: "level", options: &["-f", "--output-format"], run: level_edit::config },
         Verb { words: "level config", options: &["-f", "--output-format"], run: level_edit::config },
         Verb { words: "level add", options: &["-f", "--dry-run", "--force"], run: level_edit::add },
@@ -91,7 +100,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "sbd status", options: &["--full"], run: sbd::status },
         Verb { words: "sbd config", options: &[], run: sbd::config },
         Verb { words: "sbd local_config_in_json", options: &[], run: sbd::local_config },
-        Verb { words: "sbd device setup", options: &["--force"], run: sbd::setup },
+        Verb { words: "sbd device setup", options: &["--force", "--yes"], run: sbd::setup },
         Verb { words: "sbd device message", options: &[], run: sbd::message },
         Verb { words: "sbd watchdog list", options: &[], run: sbd::list },
         Verb { words: "sbd watchdog test", options: &["--force", "--yes"], run: sbd::test },

@@ -102,14 +102,24 @@ pub fn rule_expression_options_duplication(names: &[&String]) -> Message {
 
 /// With the rule, and a mark below the place; columns begin at 1.
 pub fn rule_expression_parse_error(rule: &str, column: usize) -> Message {
-    let line = "-".repeat(column.saturating_sub(1));
+    const SHOWN_CHARS_MAX: usize = 200;
+    let length = rule.chars().count();
+    let skipped = column.saturating_sub(SHOWN_CHARS_MAX / 2).min(length.saturating_sub(SHOWN_CHARS_MAX));
+    let shown: String = rule.chars().skip(skipped).take(SHOWN_CHARS_MAX).collect();
+    let name = if length > SHOWN_CHARS_MAX { "The text".to_owned() } else { format!("'{rule}'") };
+    let line = "-".repeat(column.saturating_sub(skipped + 1));
     let text = format!(
-        "'{rule}' is not a valid rule expression, parse error near or after line 1 column {column}\n  {rule}\n  {line}^"
+        "{name} is not a valid rule expression, parse error near or after line 1 column {column}\n  {shown}\n  {line}^"
     );
     Message::new(code::RULE_EXPRESSION_PARSE_ERROR, text)
         .with("rule_string", rule)
         .with("line_number", 1)
         .with("column_number", column)
+}
+
+pub fn rule_expression_too_large(limit: usize, unit: &str) -> Message {
+    let text = format!("the rule exceeds the limit of {limit} {unit}");
+    Message::new(code::RULE_EXPRESSION_TOO_LARGE, text).with("limit", limit).with("unit", unit)
 }
 
 pub fn rule_expression_since_greater_than_until(since: &str, until: &str) -> Message {

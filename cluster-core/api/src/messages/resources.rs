@@ -232,3 +232,22 @@ pub fn resource_unmove_unban_pcmk_success(id: &str, constraint: &str) -> Message
         .with("resource_id", id)
         .with("constraint_id", constraint)
 }
+
+/// `owner` is the resource, node or section that has the setting.
+pub fn setting_misread(owner: &str, name: &str, text: &str) -> Message {
+    Message::new(code::SETTING_MISREAD, text)
+        .with("owner", owner)
+        .with("option_name", name)
+        .with("reason", text)
+}
+
+pub fn resource_has_node_address(resource: &str, address: &str, node: &str) -> Message {
+    let text = format!(
+        "{address} of resource '{resource}' is the link address of node '{node}': stopping the resource removes it, \
+         and the node is fenced (see 'rhapsody explain RESOURCE_HAS_NODE_ADDRESS')"
+    );
+    Message::new(code::RESOURCE_HAS_NODE_ADDRESS, text)
+        .with("resource_id", resource)
+        .with("address", address)
+        .with("node", node)
+}

@@ -21,6 +21,14 @@ pub fn node_addresses_elsewhere(addresses: &[&str]) -> Message {
     Message::new(code::NODE_ADDRESSES_ELSEWHERE, text).with("address_list", addresses)
 }
 
+pub fn node_address_on_loopback(name: &str, address: &str) -> Message {
+    let text = format!(
+        "'{name}' resolves to the loopback address {address} on this node, so the nodes cannot meet; correct its \
+         /etc/hosts, or give addresses instead of names"
+    );
+    Message::new(code::NODE_ADDRESS_ON_LOOPBACK, text).with("name", name).with("address", address)
+}
+
 pub fn service_not_installed(services: &[&str]) -> Message {
     let text = format!("Required cluster services not installed: {}", listed(services));
     Message::new(code::SERVICE_NOT_INSTALLED, text).with("service_list", services)

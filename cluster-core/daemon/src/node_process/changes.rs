@@ -46,8 +46,15 @@ fn one(doc: &Document, change: Element, made: &BTreeSet<String>) -> Option<Strin
         "delete" if made.contains(&named) => format!("{named} moved"),
         "delete" => format!("{named} removed"),
         "move" => format!("{named} moved"),
-        _ => format!("{named} changed"),
+        _ => format!("{} changed", attribute(doc, change, path).unwrap_or(named)),
     })
+}
+
+/// A changed pair by its name and its owner, because its id means little. The value may be a password.
+fn attribute(doc: &Document, change: Element, path: &str) -> Option<String> {
+    let pair = doc.children(doc.child(change, "change-result")?).find(|e| doc.name(*e) == "nvpair")?;
+    let owner = path.rsplit('/').nth(2)?.replace("[@id='", " ").replace("']", "");
+    Some(format!("{} of {owner}", doc.attr(pair, "name")?))
 }
 
 #[cfg(test)]
@@ -65,6 +72,14 @@ mod tests {
         let many =
             patch.replace("</diff>", &("<change operation='delete' path='/cib/x'/>".repeat(9) + "</diff>"));
         assert!(told(&many).ends_with(", and 7 more"), "{}", told(&many));
+    }
+
+    #[test]
+    fn a_changed_attribute_is_named_without_its_value() {
+        let patch = r#"<diff><change operation="modify"
+            path="/cib/nodes/node[@id='1']/instance_attributes[@id='nodes-1']/nvpair[@id='x']">
+            <change-result><nvpair id="x" name="master-db" value="5"/></change-result></change></diff>"#;
+        assert_eq!(told(patch), "master-db of node 1 changed");
     }
 
     #[test]

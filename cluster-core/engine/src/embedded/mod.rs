@@ -1,6 +1,7 @@
 //! Our own core, over its local socket.
 
 mod checkpoints;
+mod drop_ins;
 mod join_refusals;
 mod link;
 mod process;
@@ -232,7 +233,9 @@ impl Engine for Embedded {
     }
 
     fn warnings(&self) -> Pending<'_, Vec<Warning>> {
-        Box::pin(async move { Ok(join_refusals::warnings(self).await) })
+        Box::pin(async move {
+            Ok([join_refusals::warnings(self).await, drop_ins::warnings(&self.paths)].concat())
+        })
     }
 
     fn simulate(&self, cib: Cib) -> Pending<'_, String> {

@@ -14,6 +14,7 @@ use rhapsody_conf::{Conf, Section, SetupNode, Transport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub const NODES_MAX: usize = 64;
 const NAME_LETTERS_MAX: usize = 256;
 /// GFS2 takes no longer names, and no other letters.
 const GFS2_NAME_LETTERS_MAX: usize = 32;
@@ -53,6 +54,11 @@ pub struct Node {
 }
 
 pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
+    if request.nodes.len() > NODES_MAX {
+        work.reports
+            .forceable(request.force_flags.force(), messages::corosync_nodes_missing_or_too_many(NODES_MAX));
+        work.reports.check()?;
+    }
     work.conf = plan(request, work.env, &mut work.reports)?.build();
     // What is read back has the shape of what is written to the file.
     work.conf = Conf::parse(&work.conf.canonical()).unwrap_or_default();

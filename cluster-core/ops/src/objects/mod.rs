@@ -18,7 +18,7 @@ pub use settings::{NodeSpec, PropertySpec};
 
 use crate::awaited::{self, Awaited};
 use crate::resource::create::Attributes;
-use crate::resource::{tree, update};
+use crate::resource::{group, tree, update};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, nvset};
 use rhapsody_api::{Message, messages};
@@ -142,7 +142,7 @@ struct Target<'a> {
     flags: &'a ForceFlags,
 }
 
-/// Creates the object, or changes what differs from the spec.
+/// Creates the object, or changes what differs from the spec. The spec of a resource may also name a `group` to join.
 pub fn put(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
     fn write<S: DeserializeOwned>(
         work: &mut Work<'_>,
@@ -155,7 +155,9 @@ pub fn put(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
             Err(error) => work.stop(messages::api_invalid_parameters(&error.to_string())),
         }
     }
-    let Request { kind, id, spec, force_flags } = request;
+    let Request { kind, id, mut spec, force_flags } = request;
+    let fields = spec.as_object_mut().filter(|_| kind == Kind::Resource);
+    let group = fields.and_then(|fields| Some(fields.shift_remove("group")?.as_str()?.to_owned()));
     let target = &Target { id: &id, existing: kind.find(&work.cib, &id), flags: &force_flags };
     match kind {
         Kind::Resource => write(work, target, spec, resource::write),
@@ -167,6 +169,13 @@ pub fn put(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
         Kind::Property => write(work, target, spec, settings::write_property),
         Kind::Properties => write(work, target, spec, settings::write_properties),
     }?;
+    if let Some(group_id) = group {
+        work.check()?;
+        group::add(
+            work,
+            group::AddRequest { group_id, resource_id_list: vec![id.clone()], ..Default::default() },
+        )?;
+    }
     Ok(Written { created: target.existing.is_none() && kind.find(&work.cib, &id).is_some() })
 }
 

@@ -6,7 +6,24 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+/// A value takes up to a few hundred bytes once it is parsed.
+const VALUES_MAX: usize = 4_000_000;
+
+/// Counts what begins a value, outside of strings.
+fn count_values(text: &str) -> usize {
+    let (mut count, mut in_string, mut escaped) = (0, false, false);
+    for byte in text.bytes() {
+        count += usize::from(!in_string && matches!(byte, b',' | b'[' | b'{'));
+        in_string ^= byte == b'"' && !escaped;
+        escaped = byte == b'\\' && !escaped;
+    }
+    count
+}
+
 pub fn parse(text: &str) -> Result<Configuration, String> {
+    if count_values(text) > VALUES_MAX {
+        return Err(format!("it exceeds the limit of {VALUES_MAX} values"));
+    }
     let mut given: Value = serde_json::from_str(text).map_err(|error| {
         let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
         format!("{error}{}", typography::hint(line))
@@ -36,7 +53,7 @@ pub fn parse(text: &str) -> Result<Configuration, String> {
 }
 
 /// serde quotes a string of the wrong type, and it may be a password.
-pub fn without_value(error: &str) -> String {
+fn without_value(error: &str) -> String {
     match error.strip_prefix("invalid type: string ").and_then(|rest| rest.rsplit_once(", expected ")) {
         Some((_, expected)) => format!("invalid type: string, expected {expected}"),
         None => error.to_owned(),
@@ -77,6 +94,12 @@ fn unknown_field(given: &Value, known: &Value, path: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn too_many_values_are_refused_before_they_are_parsed() {
+        assert_eq!(count_values(r#"{"a,[": [1, "\",", {}]}"#), 5);
+        assert!(parse(&format!("{{\"a\": [{}1]}}", "1,".repeat(VALUES_MAX))).unwrap_err().contains("limit"));
+    }
 
     #[test]
     fn little_is_enough_and_unknown_fields_are_named() {

@@ -6,6 +6,7 @@
 
 mod compare;
 mod constraints;
+mod deletions;
 mod dependents;
 mod file;
 mod hidden;
@@ -16,6 +17,7 @@ mod resources;
 mod sections;
 mod step;
 
+pub use deletions::deleted;
 pub use file::export::{Export, export};
 pub use file::value::Reference;
 pub use step::{Request, Section, Step, Subject};
@@ -46,6 +48,20 @@ impl Wanted {
             false => file::Source::parse(text).map(|source| Wanted(Form::Toml(Box::new(source)))),
         }
     }
+
+    fn absent_sections(&self) -> Vec<&'static str> {
+        let given = match &self.0 {
+            Form::Toml(source) => return source.absent_sections(),
+            Form::Json(given) => given,
+        };
+        let sections = [
+            ("constraints", given.constraints.is_some()),
+            ("tags", given.tags.is_some()),
+            ("fencing_levels", given.fencing_levels.is_some()),
+            ("acls", given.acls.is_some()),
+        ];
+        sections.into_iter().filter(|(_, is_there)| !is_there).map(|(name, _)| name).collect()
+    }
 }
 
 impl From<Configuration> for Wanted {
@@ -58,7 +74,7 @@ impl From<Configuration> for Wanted {
 pub type ReadSecret<'a> = &'a dyn Fn(&Reference) -> Result<Option<String>, String>;
 
 pub struct Options<'a> {
-    /// Forces every step that can be forced.
+    /// Forces every step that can be forced, and allows deletions in sections that the file does not have.
     pub force: bool,
     pub read_secret: ReadSecret<'a>,
 }
@@ -111,6 +127,8 @@ struct Planner<'a> {
 impl<'a> Planner<'a> {
     fn run(&mut self, wanted: &'a Wanted) -> Result<(), Refusal> {
         let mut current = self.current()?;
+        let absent = wanted.absent_sections();
+        let before = (!self.options.force && !absent.is_empty()).then(|| deletions::entries(self.cib));
         let mut wanted = match &wanted.0 {
             Form::Json(configuration) => (**configuration).clone(),
             Form::Toml(source) => {
@@ -147,7 +165,32 @@ impl<'a> Planner<'a> {
             }
             current = self.current()?;
         }
+        if let Some(text) = before.and_then(|before| deletions::outside_the_file(&before, self.cib, &absent))
+        {
+            return Err(impossible(text));
+        }
+        for mut warning in crate::misread_since(self.batch.base(), self.cib) {
+            if let Some(place) = self.place_of_setting(&warning) {
+                warning.message.message.insert_str(0, &format!("{place}: "));
+            }
+            self.plan.reports.push(warning);
+        }
         Ok(())
+    }
+
+    fn place_of_setting(&self, warning: &Report) -> Option<String> {
+        let (source, origins) = self.origins.as_ref()?;
+        let field = |name: &str| warning.message.payload.get(name)?.as_str();
+        let path = match field("owner")? {
+            "crm_config" => vec!["properties".to_owned()],
+            "rsc_defaults" => vec!["resource_defaults".to_owned()],
+            "op_defaults" => vec!["operation_defaults".to_owned()],
+            id => [Section::Resources, Section::FenceDevices, Section::Nodes]
+                .into_iter()
+                .find_map(|section| origins.get(&(section, id.to_owned())))?
+                .clone(),
+        };
+        source.place_of_field(&path, field("option_name")?)
     }
 
     fn current(&self) -> Result<Configuration, Refusal> {

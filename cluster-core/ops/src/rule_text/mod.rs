@@ -46,10 +46,12 @@ pub enum Rule {
 
 type Pairs = Vec<(String, String)>;
 
-/// Where the words stop making sense (columns begin at 1).
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct ParseError {
-    column: usize,
+enum ParseError {
+    /// Where the words stop making sense (columns begin at 1).
+    Syntax { column: usize },
+    /// The limit and its unit.
+    TooLarge(usize, &'static str),
 }
 
 /// A rule, or None where it makes no sense; the reports also have what is wrong with its values.
@@ -60,7 +62,10 @@ pub fn read(text: &str, takes: Takes, reports: &mut Reports) -> Option<Rule> {
             Some(rule)
         }
         Err(error) => {
-            reports.error(messages::rule_expression_parse_error(text, error.column));
+            reports.error(match error {
+                ParseError::Syntax { column } => messages::rule_expression_parse_error(text, column),
+                ParseError::TooLarge(limit, unit) => messages::rule_expression_too_large(limit, unit),
+            });
             None
         }
     }
@@ -80,6 +85,19 @@ impl Rule {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_refusal_names_its_limit_and_stays_short() {
+        let long = vec!["a eq 1"; 1251].join(" or ");
+        let deep = format!("{}a eq 1{}", "(".repeat(65), ")".repeat(65));
+        let wrong = format!("{} or (", &long[..6006]);
+        for (text, expected) in [(long, "5000 words"), (deep, "64 levels"), (wrong, "parse error")] {
+            let mut reports = Reports::default();
+            assert_eq!(read(&text, Takes::default(), &mut reports), None);
+            let message = &reports.list()[0].message.message;
+            assert!(message.contains(expected) && message.len() < 600, "{message}");
+        }
+    }
 
     #[test]
     fn dates_are_judged() {

@@ -15,7 +15,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
     while let Some(&(at, c)) = chars.peek() {
         let column = at + 1;
         if found.len() > WORDS_MAX {
-            return Err(ParseError { column });
+            return Err(ParseError::TooLarge(WORDS_MAX, "words"));
         }
         match c {
             c if c.is_whitespace() => {
@@ -33,7 +33,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
                         match chars.next() {
                             Some((_, end)) if end == quote => break,
                             Some((_, inner)) => word.push(inner),
-                            None => return Err(ParseError { column }),
+                            None => return Err(ParseError::Syntax { column }),
                         }
                     }
                 }
@@ -62,12 +62,13 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
             }
         }
     }
-    Ok(found)
+    if found.len() > WORDS_MAX { Err(ParseError::TooLarge(WORDS_MAX, "words")) } else { Ok(found) }
 }
 
 /// Nesting beyond this is nobody's rule.
 const DEPTH_MAX: usize = 64;
-/// Nor are more words. To find free ids for its parts takes the square of their number.
+const TOO_DEEP: ParseError = ParseError::TooLarge(DEPTH_MAX, "levels of nesting");
+/// Nor are more words.
 const WORDS_MAX: usize = 5000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,7 +100,7 @@ pub(super) fn parse(text: &str) -> Result<Rule, ParseError> {
     let mut parser = Parser { tokens: tokens(text)?, at: 0, end: text.chars().count() + 1 };
     let rule = parser.chain(0)?;
     match parser.tokens.get(parser.at) {
-        Some(token) => Err(ParseError { column: token.column }),
+        Some(token) => Err(ParseError::Syntax { column: token.column }),
         None => Ok(match rule {
             Rule::All(_) | Rule::Any(_) => rule,
             single => Rule::All(vec![single]),
@@ -109,7 +110,7 @@ pub(super) fn parse(text: &str) -> Result<Rule, ParseError> {
 
 impl Parser {
     fn fail<T>(&self) -> Result<T, ParseError> {
-        Err(ParseError { column: self.tokens.get(self.at).map_or(self.end, |token| token.column) })
+        Err(ParseError::Syntax { column: self.tokens.get(self.at).map_or(self.end, |token| token.column) })
     }
 
     /// The next word as a keyword would be spelled.
@@ -138,7 +139,7 @@ impl Parser {
     /// `a or b and c` is `(a or b) and c`; what stands in parentheses stays a rule of its own.
     fn chain(&mut self, depth: usize) -> Result<Rule, ParseError> {
         if depth > DEPTH_MAX {
-            return self.fail();
+            return Err(TOO_DEEP);
         }
         let first = self.single(depth)?;
         let Some(mut word) = self.joint() else { return Ok(first) };
@@ -148,7 +149,7 @@ impl Parser {
             if next != word {
                 left += 1;
                 if left > DEPTH_MAX {
-                    return self.fail();
+                    return Err(TOO_DEEP);
                 }
                 parts = vec![joined(word, parts)];
                 word = next;
@@ -309,7 +310,10 @@ mod tests {
     use super::*;
 
     fn column(text: &str) -> usize {
-        parse(text).unwrap_err().column
+        match parse(text) {
+            Err(ParseError::Syntax { column }) => column,
+            other => panic!("{other:?}"),
+        }
     }
 
     /// The shape of a rule: letters of the attributes, `&` and `|` around what they join.

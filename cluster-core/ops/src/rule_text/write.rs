@@ -3,6 +3,35 @@
 use super::{Pairs, Rule};
 use crate::ids;
 use rhapsody_xml::{Document, Element};
+use std::collections::{HashMap, HashSet};
+
+/// The ids of [`ids::free`], without searching from the start for each part of a rule.
+struct FreeIds {
+    /// Also all ids of a document that has no index.
+    given: HashSet<String>,
+    /// For each base, the number to try next.
+    next: HashMap<String, usize>,
+}
+
+impl FreeIds {
+    fn of(doc: &Document) -> FreeIds {
+        FreeIds {
+            given: if doc.is_indexed() { HashSet::new() } else { ids::taken(doc) },
+            next: HashMap::new(),
+        }
+    }
+
+    fn take(&mut self, doc: &Document, base: &str) -> String {
+        let next = self.next.entry(base.to_owned()).or_default();
+        loop {
+            let id = if *next == 0 { base.to_owned() } else { format!("{base}-{next}") };
+            *next += 1;
+            if !(doc.is_indexed() && ids::find(doc, &id).is_some()) && self.given.insert(id.clone()) {
+                return id;
+            }
+        }
+    }
+}
 
 impl Rule {
     /// Writes the rule below `parent`; without an id one is made from `base`.
@@ -15,8 +44,15 @@ impl Rule {
         base: &str,
     ) -> Element {
         let rule = doc.insert(parent, position, "rule");
-        let id = id.map_or_else(|| ids::free(doc, &format!("{base}-rule")), str::to_owned);
+        let mut free = FreeIds::of(doc);
+        let id = id.map_or_else(|| free.take(doc, &format!("{base}-rule")), str::to_owned);
         doc.set_attr(rule, "id", &id);
+        free.given.insert(id.clone());
+        self.write_parts(doc, &mut free, rule, &id);
+        rule
+    }
+
+    fn write_parts(&self, doc: &mut Document, free: &mut FreeIds, rule: Element, id: &str) {
         let (operator, parts) = match self {
             Rule::All(parts) => ("and", parts.as_slice()),
             Rule::Any(parts) => ("or", parts.as_slice()),
@@ -24,24 +60,24 @@ impl Rule {
         };
         doc.set_attr(rule, "boolean-op", operator);
         for part in parts {
-            part.write_part(doc, rule, &id);
+            part.write_part(doc, free, rule, id);
         }
-        rule
     }
 
-    fn write_part(&self, doc: &mut Document, rule: Element, base: &str) {
-        let end = doc.children(rule).count();
+    fn write_part(&self, doc: &mut Document, free: &mut FreeIds, rule: Element, base: &str) {
         match self {
             Rule::All(_) | Rule::Any(_) => {
-                self.write(doc, rule, end, None, base);
+                let inner = new(doc, free, rule, "rule", &format!("{base}-rule"));
+                let id = doc.attr(inner, "id").unwrap_or_default().to_owned();
+                self.write_parts(doc, free, inner, &id);
             }
             Rule::Defined { attribute, negated } => {
-                let element = new(doc, rule, "expression", &format!("{base}-expr"));
+                let element = new(doc, free, rule, "expression", &format!("{base}-expr"));
                 doc.set_attr(element, "attribute", attribute);
                 doc.set_attr(element, "operation", if *negated { "not_defined" } else { "defined" });
             }
             Rule::Compare { attribute, operation, kind, value } => {
-                let element = new(doc, rule, "expression", &format!("{base}-expr"));
+                let element = new(doc, free, rule, "expression", &format!("{base}-expr"));
                 doc.set_attr(element, "attribute", attribute);
                 doc.set_attr(element, "operation", operation);
                 doc.set_attr(element, "value", value);
@@ -50,7 +86,7 @@ impl Rule {
                 }
             }
             Rule::Date { operation, start, end, duration } => {
-                let element = new(doc, rule, "date_expression", &format!("{base}-expr"));
+                let element = new(doc, free, rule, "date_expression", &format!("{base}-expr"));
                 doc.set_attr(element, "operation", operation);
                 for (name, value) in [("start", start), ("end", end)] {
                     if let Some(value) = value {
@@ -58,13 +94,13 @@ impl Rule {
                     }
                 }
                 if let Some(duration) = duration {
-                    write_pairs(doc, element, "duration", "duration", duration);
+                    write_pairs(doc, free, element, "duration", "duration", duration);
                 }
             }
             Rule::DateSpec(pairs) => {
-                let element = new(doc, rule, "date_expression", &format!("{base}-expr"));
+                let element = new(doc, free, rule, "date_expression", &format!("{base}-expr"));
                 doc.set_attr(element, "operation", "date_spec");
-                write_pairs(doc, element, "date_spec", "datespec", pairs);
+                write_pairs(doc, free, element, "date_spec", "datespec", pairs);
             }
             Rule::Resource { class, provider, kind } => {
                 let parts: Vec<&str> = [class, provider, kind]
@@ -73,7 +109,7 @@ impl Rule {
                     .filter(|part| !part.is_empty())
                     .collect();
                 let id = ids::sanitized_part(&format!("{base}-rsc-{}", parts.join("-")));
-                let element = new(doc, rule, "rsc_expression", &id);
+                let element = new(doc, free, rule, "rsc_expression", &id);
                 for (name, value) in [("class", class), ("provider", provider), ("type", kind)] {
                     if !value.is_empty() {
                         doc.set_attr(element, name, value);
@@ -82,7 +118,7 @@ impl Rule {
             }
             Rule::Op { name, interval } => {
                 let id = format!("{base}-op-{}", ids::sanitized_part(name));
-                let element = new(doc, rule, "op_expression", &id);
+                let element = new(doc, free, rule, "op_expression", &id);
                 doc.set_attr(element, "name", name);
                 if let Some(interval) = interval {
                     doc.set_attr(element, "interval", interval);
@@ -92,16 +128,23 @@ impl Rule {
     }
 }
 
-fn new(doc: &mut Document, parent: Element, name: &str, base: &str) -> Element {
-    let id = ids::free(doc, base);
+fn new(doc: &mut Document, free: &mut FreeIds, parent: Element, name: &str, base: &str) -> Element {
+    let id = free.take(doc, base);
     let element = doc.append(parent, name);
     doc.set_attr(element, "id", &id);
     element
 }
 
-fn write_pairs(doc: &mut Document, parent: Element, name: &str, suffix: &str, pairs: &Pairs) {
+fn write_pairs(
+    doc: &mut Document,
+    free: &mut FreeIds,
+    parent: Element,
+    name: &str,
+    suffix: &str,
+    pairs: &Pairs,
+) {
     let base = format!("{}-{suffix}", doc.attr(parent, "id").unwrap_or_default());
-    let element = new(doc, parent, name, &base);
+    let element = new(doc, free, parent, name, &base);
     for (name, value) in pairs {
         doc.set_attr(element, name, value);
     }

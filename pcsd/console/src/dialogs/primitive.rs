@@ -50,7 +50,7 @@ pub fn fence_device(context: &Context, input: &Input) -> Result<Form, Error> {
 fn form(context: &Context, input: &Input, catalog: &Catalog) -> Result<Form, Error> {
     let editor = Editor::open(context, catalog.kind, input, json!({"agent": input.text("agent").trim()}))?;
     if editor.id.is_none() && input.get("agent").is_none() {
-        return choose_agent(context, catalog, Errors::default());
+        return choose_agent(context, catalog, input.get("units").is_some(), Errors::default());
     }
     let agent = editor.spec["agent"].as_str().unwrap_or_default();
     let (introduction, parameters) =
@@ -63,7 +63,7 @@ fn form(context: &Context, input: &Input, catalog: &Catalog) -> Result<Form, Err
             Err(error) if editor.id.is_some() => (widgets::error(&error), Vec::new()),
             Err(error) => {
                 let texts: Vec<_> = error.reports.into_iter().map(|report| report.message.message).collect();
-                return choose_agent(context, catalog, Errors::at("agent", texts.join("\n")));
+                return choose_agent(context, catalog, false, Errors::at("agent", texts.join("\n")));
             }
         };
     let mut fields: Vec<Field> = Vec::new();
@@ -73,6 +73,11 @@ fn form(context: &Context, input: &Input, catalog: &Catalog) -> Result<Form, Err
         }
     }
     editor.add_existing(&mut fields, "parameters", None);
+    if catalog.kind == Kind::Resource && editor.id.is_none() {
+        let groups = Kind::Group.elements(editor.cib).into_iter().map(|(id, _)| id.to_owned()).collect();
+        let help = "It starts after the group's other members, on their node. A new name creates a group.";
+        fields.push(Field { control: Control::Suggest(groups), ..Field::new("group", "Group", help) });
+    }
     add_common(&editor, &mut fields);
     let help = "One on each line, such as: monitor interval=10s timeout=20s. A new resource also gets the agent's defaults.";
     fields.push(Field::new("operations", "Operations", help).lines().folded("Monitoring and timeouts"));
@@ -106,18 +111,29 @@ fn field(parameter: &Parameter, is_set: bool) -> Field {
     }
 }
 
-fn choose_agent(context: &Context, catalog: &Catalog, errors: Errors) -> Result<Form, Error> {
+fn choose_agent(
+    context: &Context,
+    catalog: &Catalog,
+    only_units: bool,
+    errors: Errors,
+) -> Result<Form, Error> {
     let installed = context.query(catalog.list, &ListRequest { describe: false, search: None })?;
+    let is_unit = |name: &str| name.starts_with("systemd:");
+    let offered = installed.iter().filter(|agent| !only_units || is_unit(&agent.name));
     let names: Vec<String> =
-        installed.iter().map(|agent| agent.name.trim_start_matches("stonith:").to_owned()).collect();
+        offered.map(|agent| agent.name.trim_start_matches("stonith:").to_owned()).collect();
     let introduction = html! {
         div.buttons {
             @for (label, agent) in COMMON_AGENTS.iter().filter(|(_, agent)| names.iter().any(|name| name == agent)) {
                 (button(context, label, catalog.dialog, &[("agent", agent)]))
             }
+            @if !only_units && names.iter().any(|name| is_unit(name)) {
+                (button(context, "systemd unit", catalog.dialog, &[("units", "only")]))
+            }
         }
     };
-    let help = format!("Type to search the {} on {}.", widgets::count(names.len(), "agent"), context.node);
+    let noun = if only_units { "systemd unit" } else { "agent" };
+    let help = format!("Type to search the {} on {}.", widgets::count(names.len(), noun), context.node);
     let fields = vec![Field { control: Control::Suggest(names), ..Field::new("agent", "Agent", &help) }];
     Ok(Form {
         title: format!("Add {}", catalog.kind.noun()),

@@ -3,7 +3,7 @@
 use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::preview::Scenario;
 use crate::commands::resource::awaited::Expectation;
-use crate::commands::{Ctx, Done, Stop, cib, resource, wait};
+use crate::commands::{Ctx, Done, Stop, addresses, cib, resource, wait};
 use crate::corosync;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
@@ -52,6 +52,7 @@ pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
         let old = cib::current(ctx).await?;
         let (new, reports) = run_steps(ctx, &old, request.clone()).await?;
         resource::check_change(ctx, &old, &new).await?;
+        addresses::check(ctx, &new, &old, request.force).await?;
         let primitives = tree::primitives(&old).into_iter().map(|primitive| tree::id(&old, primitive));
         let ids: Vec<String> = primitives.filter(|id| tree::find(&new, id).is_none()).collect();
         let is_awaited = ctx.reports.expectation().is_some();

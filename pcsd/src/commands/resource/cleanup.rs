@@ -72,7 +72,7 @@ pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
 
 fn interval_ms(ctx: &Ctx, params: &Cleanup) -> Done<Option<u64>> {
     let parse = |text| {
-        duration::parse_ms(text).ok_or_else(|| ctx.stop(messages::invalid_option_value_interval(text)))
+        duration::parse_exact_ms(text).ok_or_else(|| ctx.stop(messages::invalid_option_value_interval(text)))
     };
     params.interval.as_deref().map(parse).transpose()
 }

@@ -4,7 +4,7 @@
 use super::stopping::Kept;
 use super::{Step, attempt, nodes_of};
 use crate::commands::cib::current;
-use crate::commands::{Ctx, Done, Stop, conf, live};
+use crate::commands::{Ctx, Done, Stop, addresses, conf, live};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_ops::cluster::cib_push;
@@ -18,10 +18,16 @@ use std::time::Duration;
 /// As long as pcs waits for an idle cluster.
 const TIME: Duration = Duration::from_secs(60 * 60);
 
-/// `cib.remove_elements`. With `FORCE`, nothing is stopped first.
+/// Whether a removal stops its resources first. `FORCE` implies `NO_STOP`, unless `STOP` is given too.
+pub fn stops_first(params: &Value) -> bool {
+    let has = |flag| conf::has_flag(params, flag);
+    !has("NO_STOP") && (has("STOP") || !has("FORCE"))
+}
+
+/// `cib.remove_elements`.
 pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     let request = live::Request::parse(ctx, name, params)?;
-    if !request.dry_run && !conf::has_flag(&request.step.params, "FORCE") {
+    if !request.dry_run && stops_first(&request.step.params) {
         stop_first(ctx, &request.step).await?;
     }
     request.run(ctx).await
@@ -77,6 +83,7 @@ async fn stop(ctx: &Ctx, removal: &Step) -> Done<bool> {
     if !unmanaged.is_empty() {
         return Err(refuse(ctx, &trial.old, &unmanaged));
     }
+    addresses::check(ctx, &trial.old, &trial.new, false).await?;
     ctx.info(messages::stopping_resources_before_deleting(&running));
     let kept = Kept::new(all(&trial.old, &trial.new));
     let left = kept.stop(ctx, &running, TIME).await?;
@@ -108,6 +115,13 @@ mod tests {
     fn cib(resources: &str) -> Cib {
         Cib::parse(&format!("<cib><configuration><resources>{resources}</resources></configuration></cib>"))
             .unwrap()
+    }
+
+    #[test]
+    fn force_skips_the_stop_unless_it_is_asked_for() {
+        let stops = |flags: &[&str]| stops_first(&serde_json::json!({"force_flags": flags}));
+        assert!(stops(&[]) && stops(&["FORCE", "STOP"]));
+        assert!(!stops(&["FORCE"]) && !stops(&["NO_STOP"]) && !stops(&["STOP", "NO_STOP"]));
     }
 
     #[test]

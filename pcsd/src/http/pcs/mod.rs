@@ -4,6 +4,7 @@
 mod api_v1;
 mod run_pcs;
 mod v0;
+mod v0_agents;
 mod v0_booth;
 mod v0_cluster;
 mod v0_command;
@@ -121,6 +122,9 @@ pub static ROUTES: &[Route] = &[
     route!(Any "/remote/reload_corosync_conf", Needs(Write), v0_cluster::reload_corosync_conf),
     route!(Any "/remote/remove_nodes_from_cib", Needs(Write), v0_cluster::remove_nodes_from_cib),
     route!(Any "/remote/status", Needs(Read), v0_status::status),
+    route!(Any "/remote/cluster_status", Needs(Read), v0_status::cluster::status),
+    route!(Any "/remote/get_avail_resource_agents", Needs(Read), v0_agents::list),
+    route!(Any "/remote/get_cluster_properties_definition", Needs(Read), v0_agents::properties),
     route!(Any "/remote/cluster_status_plaintext", Needs(Read), v0_cluster::status_plaintext),
 
     route!(Any "/remote/booth_get_config", Needs(Full), v0_booth::get_config),

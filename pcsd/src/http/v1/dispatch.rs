@@ -166,7 +166,7 @@ async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Ans
 
 fn parse(call: &Call, route: &Route, bytes: Bytes) -> Result<Value, Problem> {
     // An empty PUT must not count as `{}`, which removes everything.
-    let body = if bytes.is_empty() && matches!(route.method, Method::POST | Method::DELETE) {
+    let mut body = if bytes.is_empty() && matches!(route.method, Method::POST | Method::DELETE) {
         json!({})
     } else {
         let media_type =
@@ -178,10 +178,29 @@ fn parse(call: &Call, route: &Route, bytes: Bytes) -> Result<Value, Problem> {
         serde_json::from_slice(&bytes)
             .map_err(|error| Problem::refused(400, &format!("the body is not JSON: {error}")))?
     };
+    match route.action {
+        Action::Run(Run { body: Body::Spec(Kind::Properties | Kind::Property), .. }) => to_text(&mut body),
+        Action::Run(Run { body: Body::Spec(_) | Body::ItemSpec(_), .. }) => {
+            for field in ["meta", "parameters", "attributes", "utilization", "operations"] {
+                body.get_mut(field).into_iter().for_each(to_text);
+            }
+        }
+        _ => {}
+    }
     let mut generator = schema::generator();
     let schema = route.request_schema(&mut generator).unwrap_or_else(|| json!({"type": "object"}));
     let errors = validation::check(&body, &schema, generator.definitions());
     if errors.is_empty() { Ok(body) } else { Err(Problem::of_fields(errors)) }
+}
+
+/// The CIB holds only text. A fraction stays an error, because JSON does not keep `1.10` apart from `1.1`.
+fn to_text(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(to_text),
+        Value::Object(fields) => fields.values_mut().for_each(to_text),
+        _ if value.is_boolean() || value.is_i64() => *value = value.to_string().into(),
+        _ => {}
+    }
 }
 
 fn params(call: &Call, run: Run, body: Value) -> Value {
@@ -212,5 +231,8 @@ async fn require(call: &Call, subject: Subject) -> Result<(), Problem> {
         }
         Subject::AnyResource => (Kind::Resource, tree::find(&view().await?.cib, &call.id)),
     };
-    found.map(drop).ok_or_else(|| Problem::new(404, kind.not_found(&call.id)))
+    match found {
+        Some(_) => Ok(()),
+        None => Err(reads::not_found(&*view().await?, kind, &call.id)),
+    }
 }

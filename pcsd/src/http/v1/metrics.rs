@@ -4,7 +4,7 @@ use super::dispatch::{Answer, Call};
 use super::events::Hub;
 use super::route::Route;
 use super::view::{self, View};
-use crate::admission::header_text;
+use crate::admission::{self, header_text};
 use crate::link_silence::{self, Silence};
 use axum::http::header;
 use indexmap::IndexMap;
@@ -87,6 +87,11 @@ pub async fn scrape(call: Call) -> Answer {
             scrape.links(view, &statistics.links);
         }
         scrape.silences(&link_silence::all(app).await);
+    }
+    if let Some(token) = admission::token(&call.headers).and_then(|secret| app.api_tokens.token(secret)) {
+        let expiry =
+            scrape.series("rhapsody_token_expiry_timestamp_seconds", "When the token of this scrape ends");
+        expiry.add(&[("name", &token.name)], token.expires_at as f64);
     }
     scrape.events(Hub::of(app).await);
     let (mut registry, requests, mut text) = (scrape.0, &app.v1.requests, String::new());

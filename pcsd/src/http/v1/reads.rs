@@ -134,8 +134,26 @@ pub fn list(view: &View, kind: Kind) -> Value {
     kind.elements(&view.cib).into_iter().map(|(id, element)| instances.object(kind, id, element)).collect()
 }
 
+/// Names the right path if the id is that of another kind of resource.
+pub fn not_found(view: &View, kind: Kind, id: &str) -> Problem {
+    const PATHS: [(Kind, &str); 4] = [
+        (Kind::Resource, "resources"),
+        (Kind::Group, "groups"),
+        (Kind::Clone, "clones"),
+        (Kind::FenceDevice, "fence-devices"),
+    ];
+    let mut message = kind.not_found(id);
+    if PATHS.iter().any(|(known, _)| *known == kind)
+        && let Some((other, path)) = PATHS.iter().find(|(other, _)| other.find(&view.cib, id).is_some())
+    {
+        message.message =
+            format!("'{id}' is a {}, not a {}; it is at /v1/{path}/{id}", other.noun(), kind.noun());
+    }
+    Problem::new(404, message)
+}
+
 pub fn object(view: &View, kind: Kind, id: &str) -> Result<Value, Problem> {
-    let element = kind.find(&view.cib, id).ok_or_else(|| Problem::new(404, kind.not_found(id)))?;
+    let element = kind.find(&view.cib, id).ok_or_else(|| not_found(view, kind, id))?;
     Ok(Instances::of(view).object(kind, id, element))
 }
 

@@ -153,6 +153,11 @@ impl Route {
                 {
                     schema["properties"]["skip_offline"] = json!({"type": "boolean"});
                 }
+                // serde's alias is not in the derived schema.
+                if run.command == rhapsody_rest::RESOURCE_MOVE_AUTOCLEAN.name {
+                    schema["properties"]["promoted"] =
+                        json!({"type": "boolean", "description": "Only the promoted role."});
+                }
                 schema["additionalProperties"] = false.into();
                 schema
             }

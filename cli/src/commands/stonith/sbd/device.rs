@@ -17,7 +17,7 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
     let (devices, timeouts) = parse(words)?;
     let quoted: Vec<String> = devices.iter().map(|device| format!("'{device}'")).collect();
     let quoted = quoted.join(", ");
-    if !context.options.force() {
+    if !context.options.force() && !context.options.has("--yes") {
         return Err(Failure::Message(format!(
             "Everything on {quoted} will be overwritten, use --force to override"
         )));

@@ -10,6 +10,7 @@ mod model;
 mod operations;
 mod resolve;
 mod source;
+mod syntax;
 pub mod value;
 mod write;
 

@@ -37,6 +37,25 @@ pub struct Resolved {
 }
 
 impl Source {
+    /// The sections that the file does not have, and that must therefore lose nothing.
+    pub fn absent_sections(&self) -> Vec<&'static str> {
+        let file = &self.file;
+        let sections = [
+            ("groups", file.groups.is_some()),
+            ("clones", file.clones.is_some()),
+            ("bundles", file.bundles.is_some()),
+            ("constraints", file.constraints.is_some()),
+            ("tags", file.tags.is_some()),
+            ("fencing_levels", file.fencing_levels.is_some()),
+            ("acls", file.acls.is_some()),
+        ];
+        sections
+            .into_iter()
+            .filter(|(_, is_there)| !is_there && !file.complete)
+            .map(|(name, _)| name)
+            .collect()
+    }
+
     pub fn resolve(
         &self,
         current: &Configuration,
@@ -60,6 +79,8 @@ impl Source {
         Ok(Resolved { configuration, ..resolved })
     }
 }
+
+const MAY_HAVE_EMPTY: &[&str] = &["resources", "fence_devices", "clones", "bundles", "alerts"];
 
 type Checked<T> = Result<T, (Path, String)>;
 
@@ -186,6 +207,20 @@ impl<'a> Resolver<'a> {
                 return Err((at(), "a name must not be empty or contain '='".to_owned()));
             }
             let value = self.value(at, name, setting, value_in(old, name))?;
+            if let Some(found) = crate::unwritable_character(&value) {
+                let text = format!(
+                    "the value has the character {}, which cannot be stored; for a backslash, use single quotes",
+                    found.escape_debug()
+                );
+                return Err((at(), text));
+            }
+            // Only the creation of a resource stores an empty value; to other commands it means removal.
+            if value.is_empty()
+                && value_in(old, name) != Some("")
+                && !MAY_HAVE_EMPTY.contains(&at()[0].as_str())
+            {
+                return Err((at(), "an empty value cannot be stored; leave the name out".to_owned()));
+            }
             push_pair(&mut resolved, name, &value);
         }
         Ok(resolved)
@@ -304,10 +339,19 @@ impl<'a> Resolver<'a> {
             all.primitives.extend(kept.filter(|_| given.is_none() && !file.complete).cloned());
         }
         let old = by_id(&current.groups, |old| &old.id);
+        let mut group_of = HashMap::new();
         for (id, group) in file.groups.iter().flatten() {
             let at = self.origin(Section::Resources, id, &["groups", id])?;
             if group.members.is_empty() {
                 return Err((below(&at, &["members"]), "a group needs a member".to_owned()));
+            }
+            for member in &group.members {
+                let text = match group_of.insert(member, id) {
+                    None => continue,
+                    Some(first) if first == id => format!("'{member}' is in this group twice"),
+                    Some(first) => format!("'{member}' is in two groups, '{first}' and '{id}'"),
+                };
+                return Err((below(&at, &["members"]), text));
             }
             let old = sets(old.get(id).copied(), |old| &old.meta_attributes);
             all.groups.push(dto::Group {

@@ -1,9 +1,9 @@
 //! Reads a cluster file, and finds the line of any of its fields.
 
 use super::model::ClusterFile;
-use crate::plan::json;
+use super::syntax;
 use rhapsody_api::Report;
-use rhapsody_text::{printable, typography};
+use rhapsody_text::printable;
 use serde_json::Value;
 use serde_path_to_error::Segment;
 use toml::Spanned;
@@ -23,17 +23,18 @@ pub struct Source {
 
 impl Source {
     pub fn parse(text: &str) -> Result<Source, String> {
-        let root = DeTable::parse(text).map_err(|error| {
-            // The line is not quoted, because it may hold a password.
-            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            let (line, column) = rhapsody_text::position(before);
-            let hint = typography::hint(text.lines().nth(line - 1).unwrap_or_default());
-            format!("line {line}, column {column}: {}{hint}", error.message())
-        })?;
+        syntax::check_size(text)?;
+        let root = DeTable::parse(text).map_err(|error| syntax::describe(text, &error))?;
         if root.get_ref().is_empty() {
             return Err("it is empty".to_owned());
         }
-        let value = table(text, root.into_inner());
+        let value = table(text, root.into_inner(), false);
+        let placed = |path: &[String], problem: &str| {
+            place(text, path, &[]).map_or(problem.to_owned(), |place| format!("{place}: {problem}"))
+        };
+        if let Some((path, problem)) = syntax::wrong_brackets(&value) {
+            return Err(placed(&path, &problem));
+        }
         let file = serde_path_to_error::deserialize(value).map_err(|error| {
             let key = |segment: &Segment| match segment {
                 Segment::Seq { index } => Some(index.to_string()),
@@ -41,9 +42,7 @@ impl Source {
                 _ => None,
             };
             let path: Path = error.path().iter().map_while(key).collect();
-            let problem = json::without_value(&error.inner().to_string());
-            let problem = printable::line(&problem);
-            place(text, &path, &[]).map_or(problem.to_string(), |place| format!("{place}: {problem}"))
+            placed(&path, &printable::line(&syntax::in_toml_terms(&error.inner().to_string())))
         })?;
         Ok(Source { text: text.to_owned(), file })
     }
@@ -61,18 +60,26 @@ impl Source {
         }
         place(&self.text, path, &fields)
     }
+
+    /// The place of a field that is at any depth below `path`.
+    pub fn place_of_field(&self, path: &[String], field: &str) -> Option<String> {
+        place(&self.text, path, &[field])
+    }
 }
 
-/// Keeps the order of the file.
-fn table(text: &str, table: DeTable<'_>) -> Value {
+/// Keeps the order of the file. `for_agent`: the cluster does not interpret these values.
+fn table(text: &str, table: DeTable<'_>, for_agent: bool) -> Value {
     let mut fields: Vec<_> = table.into_iter().collect();
     fields.sort_by_key(|(key, _)| key.span().start);
-    Value::Object(
-        fields.into_iter().map(|(key, field)| (key.into_inner().into_owned(), value(text, field))).collect(),
-    )
+    let fields = fields.into_iter().map(|(key, field)| {
+        let key = key.into_inner().into_owned();
+        let field = value(text, field, for_agent || key == "parameters" || key == "attributes");
+        (key, field)
+    });
+    Value::Object(fields.collect())
 }
 
-fn value(text: &str, given: Spanned<DeValue<'_>>) -> Value {
+fn value(text: &str, given: Spanned<DeValue<'_>>, for_agent: bool) -> Value {
     // An agent gets `1.10` and `0x1f` as they are written.
     let written = text.get(given.span()).unwrap_or_default();
     match given.into_inner() {
@@ -81,9 +88,12 @@ fn value(text: &str, given: Spanned<DeValue<'_>>) -> Value {
         DeValue::Integer(number) if number.radix() == 10 => {
             number.as_str().parse::<i64>().map_or_else(|_| number.as_str().into(), Value::from)
         }
+        DeValue::Float(_) if !for_agent && written.ends_with("inf") => {
+            written.replace("inf", "INFINITY").into()
+        }
         DeValue::Integer(_) | DeValue::Float(_) | DeValue::Datetime(_) => written.into(),
-        DeValue::Array(items) => items.into_iter().map(|item| value(text, item)).collect(),
-        DeValue::Table(fields) => table(text, fields),
+        DeValue::Array(items) => items.into_iter().map(|item| value(text, item, for_agent)).collect(),
+        DeValue::Table(fields) => table(text, fields, for_agent),
     }
 }
 
@@ -158,11 +168,24 @@ mod tests {
             ("[nodes.n1]\nstandby = 'flase'", "line 2, nodes.n1.standby: expected true or false"),
             ("[properties]\npw = hunter2", "line 2, column 6: "),
             ("[properties]\na = 1\na = 2", "line 3, column 1: duplicate key"),
+            ("[properties]\na = INFINITY", "line 2, column 5: write it in quotes: \"INFINITY\""),
+            ("[properties]\na = no", "line 2, column 5: write true or false"),
+            ("[properties]\npw = \"hunter2\\q\"", "line 2, column 15: a backslash"),
+            ("[[resources.a]]\nagent = 'x'", "line 1, resources.a: double brackets make an array"),
+            ("[constraints]\ntype = 'order'", "line 1, constraints: this is an array"),
+            ("[groups.g]\nmembers = 7", "line 2, groups.g.members: invalid type: integer, expected an array"),
             ("# nothing\n", "it is empty"),
         ] {
             let problem = Source::parse(text).err().unwrap();
             assert!(problem.starts_with(expected) && !problem.contains("hunter2"), "{text}: {problem}");
         }
+    }
+
+    #[test]
+    fn an_address_needs_quotes_and_inf_is_infinity() {
+        assert!(Source::parse("[properties]\na = 192.0.2.10").err().unwrap().ends_with("must be quoted"));
+        let read = Source::parse("[properties]\na = inf\nb = -inf").unwrap().file.properties;
+        assert_eq!(serde_json::to_string(&read).unwrap(), r#"{"a":"INFINITY","b":"-INFINITY"}"#);
     }
 
     #[test]

@@ -1,9 +1,11 @@
 //! `/remote/status?version=2`: this node, and the cluster as it sees it.
 
+pub mod cluster;
 mod configuration;
 mod resources;
 
 use super::v0_command::context;
+use crate::app::App;
 use crate::commands::cib;
 use crate::http::{Call, Reply};
 use crate::{cluster_files, daemons, host_info};
@@ -13,23 +15,31 @@ use rhapsody_status::{Node, Status};
 use serde_json::{Value, json};
 
 pub async fn status(call: Call) -> Reply {
-    let (app, form) = (&call.app, call.form());
+    let form = call.form();
     let version = form.get("version").unwrap_or("1");
     if version != "2" {
         return Reply::refused(format!("Unsupported version '{version}' of status requested"));
     }
-    let (running, enabled) = (app.engine().is_running(), app.engine().is_enabled());
-    let mut node = json!({
-        "corosync": running, "pacemaker": running,
-        "corosync_enabled": enabled, "pacemaker_enabled": enabled, "pcsd_enabled": true,
-    });
     // Our own commands ask only whether the cluster runs, and must not wait for its CIB.
     if form.get("brief").is_some() {
-        return Reply::v0(&json!({"node": node}));
+        return Reply::v0(&json!({"node": services(&call.app)}));
     }
+    describe(&call, form.get("operations") == Some("1")).await.map(|(answer, _)| Reply::v0(&answer)).into()
+}
+
+fn services(app: &App) -> Value {
+    let (running, enabled) = (app.engine().is_running(), app.engine().is_enabled());
+    json!({
+        "corosync": running, "pacemaker": running,
+        "corosync_enabled": enabled, "pacemaker_enabled": enabled, "pcsd_enabled": true,
+    })
+}
+
+async fn describe(call: &Call, with_operations: bool) -> Result<(Value, Status), Reply> {
+    let app = &call.app;
+    let (mut node, running) = (services(app), app.engine().is_running());
     let _permit = app.request_limits.acquire(&call.user, &rhapsody_rest::declared::STATUS).await;
-    let cib = cib::current(&context(&call)).await.unwrap_or_else(|_| Cib::empty());
-    let with_operations = form.get("operations") == Some("1");
+    let cib = cib::current(&context(call)).await.unwrap_or_else(|_| Cib::empty());
     let built = tokio::task::spawn_blocking(move || {
         let status = Status::new(&cib, rhapsody_host::unix_seconds() as i64);
         let mut answer = configuration::of(&cib);
@@ -37,7 +47,7 @@ pub async fn status(call: Call) -> Reply {
         (answer, status)
     });
     let Ok((mut answer, status)) = built.await else {
-        return Reply::refused(rhapsody_api::messages::internal_error().message);
+        return Err(Reply::refused(rhapsody_api::messages::internal_error().message));
     };
 
     let own = cluster_files::own_name(app);
@@ -81,7 +91,7 @@ pub async fn status(call: Call) -> Reply {
         "node": node,
     });
     merge(&mut answer, cluster);
-    Reply::v0(&answer)
+    Ok((answer, status))
 }
 
 fn state(node: &Node) -> &'static str {

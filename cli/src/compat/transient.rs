@@ -1,0 +1,75 @@
+//! Transient node attributes that a tool has edited in the status section, as crmsh does for `standby NODE reboot`.
+
+use rhapsody_api::core::Request;
+use rhapsody_cib::{Cib, Element};
+use rhapsody_engine::node_state;
+use std::collections::BTreeMap;
+
+const SECTION: &str = "transient_attributes";
+
+fn values(cib: &Cib, state: Element) -> BTreeMap<&str, &str> {
+    node_state::attributes(cib, state).collect()
+}
+
+/// Requests for the attributes that differ in `new`, which then has those of `old` again.
+///
+/// Only of a new CIB that was made from the current status: a copy from a file must not bring old values back.
+pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
+    let mut requests = Vec::new();
+    if new.version().num_updates != old.version().num_updates || new.version().base() != old.version().base()
+    {
+        return requests;
+    }
+    for (node, before) in node_state::all(old) {
+        let Some(after) = new.node_state(node) else { continue };
+        let (was, is) = (values(old, before), values(new, after));
+        let gone = was.keys().filter(|name| !is.contains_key(*name)).map(|name| (*name, None));
+        let set = is.iter().filter(|(name, value)| was.get(*name) != Some(value));
+        // Names with `#` are the engine's own.
+        let changes = gone
+            .chain(set.map(|(name, value)| (*name, Some(*value))))
+            .filter(|(name, _)| !name.starts_with('#'));
+        requests.extend(changes.map(|(name, value)| Request::SetAttribute {
+            node: Some(node.to_owned()),
+            name: name.to_owned(),
+            value: value.map(str::to_owned),
+            dampen_ms: None,
+        }));
+        if was != is {
+            for section in new.children_named(after, SECTION).collect::<Vec<_>>() {
+                new.remove(section);
+            }
+            if let Some(section) = old.child(before, SECTION) {
+                new.copy_from(after, old.position(section), old, section);
+            }
+        }
+    }
+    requests
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn edited_attributes_become_requests_and_leave_no_patch() {
+        let cib = |pairs: &str| {
+            let text = format!(
+                "<cib><configuration/><status><node_state id='1' uname='n1'><transient_attributes id='1'>\
+                 <instance_attributes id='s'>{pairs}</instance_attributes></transient_attributes><lrm id='1'/>\
+                 </node_state></status></cib>"
+            );
+            Cib::parse(&text).unwrap()
+        };
+        let old = cib("<nvpair id='a' name='a' value='1'/><nvpair id='b' name='b' value='1'/>");
+        let mut new = cib("<nvpair id='b' name='b' value='1'/><nvpair id='c' name='standby' value='on'/>");
+        let set = |name: &str, value: Option<&str>| Request::SetAttribute {
+            node: Some("n1".to_owned()),
+            name: name.to_owned(),
+            value: value.map(str::to_owned),
+            dampen_ms: None,
+        };
+        assert_eq!(take_changes(&old, &mut new), [set("a", None), set("standby", Some("on"))]);
+        assert_eq!(rhapsody_cib::patch::diff(&old, &new), None);
+    }
+}

@@ -1,0 +1,302 @@
+//! Finds the settings that the cluster would not read as they were meant: a value that does not fit its type in the
+//! table of options, or a name that is nearly one of the table's. Other names may belong to agents or to the site.
+
+use crate::{Cib, Role, Score, boolean, duration, nvpair};
+use rhapsody_options::{CLONE_META, FENCING, OPERATION, OTHER_META, PRIMITIVE_META, PROPERTIES, Setting};
+use rhapsody_xml::Element;
+use std::collections::HashSet;
+use std::fmt;
+
+/// A longer value is cut in a message.
+const SHOWN_CHARS_MAX: usize = 40;
+const META: &[&[Setting]] = &[PRIMITIVE_META, CLONE_META, OTHER_META];
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Misread {
+    /// The id of the resource, the name of the node, or `crm_config`, `rsc_defaults` or `op_defaults`.
+    pub owner: String,
+    pub name: String,
+    /// One sentence, without its full stop.
+    pub text: String,
+}
+
+impl fmt::Display for Misread {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+/// All of them, including those in sets that a rule applies only at times.
+pub fn all(cib: &Cib) -> Vec<Misread> {
+    let mut search = Search { cib, found: Vec::new() };
+    for (section, sets, place, tables) in [
+        ("crm_config", "cluster_property_set", "the cluster properties", &[PROPERTIES][..]),
+        ("rsc_defaults", "meta_attributes", "the resource defaults", META),
+        ("op_defaults", "meta_attributes", "the operation defaults", &[OPERATION][..]),
+    ] {
+        if let Some(element) = cib.section(section) {
+            search.sets(element, sets, &Owner { id: section, place: &|| place.to_owned(), tables });
+        }
+    }
+    cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes)).for_each(|node| search.node(node));
+    for element in cib.resources().into_iter().flat_map(|section| cib.descendants(section)) {
+        if matches!(cib.name(element), "primitive" | "template" | "group" | "clone" | "master" | "bundle") {
+            search.resource(element);
+        }
+    }
+    search.found
+}
+
+/// Those that `new` has and `old` has not.
+pub fn since(old: &Cib, new: &Cib) -> Vec<Misread> {
+    let mut found = all(new);
+    if !found.is_empty() {
+        let known: HashSet<Misread> = all(old).into_iter().collect();
+        found.retain(|misread| !known.contains(misread));
+    }
+    found
+}
+
+struct Owner<'a> {
+    id: &'a str,
+    /// Its name in a sentence.
+    place: &'a dyn Fn() -> String,
+    tables: &'a [&'a [Setting]],
+}
+
+struct Search<'a> {
+    cib: &'a Cib,
+    found: Vec<Misread>,
+}
+
+impl Search<'_> {
+    fn resource(&mut self, resource: Element) {
+        let cib = self.cib;
+        let id = cib.attr(resource, "id").unwrap_or_default();
+        let place = || format!("'{}'", id.escape_debug());
+        self.sets(resource, "meta_attributes", &Owner { id, place: &place, tables: META });
+        if cib.attr(resource, "class") == Some("stonith") {
+            let owner = Owner { id, place: &place, tables: &[FENCING] };
+            // Misspelt `pcmk_*` names are found by `unsupported`.
+            self.pairs(resource, "instance_attributes", |search, name, value| {
+                _ = search.value(&owner, name, value)
+            });
+        }
+        for op in cib.children_named(resource, "operations").flat_map(|all| cib.children_named(all, "op")) {
+            let place = || {
+                format!(
+                    "the {} operation of {}",
+                    cib.attr(op, "name").unwrap_or_default().escape_debug(),
+                    place()
+                )
+            };
+            let owner = Owner { id, place: &place, tables: &[OPERATION] };
+            cib.attrs(op).for_each(|(name, value)| _ = self.value(&owner, name, value));
+            self.sets(op, "meta_attributes", &owner);
+        }
+    }
+
+    fn node(&mut self, node: Element) {
+        let id = self.cib.attr(node, "uname").unwrap_or_default();
+        let owner = Owner { id, place: &|| format!("node '{}'", id.escape_debug()), tables: &[] };
+        self.pairs(node, "instance_attributes", |search, name, value| {
+            if matches!(name, "standby" | "maintenance") {
+                search.typed(&owner, "boolean", name, value);
+            }
+        });
+    }
+
+    fn pairs(&mut self, parent: Element, kind: &str, mut visit: impl FnMut(&mut Self, &str, &str)) {
+        let cib = self.cib;
+        for set in cib.children_named(parent, kind) {
+            nvpair::values_of(cib, set, &mut |name, value| visit(self, name, value));
+        }
+    }
+
+    fn sets(&mut self, parent: Element, kind: &str, owner: &Owner<'_>) {
+        self.pairs(parent, kind, |search, name, value| {
+            if !search.value(owner, name, value)
+                && let Some(meant) = nearest(name, owner.tables)
+            {
+                let text = format!(
+                    "'{}' in {} has no effect; did you mean '{meant}'?",
+                    shown(name),
+                    (owner.place)()
+                );
+                search.found.push(Misread { owner: owner.id.to_owned(), name: name.to_owned(), text });
+            }
+        });
+    }
+
+    /// Checks a value, and returns whether its name is known.
+    fn value(&mut self, owner: &Owner<'_>, name: &str, value: &str) -> bool {
+        let setting =
+            owner.tables.iter().copied().flatten().find(|row| row.names().any(|known| known == name));
+        setting.inspect(|setting| self.typed(owner, setting.kind, name, value)).is_some()
+    }
+
+    fn typed(&mut self, owner: &Owner<'_>, kind: &str, name: &str, value: &str) {
+        if let Some(problem) = problem(kind, name, value) {
+            let text = format!("{name}={} in {} {problem}", shown(value), (owner.place)());
+            self.found.push(Misread { owner: owner.id.to_owned(), name: name.to_owned(), text });
+        }
+    }
+}
+
+fn shown(text: &str) -> String {
+    let cut: String = text.chars().take(SHOWN_CHARS_MAX).collect();
+    let shown = format!("{}{}", cut.escape_debug(), if cut.len() < text.len() { "..." } else { "" });
+    if shown.is_empty() || shown.contains(' ') { format!("\"{shown}\"") } else { shown }
+}
+
+/// The end of the sentence about a value that does not fit its type.
+fn problem(kind: &str, name: &str, value: &str) -> Option<String> {
+    let unreadable = |advice: &str| Some(format!("cannot be read; use {advice}"));
+    let is_boolean_or_word = kind == "boolean" || kind.starts_with("select:");
+    if (value.is_empty() && !is_boolean_or_word) || value.eq_ignore_ascii_case("default") {
+        return None;
+    }
+    match kind {
+        "boolean" if boolean::parse(value).is_none() => unreadable("true or false"),
+        "score" => score_problem(value),
+        // A negative one is calculated from the watchdog's.
+        "timeout" if name.ends_with("watchdog-timeout") => {
+            time_problem(value.strip_prefix('-').unwrap_or(value))
+        }
+        "timeout" if matches!(name, "timeout" | "start-delay") && value.starts_with('P') => {
+            Some("is ignored by Pacemaker; use a time such as 30s".to_owned())
+        }
+        "duration" | "time" | "timeout" => time_problem(value),
+        "integer" | "nonnegative_integer" | "port" if !is_integer(value, kind == "integer") => {
+            unreadable("a whole number")
+        }
+        _ => {
+            let words = kind.strip_prefix("select:")?;
+            let is_known =
+                words.split(',').any(|word| word.eq_ignore_ascii_case(value)) || is_older_word(name, value);
+            if is_known { None } else { unreadable(&format!("one of {}", words.replace(',', ", "))) }
+        }
+    }
+}
+
+fn is_integer(value: &str, may_be_negative: bool) -> bool {
+    value.trim().parse::<i64>().is_ok_and(|number| may_be_negative || number >= 0)
+}
+
+/// Words that are still read, and that commands no longer offer.
+fn is_older_word(name: &str, value: &str) -> bool {
+    match name {
+        "target-role" | "role" => Role::parse(value).is_some_and(|role| role != Role::Unknown),
+        "on-fail" => matches!(value, "nothing" | "migrate"),
+        "stonith-action" | "fencing-action" => value == "poweroff",
+        "fence-reaction" | "fencing-reaction" => value == "suicide",
+        _ => false,
+    }
+}
+
+fn score_problem(value: &str) -> Option<String> {
+    const ADVICE: &str = "use a whole number, INFINITY or -INFINITY";
+    let is_number = value.contains(|c: char| c.is_ascii_digit());
+    let is_colour = ["red", "yellow", "green"].iter().any(|colour| colour.eq_ignore_ascii_case(value));
+    match (Score::parse(value), Score::read(value)) {
+        _ if is_colour => None,
+        (Some(_), _) if is_number || matches!(value, "INFINITY" | "+INFINITY" | "-INFINITY") => None,
+        (Some(score), _) => Some(format!("is 0 for Pacemaker; write {score}")),
+        (None, Some(score)) => Some(format!("is read as {score}; {ADVICE}")),
+        (None, None) => Some(format!("cannot be read; {ADVICE}")),
+    }
+}
+
+fn time_problem(value: &str) -> Option<String> {
+    const ADVICE: &str = "use a whole number with ms, s, min or h";
+    match (duration::parse_exact_ms(value), duration::parse_ms(value)) {
+        (Some(_), _) => None,
+        (None, Some(ms)) if ms.is_multiple_of(1000) => Some(format!("is read as {}s; {ADVICE}", ms / 1000)),
+        (None, Some(ms)) => Some(format!("is read as {ms}ms; {ADVICE}")),
+        (None, None) => Some(format!("cannot be read; {ADVICE}")),
+    }
+}
+
+/// The known name that differs only by case, by `_` for `-`, by a slip or two, or by a missing first word.
+fn nearest(name: &str, tables: &[&[Setting]]) -> Option<&'static str> {
+    let name = name.trim().to_ascii_lowercase().replace('_', "-");
+    let slips_max = match name.len() {
+        0..5 => 0,
+        5..10 => 1,
+        _ => 2,
+    };
+    let known = || tables.iter().copied().flatten().flat_map(Setting::names);
+    let similar = known().filter(|known| known.len().abs_diff(name.len()) <= slips_max);
+    let closest = similar.map(|known| (strsim::osa_distance(&name, known), known)).min();
+    let is_its_end =
+        |known: &&str| name.len() >= 7 && known.split_once('-').is_some_and(|(_, end)| end == name);
+    closest
+        .filter(|(slips, _)| *slips <= slips_max)
+        .map(|(_, known)| known)
+        .or_else(|| known().find(is_its_end))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with_meta(name: &str, value: &str) -> Cib {
+        Cib::parse(&format!(
+            "<cib><configuration><resources><primitive id='a'><meta_attributes><nvpair name='{name}' value='{value}'/>\
+             </meta_attributes></primitive></resources></configuration></cib>"
+        ))
+        .unwrap()
+    }
+
+    #[test]
+    fn values_and_names_that_would_be_misread_are_named() {
+        for (name, value, expected) in [
+            ("target-role", "Stoped", "target-role=Stoped in 'a' cannot be read; use one of Stopped,"),
+            ("migration-threshold", "three", "migration-threshold=three in 'a' cannot be read"),
+            ("resource-stickiness", "1,000", "resource-stickiness=1,000 in 'a' is read as 1;"),
+            ("resource-stickiness", "infinity", "resource-stickiness=infinity in 'a' is 0 for Pacemaker"),
+            ("failure-timeout", "1.5min", "failure-timeout=1.5min in 'a' is read as 60s;"),
+            ("is-managed", "", "is-managed=\"\" in 'a' cannot be read"),
+            ("promoteable", "true", "'promoteable' in 'a' has no effect; did you mean 'promotable'?"),
+            ("Target_Role", "Stopped", "'Target_Role' in 'a' has no effect; did you mean 'target-role'?"),
+            ("stickiness", "5", "'stickiness' in 'a' has no effect; did you mean 'resource-stickiness'?"),
+        ] {
+            let cib = with_meta(name, value);
+            let found = all(&cib);
+            assert!(found.len() == 1 && found[0].text.starts_with(expected), "{found:?}");
+            assert_eq!((since(&Cib::empty(), &cib), since(&cib, &cib)), (found, Vec::new()));
+        }
+    }
+
+    #[test]
+    fn valid_spellings_and_the_sites_own_names_pass() {
+        for (name, value) in [
+            ("target-role", "master"),
+            ("failure-timeout", "5minutes"),
+            ("priority", "-INFINITY"),
+            ("owner", "x"),
+        ] {
+            assert_eq!(all(&with_meta(name, value)), []);
+        }
+        for setting in [PROPERTIES, FENCING, OPERATION].iter().chain(META).copied().flatten() {
+            let default = setting.default.and_then(|default| problem(setting.kind, setting.name, default));
+            assert_eq!(default, None, "{}", setting.name);
+        }
+    }
+
+    #[test]
+    fn defaults_operations_devices_and_nodes_are_checked() {
+        let cib = Cib::parse(
+            "<cib><configuration><crm_config><cluster_property_set><nvpair name='stonith-enabled' value='flase'/>\
+             </cluster_property_set></crm_config><nodes><node uname='n1'><instance_attributes>\
+             <nvpair name='standby' value='ture'/></instance_attributes></node></nodes><resources>\
+             <primitive id='f' class='stonith'><instance_attributes><nvpair name='pcmk_delay_max' value='x'/>\
+             </instance_attributes><operations><op name='monitor' interval='1d'/></operations></primitive></resources>\
+             <op_defaults><meta_attributes><nvpair name='timout' value='5'/></meta_attributes></op_defaults>\
+             </configuration></cib>",
+        );
+        let names: Vec<String> = all(&cib.unwrap()).into_iter().map(|found| found.name).collect();
+        assert_eq!(names, ["stonith-enabled", "timout", "standby", "pcmk_delay_max", "interval"]);
+    }
+}

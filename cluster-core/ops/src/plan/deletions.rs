@@ -1,0 +1,102 @@
+//! What a plan deletes, by the sections of a cluster file.
+
+use super::operator;
+use crate::resource::tree;
+use indexmap::IndexSet;
+use rhapsody_cib::{Cib, Element};
+use std::fmt;
+
+/// More are counted, not named.
+const NAMED_MAX: usize = 10;
+
+/// An object, or one member of it.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Entry {
+    section: &'static str,
+    noun: &'static str,
+    id: String,
+    member: Option<String>,
+}
+
+impl fmt::Display for Entry {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(member) = &self.member {
+            write!(out, "'{member}' from ")?;
+        }
+        write!(out, "{} '{}'", self.noun, self.id)
+    }
+}
+
+pub fn entries(cib: &Cib) -> IndexSet<Entry> {
+    let mut found = IndexSet::new();
+    for element in cib.configuration().into_iter().flat_map(|all| cib.descendants(all)) {
+        let (section, noun) = match cib.name(element) {
+            "primitive" if tree::is_stonith(cib, element) => ("fence_devices", "fence device"),
+            "primitive" => ("resources", "resource"),
+            "group" => ("groups", "group"),
+            "clone" | "master" => ("clones", "clone"),
+            "bundle" => ("bundles", "bundle"),
+            "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => ("constraints", "constraint"),
+            "tag" => ("tags", "tag"),
+            "fencing-level" => ("fencing_levels", "fencing level"),
+            "alert" => ("alerts", "alert"),
+            "acl_role" => ("acls", "ACL role"),
+            "acl_target" => ("acls", "ACL user"),
+            "acl_group" => ("acls", "ACL group"),
+            _ => continue,
+        };
+        let id = tree::id(cib, element);
+        // A ban goes with its resource.
+        if section != "constraints" || !operator::is_temporary_constraint(&id) {
+            let members = [None].into_iter().chain(members(cib, element).into_iter().map(Some));
+            found.extend(members.map(|member| Entry { section, noun, id: id.clone(), member }));
+        }
+    }
+    found
+}
+
+fn members(cib: &Cib, element: Element) -> Vec<String> {
+    let of_child = |child| match cib.name(child) {
+        "primitive" | "group" | "obj_ref" => vec![tree::id(cib, child)],
+        "acl_permission" => Vec::from_iter(cib.attr(child, "reference").map(str::to_owned)),
+        "resource_set" => cib.children(child).map(|reference| tree::id(cib, reference)).collect(),
+        _ => Vec::new(),
+    };
+    let devices = cib.attr(element, "devices").into_iter().flat_map(|all| all.split(','));
+    cib.children(element).flat_map(of_child).chain(devices.map(str::to_owned)).collect()
+}
+
+/// The entries that `after` lacks, without the members of objects that are gone themselves.
+fn missing<'a>(before: &'a IndexSet<Entry>, after: &Cib) -> Vec<&'a Entry> {
+    let after = entries(after);
+    let has_owner = |entry: &Entry| after.contains(&Entry { member: None, ..entry.clone() });
+    let lost = before.iter().filter(|entry| !after.contains(*entry));
+    lost.filter(|entry| entry.member.is_none() || has_owner(entry)).collect()
+}
+
+/// The objects that `before` has and `after` has not, such as `group 'www'`.
+pub fn deleted(before: &Cib, after: &Cib) -> Vec<String> {
+    let before = entries(before);
+    missing(&before, after)
+        .into_iter()
+        .filter(|entry| entry.member.is_none())
+        .map(ToString::to_string)
+        .collect()
+}
+
+/// Why the result must not be written, if it has lost something in a section that the file does not have.
+pub fn outside_the_file(before: &IndexSet<Entry>, after: &Cib, absent: &[&str]) -> Option<String> {
+    let mut lost = missing(before, after);
+    lost.retain(|entry| absent.contains(&entry.section));
+    let sections: IndexSet<&str> = lost.iter().map(|entry| entry.section).collect();
+    let mut named: Vec<String> = lost.iter().take(NAMED_MAX).map(ToString::to_string).collect();
+    named.extend((lost.len() > NAMED_MAX).then(|| format!("and {} more", lost.len() - NAMED_MAX)));
+    (!lost.is_empty()).then(|| {
+        format!(
+            "whatever a section of the file does not list is deleted, and here that would also delete {}, although \
+             the file has no section for {}; list everything that is to stay, or use --force",
+            named.join(", "),
+            Vec::from_iter(sections).join(" or ")
+        )
+    })
+}

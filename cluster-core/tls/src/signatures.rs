@@ -1,0 +1,55 @@
+//! The signatures of certificates that OpenSSL makes and ring does not verify: ECDSA with SHA-512 or with P-521.
+
+use p384::ecdsa::signature::hazmat::PrehashVerifier;
+use rustls::pki_types::{AlgorithmIdentifier, InvalidSignature, SignatureVerificationAlgorithm, alg_id};
+use sha2::{Digest, Sha256, Sha384, Sha512};
+
+/// Takes the public key, the hash of the message, and the signature.
+type Verify = fn(&[u8], &[u8], &[u8]) -> Option<()>;
+type Hash = fn(&[u8]) -> Vec<u8>;
+
+#[derive(Debug)]
+struct Ecdsa((AlgorithmIdentifier, Verify), (AlgorithmIdentifier, Hash));
+
+macro_rules! curve {
+    ($id:ident, $curve:ident) => {
+        (alg_id::$id, |key, hash, signature| {
+            let key = $curve::ecdsa::VerifyingKey::from_sec1_bytes(key).ok()?;
+            key.verify_prehash(hash, &$curve::ecdsa::Signature::from_der(signature).ok()?).ok()
+        })
+    };
+}
+
+const P521: (AlgorithmIdentifier, Verify) = curve!(ECDSA_P521, p521);
+const SHA512: (AlgorithmIdentifier, Hash) =
+    (alg_id::ECDSA_SHA512, |message| Sha512::digest(message).to_vec());
+
+static ADDITIONAL: [Ecdsa; 5] = [
+    Ecdsa(curve!(ECDSA_P256, p256), SHA512),
+    Ecdsa(curve!(ECDSA_P384, p384), SHA512),
+    Ecdsa(P521, SHA512),
+    Ecdsa(P521, (alg_id::ECDSA_SHA384, |message| Sha384::digest(message).to_vec())),
+    // Zeros in front leave the number the same, and the library may refuse a hash of under half the curve's size.
+    Ecdsa(P521, (alg_id::ECDSA_SHA256, |message| [&[0; 16], &Sha256::digest(message)[..]].concat())),
+];
+
+impl SignatureVerificationAlgorithm for Ecdsa {
+    fn verify_signature(&self, key: &[u8], message: &[u8], signature: &[u8]) -> Result<(), InvalidSignature> {
+        let Ecdsa((_, verify), (_, hash)) = self;
+        verify(key, &hash(message), signature).ok_or(InvalidSignature)
+    }
+
+    fn public_key_alg_id(&self) -> AlgorithmIdentifier {
+        self.0.0
+    }
+
+    fn signature_alg_id(&self) -> AlgorithmIdentifier {
+        self.1.0
+    }
+}
+
+/// All with which a CA may sign.
+pub fn of_authorities() -> Vec<&'static dyn SignatureVerificationAlgorithm> {
+    let usual = crate::provider().signature_verification_algorithms.all.iter().copied();
+    usual.chain(ADDITIONAL.iter().map(|algorithm| algorithm as _)).collect()
+}

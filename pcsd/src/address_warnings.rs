@@ -1,0 +1,47 @@
+//! The status's warnings about the addresses of the nodes' links.
+
+use crate::app::App;
+use crate::{cluster_files, corosync};
+use rhapsody_api::messages;
+use rhapsody_cib::Cib;
+use rhapsody_engine::link_addresses::{self, ServiceAddresses};
+use rhapsody_status::{Status, Warning};
+use std::net::IpAddr;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// A name server that is down delays the status only once in this time.
+const LOOKUP_PERIOD: Duration = Duration::from_secs(60);
+
+type Lookup = (Instant, Vec<(String, IpAddr)>);
+
+/// This blocks. Names are looked up only while this node sees no other.
+pub fn all(app: &App, cib: &Cib, status: &Status) -> Vec<Warning> {
+    let conflicts = ServiceAddresses::only_in(cib, &Cib::empty()).literal_conflicts(&app.paths).into_iter();
+    let mut warnings: Vec<Warning> =
+        conflicts.map(|found| Warning { code: "RESOURCE_HAS_NODE_ADDRESS", text: found.message }).collect();
+    if status.nodes.iter().filter(|node| node.online).count() <= 1 {
+        warnings.extend(own_names_on_loopback(app).iter().map(|(name, address)| Warning {
+            code: "NODE_ADDRESS_ON_LOOPBACK",
+            text: messages::node_address_on_loopback(name, &address.to_string()).message,
+        }));
+    }
+    warnings
+}
+
+fn own_names_on_loopback(app: &App) -> Vec<(String, IpAddr)> {
+    static LAST: Mutex<Option<Lookup>> = Mutex::new(None);
+    let nodes = corosync::membership(app).unwrap_or_default().nodes;
+    if nodes.len() < 2 {
+        return Vec::new();
+    }
+    let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
+    last.take_if(|(at, _)| at.elapsed() > LOOKUP_PERIOD);
+    let (_, found) = last.get_or_insert_with(|| {
+        let addresses: Vec<String> = nodes.iter().flat_map(|node| node.addresses.clone()).collect();
+        (Instant::now(), link_addresses::names_on_loopback(&addresses))
+    });
+    let own = cluster_files::own_name(app);
+    let is_own = |name: &String| nodes.iter().any(|node| node.name == own && node.addresses.contains(name));
+    found.iter().filter(|(name, _)| is_own(name)).cloned().collect()
+}

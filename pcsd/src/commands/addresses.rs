@@ -1,0 +1,19 @@
+//! Keeps resources away from the addresses of the nodes' links.
+
+use super::{Ctx, Done, Stop};
+use rhapsody_api::{Report, messages};
+use rhapsody_cib::Cib;
+use rhapsody_engine::link_addresses::ServiceAddresses;
+
+/// Refuses the address resources that `cib` has and `other` has not, if a link has their address.
+pub async fn check(ctx: &Ctx, cib: &Cib, other: &Cib, forced: bool) -> Done {
+    let (addresses, paths) = (ServiceAddresses::only_in(cib, other), ctx.app.paths.clone());
+    if addresses.is_empty() {
+        return Ok(());
+    }
+    let conflicts = tokio::task::spawn_blocking(move || addresses.conflicts(&paths)).await;
+    let conflicts = conflicts.map_err(|_| ctx.stop(messages::internal_error()))?;
+    let outcome = if forced || conflicts.is_empty() { Ok(()) } else { Err(Stop) };
+    conflicts.into_iter().for_each(|message| ctx.report(Report::unless_forced(forced, message)));
+    outcome
+}
