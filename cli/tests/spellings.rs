@@ -100,7 +100,7 @@ fn compare(kind: &Kind) {
         {
             wrong.push(format!("{value:?}: ours {ours:?}, Pacemaker's {theirs:?}, warned: {is_warned}"));
         }
-        readings.insert(theirs);
+        readings.insert(ours);
     }
     assert!(wrong.is_empty(), "SEED={seed}\n{}", wrong.join("\n"));
     assert!(readings.len() > 1, "all spellings are read alike, so the pattern finds nothing");
