@@ -107,7 +107,7 @@ def outdated_preview(page: Page, lab: Lab) -> None:
 
 def readiness(page: Page, lab: Lab) -> None:
     page.goto("/")
-    expect(page.locator("#readiness")).to_contain_text(re.compile(r"Ready.*If n\d fails.*vip starts on"))
+    expect(page.locator("#readiness")).to_contain_text(re.compile(r"(Ready|Not proven).*If n\d fails.*vip starts on"))
     lab.shell("rhapsody stonith disable power --force")
     expect(page.locator("#problems")).to_contain_text("vip stays down")
     expect(page.locator("#readiness")).to_contain_text(re.compile("Not ready.*rhapsody stonith enable power"))

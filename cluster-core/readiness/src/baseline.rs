@@ -6,6 +6,7 @@ use crate::probes::{Obstacle, Probes};
 use crate::quorum::Votes;
 use crate::services::{Names, Service};
 use crate::settle::{self, Broken, State};
+use crate::verdict::POWER_CHECK;
 use crate::watchdogs::Watchdogs;
 use crate::{Site, acknowledged};
 use rhapsody_api::readiness::ResourceProblem;
@@ -104,7 +105,7 @@ fn without_power_check(cib: &Cib, members: &Names, now: i64) -> Option<String> {
     let nodes: Vec<&str> = members.iter().filter(|node| !is_covered(node)).map(String::as_str).collect();
     (!nodes.is_empty()).then(|| {
         format!(
-            "the power of {} in a silence: no fence device is asked, so a power cut gets the full wait",
+            "{POWER_CHECK}{} in a silence: no fence device is asked, so a power cut gets the full wait",
             nodes.join(", ")
         )
     })
@@ -114,11 +115,14 @@ fn what_is_not_known(site: &Site) -> Vec<String> {
     let mut unchecked = Vec::new();
     if site.corosync.is_none() {
         unchecked.push(
-            "votes, links and the witness: without corosync.conf, each node counts as one vote".to_owned(),
+            "votes, links and the witness: without corosync.conf, each node counts as one vote; see --corosync_conf".to_owned(),
         );
     }
     match &site.evidence {
-        None => unchecked.push("agents, files and fence devices: the nodes were not probed".to_owned()),
+        None => unchecked.push(
+            "agents, files and fence devices: the nodes were not probed; run the check on a node, as root"
+                .to_owned(),
+        ),
         Some(evidence) => unchecked.extend(
             evidence.silent.iter().map(|node| format!("agents and files on {node}: its pcsd did not answer")),
         ),

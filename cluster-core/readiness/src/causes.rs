@@ -3,6 +3,7 @@
 use crate::baseline::Baseline;
 use crate::services;
 use crate::settle::{Broken, State};
+use crate::text::quote;
 use rhapsody_api::readiness::LossCause;
 use rhapsody_cib::{Cib, Role, Score};
 use rhapsody_scheduler::config::{INFINITY, NoQuorum, NodeIdx, OnFail, ResourceIdx};
@@ -159,7 +160,7 @@ impl Loss<'_> {
             (
                 "maintenance",
                 format!("{node} is in maintenance"),
-                format!("rhapsody node unmaintenance {node}"),
+                format!("rhapsody node unmaintenance {}", quote(node)),
             )
         } else if config.settings.fencing && !config.can_fence() {
             let text = "fencing is enabled and there is no fence device, so nothing is recovered";
@@ -219,7 +220,7 @@ impl Loss<'_> {
             return self.blocked(reasons).into_iter().collect();
         }
         if observed[node].maintenance {
-            let fix = format!("rhapsody node unmaintenance {name}");
+            let fix = format!("rhapsody node unmaintenance {}", quote(name));
             return vec![self.cause(Some(name), "maintenance", "it is in maintenance", Some(fix))];
         }
         let mut causes = Vec::new();
@@ -273,13 +274,13 @@ impl Loss<'_> {
         let mut causes: Vec<LossCause> = unavailable
             .iter()
             .map(|(_, code, text, fix)| {
-                self.cause(Some(name), code, *text, Some(format!("rhapsody {fix} {name}")))
+                self.cause(Some(name), code, *text, Some(format!("rhapsody {fix} {}", quote(name))))
             })
             .collect();
         if reasons.score.is_none() {
             let top = &self.cluster.config[self.cluster.config.outermost(unit)].name;
             let text = "no location constraint allows it there (symmetric-cluster=false)";
-            let fix = format!("rhapsody constraint location {top} prefers {name}=0");
+            let fix = format!("rhapsody constraint location {top} prefers {}=0", quote(name));
             causes.push(self.cause(Some(name), "location", text, Some(fix)));
         }
         let is_banned = reasons.parts.iter().any(|part| part.score <= -INFINITY);
@@ -323,7 +324,7 @@ impl Loss<'_> {
             Cause::History | Cause::Failures { .. } => {
                 let failed = part.failure.as_ref();
                 let (id, at) = failed.map_or((id, name), |it| (it.resource.as_str(), it.node.as_str()));
-                if self.has_failed_to_start(id, at) {
+                if self.has_failed_to_start(id, at) || self.broken.has_resource(id, at) {
                     let (code, text, fix) = self.failed_start(id, at);
                     return (code, if at == name { text } else { format!("{}: {text}", part.text) }, fix);
                 }
@@ -339,19 +340,23 @@ impl Loss<'_> {
                 } else {
                     ""
                 };
-                (format!("{}{detail}{count}", part.text), format!("rhapsody resource cleanup {id} node={at}"))
+                (
+                    format!("{}{detail}{count}", part.text),
+                    format!("rhapsody resource cleanup {id} node={}", quote(at)),
+                )
             }
-            Cause::Utilization => (self.room(id, node), format!("rhapsody node utilization {name}")),
+            Cause::Utilization => (self.room(id, node), format!("rhapsody node utilization {}", quote(name))),
             Cause::Health => {
                 let attributes = self.cluster.observed[node].attributes.iter();
                 let health = attributes.filter(|(name, _)| name.starts_with("#health"));
                 let health: Vec<String> = health.map(|(name, value)| format!("{name}={value}")).collect();
                 (format!("its health is bad: {}", health.join(", ")), format!("repair {name}"))
             }
-            Cause::Ticket(ticket) => (part.text.clone(), format!("rhapsody booth ticket grant {ticket}")),
-            Cause::Colocation(constraint) => {
-                (part.text.clone(), format!("rhapsody constraint delete {constraint}"))
+            Cause::Ticket(ticket) => {
+                (part.text.clone(), format!("rhapsody booth ticket grant {}", quote(ticket)))
             }
+            // Without the colocation, a service could run apart from its data.
+            Cause::Colocation(_) => (part.text.clone(), format!("rhapsody resource why {id}")),
             _ => return (code, part.text.clone(), None),
         };
         (code, text, Some(fix))
@@ -373,13 +378,15 @@ impl Loss<'_> {
         values.dedup();
         let resource = element.and_then(|e| cib.attr(e, "rsc")).unwrap_or(resource);
         if !values.is_empty() {
-            let fix =
-                format!("correct the attribute on {name}, or run 'rhapsody constraint delete {constraint}'");
+            let fix = format!("correct the attribute on {name}");
             (format!("banned by the rule of {constraint}, because {}", values.join(" and ")), fix)
         } else if constraint.starts_with("cli-ban-") {
-            (format!("banned by {constraint}"), format!("rhapsody resource clear {resource} {name}"))
+            (format!("banned by {constraint}"), format!("rhapsody resource clear {resource} {}", quote(name)))
         } else {
-            (format!("banned by {constraint}"), format!("rhapsody constraint delete {constraint}"))
+            // A ban may keep a service from a node that lacks its data.
+            let fix =
+                format!("make sure that {name} has the data and programs, and only then delete {constraint}");
+            (format!("banned by {constraint}"), fix)
         }
     }
 

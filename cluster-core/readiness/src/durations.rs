@@ -43,8 +43,12 @@ impl Durations {
                         let finding = too_close(id, task, record.interval_ms, ms, timeout_ms);
                         if task == "start" && ms > timeout_ms {
                             let fix = finding.fix.clone().unwrap_or_default();
-                            let obstacle =
-                                Obstacle { rc: 1, text: finding.text.replacen("The", "the", 1), fix };
+                            let obstacle = Obstacle {
+                                rc: 1,
+                                text: finding.text.replacen("The", "the", 1),
+                                fix,
+                                fails_to_stop: false,
+                            };
                             durations.too_slow.insert(id.to_string(), obstacle);
                         }
                         durations.findings.push(finding);

@@ -3,6 +3,7 @@
 use crate::baseline::Baseline;
 use crate::services::Names;
 use crate::settle::Broken;
+use crate::text::quote;
 use rhapsody_api::readiness::{DeviceEvidence, LossCause};
 use rhapsody_cib::{Cib, ClusterOptions, Element, duration, sbd};
 use rhapsody_fencing::agents::Agent;
@@ -150,7 +151,7 @@ impl Attempt<'_> {
             let text = "there is no fence device and no watchdog".to_owned();
             problems.push(Problem {
                 text,
-                fix: format!("rhapsody stonith create ID AGENT pcmk_host_list={target}"),
+                fix: format!("rhapsody stonith create ID AGENT pcmk_host_list={}", quote(target)),
             });
         }
         problems.dedup();
@@ -191,8 +192,8 @@ impl Attempt<'_> {
             return problem(
                 format!("it is not in the {name} of the fence device {id}"),
                 format!(
-                    "rhapsody stonith update {id} {name}='{}{entry}'",
-                    device.param(name).unwrap_or_default()
+                    "rhapsody stonith update {id} {name}={}",
+                    quote(&format!("{}{entry}", device.param(name).unwrap_or_default()))
                 ),
             );
         }
@@ -241,7 +242,7 @@ impl Attempt<'_> {
         match answers.first().and_then(|answer| answer.problem.as_ref()) {
             Some(why) if !delegates.iter().any(|node| base.site.is_silent(node)) => problem(
                 format!("the fence device {id} fails: {why}"),
-                format!("rhapsody stonith test {}", self.target),
+                format!("rhapsody stonith test {}", quote(self.target)),
             ),
             _ => Ok(base.durations.of(id, "start")),
         }
@@ -308,9 +309,16 @@ impl Attempt<'_> {
         if let Some(slot) =
             slot.get("plug").or(slot.get("port")).filter(|slot| !armed.slot.eq_ignore_ascii_case(slot))
         {
+            // The entries of the other nodes must stay.
+            let entries = device.param("pcmk_host_map").unwrap_or_default().split([';', ' ', '\t']);
+            let is_other = |entry: &&str| {
+                entry.split([':', '=']).next().is_some_and(|it| !["", self.target].contains(&it))
+            };
+            let own = format!("{}:{}", self.target, armed.slot);
+            let map = entries.filter(is_other).chain([own.as_str()]).collect::<Vec<_>>().join(";");
             return problem(
                 format!("it reads the sbd slot '{}', and {} writes to '{slot}'", armed.slot, device.id),
-                format!("rhapsody stonith update {} pcmk_host_map={}:{}", device.id, self.target, armed.slot),
+                format!("rhapsody stonith update {} pcmk_host_map={}", device.id, quote(&map)),
             );
         }
         Ok(match self.base.is_embedded {

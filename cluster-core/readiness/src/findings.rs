@@ -5,9 +5,9 @@ use crate::fault::LINKS_DOWN;
 use crate::fencing::{Attempt, same_machine};
 use crate::services::{self, Names};
 use crate::settle::Broken;
-use crate::text::list;
+use crate::text::{list, quote};
 use rhapsody_api::readiness::Finding;
-use rhapsody_cib::{Role, sbd};
+use rhapsody_cib::sbd;
 use rhapsody_fencing::devices::Device;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{NoQuorum, Requires, ResourceIdx};
@@ -15,19 +15,32 @@ use rhapsody_watchdog::{IGNORED_ATTRIBUTE, LOST_DISKS_ATTRIBUTE};
 use std::collections::BTreeMap;
 
 const CERTIFICATE_NOTICE_DAYS: i64 = 30;
+/// What follows `fence_` in the agents of management boards, which a node's own power supply feeds.
+const BOARD_AGENTS: [&str; 10] =
+    ["ipmilan", "ilo", "idrac", "drac", "imm", "redfish", "amt", "irmc", "rsa", "rsb"];
+
+/// A file can hold settings that must differ, so copying it is no safe advice.
+pub const FILE_DIFFERS_FIX: &str =
+    "compare the nodes' versions, and keep the settings that belong to one node";
 
 pub fn warning(id: impl Into<String>, text: impl Into<String>, fix: impl Into<String>) -> Finding {
     Finding { id: id.into(), error: false, text: text.into(), fix: Some(fix.into()), acknowledged: None }
 }
 
-fn error(id: impl Into<String>, text: impl Into<String>, fix: impl Into<String>) -> Finding {
+pub(crate) fn error(id: impl Into<String>, text: impl Into<String>, fix: impl Into<String>) -> Finding {
     Finding { error: true, ..warning(id, text, fix) }
 }
 
 /// Errors first.
 pub fn all(base: &Baseline) -> Vec<Finding> {
     let mut all: Vec<Finding> = Vec::new();
-    let parts = [of_cluster(base), of_fencing(base), of_nodes(base), of_services(base), of_probes(base)];
+    let parts = [
+        of_cluster(base),
+        of_fencing(base),
+        of_nodes(base),
+        crate::service_findings::all(base),
+        of_probes(base),
+    ];
     for mut finding in parts.into_iter().flatten().chain(base.durations.findings.clone()) {
         if !all.iter().any(|known| known.id == finding.id) {
             let code = finding.id.split('@').next().unwrap_or_default();
@@ -44,6 +57,10 @@ fn of_cluster(base: &Baseline) -> Vec<Finding> {
     let Cluster { config, .. } = &base.state.cluster;
     let (settings, has_peers) = (&config.settings, base.votes.corosync().nodes.len() > 1);
     let mut found = Vec::new();
+    if let Some(problem) = base.site.conf_errors.first() {
+        let text = format!("No node can start with {problem}");
+        found.push(error("corosync-conf-refused", text, "correct the file on all nodes"));
+    }
     if !base.state.is_quorate && settings.no_quorum != NoQuorum::Ignore {
         let text = "This partition has no quorum, so it recovers nothing. It may be the minority of a split";
         found.push(error("no-quorum", text, "run the check on the other nodes, or start them"));
@@ -96,7 +113,7 @@ fn of_cluster(base: &Baseline) -> Vec<Finding> {
         found.push(warning(
             format!("removed-node@{node}"),
             text,
-            format!("rhapsody cluster node clear {node}"),
+            format!("rhapsody cluster node clear {}", quote(node)),
         ));
     }
     found
@@ -133,6 +150,7 @@ fn of_fencing(base: &Baseline) -> Vec<Finding> {
         found.extend(
             devices_of(target).iter().filter_map(|device| of_action(device, base.devices.action.as_str())),
         );
+        found.extend(of_boards(target, &levels[&**target], &devices_of(target)));
         let has_fixed_port =
             |device: &Device| ["plug", "port"].iter().any(|name| device.param(name).is_some());
         for device in devices_of(target).into_iter().filter(has_fixed_port) {
@@ -141,14 +159,32 @@ fn of_fencing(base: &Baseline) -> Vec<Finding> {
                 let text = format!(
                     "{id} switches the same machine for {target} and {other}, so a service can run twice"
                 );
-                let fix = format!(
-                    "rhapsody stonith update {id} plug= port= pcmk_host_map='{target}:PORT;{other}:PORT'"
-                );
+                let map = quote(&format!("{target}:PORT;{other}:PORT"));
+                let fix = format!("rhapsody stonith update {id} plug= port= pcmk_host_map={map}");
                 found.push(error(format!("same-plug@{id}"), text, fix));
             }
         }
     }
     found
+}
+
+/// A board that has lost its power with the node cannot confirm that the node is off.
+fn of_boards(target: &str, levels: &[Vec<String>], devices: &[Device]) -> Option<Finding> {
+    let is_board = |id: &&String| {
+        let agent =
+            devices.iter().find(|device| device.id == **id).and_then(|it| it.agent.strip_prefix("fence_"));
+        agent.is_some_and(|agent| BOARD_AGENTS.iter().any(|board| agent.starts_with(board)))
+    };
+    let levels = levels.iter().filter(|level| !level.is_empty());
+    let boards: Option<Names> = levels.map(|level| level.iter().find(is_board).cloned()).collect();
+    let boards = list(boards.filter(|boards| !boards.is_empty())?);
+    Some(warning(
+        format!("fence-needs-power@{target}"),
+        format!(
+            "If {target} loses all power, so does {boards}; then it cannot be fenced, and nothing is recovered"
+        ),
+        "add a second fencing level with a power switch or sbd; see 'rhapsody stonith level add --help'",
+    ))
 }
 
 /// A device can replace the fencing action by any other, and its probes pass all the same.
@@ -249,32 +285,6 @@ fn of_nodes(base: &Baseline) -> Vec<Finding> {
     found
 }
 
-/// A service that is down now is lost by no failure, and must not pass as safe without a word.
-fn of_services(base: &Baseline) -> Vec<Finding> {
-    let Cluster { config, observed, .. } = &base.state.cluster;
-    let waits_for_ticket = |unit| {
-        config.ticket_dependencies.iter().any(|dependency| {
-            !observed.tickets.get(&dependency.ticket).is_some_and(|ticket| ticket.granted && !ticket.standby)
-                && config.lineage(unit).any(|rsc| rsc == dependency.resource)
-        })
-    };
-    let is_wanted = |&unit: &ResourceIdx| {
-        observed[unit].managed && config[unit].target_role != Some(Role::Stopped) && !waits_for_ticket(unit)
-    };
-    let wanted =
-        config.units().filter(|_| base.state.is_quorate && !config.settings.stop_all).filter(is_wanted);
-    let down =
-        wanted.filter_map(|unit| services::name(config, unit)).filter(|id| !base.services.contains_key(*id));
-    let finding = |id: &str| {
-        warning(
-            format!("not-running@{id}"),
-            format!("{id} does not run now"),
-            format!("rhapsody resource why {id}"),
-        )
-    };
-    down.collect::<std::collections::BTreeSet<_>>().into_iter().map(finding).collect()
-}
-
 fn of_probes(base: &Baseline) -> Vec<Finding> {
     let Some(evidence) = &base.site.evidence else { return Vec::new() };
     let mut found = evidence.findings.clone();
@@ -313,7 +323,7 @@ fn of_probes(base: &Baseline) -> Vec<Finding> {
                 versions.values().map(list).collect::<Vec<_>>().join(" and ")
             ),
         };
-        found.push(warning(format!("file-differs@{path}"), text, "copy the right version to all nodes"));
+        found.push(warning(format!("file-differs@{path}"), text, FILE_DIFFERS_FIX));
     }
     found
 }

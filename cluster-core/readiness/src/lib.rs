@@ -11,20 +11,25 @@ mod durations;
 mod fault;
 mod fencing;
 mod findings;
+mod parts;
 mod prediction;
 mod probes;
 mod quorum;
+mod relations;
+mod service_findings;
 mod services;
 mod settle;
 mod site;
 pub mod text;
+mod verdict;
 mod watchdogs;
 
 pub use fencing::same_machine;
-pub use findings::warning;
+pub use findings::{FILE_DIFFERS_FIX, warning};
 pub use probes::{Candidate, candidates, definitions};
 pub use rhapsody_api::readiness::*;
 pub use site::Site;
+pub use verdict::{Verdict, assumptions, unknowns};
 
 use baseline::Baseline;
 use rhapsody_cib::Cib;
@@ -38,7 +43,7 @@ pub enum Scope {
     All,
 }
 
-/// Each resource costs several runs of the scheduler. They are left out where services times units times nodes is more.
+/// Each resource costs several runs of the scheduler. They are left out beyond this sum of units times nodes.
 const RESOURCE_WORK_MAX: usize = 400_000;
 
 /// Predicts every single failure.
@@ -47,24 +52,45 @@ pub fn check(cib: &Cib, site: &Site, scope: Scope) -> Readiness {
 }
 
 fn check_baseline(base: &Baseline, scope: Scope) -> Readiness {
-    let mut faults = fault::of_infrastructure(base);
-    let mut unchecked = Vec::new();
-    if scope == Scope::All {
-        let resources = fault::of_resources(base);
-        let config = &base.state.cluster.config;
-        if resources.len() * config.units().count() * config.nodes.len() <= RESOURCE_WORK_MAX {
-            faults.extend(resources);
-        } else {
-            let count = resources.len();
-            unchecked
-                .push(format!("the failure of each of the {count} resources; ask about one with --fail"));
-        }
-    }
     let mut predictor = prediction::Predictor::new(base);
-    let failures = faults.into_iter().map(|fault| predictor.predict(&[fault])).collect();
+    let faults = fault::of_infrastructure(base).into_iter();
+    let mut failures: Vec<_> = faults.map(|fault| predictor.predict(&[fault])).collect();
+    let mut left_out = 0;
+    if scope == Scope::All {
+        let faults = fault::of_resources(base);
+        let predicted = predict_resources(base, &faults);
+        left_out = faults.len() - predicted.len();
+        failures.extend(predicted);
+    }
     let mut readiness = report(base, failures);
-    readiness.unchecked.extend(unchecked);
+    if left_out > 0 {
+        readiness
+            .unchecked
+            .push(format!("the failure of each of {left_out} resources; ask about one with --fail"));
+    }
     readiness
+}
+
+/// As many as the limit of work allows.
+fn predict_resources(base: &Baseline, faults: &[fault::Fault]) -> Vec<PredictedFailure> {
+    let (config, parts) = (&base.state.cluster.config, parts::Parts::new(base));
+    let (units, nodes) = (config.units().count(), config.nodes.len());
+    let work =
+        |fault: &fault::Fault| parts.as_ref().map_or(units, |parts| parts.units(&fault.name())) * nodes;
+    let Some(mut work_left) = RESOURCE_WORK_MAX.checked_sub(faults.iter().map(work).sum()) else {
+        return Vec::new();
+    };
+    let mut predictor = prediction::Predictor::new(base);
+    let predict = |fault: &fault::Fault| {
+        if let Some(parts) = &parts {
+            if let Some(failure) = predictor.predict_within(parts.cib(&fault.name()), fault) {
+                return Some(failure);
+            }
+            work_left = work_left.checked_sub(units * nodes)?;
+        }
+        Some(predictor.predict(std::slice::from_ref(fault)))
+    };
+    faults.iter().filter_map(predict).collect()
 }
 
 /// Predicts that all of these fail at once. A name may have its kind in front, as in `node:n1` or `stop:n1`.

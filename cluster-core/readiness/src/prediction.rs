@@ -4,13 +4,16 @@ use crate::baseline::{self, Baseline};
 use crate::causes;
 use crate::fault::{self, Fault};
 use crate::fencing::Attempt;
-use crate::services::{self, Names};
+use crate::parts;
+use crate::services::{self, Names, Service};
 use crate::settle::{self, Broken, State};
 use rhapsody_api::readiness::{FailureKind, LossCause, PredictedFailure};
 use rhapsody_cib::{Cib, Role};
 use rhapsody_scheduler::config::ResourceIdx;
 use rhapsody_scheduler::observe::rc;
 use rhapsody_scheduler::simulate::{Injections, OpSpec};
+use rhapsody_scheduler::{Cluster, unpack};
+use std::collections::BTreeMap;
 
 pub struct Predictor<'a> {
     base: &'a Baseline<'a>,
@@ -28,12 +31,27 @@ impl<'a> Predictor<'a> {
         let (broken, split_note) = self.broken(faults);
         let mut failure = match self.known.iter().find(|(known, _)| *known == broken) {
             Some((_, failure)) => failure.clone(),
-            None => consequences(base, &broken),
+            None => consequences(base, base.cib.clone(), &base.state.cluster, &base.services, &broken).0,
         };
         if !broken.nodes.is_empty() {
             self.known.push((broken.clone(), failure.clone()));
         }
         failure.notes.extend(split_note);
+        self.labelled(failure, faults, &broken)
+    }
+
+    /// On a part of the configuration. `None` if the failure takes a node away, and so affects the rest.
+    pub fn predict_within(&self, cib: Cib, fault: &Fault) -> Option<PredictedFailure> {
+        let (base, faults) = (self.base, std::slice::from_ref(fault));
+        let ((broken, _), cluster) = (self.broken(faults), unpack(&cib, base.site.now));
+        let names = parts::service_names(&cluster.config).into_iter();
+        let services = names.filter_map(|id| Some((id.clone(), base.services.get(&id)?.clone()))).collect();
+        let (failure, takes_node) = consequences(base, cib, &cluster, &services, &broken);
+        (!takes_node).then(|| self.labelled(failure, faults, &broken))
+    }
+
+    fn labelled(&self, mut failure: PredictedFailure, faults: &[Fault], broken: &Broken) -> PredictedFailure {
+        let base = self.base;
         failure.kind = if let [fault] = faults { fault.kind() } else { FailureKind::Combination };
         failure.name = faults.iter().map(Fault::name).collect::<Vec<_>>().join(",");
         failure.title = format!("If {}", faults.iter().map(Fault::clause).collect::<Vec<_>>().join(" and "));
@@ -88,17 +106,24 @@ impl<'a> Predictor<'a> {
     }
 }
 
-fn consequences(base: &Baseline, broken: &Broken) -> PredictedFailure {
+/// `cluster` and `services` are those of `cib`. Also says whether a node ends up down or in standby for a failure.
+fn consequences(
+    base: &Baseline,
+    mut cib: Cib,
+    cluster: &Cluster,
+    services: &BTreeMap<String, Service>,
+    broken: &Broken,
+) -> (PredictedFailure, bool) {
     let mut failure = PredictedFailure { quorate: base.state.is_quorate, ..PredictedFailure::default() };
     failure.notes.extend(no_longer_fenced(base, broken));
     if *broken == (Broken { devices: broken.devices.clone(), ..Broken::default() }) {
-        return failure;
+        return (failure, false);
     }
-    let (mut cib, mut broken) = (base.cib.clone(), broken.clone());
-    let (noticed_ms, unnoticed) = inject(base, &mut cib, &mut broken);
+    let mut broken = broken.clone();
+    let (noticed_ms, unnoticed) = inject(base, cluster, &mut cib, &mut broken);
     let state = settle::run(base, &mut cib, &broken, noticed_ms);
     let after = state.services(&broken);
-    for (id, before) in &base.services {
+    for (id, before) in services {
         let now = after.get(id).cloned().unwrap_or_default();
         if now.is_lost_since(before) {
             failure.lost.push(id.clone());
@@ -136,8 +161,10 @@ fn consequences(base: &Baseline, broken: &Broken) -> PredictedFailure {
         failure.causes.extend(causes::of_losses(base, &cib, &state, &broken, &explained));
     }
     failure.quorate = state.is_quorate;
+    let takes_node =
+        !state.down.is_empty() || state.cluster.observed.nodes.iter().any(|it| it.standby_on_fail);
     failure.down = state.down.into_iter().collect();
-    failure
+    (failure, takes_node)
 }
 
 fn unknown(base: &Baseline, state: &State, id: &str, node: &str) -> Option<String> {
@@ -145,14 +172,23 @@ fn unknown(base: &Baseline, state: &State, id: &str, node: &str) -> Option<Strin
     let is_active = base.services.get(id).is_some_and(|service| service.nodes.contains(node));
     let is_promoted =
         state.recoveries.iter().any(|it| it.resource == id && it.node == node && it.action == "promote");
-    if is_promoted && state.assumed_scores.contains(&key) {
-        Some(format!("whether the agent of {id} allows its promotion on {node}"))
-    } else if is_active {
+    if base.acknowledged.contains_key(id) {
         None
-    } else if base.site.is_silent(node) && base.state.members().contains(node) {
-        Some(format!("whether {id} can start on {node}: its pcsd did not answer"))
+    } else if is_promoted && state.assumed_scores.contains(&key) {
+        Some(format!("whether the agent of {id} allows its promotion on {node}"))
+    } else if is_active || base.site.evidence.is_none() {
+        None
     } else {
-        base.probes.unknown.get(&key).map(|why| format!("whether {id} can start on {node}: {why}"))
+        let why = match base.site.is_silent(node) {
+            true if base.state.members().contains(node) => "its pcsd did not answer",
+            true => "remote nodes are not probed",
+            false if base.probes.changed.contains(id) => {
+                "it has changed since the probes; run the check again"
+            }
+            false if !base.probes.current.contains(id) => "bundles are not probed",
+            false => base.probes.unknown.get(&key)?.as_str(),
+        };
+        Some(format!("whether {id} can start on {node}: {why}"))
     }
 }
 
@@ -174,9 +210,8 @@ fn no_longer_fenced(base: &Baseline, broken: &Broken) -> Option<String> {
 }
 
 /// Writes the faults into the status. Returns when they are noticed, and a cause for each that never is.
-fn inject(base: &Baseline, cib: &mut Cib, broken: &mut Broken) -> (u64, Vec<LossCause>) {
-    let (cluster, members) = (&base.state.cluster, base.state.members());
-    let config = &cluster.config;
+fn inject(base: &Baseline, cluster: &Cluster, cib: &mut Cib, broken: &mut Broken) -> (u64, Vec<LossCause>) {
+    let (config, members) = (&cluster.config, base.state.members());
     let (mut noticed_ms, mut unnoticed, mut operations) = (0, Vec::new(), Vec::new());
     for node in &broken.stopping {
         baseline::set_attribute(cib, node, "shutdown", &base.site.now.max(1).to_string());

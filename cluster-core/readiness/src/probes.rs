@@ -1,6 +1,7 @@
 //! What is probed on a node, and what the results mean. A failed validation counts only where nothing else explains it.
 
 use crate::Site;
+use crate::relations::{Relations, is_address, may_provide_files};
 use crate::services::{self, Names, Service};
 use rhapsody_api::readiness::ResourceProblem;
 use rhapsody_cib::digest::md5_hex;
@@ -12,14 +13,16 @@ use rhapsody_scheduler::observe::rc;
 use rhapsody_scheduler::{Cluster, Input};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Agents that provide no files to what follows them.
-const WITHOUT_FILES: [&str; 7] = ["IPaddr", "IPaddr2", "IPv6addr", "Dummy", "Stateful", "ping", "MailTo"];
+/// Begins the text of [`ResourceProblem::Missing`] for an agent.
+const MISSING_AGENT: &str = "the agent ocf:";
 
 /// A start that would fail.
 pub struct Obstacle {
     pub rc: i32,
     pub text: String,
     pub fix: String,
+    /// The stop that follows the failed start fails too.
+    pub fails_to_stop: bool,
 }
 
 #[derive(Default)]
@@ -29,6 +32,8 @@ pub struct Probes {
     pub unknown: BTreeMap<(String, String), String>,
     /// The resources and devices that are as they were when they were probed.
     pub current: Names,
+    /// The others.
+    pub changed: Names,
 }
 
 /// A digest of the agent and the parameters of each primitive.
@@ -113,11 +118,14 @@ pub fn candidates(cib: &Cib, node: &str, now: i64) -> Vec<Candidate> {
 impl Probes {
     pub fn new(cib: &Cib, cluster: &Cluster, site: &Site) -> Probes {
         let Some(evidence) = &site.evidence else { return Probes::default() };
-        let current =
-            definitions(cib).into_iter().filter(|(id, now)| evidence.definitions.get(id) == Some(now));
-        let mut probes = Probes { current: current.map(|(id, _)| id).collect(), ..Probes::default() };
+        let mut probes = Probes::default();
+        for (id, now) in definitions(cib) {
+            let is_current = evidence.definitions.get(&id) == Some(&now);
+            if is_current { &mut probes.current } else { &mut probes.changed }.insert(id);
+        }
         let running = services::running(cluster, |_, _| true);
-        let reading = Reading { cib, cluster, site, running: &running };
+        let (input, relations) = (Input::new(cib, cluster.now), Relations::new(cib, &cluster.config));
+        let reading = Reading { input: &input, relations: &relations, cluster, site, running: &running };
         for (node, found) in &evidence.nodes {
             for (id, problem) in found.resources.iter().filter(|(id, _)| probes.current.contains(*id)) {
                 let key = (id.clone(), node.clone());
@@ -140,7 +148,8 @@ impl Probes {
 }
 
 struct Reading<'a> {
-    cib: &'a Cib,
+    input: &'a Input<'a>,
+    relations: &'a Relations<'a>,
     cluster: &'a Cluster,
     site: &'a Site,
     running: &'a BTreeMap<String, Service>,
@@ -149,37 +158,35 @@ struct Reading<'a> {
 impl Reading<'_> {
     /// An error says why the problem proves nothing.
     fn judge(&self, id: &str, node: &str, problem: &ResourceProblem) -> Result<Obstacle, String> {
-        let (obstacle, is_missing) = match problem {
+        let (rc, complaint) = match problem {
             ResourceProblem::Unknown { text } => return Err(text.clone()),
             ResourceProblem::Missing { text, fix } => {
-                (Obstacle { rc: rc::NOT_INSTALLED, text: text.clone(), fix: fix.clone() }, true)
+                let (fails_to_stop, text, fix) = (text.starts_with(MISSING_AGENT), text.clone(), fix.clone());
+                return Ok(Obstacle { rc: rc::NOT_INSTALLED, text, fix, fails_to_stop });
             }
-            ResourceProblem::Invalid { rc, text } => {
-                let fix = format!("correct that on {node}; 'rhapsody cluster check' validates it again");
-                (Obstacle { rc: *rc, text: format!("its agent's validation fails: {text}"), fix }, false)
-            }
+            ResourceProblem::Invalid { rc, text } => (*rc, text),
         };
-        let mut active = self.running.get(id).into_iter().flat_map(|service| &service.nodes);
-        if let Some(host) = active.find(|host| {
-            self.site
-                .probed(host)
-                .is_some_and(|it| matches!(it.resources.get(id), Some(ResourceProblem::Invalid { .. })))
-        }) && !is_missing
+        let text = format!("its agent's validation fails: {complaint}");
+        let says_the_same = |host: &&String| {
+            matches!(self.site.probed(host).and_then(|it| it.resources.get(id)),
+                Some(ResourceProblem::Invalid { text, .. }) if gist(text, host) == gist(complaint, node))
+        };
+        if let Some(host) = self.running.get(id).and_then(|service| service.nodes.iter().find(says_the_same))
         {
-            return Err(format!("{}, as it does on {host}, where it runs", obstacle.text));
+            return Err(format!("{text}, as it does on {host}, where it runs"));
         }
-        match self.provider(id, node, &obstacle.text).filter(|_| !is_missing) {
-            Some(provider) => {
-                Err(format!("{}; it may need {provider}, which is not active there", obstacle.text))
-            }
-            None => Ok(obstacle),
+        if let Some(provider) = self.provider(id, node, complaint) {
+            return Err(format!("{text}; it may need {provider}, which is not active there"));
         }
+        let fix = format!("correct that on {node}; 'rhapsody cluster check' validates it again");
+        Ok(Obstacle { rc, text, fix, fails_to_stop: false })
     }
 
     /// A resource that starts before this one, does not run on the node, and might bring what is lacking.
     fn provider(&self, id: &str, node: &str, complaint: &str) -> Option<String> {
         let config = &self.cluster.config;
-        let input = Input::new(self.cib, self.cluster.now);
+        let own = config.resource_or_instance(id)?;
+        let needs_files = !config[own].agent().is_some_and(is_address);
         let may_provide = |unit: &ResourceIdx| {
             let Some(agent) = config[*unit].agent() else { return false };
             let service = self.running.get(config[*unit].name.as_str());
@@ -188,64 +195,19 @@ impl Reading<'_> {
                 false => it.nodes.contains(node),
             });
             let is_named = || {
-                let parameters = config.parameters(&input, *unit, None);
-                let is_about_address = agent.name.starts_with("IP") && complaint.contains("address");
-                is_about_address
+                let parameters = config.parameters(self.input, *unit, None);
+                (needs_files && is_address(agent) && complaint.contains("address"))
                     || parameters.values().any(|value| value.len() > 4 && complaint.contains(value.as_str()))
             };
-            !is_ready && (!WITHOUT_FILES.contains(&agent.name.as_str()) || is_named())
+            let is_of_use = may_provide_files(agent) && (needs_files || agent.name != "Filesystem");
+            !is_ready && (is_of_use || is_named())
         };
-        let unit = self.predecessors(config.resource_or_instance(id)?).into_iter().find(may_provide)?;
+        let unit = self.relations.predecessors(own).into_iter().find(may_provide)?;
         Some(config[unit].name.to_string())
     }
+}
 
-    /// The units that groups, orders and colocations put before a unit, however many lie between.
-    fn predecessors(&self, unit: ResourceIdx) -> Vec<ResourceIdx> {
-        let config = &self.cluster.config;
-        let edges = self.edges();
-        let mut found = vec![unit];
-        let mut next = 0;
-        while let Some(&unit) = found.get(next) {
-            let lineage: Vec<&str> = config.lineage(unit).map(|rsc| config[rsc].name.as_str()).collect();
-            let group = config[unit].parent.filter(|&parent| config[parent].as_group().is_some());
-            let members = group.into_iter().flat_map(|group| config[group].children.iter().copied());
-            let named = edges.iter().filter(|(_, then)| lineage.contains(then));
-            let named = named.filter_map(|(first, _)| config.resource_or_instance(first));
-            for earlier in
-                members.take_while(|&member| member != unit).chain(named.flat_map(|rsc| config.units_of(rsc)))
-            {
-                if !found.contains(&earlier) {
-                    found.push(earlier);
-                }
-            }
-            next += 1;
-        }
-        found.split_off(1)
-    }
-
-    /// Pairs of ids, the earlier first. In a colocation set, each counts as earlier than all others.
-    fn edges(&self) -> Vec<(&str, &str)> {
-        let (cib, config) = (self.cib, &self.cluster.config);
-        let expand = |id| match config.listed_under(id) {
-            Some(listed) => listed.iter().map(|id| id.as_str()).collect(),
-            None => vec![id],
-        };
-        let mut edges = Vec::new();
-        for constraint in cib.constraints().into_iter().flat_map(|section| cib.children(section)) {
-            let (attributes, is_order) = match cib.name(constraint) {
-                "rsc_order" => (["first", "then"], true),
-                "rsc_colocation" => (["with-rsc", "rsc"], false),
-                _ => continue,
-            };
-            let in_sets = cib.descendants(constraint).filter(|e| cib.name(*e) == "resource_ref");
-            let in_sets: Vec<&str> = in_sets.filter_map(|e| cib.attr(e, "id")).collect();
-            let is_directed = is_order || in_sets.is_empty();
-            let ids = attributes.into_iter().filter_map(|name| cib.attr(constraint, name)).chain(in_sets);
-            let ids: Vec<&str> = ids.flat_map(expand).collect();
-            for (at, &first) in ids.iter().enumerate() {
-                edges.extend(ids[if is_directed { at + 1 } else { 0 }..].iter().map(|&then| (first, then)));
-            }
-        }
-        edges
-    }
+/// A complaint without the node's name, times and process ids.
+fn gist(complaint: &str, node: &str) -> String {
+    complaint.replace(node, "").replace(|c: char| c.is_ascii_digit(), "")
 }

@@ -30,7 +30,7 @@ pub struct Broken {
 }
 
 impl Broken {
-    fn has_resource(&self, resource: &str, node: &str) -> bool {
+    pub fn has_resource(&self, resource: &str, node: &str) -> bool {
         self.resources.iter().any(|(id, at)| id == resource && at == node)
     }
 }
@@ -280,6 +280,10 @@ impl Run<'_> {
     }
 
     fn failure(&self, action: &Action) -> Option<i32> {
+        if action.kind == ActionKind::Resource && action.task == "stop" {
+            let id = without_instance(&action.resource.as_ref()?.id);
+            return self.base.obstacle(id, action.node.as_deref()?)?.fails_to_stop.then_some(GENERIC_ERROR);
+        }
         let is_start = action.kind == ActionKind::Resource
             && matches!(&*action.task, "start" | "migrate_from" | "promote");
         let id = without_instance(&action.resource.as_ref().filter(|_| is_start)?.id);
@@ -315,6 +319,17 @@ impl Run<'_> {
             return;
         };
         let id = config[unit].name.to_string();
+        if timed.failure.is_some() && action.task == "stop" {
+            let Some(obstacle) = self.base.obstacle(&id, node) else { return };
+            let outcome = if config.settings.fencing { "the node is fenced" } else { "it is blocked" };
+            return self.add_causes(vec![LossCause {
+                resource: None,
+                node: Some(node.to_owned()),
+                code: "failed-stop".to_owned(),
+                text: format!("the stop of {id} fails, so {outcome}: {}", obstacle.text),
+                fix: Some(obstacle.fix.clone()),
+            }]);
+        }
         if timed.failure.is_some() {
             // Each further attempt would fail in the same way.
             let threshold =

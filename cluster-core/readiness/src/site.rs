@@ -1,7 +1,7 @@
 //! What the caller knows and the CIB does not say.
 
 use rhapsody_api::readiness::{Evidence, NodeEvidence};
-use rhapsody_conf::Conf;
+use rhapsody_conf::{Conf, Severity};
 use rhapsody_node::config::{CorosyncConf, TieBreaker};
 use rhapsody_node::{Peer, QuorumConfig};
 
@@ -18,15 +18,21 @@ pub struct Site {
     /// As the running cluster counts them, which `last_man_standing` or an administrator may have changed.
     pub expected_votes: Option<u32>,
     pub evidence: Option<Evidence>,
+    /// Why no node could start with corosync.conf.
+    pub conf_errors: Vec<String>,
 }
 
 impl Site {
     pub fn new(now: i64, conf: Option<&Conf>) -> Site {
+        let problems = conf.into_iter().flat_map(Conf::check);
+        let conf_errors =
+            problems.filter(|it| it.severity == Severity::Error).map(|it| it.to_string()).collect();
         let Some(conf) = conf.filter(|conf| !conf.settings().nodes.is_empty()) else {
-            return Site { now, ..Site::default() };
+            return Site { now, conf_errors, ..Site::default() };
         };
         Site {
             now,
+            conf_errors,
             corosync: Some(corosync(conf)),
             consensus_ms: conf.consensus_ms(),
             links: conf.settings().links.iter().map(|link| link.number).collect(),

@@ -1,5 +1,6 @@
 //! The wording of a prediction, for all front ends.
 
+use crate::verdict::{assumptions, unknowns};
 use rhapsody_api::readiness::{FailureKind, Finding, LossCause, PredictedFailure, Readiness, Recovery};
 
 /// More are counted, not named.
@@ -13,6 +14,12 @@ pub(crate) fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
         Some(more @ 2..) => format!("{} and {more} more", names[..NAMED_MAX].join(", ")),
         _ => names.join(", "),
     }
+}
+
+/// One word for a shell.
+pub(crate) fn quote(word: &str) -> String {
+    // Only a NUL cannot be quoted, and XML has none.
+    shlex::try_quote(word).unwrap_or_default().into_owned()
 }
 
 /// The lost services that count against readiness.
@@ -104,7 +111,6 @@ pub fn outcome(failure: &PredictedFailure) -> Vec<String> {
         });
     }
     lines.extend(failure.notes.iter().cloned());
-    lines.extend(failure.unknown.iter().map(|what| format!("unknown: {what}")));
     lines
 }
 
@@ -129,12 +135,37 @@ fn finding(finding: &Finding) -> Vec<String> {
     }
 }
 
-/// The output of `cluster check`.
+/// The output of `cluster check`: the failures of nodes, and the others that have more to say than a recovery.
 pub fn report(readiness: &Readiness) -> Vec<String> {
-    let widths = readiness.failures.iter().map(|failure| failure.title.chars().count());
+    let is_notable = |failure: &&PredictedFailure| {
+        let is_plain = failure.lost.is_empty() && failure.notes.is_empty();
+        failure.kind == FailureKind::Node
+            || readiness.failures.len() == 1
+            || !(is_plain || same_as(readiness, failure).is_some())
+    };
+    report_of(readiness, &readiness.failures.iter().filter(is_notable).collect::<Vec<_>>())
+}
+
+/// The output of `cluster check --full`.
+pub fn full_report(readiness: &Readiness) -> Vec<String> {
+    report_of(readiness, &readiness.failures.iter().collect::<Vec<_>>())
+}
+
+/// What the predictions assume, and how to find out.
+pub fn assumed(readiness: &Readiness) -> Vec<String> {
+    let mut lines: Vec<String> =
+        assumptions(readiness).iter().map(|what| format!("Unknown: {what}")).collect();
+    if !lines.is_empty() {
+        lines.push("  to find out: move the service to that node at a quiet time".to_owned());
+    }
+    lines
+}
+
+fn report_of(readiness: &Readiness, failures: &[&PredictedFailure]) -> Vec<String> {
+    let widths = failures.iter().map(|failure| failure.title.chars().count());
     let width = widths.filter(|width| *width <= TITLE_WIDTH_MAX).max().unwrap_or(0);
     let mut lines = Vec::new();
-    for failure in &readiness.failures {
+    for failure in failures {
         let mut title = failure.title.as_str();
         if title.chars().count() > width {
             lines.push(std::mem::take(&mut title).to_owned());
@@ -145,7 +176,12 @@ pub fn report(readiness: &Readiness) -> Vec<String> {
             lines.push(format!("{:width$}   {line}", std::mem::take(&mut title)));
         }
     }
-    let findings = readiness.findings.iter().flat_map(finding);
+    match readiness.failures.len() - failures.len() {
+        0 => {}
+        1 => lines.push("1 more failure loses nothing else; --full shows it.".to_owned()),
+        count => lines.push(format!("{count} more failures lose nothing else; --full shows them.")),
+    }
+    let findings = readiness.findings.iter().flat_map(finding).chain(assumed(readiness));
     let rest: Vec<String> =
         findings.chain(readiness.unchecked.iter().map(|what| format!("Not checked: {what}"))).collect();
     for part in [rest, vec![verdict(readiness)]].into_iter().filter(|part| !part.is_empty()) {
@@ -165,6 +201,10 @@ pub fn verdict(readiness: &Readiness) -> String {
         readiness.findings.iter().filter(|finding| finding.error && finding.acknowledged.is_none());
     match summary(readiness).or_else(|| errors.next().map(|finding| finding.text.clone())) {
         Some(why) => format!("Not ready. {why}."),
+        None if !unknowns(readiness).is_empty() => match unknowns(readiness).len() {
+            1 => "Not proven. No loss is predicted, but 1 thing is unknown.".to_owned(),
+            count => format!("Not proven. No loss is predicted, but {count} things are unknown."),
+        },
         None if readiness.failures.iter().any(|failure| !failure.lost.is_empty()) => {
             "Ready, but for the acknowledged losses.".to_owned()
         }

@@ -140,7 +140,7 @@ impl Cluster {
         };
         let nodes: String = (1..=self.nodes.len()).map(node).collect();
         let conf = format!(
-            "totem {{\ncluster_name: c\ntoken: 1000\ntoken_coefficient: 0\n}}\nnodelist {{\n{nodes}}}\n\
+            "totem {{\nversion: 2\ncluster_name: c\ntoken: 1000\ntoken_coefficient: 0\n}}\nnodelist {{\n{nodes}}}\n\
              quorum {{\nprovider: corosync_votequorum\n{}\n}}\n",
             self.quorum
         );
@@ -187,7 +187,7 @@ impl Cluster {
 #[test]
 fn a_sound_cluster_is_ready() {
     assert_eq!(
-        text::report(&Cluster::new().check()).join("\n"),
+        text::full_report(&Cluster::new().check()).join("\n"),
         "If n1 fails             svc starts on n2, in about 2 s
 If n2 fails             no service is affected
 If n3 fails             no service is affected
@@ -198,9 +198,18 @@ If device fence fails   no service is affected
                         n1, n2, n3 cannot be fenced until it is repaired
 If svc fails on n1      svc starts on n2, in about 10 s
 
-Not checked: agents, files and fence devices: the nodes were not probed
+Not checked: agents, files and fence devices: the nodes were not probed; run the check on a node, as root
 
-Ready. No service would be lost."
+Not proven. No loss is predicted, but 1 thing is unknown."
+    );
+    assert_eq!(
+        text::report(&Cluster::with(|c| c.probed(&[])).check())[4..],
+        [
+            "                        n1, n2, n3 cannot be fenced until it is repaired",
+            "4 more failures lose nothing else; --full shows them.",
+            "",
+            "Ready. No service would be lost."
+        ]
     );
 }
 
@@ -490,4 +499,125 @@ fn a_file_without_status_is_started_first() {
             .unwrap_err()
             .contains("'n9' is not a node")
     );
+}
+
+fn ids(readiness: &Readiness) -> Vec<&str> {
+    readiness.findings.iter().map(|finding| finding.id.as_str()).collect()
+}
+
+#[test]
+fn what_is_unknown_is_said_once_and_is_not_proven() {
+    let mut readiness = Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")])).check();
+    assert_eq!((readiness.ready, Verdict::of(&readiness)), (true, Verdict::NotProven));
+    assert_eq!(text::full_report(&readiness).concat().matches("whether svc can start").count(), 1);
+    readiness.failures.clear();
+    readiness.unchecked = vec!["the power of n1 in a silence: no fence device is asked".to_owned()];
+    assert_eq!(Verdict::of(&readiness), Verdict::Ready);
+    let changed = Cluster::with(|c| c.resources = dummy("svc", "{instance_attributes state=/run/x}"));
+    let stale = check(&changed.cib(), &Cluster::with(|c| c.probed(&[])).site(), Scope::All);
+    assert!(unknowns(&stale)[0].contains("has changed since the probes"));
+}
+
+#[test]
+fn a_service_that_is_down_makes_the_cluster_not_ready() {
+    let bans = location("a", "svc", "n1", "-INFINITY") + &location("b", "svc", "n2", "-INFINITY");
+    let down = Cluster::with(|c| c.constraints = bans).check();
+    assert_eq!((down.ready, ids(&down)), (false, vec!["not-running@svc"]));
+    Cluster::with(|c| c.resources = dummy("svc", "{meta_attributes target-role=Stopped}")).is_ready();
+    let other_site = Cluster::with(|c| {
+        c.resources += &dummy("fs", "");
+        c.constraints =
+            "<rsc_ticket id='t' rsc='fs' ticket='site'/><rsc_order id='o' first='fs' then='svc'/>".to_owned();
+    });
+    other_site.is_ready();
+}
+
+#[test]
+fn another_complaint_than_that_of_the_active_node_counts() {
+    let mut cluster = Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")]));
+    let other = ResourceProblem::Invalid { rc: 5, text: "no such program".to_owned() };
+    cluster.evidence.as_mut().unwrap().nodes.get_mut("n2").unwrap().resources.insert("svc".to_owned(), other);
+    cluster.loses("n1", &["no such program"]);
+}
+
+#[test]
+fn a_missing_agent_gets_the_spare_fenced() {
+    let mut cluster = Cluster::with(|c| {
+        c.resources += &dummy("other", "");
+        c.constraints = location("there", "other", "n2", "100");
+        c.probed(&[]);
+    });
+    let text = "the agent ocf:heartbeat:Dummy is not installed".to_owned();
+    let missing = ResourceProblem::Missing { text, fix: String::new() };
+    cluster
+        .evidence
+        .as_mut()
+        .unwrap()
+        .nodes
+        .get_mut("n2")
+        .unwrap()
+        .resources
+        .insert("svc".to_owned(), missing);
+    cluster.loses("n1", &["the stop of svc fails, so the node is fenced"]);
+    assert_eq!(cluster.fail("n1").lost, ["other", "svc"]);
+}
+
+#[test]
+fn risks_of_primaries_boards_and_the_configuration_file_are_found() {
+    let primary = |agent: &str, more: &str| {
+        Cluster::with(|c| {
+            let svc = primitive("svc", agent, "");
+            c.resources = format!("<clone id='all'>{{meta_attributes promotable=true}}{svc}</clone>{more}");
+            c.attributes =
+                vec![("n1", "master-svc", "10"), ("n2", "master-svc", "5"), ("n2", "readable", "0")];
+        })
+    };
+    assert_eq!(ids(&primary("mysql", "").check()), ["replica-behind@svc@n2"]);
+    let mut loose = primary("redis", &primitive("vip", "IPaddr2", ""));
+    loose.constraints = location("by-chance", "vip", "n1", "50");
+    assert_eq!(ids(&loose.check()), ["address-not-tied@vip"]);
+    loose.constraints +=
+        "<rsc_colocation id='c' rsc='vip' with-rsc='all' with-rsc-role='Promoted' score='INFINITY'/>";
+    assert!(loose.check().findings.is_empty());
+
+    let mut board = Cluster::with(|c| c.fence = FENCE.replace("fence_x", "fence_ipmilan"));
+    assert!(ids(&board.check()).contains(&"fence-needs-power@n1"));
+    board.fence += &FENCE.replace("'fence'", "'switch'");
+    assert!(board.check().findings.is_empty());
+
+    let (mut cib, site) = (Cluster::new().cib(), Cluster::new().site());
+    let is_monitor = |e: &_| cib.attr(*e, "operation_key") == Some("svc_monitor_10000");
+    let monitor = cib.descendants(cib.root()).find(is_monitor).unwrap();
+    cib.set_attr(monitor, "exit-reason", "it lags");
+    assert_eq!(ids(&check(&cib, &site, Scope::All)), ["monitor-complains@svc@n1"]);
+
+    let node = "node {\nnodeid: 1\nring0_addr: n1\n}\n";
+    let twice = Conf::parse(&format!("totem {{\nversion: 2\n}}\nnodelist {{\n{node}{node}}}\n")).unwrap();
+    let refused = check(&cib, &Site::new(NOW, Some(&twice)), Scope::All);
+    assert!(!refused.ready && ids(&refused).contains(&"corosync-conf-refused"));
+}
+
+#[test]
+fn a_part_of_the_configuration_gives_the_same_losses_as_the_whole() {
+    let cluster = Cluster::with(|c| {
+        c.resources += &format!("<group id='g'>{}{}</group>", dummy("fs", ""), dummy("db", ""));
+        c.resources += &format!("<clone id='all'>{}</clone>", dummy("each", ""));
+        c.resources += &dummy("harsh", "").replace("'10s'", "'10s' on-fail='fence'");
+        c.resources.extend((0..20).map(|n| dummy(&format!("r{n}"), "")));
+        for id in ["g", "harsh", "r0"] {
+            c.constraints
+                .extend(["n2", "n3"].map(|node| location(&format!("{id}-{node}"), id, node, "-INFINITY")));
+        }
+        c.constraints += "<rsc_order id='o' first='g' then='r1'/><rsc_order id='p' first='all' then='r2'/>";
+    });
+    let (cib, site) = (cluster.cib(), cluster.site());
+    let mut failures = check(&cib, &site, Scope::All).failures;
+    failures.retain(|failure| failure.kind == FailureKind::Resource);
+    assert_eq!(failures.len(), 25);
+    for failure in &failures {
+        let whole =
+            check_combination(&cib, &site, std::slice::from_ref(&failure.name)).unwrap().failures.remove(0);
+        assert_eq!((&failure.lost, &failure.down), (&whole.lost, &whole.down), "{}", failure.name);
+    }
+    assert_eq!(failures.iter().find(|it| it.name == "fs").unwrap().lost, ["db", "fs", "r1"]);
 }

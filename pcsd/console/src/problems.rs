@@ -74,8 +74,11 @@ fn other_consoles(context: &Context, cluster: Cluster) -> Markup {
 fn of_readiness(cluster: Cluster, readiness: &Readiness) -> Option<Problem> {
     let mut findings = readiness.findings.iter().filter(|finding| finding.acknowledged.is_none());
     // The nodes' and the status's own problems report the other errors.
-    let finding = findings
-        .find(|finding| ["unfenceable@", "same-plug@"].iter().any(|code| finding.id.starts_with(code)));
+    let finding = findings.find(|finding| {
+        ["unfenceable@", "same-plug@", "corosync-conf-refused"]
+            .iter()
+            .any(|code| finding.id.starts_with(code))
+    });
     let summary = text::summary(readiness).filter(|_| cluster.status.nodes.len() > 1);
     let text = format!("{}.", summary.or(finding.map(|finding| finding.text.clone()))?);
     Some(Problem { tone: Tone::Warn, text, next: html! { a href="#readiness" { "See why" } } })
@@ -105,7 +108,7 @@ fn of_warning(context: &Context, cluster: Cluster, warning: &Warning) -> Option<
             (Tone::Bad, other_consoles(context, cluster))
         }
         // It is made anew from the whole answer.
-        "NOT_READY" => return None,
+        "NOT_READY" | "NOT_PROVEN" => return None,
         _ => (Tone::Warn, log_link()),
     };
     Some(Problem { tone, text, next })

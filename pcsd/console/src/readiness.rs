@@ -4,7 +4,7 @@ use crate::state::Tone;
 use crate::widgets::{commas, count, node_link, resource_link, table};
 use crate::{Cluster, Context};
 use maud::{Markup, html};
-use rhapsody_readiness::{FailureKind, PredictedFailure, Readiness, text};
+use rhapsody_readiness::{FailureKind, PredictedFailure, Readiness, Verdict, assumptions, text};
 use rhapsody_rest::readiness::Check;
 use rhapsody_status::Entry;
 use std::collections::BTreeSet;
@@ -49,7 +49,11 @@ pub fn card(readiness: &Readiness) -> Markup {
         section.card id="readiness" {
             div.heading {
                 h2 { "If something fails" }
-                @if readiness.ready { span.badge.good { "Ready" } } @else { span.badge.bad { "Not ready" } }
+                @match Verdict::of(readiness) {
+                    Verdict::Ready => { span.badge.good { "Ready" } }
+                    Verdict::NotProven => { span.badge.warn { "Not proven" } }
+                    _ => { span.badge.bad { "Not ready" } }
+                }
             }
             (table("Predicted failures", &["Failure", "Outcome"], rows))
             @for finding in readiness.findings.iter().filter(|finding| finding.acknowledged.is_none()) {
@@ -57,6 +61,7 @@ pub fn card(readiness: &Readiness) -> Markup {
                     (finding.text) "." @if let Some(fix) = &finding.fix { " Fix: " code { (fix) } }
                 }
             }
+            @for what in assumptions(readiness) { p.muted { "Unknown: " (what) "." } }
             @for what in &readiness.unchecked { p.muted { "Not checked: " (what) "." } }
         }
     }

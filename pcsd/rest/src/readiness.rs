@@ -15,6 +15,25 @@ pub struct Check {
     pub cached: bool,
 }
 
+/// What each failure would do to the services, with the verdict.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ReadinessAnswer {
+    #[serde(flatten)]
+    pub readiness: Readiness,
+    /// `ready`, `not_proven` or `not_ready`. `ready` is true for the first two.
+    pub verdict: String,
+    /// What keeps the cluster from being proven.
+    pub unknown: Vec<String>,
+}
+
+impl ReadinessAnswer {
+    pub fn new(readiness: &Readiness, verdict: &str, unknown: Vec<&String>) -> ReadinessAnswer {
+        let unknown = unknown.into_iter().cloned().collect();
+        ReadinessAnswer { readiness: readiness.clone(), verdict: verdict.to_owned(), unknown }
+    }
+}
+
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckChange {

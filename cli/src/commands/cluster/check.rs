@@ -11,8 +11,8 @@ use crate::target_live::LiveTarget;
 use rhapsody_cib::Cib;
 use rhapsody_ops::property::set::Request;
 use rhapsody_ops::table;
-use rhapsody_readiness::{Readiness, Scope, Site, acknowledged, text};
-use rhapsody_rest::readiness::{Check, CheckChange};
+use rhapsody_readiness::{Readiness, Scope, Site, Verdict, acknowledged, text, unknowns};
+use rhapsody_rest::readiness::{Check, CheckChange, ReadinessAnswer};
 use rhapsody_rest::{CLUSTER_CHECK, CLUSTER_CHECK_CHANGE};
 
 const NOT_READY: u8 = 2;
@@ -26,14 +26,19 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let fail = names.map(|name| name.trim().to_owned()).collect();
     let probe = !context.options.has("--no-probes");
     let readiness = ask(context, Check { fail, probe, cached: false })?;
+    let verdict = Verdict::of(&readiness);
+    let report = if context.options.has("--full") { text::full_report } else { text::report };
     match format {
-        "json" => context.line(json::line(&readiness)),
-        _ => text::report(&readiness)
-            .iter()
-            .for_each(|line| context.line(rhapsody_text::printable::line(line))),
+        "json" => context.line(json::line(&ReadinessAnswer::new(
+            &readiness,
+            verdict.as_str(),
+            unknowns(&readiness),
+        ))),
+        _ => report(&readiness).iter().for_each(|line| context.line(rhapsody_text::printable::line(line))),
     }
     context.flush()?;
-    if readiness.ready { Ok(()) } else { Err(Failure::Code(NOT_READY)) }
+    let passes = if context.options.has("--strict") { verdict == Verdict::Ready } else { readiness.ready };
+    if passes { Ok(()) } else { Err(Failure::Code(NOT_READY)) }
 }
 
 fn ask(context: &mut Context, request: Check) -> Result<Readiness, Failure> {

@@ -150,7 +150,15 @@ pub const NOUN: Noun = Noun {
         Verb { words: "verify", options: &["-f", "--full"], run: verify::run },
         Verb {
             words: "check",
-            options: &["-f", "--corosync_conf", "--fail", "--no-probes", "--output-format"],
+            options: &[
+                "-f",
+                "--corosync_conf",
+                "--fail",
+                "--full",
+                "--no-probes",
+                "--output-format",
+                "--strict",
+            ],
             run: check::run,
         },
         Verb {

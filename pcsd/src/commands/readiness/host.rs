@@ -134,8 +134,10 @@ fn full_disks(app: &App, here: &str) -> Vec<Finding> {
 pub fn certificates(app: &App) -> Vec<CertificateExpiry> {
     let pcsd = app.tls.pair().ok().map(|(certificate, _)| certificate.into_bytes());
     let expiry = |(name, pem): (&str, Option<Vec<u8>>)| {
-        let first = CertificateDer::from_pem_slice(&pem?).ok()?;
-        let (_, expires_at) = rhapsody_tls::validity(&first)?;
+        // A chain is refused as soon as one of its certificates has expired.
+        let pem = pem?;
+        let chain = CertificateDer::pem_slice_iter(&pem).map_while(Result::ok);
+        let expires_at = chain.filter_map(|it| rhapsody_tls::validity(&it)).map(|(_, end)| end).min()?;
         Some(CertificateExpiry { node: cluster_files::own_name(app), name: name.to_owned(), expires_at })
     };
     let witness = std::fs::read(app.paths.qdevice_identity()).ok();

@@ -14,7 +14,7 @@ use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl};
 use rhapsody_conf::Conf;
 use rhapsody_engine::{EngineError, VersionKey};
-use rhapsody_readiness::{Evidence, Readiness, Scope, Site, text};
+use rhapsody_readiness::{Evidence, Readiness, Scope, Site, Verdict, text};
 use rhapsody_rest::readiness::{Check, CheckChange};
 use rhapsody_status::Warning;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -75,8 +75,10 @@ impl Cache {
 }
 
 async fn site(app: &App) -> Site {
-    let conf = crate::corosync::text(&app.paths).ok().flatten().and_then(|text| Conf::parse(&text).ok());
-    let mut site = Site::new(rhapsody_host::unix_seconds() as i64, conf.as_ref());
+    let conf = crate::corosync::text(&app.paths).ok().flatten().map(|text| Conf::parse(&text));
+    let mut site =
+        Site::new(rhapsody_host::unix_seconds() as i64, conf.as_ref().and_then(|it| it.as_ref().ok()));
+    site.conf_errors.extend(conf.and_then(Result::err).map(|error| format!("this corosync.conf: {error}")));
     site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);
     let evidence = app.readiness.kept().evidence.clone();
     site.evidence =
@@ -128,8 +130,28 @@ pub async fn status_warning(app: &App) -> Option<Warning> {
     if crate::cluster_files::node_names(app).len() < 2 {
         return None;
     }
-    let summary = text::summary(&*latest(app, Scope::Infrastructure).await?)?;
-    Some(Warning { code: "NOT_READY", text: format!("{summary}: see 'rhapsody cluster check'") })
+    let readiness = latest(app, Scope::Infrastructure).await?;
+    let (code, text) = match news(&readiness) {
+        Verdict::NotReady => ("NOT_READY", text::summary(&readiness).or_else(|| first_problem(&readiness))?),
+        Verdict::NotProven => ("NOT_PROVEN", "The next failover is not proven".to_owned()),
+        _ => return None,
+    };
+    Some(Warning { code, text: format!("{text}: see 'rhapsody cluster check'") })
+}
+
+/// The verdict for those who have not asked. That the first probes are still to come is no news.
+fn news(readiness: &Readiness) -> Verdict {
+    match Verdict::of(readiness) {
+        Verdict::NotProven if readiness.probed_at.is_none() => Verdict::Ready,
+        verdict => verdict,
+    }
+}
+
+/// `None` if the status shows it by itself.
+fn first_problem(readiness: &Readiness) -> Option<String> {
+    let first = readiness.findings.iter().find(|finding| finding.error && finding.acknowledged.is_none())?;
+    (!["no-quorum", "no-fence-device", "fencing-blocked"].contains(&first.id.as_str()))
+        .then(|| first.text.clone())
 }
 
 /// The answer names resources and constraints, so it needs a user who sees all of them.

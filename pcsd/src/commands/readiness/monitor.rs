@@ -5,7 +5,7 @@ use super::{predict, probes};
 use crate::app::App;
 use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_engine::node_state;
-use rhapsody_readiness::{Evidence, ResourceProblem, Scope, text};
+use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Verdict, text};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -18,7 +18,7 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 const PROBE_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(2 * 60);
 
 pub async fn run(app: Arc<App>) {
-    let (mut key, mut was_ready) = (None, true);
+    let (mut key, mut announced) = (None, Verdict::Ready);
     let (mut probed, mut generation) = (Instant::now(), 0);
     loop {
         tokio::time::sleep(QUIET).await;
@@ -49,8 +49,8 @@ pub async fn run(app: Arc<App>) {
             Some(readiness) => Some(readiness),
             None => predict(&app, Scope::All, usize::MAX).await.ok().flatten(),
         };
-        if let Some(readiness) = readiness.filter(|readiness| readiness.ready != was_ready) {
-            was_ready = readiness.ready;
+        if let Some(readiness) = readiness.filter(|readiness| super::news(readiness) != announced) {
+            announced = super::news(&readiness);
             tracing::info!("cluster check: {}", text::verdict(&readiness));
             crate::http::v1::readiness::announce(&app, &readiness).await;
         }

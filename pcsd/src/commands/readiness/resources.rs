@@ -170,7 +170,11 @@ impl Prober<'_> {
             surroundings: &self.surroundings,
         };
         let finished = self.app.agents.call_announced(&call, |pid| permit.started(pid))?;
-        let said = finished.exit_reason().or(finished.stderr.lines().rfind(|line| !line.trim().is_empty()));
+        // A missing address may move along with the service, and an agent's own last word often hides that cause.
+        let unbound = finished.stderr.lines().find(|line| line.contains("assign requested address"));
+        let said = unbound
+            .or(finished.exit_reason())
+            .or(finished.stderr.lines().rfind(|line| !line.trim().is_empty()));
         let local = local_secrets::values(&self.surroundings.secrets, id).collect();
         let said = said.map(|said| secrets::scrub(secrets::scrub_given(said.to_owned(), parameters), &local));
         match finished.end {

@@ -7,14 +7,17 @@ use super::metrics::Scrape;
 use crate::app::App;
 use crate::commands::readiness::latest;
 use crate::http::JSON;
-use rhapsody_readiness::{Readiness, Scope, text};
+use rhapsody_readiness::{Readiness, Scope, Verdict, text, unknowns};
+use rhapsody_rest::readiness::ReadinessAnswer;
 use serde_json::json;
 use std::sync::Arc;
 
 pub async fn get(call: Call) -> Answer {
     let (app, user, command) = (call.app.clone(), call.user.clone(), rhapsody_rest::CLUSTER_CHECK.name);
     let checked = execute::run(app, user, command, json!({}), Default::default(), Default::default()).await?;
-    Ok(call.reply(200, JSON, checked.result.to_string().into()))
+    let readiness: Readiness = serde_json::from_value(checked.result).unwrap_or_default();
+    let answer = ReadinessAnswer::new(&readiness, Verdict::of(&readiness).as_str(), unknowns(&readiness));
+    Ok(call.reply(200, JSON, json!(answer).to_string().into()))
 }
 
 /// Tells the listeners that the verdict has changed.
@@ -27,7 +30,7 @@ pub async fn announce(app: &Arc<App>, readiness: &Readiness) {
         time_ms,
         text: text::verdict(readiness),
         failed: !readiness.ready,
-        fields: json!({"ready": readiness.ready}),
+        fields: json!({"ready": readiness.ready, "verdict": Verdict::of(readiness).as_str()}),
         ..Default::default()
     };
     Hub::of(app).await.push(event);
@@ -37,6 +40,8 @@ pub async fn announce(app: &Arc<App>, readiness: &Readiness) {
 pub async fn add_metrics(app: &App, scrape: &mut Scrape) {
     let Some(readiness) = latest(app, Scope::All).await else { return };
     scrape.gauge("rhapsody_ready", "Whether no single failure would lose a service", readiness.ready);
+    let is_proven = Verdict::of(&readiness) == Verdict::Ready;
+    scrape.gauge("rhapsody_ready_proven", "Whether the cluster is ready, and nothing is unknown", is_proven);
     let lost = scrape
         .series("rhapsody_failure_lost_services", "The services that a failure would lose, unacknowledged");
     for failure in &readiness.failures {

@@ -180,7 +180,7 @@ fn other_reads() -> Vec<Route> {
         get("/v1/events", "watch_events", "Stream events, resuming after `Last-Event-ID`", serve!(events::stream, events::CONTENT_TYPE, String)).with(query::KIND),
         get("/v1/failovers", "list_failovers", "List recent failovers, the newest first", serve!(failovers, JSON, Vec<Failover>)),
         get("/v1/failovers/{id}", "get_failover", "Show the failover", serve!(failovers, JSON, Failover)),
-        get("/v1/readiness", "get_readiness", "Predict what each single failure would do to the services", serve!(super::readiness::get, JSON, rest::readiness::Readiness)),
+        get("/v1/readiness", "get_readiness", "Predict what each single failure would do to the services", serve!(super::readiness::get, JSON, rest::readiness::ReadinessAnswer)),
         get("/v1/tokens", "list_tokens", "List the tokens", serve!(tokens, JSON, Vec<Token>)),
         get("/v1/tokens/{id}", "get_token", "Show the token", serve!(tokens, JSON, Token)),
         get("/v1/tasks", "list_tasks", "List the caller's tasks on this node", serve!(tasks::list, JSON, Vec<tasks::Task>)),

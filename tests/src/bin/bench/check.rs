@@ -16,6 +16,17 @@ fn wall_ms(program: &Path, words: &[&str]) -> Option<f64> {
     status.success().then(|| began.elapsed().as_secs_f64() * 1000.0)
 }
 
+fn unrelated(count: usize) -> String {
+    let primitive = |n| {
+        format!(
+            "<primitive id='r{n}' class='ocf' provider='heartbeat' type='Dummy'><operations>\
+             <op id='m{n}' name='monitor' interval='10s'/></operations></primitive>"
+        )
+    };
+    let resources: String = (0..count).map(primitive).collect();
+    cib(Size { nodes: 3, primitives: 0 }, true).replace("</resources>", &format!("{resources}</resources>"))
+}
+
 pub fn measure(table: &mut Table, runs: usize) {
     let ours = bin_dir().join("rhapsody");
     let file = std::env::temp_dir().join(format!("rhapsody-bench-check-{}.xml", std::process::id()));
@@ -48,5 +59,11 @@ pub fn measure(table: &mut Table, runs: usize) {
         mine,
         peer,
     );
+
+    let [few, many] = [30, 300].map(|count| {
+        std::fs::write(&file, unrelated(count)).expect("the temporary folder can be written");
+        (0..runs).filter_map(|_| processor_ms(&ours, &check)).collect()
+    });
+    table.add("cluster check, 300 unrelated resources on 3 nodes; 30 of them", "ms", "ratio 15", many, few);
     let _ = std::fs::remove_file(&file);
 }

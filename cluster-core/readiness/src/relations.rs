@@ -1,0 +1,87 @@
+//! Which resources come before a resource, and what they may bring to a node.
+
+use rhapsody_cib::Cib;
+use rhapsody_scheduler::config::{Agent, Config, ResourceIdx};
+use std::collections::BTreeMap;
+
+/// Agents that bring no files, devices or interfaces to what follows them.
+const PROVIDE_NOTHING: [&str; 15] = [
+    "Dummy",
+    "Stateful",
+    "ping",
+    "MailTo",
+    "Delay",
+    "attribute",
+    "apache",
+    "nginx",
+    "galera",
+    "mariadb",
+    "mysql",
+    "pgsql",
+    "pgsqlms",
+    "redis",
+    "ethmonitor",
+];
+
+pub fn is_address(agent: &Agent) -> bool {
+    ["IPaddr", "IPaddr2", "IPv6addr"].contains(&agent.name.as_str())
+}
+
+pub fn may_provide_files(agent: &Agent) -> bool {
+    !is_address(agent) && !PROVIDE_NOTHING.contains(&agent.name.as_str())
+}
+
+pub struct Relations<'a> {
+    config: &'a Config,
+    /// For an id, those that orders and colocations put directly before it.
+    earlier: BTreeMap<&'a str, Vec<&'a str>>,
+}
+
+impl<'a> Relations<'a> {
+    /// In a colocation set, each counts as earlier than all others.
+    pub fn new(cib: &'a Cib, config: &'a Config) -> Relations<'a> {
+        let expand = |id| match config.listed_under(id) {
+            Some(listed) => listed.iter().map(|id| id.as_str()).collect(),
+            None => vec![id],
+        };
+        let mut earlier: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for constraint in cib.constraints().into_iter().flat_map(|section| cib.children(section)) {
+            let (attributes, is_order) = match cib.name(constraint) {
+                "rsc_order" => (["first", "then"], true),
+                "rsc_colocation" => (["with-rsc", "rsc"], false),
+                _ => continue,
+            };
+            let in_sets = cib.descendants(constraint).filter(|e| cib.name(*e) == "resource_ref");
+            let in_sets: Vec<&str> = in_sets.filter_map(|e| cib.attr(e, "id")).collect();
+            let is_directed = is_order || in_sets.is_empty();
+            let ids = attributes.into_iter().filter_map(|name| cib.attr(constraint, name)).chain(in_sets);
+            let ids: Vec<&str> = ids.flat_map(expand).collect();
+            for (at, &then) in ids.iter().enumerate() {
+                earlier.entry(then).or_default().extend(&ids[..if is_directed { at } else { ids.len() }]);
+            }
+        }
+        Relations { config, earlier }
+    }
+
+    /// The units that groups, orders and colocations put before a unit, however many lie between.
+    pub fn predecessors(&self, unit: ResourceIdx) -> Vec<ResourceIdx> {
+        let config = self.config;
+        let mut found = vec![unit];
+        let mut next = 0;
+        while let Some(&unit) = found.get(next) {
+            let group = config[unit].parent.filter(|&parent| config[parent].as_group().is_some());
+            let members = group.into_iter().flat_map(|group| config[group].children.iter().copied());
+            let named = config.lineage(unit).filter_map(|rsc| self.earlier.get(config[rsc].name.as_str()));
+            let named = named.flatten().filter_map(|first| config.resource_or_instance(first));
+            for earlier in
+                members.take_while(|&member| member != unit).chain(named.flat_map(|rsc| config.units_of(rsc)))
+            {
+                if !found.contains(&earlier) {
+                    found.push(earlier);
+                }
+            }
+            next += 1;
+        }
+        found.split_off(1)
+    }
+}

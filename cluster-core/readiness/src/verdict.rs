@@ -1,0 +1,46 @@
+//! The three answers. They follow from a [`Readiness`] alone, so the answer of an older pcsd has one too.
+
+use rhapsody_api::readiness::Readiness;
+
+/// Begins the line of `unchecked` about the power check, which concerns only the speed of a failover.
+pub(crate) const POWER_CHECK: &str = "the power of ";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Verdict {
+    Ready,
+    /// No loss is predicted, but the prediction assumes something.
+    NotProven,
+    NotReady,
+}
+
+impl Verdict {
+    pub fn of(readiness: &Readiness) -> Verdict {
+        match readiness.ready {
+            false => Verdict::NotReady,
+            true if unknowns(readiness).is_empty() => Verdict::Ready,
+            true => Verdict::NotProven,
+        }
+    }
+
+    /// As in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Verdict::Ready => "ready",
+            Verdict::NotProven => "not_proven",
+            Verdict::NotReady => "not_ready",
+        }
+    }
+}
+
+/// What the predictions assume about services, each once.
+pub fn assumptions(readiness: &Readiness) -> Vec<&String> {
+    let all = readiness.failures.iter().flat_map(|failure| &failure.unknown);
+    all.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+}
+
+/// All that keeps a ready cluster from being proven.
+pub fn unknowns(readiness: &Readiness) -> Vec<&String> {
+    let unchecked = readiness.unchecked.iter().filter(|what| !what.starts_with(POWER_CHECK));
+    assumptions(readiness).into_iter().chain(unchecked).collect()
+}
