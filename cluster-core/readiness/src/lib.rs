@@ -11,6 +11,7 @@ mod durations;
 mod fault;
 mod fencing;
 mod findings;
+mod layout;
 mod parts;
 mod prediction;
 mod probes;
@@ -26,6 +27,7 @@ mod watchdogs;
 
 pub use fencing::same_machine;
 pub use findings::{FILE_DIFFERS_FIX, warning};
+pub use layout::Layout;
 pub use probes::{Candidate, candidates, definitions};
 pub use rhapsody_api::readiness::*;
 pub use site::Site;

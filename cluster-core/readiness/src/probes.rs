@@ -36,7 +36,7 @@ pub struct Probes {
     pub changed: Names,
 }
 
-/// A digest of the agent and the parameters of each primitive.
+/// A digest of the agent and the parameters of each primitive, and of whether it is disabled.
 pub fn definitions(cib: &Cib) -> BTreeMap<String, String> {
     let digest = |primitive: Element| {
         let kind = devices::kind(cib, primitive);
@@ -45,6 +45,16 @@ pub fn definitions(cib: &Cib) -> BTreeMap<String, String> {
         for set in [primitive, kind].into_iter().flat_map(|e| cib.children_named(e, "instance_attributes")) {
             let attributes = cib.descendants(set).flat_map(|e| cib.attrs(e)).collect::<BTreeSet<_>>();
             text.extend(attributes.into_iter().flat_map(|(name, value)| ["\0", name, "=", value]));
+        }
+        // A disabled resource is not probed, so the results must not count once it is enabled.
+        let lineage = std::iter::successors(Some(primitive), |e| cib.parent(*e));
+        let pairs =
+            lineage.flat_map(|e| cib.children_named(e, "meta_attributes")).flat_map(|set| cib.children(set));
+        let mut roles = pairs
+            .filter(|e| cib.attr(*e, "name") == Some("target-role"))
+            .filter_map(|e| cib.attr(e, "value"));
+        if roles.any(|role| role.eq_ignore_ascii_case("stopped")) {
+            text.push_str("\0disabled");
         }
         Some((cib.attr(primitive, "id")?.to_owned(), md5_hex(text.as_bytes())))
     };
@@ -131,6 +141,8 @@ impl Probes {
                 let key = (id.clone(), node.clone());
                 match reading.judge(id, node, problem) {
                     Ok(obstacle) => drop(probes.obstacles.insert(key, obstacle)),
+                    // The comparison with the active node stands in for a validation that proves nothing.
+                    Err(_) if site.alike.contains(&key) => {}
                     Err(why) => drop(probes.unknown.insert(key, why)),
                 }
             }

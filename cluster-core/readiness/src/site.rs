@@ -18,6 +18,8 @@ pub struct Site {
     /// As the running cluster counts them, which `last_man_standing` or an administrator may have changed.
     pub expected_votes: Option<u32>,
     pub evidence: Option<Evidence>,
+    /// Services, each with a node that has all that the running service uses.
+    pub alike: std::collections::BTreeSet<(String, String)>,
     /// Why no node could start with corosync.conf.
     pub conf_errors: Vec<String>,
 }

@@ -621,3 +621,15 @@ fn a_part_of_the_configuration_gives_the_same_losses_as_the_whole() {
     }
     assert_eq!(failures.iter().find(|it| it.name == "fs").unwrap().lost, ["db", "fs", "r1"]);
 }
+
+#[test]
+fn a_spare_that_is_alike_needs_no_validation_but_a_failed_one_counts() {
+    for (problems, verdict) in
+        [(&[("n1", "svc"), ("n2", "svc")][..], Verdict::Ready), (&[("n2", "svc")], Verdict::NotReady)]
+    {
+        let cluster = Cluster::with(|c| c.probed(problems));
+        let mut site = cluster.site();
+        site.alike.insert(("svc".to_owned(), "n2".to_owned()));
+        assert_eq!(Verdict::of(&check(&cluster.cib(), &site, Scope::All)), verdict);
+    }
+}

@@ -46,3 +46,17 @@ pub struct CheckChange {
 pub struct Share {
     pub evidence: Evidence,
 }
+
+/// What the pcsd of one node tells another about the comparison of spares. Its form is pcsd's own.
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Document {
+    pub json: serde_json::Value,
+}
+
+impl Document {
+    pub fn new(json: serde_json::Value) -> Document {
+        Document { json }
+    }
+}

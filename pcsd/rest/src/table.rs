@@ -136,6 +136,9 @@ commands! {
     CLUSTER_CHECK_NODE "rhapsody.cluster.check_node" Superuser: Nothing => crate::readiness::NodeEvidence { effect: Internal };
     CLUSTER_CHECK_READ "rhapsody.cluster.check_read" Superuser: Nothing => crate::readiness::NodeEvidence { effect: Internal };
     CLUSTER_CHECK_DEVICES "rhapsody.cluster.check_devices" Superuser: fencing::ProbeDevices => fencing::Probed { effect: Internal };
+    CLUSTER_CHECK_USAGE "rhapsody.cluster.check_usage" Superuser: Nothing => crate::readiness::Document { effect: Internal };
+    CLUSTER_CHECK_COMPARE "rhapsody.cluster.check_compare" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal };
+    CLUSTER_CHECK_RESULTS "rhapsody.cluster.check_results" Superuser: crate::readiness::Document => () { effect: Internal };
     CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: crate::readiness::Share => () { effect: Internal };
     CLUSTER_CIB "rhapsody.cluster.cib" Read: state::CibOf => String { effect: Read };
     RESOURCE_CLEANUP "rhapsody.resource.cleanup" Write: resource::Cleanup => resource::Cleaned { effect: Action, preview };

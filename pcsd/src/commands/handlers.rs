@@ -216,6 +216,9 @@ handlers! {
     CLUSTER_CHECK_NODE => super::readiness::probes::of_node;
     CLUSTER_CHECK_READ => super::readiness::probes::read_node;
     CLUSTER_CHECK_DEVICES => super::readiness::probes::of_devices;
+    CLUSTER_CHECK_USAGE => super::readiness::spares::usage;
+    CLUSTER_CHECK_COMPARE => super::readiness::spares::compare;
+    CLUSTER_CHECK_RESULTS => super::readiness::probes::receive_results;
     CLUSTER_CHECK_SHARE => super::readiness::probes::receive;
     CLUSTER_CIB => cib::get;
     RESOURCE_CLEANUP => resource::cleanup::cleanup, preview resource::cleanup::preview;

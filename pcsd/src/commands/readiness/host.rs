@@ -59,7 +59,7 @@ async fn units<'a>(app: &App, candidates: &'a [Candidate]) -> Vec<(&'a Candidate
     units.into_iter().zip(blocks.into_iter().map(str::to_owned)).filter(|_| is_complete).collect()
 }
 
-fn unit_name(candidate: &Candidate) -> String {
+pub(super) fn unit_name(candidate: &Candidate) -> String {
     let name = &candidate.agent.name;
     if UNIT_KINDS.iter().any(|kind| name.ends_with(kind)) {
         name.to_string()

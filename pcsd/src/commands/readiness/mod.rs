@@ -5,6 +5,7 @@ pub mod monitor;
 pub mod preview;
 pub mod probes;
 mod resources;
+pub mod spares;
 
 use super::{Ctx, Done, cib, cluster};
 use crate::acl_filter;
@@ -39,6 +40,7 @@ pub struct Cache {
 struct Kept {
     answer: Option<Answer>,
     evidence: Option<Evidence>,
+    alike: spares::Alike,
     validations: resources::Validations,
     /// Counts the changes of `evidence`.
     generation: u64,
@@ -67,9 +69,9 @@ impl Cache {
             .then(|| answer.readiness.clone())
     }
 
-    fn set_evidence(&self, evidence: Evidence) {
+    fn set_evidence(&self, evidence: Evidence, alike: spares::Alike) {
         let mut kept = self.kept();
-        kept.evidence = Some(evidence);
+        (kept.evidence, kept.alike) = (Some(evidence), alike);
         kept.generation += 1;
     }
 }
@@ -80,7 +82,9 @@ async fn site(app: &App) -> Site {
         Site::new(rhapsody_host::unix_seconds() as i64, conf.as_ref().and_then(|it| it.as_ref().ok()));
     site.conf_errors.extend(conf.and_then(Result::err).map(|error| format!("this corosync.conf: {error}")));
     site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);
-    let evidence = app.readiness.kept().evidence.clone();
+    let kept = app.readiness.kept();
+    let evidence = kept.evidence.clone();
+    site.alike = kept.alike.clone();
     site.evidence =
         evidence.filter(|evidence| site.now.saturating_sub(evidence.taken_at) < EVIDENCE_AGE_MAX_S);
     site

@@ -1,7 +1,7 @@
 //! Collects the probes of all members, and gives each of them the result.
 
 use super::resources::Depth;
-use super::{blocking, host, resources};
+use super::{blocking, host, resources, spares};
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::fence_test::survey;
@@ -12,8 +12,10 @@ use rhapsody_cib::Cib;
 use rhapsody_engine::EngineError;
 use rhapsody_readiness::{Evidence, NodeEvidence};
 use rhapsody_rest::fencing::{ProbeDevices, Probed};
-use rhapsody_rest::readiness::Share;
-use rhapsody_rest::{CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_SHARE, Nothing};
+use rhapsody_rest::readiness::{Document, Share};
+use rhapsody_rest::{
+    CLUSTER_CHECK_NODE, CLUSTER_CHECK_READ, CLUSTER_CHECK_RESULTS, CLUSTER_CHECK_SHARE, Nothing,
+};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,11 +47,19 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
             None => evidence.silent.push(node),
         }
     }
-    let _ = survey::run(&ctx, &mut evidence).await;
     let reached: Vec<String> = others.into_iter().filter(|node| evidence.nodes.contains_key(node)).collect();
+    let (_, comparisons) =
+        tokio::join!(survey::run(&ctx, &mut evidence), spares::run(&ctx, &view.local, &reached));
+    let alike = comparisons.add_to(&mut evidence);
+    let results = Document::new(serde_json::json!([evidence, alike]));
+    let answers =
+        peers::call_all(app, &reached, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIME).await;
+    // The pcsd of 0.2.0 takes only the evidence.
+    let older: Vec<String> =
+        answers.into_iter().filter(|(_, it)| it.is_err()).map(|(node, _)| node).collect();
     let share = Share { evidence };
-    peers::call_all(app, &reached, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIME).await;
-    app.readiness.set_evidence(share.evidence);
+    peers::call_all(app, &older, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIME).await;
+    app.readiness.set_evidence(share.evidence, alike);
     Ok(())
 }
 
@@ -79,9 +89,18 @@ pub async fn of_devices(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
 }
 
 pub async fn receive(ctx: &Ctx, share: Share) -> Done {
-    // By this node's clock, which decides when it is too old.
-    ctx.app
-        .readiness
-        .set_evidence(Evidence { taken_at: rhapsody_host::unix_seconds() as i64, ..share.evidence });
+    keep(ctx, share.evidence, spares::Alike::new());
     Ok(())
+}
+
+pub async fn receive_results(ctx: &Ctx, results: Document) -> Done {
+    let (evidence, alike) = spares::read(ctx, results)?;
+    keep(ctx, evidence, alike);
+    Ok(())
+}
+
+fn keep(ctx: &Ctx, evidence: Evidence, alike: spares::Alike) {
+    // By this node's clock, which decides when it is too old.
+    let taken_at = rhapsody_host::unix_seconds() as i64;
+    ctx.app.readiness.set_evidence(Evidence { taken_at, ..evidence }, alike);
 }

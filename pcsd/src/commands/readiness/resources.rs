@@ -110,7 +110,9 @@ impl Prober<'_> {
             });
         }
         if agent.standard != "ocf" {
-            return None;
+            return unknown(
+                "it has no validation, and the comparison with the active node does not prove it",
+            );
         }
         if self.app.engine().capabilities().external_daemons {
             return unknown("it is not validated, because Pacemaker could call its agent at the same time");

@@ -1,0 +1,69 @@
+//! Where the services run, and what moves along with them. The comparison of the spares needs both.
+
+use crate::relations::{Relations, is_address, may_provide_files};
+use crate::services;
+use rhapsody_cib::Cib;
+use rhapsody_scheduler::config::{Agent, ResourceIdx};
+use rhapsody_scheduler::{Cluster, Input};
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Layout {
+    /// The nodes of each service, the promoted ones first.
+    pub active: BTreeMap<String, Vec<String>>,
+    /// The mount points and links that resources make.
+    pub moving_paths: Vec<String>,
+    pub moving_addresses: Vec<String>,
+    /// The services that start after a mount.
+    pub after_mount: BTreeSet<String>,
+    /// The services that start after a resource which may bring any file, device or interface.
+    pub after_unknown: BTreeSet<String>,
+}
+
+impl Layout {
+    pub fn new(cib: &Cib, now: i64) -> Layout {
+        let cib = cib.upgraded();
+        let input = Input::new(&cib, now);
+        let cluster = Cluster::read(&input);
+        let (config, mut layout) = (&cluster.config, Layout::default());
+        for (id, service) in services::running(&cluster, |_, _| true) {
+            let nodes = service.promoted.iter().chain(service.nodes.difference(&service.promoted));
+            layout.active.insert(id, nodes.cloned().collect());
+        }
+        let relations = Relations::new(&cib, config);
+        for unit in config.units().filter(|&unit| config[unit].instance.unwrap_or(0) == 0) {
+            let Some(agent) = config[unit].agent() else { continue };
+            let parameters = config.parameters(&input, unit, None);
+            let parameter = |name: &str| parameters.get(name).map(|value| value.to_string());
+            layout.moving_paths.extend(match agent.name.as_str() {
+                "Filesystem" => parameter("directory"),
+                "symlink" => parameter("link"),
+                name => name
+                    .strip_suffix(".mount")
+                    .map(|it| format!("/{}", it.replace('-', "/").replace("\\x2d", "-"))),
+            });
+            layout
+                .moving_addresses
+                .extend(parameter("ip").or(parameter("ipv6addr")).filter(|_| is_address(agent)));
+            for earlier in
+                relations.predecessors(unit).into_iter().filter_map(|it: ResourceIdx| config[it].agent())
+            {
+                if is_mount(earlier) {
+                    layout.after_mount.insert(config[unit].name.to_string());
+                } else if may_provide_files(earlier) && earlier.name != "symlink" {
+                    layout.after_unknown.insert(config[unit].name.to_string());
+                }
+            }
+        }
+        layout
+    }
+
+    pub fn runs_on(&self, service: &str, node: &str) -> bool {
+        self.active.get(service).is_some_and(|nodes| nodes.iter().any(|it| it == node))
+    }
+}
+
+fn is_mount(agent: &Agent) -> bool {
+    agent.name == "Filesystem" || agent.name.ends_with(".mount")
+}

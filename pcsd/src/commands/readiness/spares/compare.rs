@@ -1,0 +1,343 @@
+//! On a spare: what it lacks of what the active node uses.
+
+use super::files::{self, is_below};
+use super::usage::{Kind, Need, PathUse, Usage};
+use super::{Host, Usages, collect, network, packages};
+use crate::auth::accounts;
+use rhapsody_readiness::{Candidate, FILE_DIFFERS_FIX, Finding, warning};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
+use std::net::IpAddr;
+use std::os::unix::fs::MetadataExt;
+
+const PACKAGES_NAMED_MAX: usize = 3;
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Comparison {
+    /// Why the start would fail.
+    pub losses: Vec<String>,
+    pub warnings: Vec<Finding>,
+    /// Something could not be compared.
+    pub has_doubt: bool,
+    pub compared_files: BTreeSet<String>,
+}
+
+pub fn all(host: &Host, usages: &Usages) -> BTreeMap<String, Comparison> {
+    let foreign = || usages.values().filter(|usage| usage.node != host.name);
+    let versions = packages::versions(&foreign().flat_map(|usage| usage.packages.keys().cloned()).collect());
+    let compare = |candidate: &Candidate| {
+        let usage = usages.get(&candidate.id).filter(|usage| usage.node != host.name)?;
+        let is_comparable = usage.parameters == collect::parameters_digest(candidate);
+        is_comparable.then(|| (candidate.id.clone(), of_service(host, candidate, usage, versions.as_ref())))
+    };
+    host.candidates.iter().filter_map(compare).collect()
+}
+
+fn of_service(
+    host: &Host,
+    candidate: &Candidate,
+    usage: &Usage,
+    versions: Option<&BTreeMap<String, String>>,
+) -> Comparison {
+    let id = candidate.id.as_str();
+    let found = Comparison { has_doubt: usage.is_partial, ..Comparison::default() };
+    let mut spare = Spare { host, id, usage, is_active: host.layout.runs_on(id, &host.name), found };
+    let has_other_version = spare.packages(versions);
+    // A file that is not the same here may name other paths.
+    let mut same: BTreeSet<&String> = BTreeSet::new();
+    for used in &usage.paths {
+        if used.named_by.as_ref().is_some_and(|file| !same.contains(file)) {
+            continue;
+        }
+        // Another version of a program may need other libraries.
+        let need = if used.kind == Kind::Library && has_other_version { Need::Doubt } else { used.need };
+        if spare.path(used, need) {
+            same.insert(&used.path);
+        }
+    }
+    if !spare.is_active {
+        spare.users();
+        spare.ports();
+        spare.surroundings();
+        spare.address(candidate);
+    }
+    spare.found
+}
+
+struct Spare<'a> {
+    host: &'a Host,
+    id: &'a str,
+    usage: &'a Usage,
+    /// An instance of the clone runs here, so nothing that it lacks keeps it from starting.
+    is_active: bool,
+    found: Comparison,
+}
+
+impl Spare<'_> {
+    fn warn(&mut self, code: &str, subject: &str, text: String) {
+        let here = &self.host.name;
+        self.found.warnings.push(warning(
+            format!("{code}@{subject}@{here}"),
+            text,
+            format!("correct that on {here}"),
+        ));
+    }
+
+    /// Returns whether one has another version.
+    fn packages(&mut self, versions: Option<&BTreeMap<String, String>>) -> bool {
+        let (host, usage, id) = (self.host, self.usage, self.id);
+        let Some(versions) = versions else {
+            self.found.has_doubt |= !usage.packages.is_empty();
+            return !usage.packages.is_empty();
+        };
+        let others: Vec<_> =
+            usage.packages.iter().filter(|(name, it)| versions.get(*name) != Some(*it)).collect();
+        if !others.is_empty() {
+            let named = others.iter().take(PACKAGES_NAMED_MAX).map(|(name, theirs)| {
+                let own = versions.get(*name).map_or("not installed", String::as_str);
+                format!("{name} is {theirs} on {} and {own} on {}", usage.node, host.name)
+            });
+            let (count, named) = (others.len(), named.collect::<Vec<_>>().join("; "));
+            self.warn("package-differs", id, format!("Packages of {id} differ ({count}): {named}"));
+        }
+        others.iter().any(|(name, _)| versions.contains_key(*name))
+    }
+
+    /// Returns whether it has the same settings here.
+    fn path(&mut self, used: &PathUse, need: Need) -> bool {
+        let (host, id, path, there) = (self.host, self.id, used.path.as_str(), self.usage.node.as_str());
+        let here = host.name.as_str();
+        if self.is_active && used.digests.is_empty() && used.entries.is_none() {
+            return false;
+        }
+        let metadata = match std::fs::metadata(path) {
+            Ok(metadata) => metadata,
+            Err(error) => {
+                let is_missing = matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory);
+                let may_come = host.layout.after_unknown.contains(id) && !is_below(path, &["/etc", "/usr"]);
+                match need {
+                    _ if !is_missing || may_come || need == Need::Doubt => self.found.has_doubt = true,
+                    Need::Loss if !self.is_active => {
+                        self.found.losses.push(format!("{path} is missing, which {id} uses on {there}"))
+                    }
+                    _ => self.warn(
+                        "path-missing",
+                        path,
+                        format!("{path} is missing on {here}, and {id} uses it on {there}"),
+                    ),
+                }
+                self.found.compared_files.insert(path.to_owned());
+                return false;
+            }
+        };
+        let (owner, mode) = (collect::owner(&metadata), metadata.mode() & 0o777);
+        if used.kind == Kind::Program
+            && mode & 0o111 == 0
+            && need == Need::Loss
+            && used.named_by.as_ref().is_none_or(|file| file.ends_with(".service"))
+            && !self.is_active
+            && !is_below(path, &["/etc"])
+        {
+            self.found.losses.push(format!("{path} is not executable"));
+        } else if matches!(used.kind, Kind::File | Kind::Program | Kind::Directory)
+            && need != Need::Doubt
+            && (owner != used.owner || used.mode & !mode != 0)
+        {
+            let theirs = format!("{} and {:o} on {there}", used.owner, used.mode);
+            self.warn(
+                "path-access",
+                path,
+                format!("{path} has the owner {owner} and the mode {mode:o} on {here}, but {theirs}"),
+            );
+        }
+        if let Some(theirs) = &used.entries {
+            for name in files::entries(path).into_iter().flatten() {
+                let extra = format!("{path}/{name}");
+                if !theirs.contains(&name) && !host.masks.names_a_node(&name) {
+                    self.warn(
+                        "path-extra",
+                        &extra,
+                        format!("{extra} is on {here} and not on {there}, where {id} reads that directory"),
+                    );
+                }
+            }
+        }
+        if used.digests.is_empty() {
+            return false;
+        }
+        self.found.compared_files.insert(path.to_owned());
+        let digests = files::comparable(path).map(|text| host.masks.digests(&text)).unwrap_or_default();
+        if !digests.iter().zip(&used.digests).any(|(own, theirs)| own == theirs) {
+            let text = format!("{path} differs between {there} and {here}");
+            self.found.warnings.push(warning(format!("file-differs@{path}"), text, FILE_DIFFERS_FIX));
+            return false;
+        }
+        // Paths with the name of a node were left out, so the rest is named here too.
+        true
+    }
+
+    /// The numbers matter only for files on storage that moves.
+    fn users(&mut self) {
+        let (usage, here) = (self.usage, self.host.name.as_str());
+        let has_storage = self.host.layout.after_mount.contains(self.id) || !usage.mounts.is_empty();
+        for user in &usage.users {
+            let (name, there) = (&user.name, &usage.node);
+            let Some((uid, gid)) = accounts::user_ids(name) else {
+                self.found.losses.push(format!("the user {name} does not exist"));
+                continue;
+            };
+            let groups = accounts::groups_of(name);
+            if has_storage && uid != user.uid {
+                let theirs = user.uid;
+                self.found.losses.push(format!(
+                    "{name} has the uid {uid}, but {theirs} on {there}, where it writes the data"
+                ));
+            } else if has_storage && gid != user.gid {
+                self.warn(
+                    "user-differs",
+                    name,
+                    format!("{name} has the gid {gid} on {here}, but {} on {there}", user.gid),
+                );
+            } else if let Some(group) = user.groups.iter().find(|group| !groups.contains(group)) {
+                self.warn(
+                    "user-differs",
+                    name,
+                    format!("{name} is in the group {group} on {there}, but not on {here}"),
+                );
+            }
+        }
+    }
+
+    fn ports(&mut self) {
+        let (host, usage, id) = (self.host, self.usage, self.id);
+        let mut reported = BTreeSet::new();
+        for port in &usage.ports {
+            let rival = host.sockets.iter().find(|it| {
+                (it.peer, it.is_tcp, it.local.port()) == (None, port.is_tcp, port.number)
+                    && network::overlap(it.local.ip(), port.address)
+                    && !port.beside.contains(&it.local.ip())
+            });
+            let Some(rival) = rival.filter(|_| reported.insert((port.is_tcp, port.number))) else { continue };
+            let name = format!("{} port {}", if port.is_tcp { "TCP" } else { "UDP" }, port.number);
+            match host
+                .processes
+                .holder(rival.inode)
+                .map(|(pid, program)| (pid, host.service_of(pid), program))
+            {
+                // systemd may listen in order to pass the socket on.
+                None | Some((1, ..)) => self.found.has_doubt = true,
+                // A constraint may make the other one yield.
+                Some((_, Some(other), _)) => self.warn(
+                    "port-shared",
+                    id,
+                    format!("{id} needs the {name}, which {other} has on {}", host.name),
+                ),
+                Some((_, None, program)) => {
+                    self.found.losses.push(format!("its {name} is taken by {program}"))
+                }
+            }
+        }
+    }
+
+    /// What the service uses on its node, and the cluster does not manage.
+    fn surroundings(&mut self) {
+        let (host, usage, id) = (self.host, self.usage, self.id);
+        let (here, there) = (&host.name, &usage.node);
+        for (&port, server) in &usage.servers {
+            if !host.sockets.iter().any(|it| it.is_tcp && it.peer.is_none() && it.local.port() == port) {
+                let text = format!(
+                    "{id} is connected to {server} at port {port} of {there}, and nothing listens there on {here}"
+                );
+                self.warn("local-server", &format!("{id}:{port}"), text);
+            }
+        }
+        let mounts = if usage.mounts.is_empty() { BTreeMap::new() } else { collect::mounts() };
+        for point in usage.mounts.iter().filter(|point| !mounts.contains_key(*point)) {
+            self.warn(
+                "not-mounted",
+                point,
+                format!("{id} uses the mount {point} on {there}, and {here} lacks it"),
+            );
+        }
+    }
+
+    fn address(&mut self, candidate: &Candidate) {
+        let (host, id) = (self.host, self.id);
+        let parameter =
+            |name: &str| candidate.parameters.iter().find(|(key, _)| key == name).map(|(_, value)| value);
+        let own =
+            parameter("ip").or(parameter("ipv6addr")).filter(|_| candidate.agent.name.starts_with("IP"));
+        let Some(address) = own.and_then(|it| it.parse::<IpAddr>().ok()) else { return };
+        let interface = parameter("nic").and_then(|name| name.split(':').next());
+        let may_come = host.layout.after_unknown.contains(id);
+        match interface {
+            Some(name) if !network::has_interface(name) && !may_come => {
+                self.found.losses.push(format!("the interface {name} does not exist"))
+            }
+            _ if network::is_on_link(address) => {}
+            None if !may_come && !address.is_loopback() => self.warn(
+                "no-network",
+                id,
+                format!("No interface of {} is up in the network of {address}", host.name),
+            ),
+            _ => self.found.has_doubt = true,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::usage::{Account, Port};
+    use super::*;
+    use rhapsody_scheduler::config::Agent;
+
+    fn service(parameters: &[(&str, &str)]) -> Candidate {
+        Candidate {
+            id: "svc".to_owned(),
+            agent: Agent { class: "ocf".into(), provider: Some("heartbeat".into()), name: "Dummy".into() },
+            parameters: parameters
+                .iter()
+                .map(|(name, value)| (name.to_string(), value.to_string()))
+                .collect(),
+            meta: Vec::new(),
+            is_single: true,
+        }
+    }
+
+    fn host(name: &str) -> Host {
+        Host { name: name.to_owned(), ..Host::default() }
+    }
+
+    #[test]
+    fn a_missing_file_is_a_loss_unless_it_moves_along_or_its_configuration_differs() {
+        let svc = service(&[("program", "/bin/sh")]);
+        let mut usage = collect::of_service(&host("n1"), &svc, &[], &BTreeMap::new());
+        let sound = of_service(&host("n2"), &svc, &usage, None);
+        assert!(sound.losses.is_empty() && sound.warnings.is_empty() && !sound.has_doubt);
+        usage.paths[0].path = "/bin/no-such-program".to_owned();
+        let losses = of_service(&host("n2"), &svc, &usage, None).losses;
+        assert_eq!(losses, ["/bin/no-such-program is missing, which svc uses on n1"]);
+        usage.paths[0].named_by = Some("/etc/other.conf".to_owned());
+        assert!(of_service(&host("n2"), &svc, &usage, None).losses.is_empty());
+        let mut active = host("n1");
+        active.layout.moving_paths.push("/bin".to_owned());
+        assert!(collect::of_service(&active, &svc, &[], &BTreeMap::new()).paths.is_empty());
+    }
+
+    #[test]
+    fn a_taken_port_is_a_loss_and_so_is_another_uid_with_shared_storage() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let number = listener.local_addr().unwrap().port();
+        let port = Port { is_tcp: true, address: [0, 0, 0, 0].into(), number, beside: Vec::new() };
+        let user = Account { name: "root".to_owned(), uid: 4711, gid: 0, groups: Vec::new() };
+        let usage = Usage { ports: vec![port], users: vec![user], ..Usage::default() };
+        let mut spare =
+            Host { sockets: network::sockets(), processes: super::super::Processes::read(), ..host("n2") };
+        let losses = of_service(&spare, &service(&[]), &usage, None).losses;
+        assert!(losses.len() == 1 && losses[0].contains(&format!("port {number} is taken")), "{losses:?}");
+        spare.layout.after_mount.insert("svc".to_owned());
+        assert!(of_service(&spare, &service(&[]), &usage, None).losses[0].contains("4711"));
+    }
+}

@@ -1,0 +1,201 @@
+//! Reads files safely, finds the paths that they name, and makes digests that ignore what belongs to one node.
+
+use super::network;
+use rustix::fs::{Mode, OFlags};
+use sha2::{Digest, Sha256};
+use std::io::Read;
+use std::path::Path;
+
+const FILE_BYTES_MAX: u64 = 1 << 20;
+const ENTRIES_MAX: usize = 200;
+/// Settings whose value must differ between nodes, without their `_` and `-`.
+const IDENTITIES: [&str; 8] = [
+    "serverid",
+    "nodeid",
+    "gtiddomainid",
+    "autoincrementoffset",
+    "brokerid",
+    "myid",
+    "serveruuid",
+    "wsrepnodename",
+];
+const BACKUPS: [&str; 7] = ["~", ".bak", ".orig", ".old", ".rpmnew", ".rpmsave", ".ucf-dist"];
+
+/// The beginning of a regular file. A service's user may put a FIFO or a link to a device in its place.
+pub fn head(path: impl AsRef<Path>, bytes_max: u64) -> Option<Vec<u8>> {
+    std::fs::metadata(&path).ok().filter(|it| it.is_file())?;
+    let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
+    let file = std::fs::File::from(rustix::fs::open(path.as_ref(), flags, Mode::empty()).ok()?);
+    file.metadata().ok().filter(|it| it.is_file())?;
+    let mut bytes = Vec::new();
+    file.take(bytes_max).read_to_end(&mut bytes).ok()?;
+    Some(bytes)
+}
+
+/// Empty if it cannot be read.
+pub fn text(path: impl AsRef<Path>) -> String {
+    String::from_utf8_lossy(&head(path, 16 * FILE_BYTES_MAX).unwrap_or_default()).into_owned()
+}
+
+/// `None` for what is large or binary, and for keys and certificates, of which each node may have its own.
+pub fn comparable(path: &str) -> Option<String> {
+    let bytes = head(path, FILE_BYTES_MAX).filter(|bytes| (bytes.len() as u64) < FILE_BYTES_MAX)?;
+    String::from_utf8(bytes).ok().filter(|text| !text.contains('\0') && !text.contains("-----BEGIN"))
+}
+
+/// Without backups. `None` if there are too many.
+pub fn entries(directory: &str) -> Option<Vec<String>> {
+    let all = std::fs::read_dir(directory).ok()?.flatten().take(ENTRIES_MAX + 1);
+    let mut names: Vec<String> = all.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    if names.len() > ENTRIES_MAX {
+        return None;
+    }
+    names.retain(|it| {
+        !it.starts_with('.') && !it.contains(".dpkg-") && !BACKUPS.iter().any(|end| it.ends_with(end))
+    });
+    names.sort();
+    Some(names)
+}
+
+pub fn is_below(path: &str, directories: &[impl AsRef<Path>]) -> bool {
+    directories.iter().any(|directory| Path::new(path).starts_with(directory))
+}
+
+pub fn parent(path: &str) -> &str {
+    path.rsplit_once('/').map_or("", |(parent, _)| parent)
+}
+
+fn settings(text: &str) -> impl Iterator<Item = &str> {
+    let lines = text.lines().map(|line| line.split(" #").next().unwrap_or(line).trim());
+    lines.filter(|line| !line.is_empty() && !line.starts_with(['#', ';']) && !line.starts_with("//"))
+}
+
+/// The paths in a command line or a configuration, each with whether it is optional. For a pattern, its directory.
+/// `directory` is where relative includes begin.
+pub fn named_in(text: &str, directory: Option<&str>) -> Vec<(String, bool)> {
+    let mut found = Vec::new();
+    for line in settings(text) {
+        let words = line.split(|c: char| c.is_whitespace() || "\0=\"';,()<>{}[]".contains(c));
+        let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+        let key = words.first().map(|key| key.to_lowercase()).unwrap_or_default();
+        let is_optional = ["optional", "if_exists", "condition"].iter().any(|word| key.contains(word));
+        for (at, word) in words.iter().enumerate() {
+            let bare = word.trim_start_matches("unix:").trim_start_matches('-');
+            let path = match directory {
+                _ if bare.starts_with('/') => bare.to_owned(),
+                Some(directory) if at == 1 && key.trim_start_matches('!').starts_with("include") => {
+                    format!("{directory}/{bare}")
+                }
+                _ => continue,
+            };
+            let fixed = path.split_once(['*', '?']).map_or(path.as_str(), |(before, _)| parent(before));
+            let is_optional = is_optional || word.starts_with('-') || fixed.len() < path.len();
+            found.push((fixed.trim_end_matches('/').to_owned(), is_optional));
+        }
+    }
+    found.retain(|(path, _)| !path.is_empty());
+    found
+}
+
+/// What may differ between the nodes' versions of a file.
+#[derive(Default)]
+pub struct Masks {
+    /// Of all nodes, the longest first.
+    names: Vec<String>,
+    /// This node's addresses and host name.
+    own: Vec<String>,
+}
+
+impl Masks {
+    pub fn new(nodes: Vec<String>, moving_addresses: &[String]) -> Masks {
+        let short = nodes.iter().filter(|it| it.parse::<std::net::IpAddr>().is_err());
+        let short = short.filter_map(|name| Some(name.split_once('.')?.0.to_owned()));
+        let mut names: Vec<String> = short.chain(nodes.clone()).filter(|name| !name.is_empty()).collect();
+        names.sort_by_key(|name| std::cmp::Reverse(name.len()));
+        let mut own: Vec<String> = network::own_addresses().iter().map(ToString::to_string).collect();
+        own.retain(|address| !moving_addresses.contains(address));
+        own.push(text("/proc/sys/kernel/hostname").trim().to_owned());
+        Masks { names, own }
+    }
+
+    /// Whether a part of the path, between its punctuation, is the name of a node.
+    pub fn names_a_node(&self, path: &str) -> bool {
+        let is_word = |(at, name): (usize, &str)| {
+            !path[..at].ends_with(char::is_alphanumeric)
+                && !path[at + name.len()..].starts_with(char::is_alphanumeric)
+        };
+        self.names.iter().any(|name| path.match_indices(name.as_str()).any(is_word))
+    }
+
+    /// Of the settings; of those without the nodes' names and identities; and of those without this node's addresses
+    /// too. Two versions are alike if they agree in one of the three.
+    pub fn digests(&self, text: &str) -> Vec<String> {
+        let is_identity = |line: &&str| {
+            let key = line.split(['=', ':', ' ', '\t']).next().unwrap_or_default();
+            IDENTITIES.contains(&key.replace(['_', '-', '.'], "").to_lowercase().as_str())
+        };
+        let nameless =
+            |text: &str| self.names.iter().fold(text.to_owned(), |text, name| text.replace(name, "\0"));
+        let plain = settings(text).collect::<Vec<_>>().join("\n");
+        let common = settings(text).filter(|line| !is_identity(line)).collect::<Vec<_>>().join("\n");
+        let mut foreign = common.clone();
+        for own in self.own.iter().filter(|own| !own.is_empty()) {
+            let mut pieces = foreign.split(own.as_str());
+            let first = pieces.next().unwrap_or_default().to_owned();
+            foreign = pieces.fold(first, |done, piece| {
+                let is_longer = piece.starts_with(char::is_alphanumeric);
+                done + if is_longer { own.as_str() } else { "\0" } + piece
+            });
+        }
+        [plain, nameless(&common), nameless(&foreign)].iter().map(|text| digest(text)).collect()
+    }
+}
+
+pub fn digest(text: &str) -> String {
+    Sha256::digest(text.as_bytes()).iter().take(16).map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_belongs_to_one_node_makes_no_difference() {
+        let on = |address: &str, text: &str| {
+            Masks { names: vec!["n1".into(), "n2".into()], own: vec![address.into()] }.digests(text)
+        };
+        let alike = |one, other| on("10.0.0.1", one).iter().zip(on("10.0.0.2", other)).any(|(a, b)| *a == b);
+        assert!(alike("server_id = 1\nport = 1", "# note\nserver-id=2\nport = 1"));
+        assert!(alike("name=n1\nall n1 n2", "name=n2\nall n1 n2"));
+        assert!(alike("deny 10.0.0.1/32\nto 10.0.0.100", "deny 10.0.0.2/32\nto 10.0.0.100"));
+        assert!(alike("server_id=1\n10.0.0.1 10.0.0.2", "server_id=2\n10.0.0.1 10.0.0.2"));
+        assert!(!alike("port = 1", "port = 2") && !alike("to 10.0.0.100", "to 10.0.0.200"));
+    }
+
+    #[test]
+    fn paths_are_found_in_settings_and_not_in_comments() {
+        let text =
+            "# /no\nroot /srv/site/; # /no\ninclude sites/*.conf;\nEnvironmentFile=-/etc/env\nx --a='/b'";
+        let expected = [("/srv/site", false), ("/etc/x/sites", true), ("/etc/env", true), ("/b", false)];
+        assert_eq!(
+            named_in(text, Some("/etc/x")),
+            expected.map(|(path, optional)| (path.to_owned(), optional))
+        );
+    }
+
+    #[test]
+    fn any_text_gives_only_absolute_paths() {
+        let (pieces, mut seed) =
+            (["/", "*", "é", " ", "\n", "include ", "-", "#", "n1", "\0", "unix:"], 1_usize);
+        let masks = Masks::new(vec!["n1".into()], &[]);
+        for _ in 0..2000 {
+            let piece = |_| {
+                seed = seed.wrapping_mul(1_103_515_245).wrapping_add(12_345);
+                pieces[(seed >> 16) % pieces.len()]
+            };
+            let text: String = (0..12).map(piece).collect();
+            assert!(named_in(&text, Some("/etc")).iter().all(|(path, _)| path.starts_with('/')), "{text:?}");
+            assert!(!masks.names_a_node(&text) || text.contains("n1"));
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! Compares each spare with what the running service uses. It only reads, and calls no agent.
+//!
+//! The active node describes the service in a [`Usage`]. Each other node then says what it lacks of that.
+
+mod collect;
+mod compare;
+mod files;
+mod network;
+mod packages;
+mod processes;
+mod usage;
+
+use super::blocking;
+use crate::commands::{Ctx, Done, cib, cluster};
+use crate::{cluster_files, peers};
+use compare::Comparison;
+use processes::Processes;
+use rhapsody_api::messages;
+use rhapsody_readiness::{Candidate, Evidence, Layout, ResourceProblem};
+use rhapsody_rest::readiness::Document;
+use rhapsody_rest::{CLUSTER_CHECK_COMPARE, CLUSTER_CHECK_USAGE, Nothing};
+use serde::de::DeserializeOwned;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use usage::Usage;
+
+/// For each of the two steps on a node.
+const STEP_TIME: Duration = Duration::from_secs(15);
+const PEER_TIME: Duration = Duration::from_secs(20);
+const LOSSES_NAMED_MAX: usize = 3;
+
+/// A thread that reads from a dead file server never returns, and further rounds must not add more of them.
+static READERS: Semaphore = Semaphore::const_new(2);
+
+/// Services, each with a node on which nothing that it uses is different.
+pub type Alike = BTreeSet<(String, String)>;
+/// By service.
+type Usages = BTreeMap<String, Usage>;
+/// By node and service.
+pub struct Comparisons(BTreeMap<String, BTreeMap<String, Comparison>>);
+
+/// This node, as both steps need it.
+#[derive(Default)]
+struct Host {
+    name: String,
+    layout: Layout,
+    candidates: Vec<Candidate>,
+    agents: BTreeMap<String, PathBuf>,
+    masks: files::Masks,
+    processes: Processes,
+    /// The processes of the services that run here, with the topmost ones.
+    services: BTreeMap<String, processes::Found>,
+    sockets: Vec<network::Socket>,
+}
+
+impl Host {
+    fn service_of(&self, pid: u32) -> Option<&String> {
+        self.services.iter().find(|(_, found)| found.all.contains(&pid)).map(|(id, _)| id)
+    }
+}
+
+async fn on_host<T: Send + 'static>(ctx: &Ctx, work: impl FnOnce(&Host) -> T + Send + 'static) -> Done<T> {
+    let (cib, app) = (cib::whole(ctx).await?, ctx.app.clone());
+    let read = move || {
+        let (name, now) = (cluster_files::own_name(&app), rhapsody_host::unix_seconds() as i64);
+        let (layout, candidates) = (Layout::new(&cib, now), rhapsody_readiness::candidates(&cib, &name, now));
+        let program = |it: &Candidate| {
+            let agent = rhapsody_agents_catalog::AgentName::new(
+                &it.agent.class,
+                it.agent.provider.as_deref(),
+                &it.agent.name,
+            );
+            let (path, arguments) = app.agents.program(&agent)?;
+            arguments.is_empty().then(|| (it.id.clone(), path))
+        };
+        let agents = candidates.iter().filter_map(program).collect();
+        let daemons: Vec<&Candidate> =
+            candidates.iter().filter(|it| layout.runs_on(&it.id, &name) && processes::has_some(it)).collect();
+        let processes = Processes::read();
+        let services = daemons.into_iter().map(|it| (it.id.clone(), processes.of(it))).collect();
+        let masks = files::Masks::new(cluster_files::node_names(&app), &layout.moving_addresses);
+        Host { name, layout, candidates, agents, masks, processes, services, sockets: network::sockets() }
+    };
+    let bounded = async {
+        let permit = READERS.acquire().await;
+        blocking(move || {
+            let _permit = permit;
+            work(&read())
+        })
+        .await
+    };
+    match tokio::time::timeout(STEP_TIME, bounded).await {
+        Ok(result) => result.map_err(|error| cluster::refused(ctx, &error)),
+        Err(_) => {
+            Err(ctx.stop(messages::request_refused("reading the files of the services takes too long")))
+        }
+    }
+}
+
+pub async fn usage(ctx: &Ctx, _: Nothing) -> Done<Document> {
+    Ok(Document::new(json!(on_host(ctx, collect::all).await?)))
+}
+
+pub async fn compare(ctx: &Ctx, request: Document) -> Done<Document> {
+    let usages: Usages = read(ctx, request)?;
+    Ok(Document::new(json!(on_host(ctx, move |host| compare::all(host, &usages)).await?)))
+}
+
+pub fn read<T: DeserializeOwned>(ctx: &Ctx, document: Document) -> Done<T> {
+    serde_json::from_value(document.json)
+        .map_err(|error| ctx.stop(messages::request_refused(format!("the request cannot be read: {error}"))))
+}
+
+/// Both steps, on this node and on `others`. A node that does not answer, or has an older pcsd, is left out.
+pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
+    fn parse<T: DeserializeOwned>(document: Option<Document>) -> Option<T> {
+        serde_json::from_value(document?.json).ok()
+    }
+    let (own, theirs) = tokio::join!(
+        usage(ctx, Nothing {}),
+        peers::call_all(&ctx.app, others, CLUSTER_CHECK_USAGE, &Nothing {}, &ctx.user, PEER_TIME)
+    );
+    let answers = theirs.into_iter().map(|(_, answer)| answer.ok()).chain([own.ok()]);
+    let usages: Usages = answers.filter_map(parse::<Usages>).flatten().collect();
+    if usages.is_empty() {
+        return Comparisons(BTreeMap::new());
+    }
+    let request = Document::new(json!(usages));
+    let (own, theirs) = tokio::join!(
+        compare(ctx, request.clone()),
+        peers::call_all(&ctx.app, others, CLUSTER_CHECK_COMPARE, &request, &ctx.user, PEER_TIME)
+    );
+    let answers =
+        theirs.into_iter().map(|(node, answer)| (node, answer.ok())).chain([(here.to_owned(), own.ok())]);
+    Comparisons(answers.filter_map(|(node, answer)| Some((node, parse(answer)?))).collect())
+}
+
+impl Comparisons {
+    /// Losses and warnings take the form that every pcsd understands.
+    pub fn add_to(self, evidence: &mut Evidence) -> Alike {
+        let mut alike = Alike::new();
+        for (node, comparisons) in self.0 {
+            let Some(probed) = evidence.nodes.get_mut(&node) else { continue };
+            for (id, found) in comparisons {
+                let is_missing = matches!(probed.resources.get(&id), Some(ResourceProblem::Missing { .. }));
+                if found.losses.is_empty() && found.warnings.is_empty() && !found.has_doubt {
+                    alike.insert((id, node.clone()));
+                } else if !found.losses.is_empty() && !is_missing {
+                    let text = found.losses[..found.losses.len().min(LOSSES_NAMED_MAX)].join("; ");
+                    let fix = format!("correct that on {node}; 'rhapsody cluster check' compares it again");
+                    probed.resources.insert(id, ResourceProblem::Missing { text, fix });
+                }
+                probed.findings.extend(found.warnings);
+                // The plain digests would also report the settings that belong to one node.
+                probed.files.retain(|path, _| !found.compared_files.contains(path));
+            }
+        }
+        alike
+    }
+}
