@@ -199,6 +199,7 @@ If device fence fails   no service is affected
 If svc fails on n1      svc starts on n2, in about 10 s
 
 Not checked: agents, files and fence devices: the nodes were not probed; run the check on a node, as root
+Not checked: the power of n1, n2, n3 in a silence: no fence device is asked, so a power cut gets the full wait
 
 Not proven. No loss is predicted, but 1 thing is unknown."
     );
@@ -207,6 +208,8 @@ Not proven. No loss is predicted, but 1 thing is unknown."
         [
             "                        n1, n2, n3 cannot be fenced until it is repaired",
             "4 more failures lose nothing else; --full shows them.",
+            "",
+            "Not checked: the power of n1, n2, n3 in a silence: no fence device is asked, so a power cut gets the full wait",
             "",
             "Ready. No service would be lost."
         ]
@@ -492,7 +495,7 @@ fn a_file_without_status_is_started_first() {
     let status = cib.status_mut();
     cib.clear(status);
     let readiness = check(&cib, &Site::new(NOW, None), Scope::All);
-    assert_eq!((&readiness.failures[0].lost[..], readiness.unchecked.len()), (&["svc".to_owned()][..], 3));
+    assert_eq!((&readiness.failures[0].lost[..], readiness.unchecked.len()), (&["svc".to_owned()][..], 4));
     assert!(check(&Cib::empty(), &Site::new(NOW, None), Scope::All).failures.is_empty());
     assert!(
         check_combination(&cib, &Site::new(NOW, None), &["n9".to_owned()])

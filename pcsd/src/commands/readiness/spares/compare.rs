@@ -21,6 +21,8 @@ pub struct Comparison {
     pub warnings: Vec<Finding>,
     /// Something could not be compared.
     pub has_doubt: bool,
+    /// It listens on an address that the cluster moves, so a validation without that address may fail.
+    pub binds_moving_address: bool,
     pub compared_files: BTreeSet<String>,
 }
 
@@ -42,7 +44,9 @@ fn of_service(
     versions: Option<&BTreeMap<String, String>>,
 ) -> Comparison {
     let id = candidate.id.as_str();
-    let found = Comparison { has_doubt: usage.is_partial, ..Comparison::default() };
+    let mut moving = host.layout.moving_addresses.iter().filter_map(|it| it.parse::<IpAddr>().ok());
+    let binds_moving_address = moving.any(|it| usage.ports.iter().any(|port| port.address == it));
+    let found = Comparison { has_doubt: usage.is_partial, binds_moving_address, ..Comparison::default() };
     let mut spare = Spare { host, id, usage, is_active: host.layout.runs_on(id, &host.name), found };
     let has_other_version = spare.packages(versions);
     // A file that is not the same here may name other paths.
@@ -337,6 +341,8 @@ mod tests {
             Host { sockets: network::sockets(), processes: super::super::Processes::read(), ..host("n2") };
         let losses = of_service(&spare, &service(&[]), &usage, None).losses;
         assert!(losses.len() == 1 && losses[0].contains(&format!("port {number} is taken")), "{losses:?}");
+        spare.layout.moving_addresses.push("0.0.0.0".to_owned());
+        assert!(of_service(&spare, &service(&[]), &usage, None).binds_moving_address);
         spare.layout.after_mount.insert("svc".to_owned());
         assert!(of_service(&spare, &service(&[]), &usage, None).losses[0].contains("4711"));
     }

@@ -145,6 +145,13 @@ impl Comparisons {
         for (node, comparisons) in self.0 {
             let Some(probed) = evidence.nodes.get_mut(&node) else { continue };
             for (id, found) in comparisons {
+                if found.binds_moving_address
+                    && let Some(ResourceProblem::Invalid { text, .. }) = probed.resources.get(&id)
+                {
+                    let text =
+                        format!("its validation fails without the address on which it listens: {text}");
+                    probed.resources.insert(id.clone(), ResourceProblem::Unknown { text });
+                }
                 let is_missing = matches!(probed.resources.get(&id), Some(ResourceProblem::Missing { .. }));
                 if found.losses.is_empty() && found.warnings.is_empty() && !found.has_doubt {
                     alike.insert((id, node.clone()));
