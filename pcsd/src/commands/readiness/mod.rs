@@ -143,10 +143,15 @@ pub async fn status_warning(app: &App) -> Option<Warning> {
     Some(Warning { code, text: format!("{text}: see 'rhapsody cluster check'") })
 }
 
-/// The verdict for those who have not asked. That the first probes are still to come is no news.
+/// The verdict for those who have not asked. Only an unknown about a service is news: the first probes may be still
+/// to come, and beside Pacemaker a fence device may never be asked.
 fn news(readiness: &Readiness) -> Verdict {
     match Verdict::of(readiness) {
-        Verdict::NotProven if readiness.probed_at.is_none() => Verdict::Ready,
+        Verdict::NotProven
+            if readiness.probed_at.is_none() || rhapsody_readiness::assumptions(readiness).is_empty() =>
+        {
+            Verdict::Ready
+        }
         verdict => verdict,
     }
 }
