@@ -98,6 +98,12 @@ fn is_readable(base: &Baseline, unit: ResourceIdx, node: NodeIdx) -> Option<bool
     config[unit].agent().filter(|agent| ["mysql", "mariadb"].contains(&agent.name.as_str()))?;
     base.services.get(config[unit].name.as_str()).filter(|service| !service.promoted.is_empty())?;
     let parameters = config.parameters(&Input::new(&base.cib, *now), unit, None);
+    // Only a deep monitor looks at the replication. Without one, a sound replica stays marked as not readable.
+    let cib = &base.cib;
+    let is_deep = |e| cib.attr(e, "name") == Some("OCF_CHECK_LEVEL") && cib.attr(e, "value") != Some("0");
+    if !cib.descendants(config[unit].element?).any(is_deep) {
+        return None;
+    }
     let name = parameters.get("reader_attribute").map_or("readable", |name| name.as_str());
     Some(observed[node].attr(name)? != "0" || observed[unit].role == Role::Promoted)
 }

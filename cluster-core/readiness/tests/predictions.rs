@@ -567,16 +567,21 @@ fn a_missing_agent_gets_the_spare_fenced() {
 
 #[test]
 fn risks_of_primaries_boards_and_the_configuration_file_are_found() {
-    let primary = |agent: &str, more: &str| {
+    let primary = |agent: &str, deep: &str, more: &str| {
         Cluster::with(|c| {
-            let svc = primitive("svc", agent, "");
+            let svc = primitive("svc", agent, "")
+                .replace("interval='10s'/>", &format!("interval='10s'>{deep}</op>"));
             c.resources = format!("<clone id='all'>{{meta_attributes promotable=true}}{svc}</clone>{more}");
             c.attributes =
                 vec![("n1", "master-svc", "10"), ("n2", "master-svc", "5"), ("n2", "readable", "0")];
         })
     };
-    assert_eq!(ids(&primary("mysql", "").check()), ["replica-behind@svc@n2"]);
-    let mut loose = primary("redis", &primitive("vip", "IPaddr2", ""));
+    assert!(primary("mysql", "", "").check().findings.is_empty());
+    assert_eq!(
+        ids(&primary("mysql", "{instance_attributes OCF_CHECK_LEVEL=10}", "").check()),
+        ["replica-behind@svc@n2"]
+    );
+    let mut loose = primary("redis", "", &primitive("vip", "IPaddr2", ""));
     loose.constraints = location("by-chance", "vip", "n1", "50");
     assert_eq!(ids(&loose.check()), ["address-not-tied@vip"]);
     loose.constraints +=
