@@ -89,6 +89,12 @@ pub const OTHER_META: &[Setting] = &[
         "",
         "A fence device that must switch a node on before it runs resources",
     ),
+    Setting::new(
+        "power-check",
+        "boolean",
+        "",
+        "Whether a fence device is asked about the power of a silent node",
+    ),
 ];
 
 pub const OPERATION: &[Setting] = &[
