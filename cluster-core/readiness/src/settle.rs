@@ -80,8 +80,9 @@ impl State {
 
 fn members(cluster: &Cluster) -> Names {
     let nodes = cluster.config.nodes.iter().zip(&cluster.observed.nodes);
+    // A node that has just been stopped is pending for a moment, and its vote is about to go.
     nodes
-        .filter(|(node, state)| !node.is_remote() && state.online)
+        .filter(|(node, state)| !node.is_remote() && state.online && !state.pending)
         .map(|(node, _)| node.name.to_string())
         .collect()
 }

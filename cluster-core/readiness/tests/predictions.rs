@@ -357,6 +357,16 @@ fn fencing_that_is_harmless_or_not_awaited_is_reported() {
 }
 
 #[test]
+fn a_node_that_has_just_stopped_has_no_vote() {
+    let cluster = Cluster::new();
+    let mut cib = cluster.cib();
+    let state = cib.node_state("n3").unwrap();
+    cib.set_attr(state, "expected", "down");
+    let predicted = rhapsody_readiness::check_combination(&cib, &cluster.site(), &["n1".to_owned()]).unwrap();
+    assert_eq!(predicted.failures[0].lost, ["svc"]);
+}
+
+#[test]
 fn quorum_is_lost() {
     let last_vote = Cluster::with(|c| c.injections.nodes_down = vec!["n3".to_owned()]);
     last_vote.loses("n1", &["1 of 3 votes remain", "cluster start n3"]);

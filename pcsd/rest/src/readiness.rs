@@ -17,6 +17,8 @@ pub struct Check {
 
 /// What each failure would do to the services, with the verdict.
 #[derive(Serialize, Deserialize, JsonSchema)]
+// Generated clients name their class after the schema.
+#[schemars(rename = "Readiness")]
 #[non_exhaustive]
 pub struct ReadinessAnswer {
     #[serde(flatten)]
