@@ -41,6 +41,10 @@ fn a_process_an_address_and_a_unit_are_watched() {
     recovers_from_a_kill(&c, "db", "redis-server");
     recovers(&c, "vip", "ip address del 10.77.0.100/24 dev eth0", "address 10.77.0.100 was removed");
     recovers(&c, "web", "systemctl kill -s KILL nginx", "nginx.service changed");
+    // No later transition may count as the recovery.
+    c.ok("n1", "rhapsody property set maintenance-mode=true && rhapsody status wait 60");
+    let log = c.ok("n1", "rhapsody log");
+    assert!(!log.contains("Fail-over is complete"), "{log}");
 }
 
 #[test]

@@ -55,7 +55,8 @@ impl LocalOperations {
             &format!("the monitor of {} ran early: {cause}; {sequel}", job.intent.resource.id),
         );
         if obstacle.is_none() {
-            cx.output(cx.operation_event(outcome));
+            // The failed monitor is not logged as an operation. That would begin a failover, and the end of any later
+            // transition would report it as complete, even if the resource is still down.
             self.set_restart(job, Restart::Incomplete(executed.clone()));
             self.run_step(cx, job, Task::Stop);
         }
