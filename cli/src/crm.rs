@@ -1,5 +1,7 @@
 //! `crm`: crmsh's language, on the same configuration and by the same commands as everything else.
 
+mod secrets;
+
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::store::Store;
 use crate::failure::Failure;
@@ -22,6 +24,7 @@ use rhapsody_rest::files::ConfOf;
 use rhapsody_rest::hosts::{AcceptToken, Change};
 use rhapsody_rest::journal::InputOf;
 use rhapsody_rest::resource::Removed;
+use rhapsody_rest::secrets::{DeleteSecret, SecretName, SetSecret};
 use rhapsody_watchdog::disk::Disk;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -82,6 +85,20 @@ impl Here {
             return Err(format!("{} is a CIB file; this command needs a live cluster", file.display()));
         }
         told(&Live::local().map_err(|error| error.to_string())?, call, request, patience)
+    }
+
+    /// Gives the secrets of renamed resources their new names too. Returns the old ones that can go after the change.
+    fn copy_secrets(&self, before: &Cib, after: &Cib) -> Result<Vec<SecretName>, String> {
+        let mut unused = Vec::new();
+        for (old, SecretName { resource, parameter }) in secrets::renamed(before, after) {
+            let failed =
+                |error| format!("cannot move the secret '{}' of '{}': {error}", old.parameter, old.resource);
+            let value = self.ask(rest::SECRET_GET, &old, QUESTION).map_err(failed)?;
+            let copy = SetSecret { resource, parameter, value, files_only: true };
+            self.ask(rest::SECRET_SET, &copy, QUESTION).map_err(failed)?;
+            unused.extend((!secrets::is_in_use(before, &old)).then_some(old));
+        }
+        Ok(unused)
     }
 
     /// This program once more, for what looks at `CIB_file` by itself.
@@ -176,8 +193,13 @@ impl rhapsody_crm::Host for Here {
     fn write(&mut self, change: &dyn Fn(&Cib) -> Result<Cib, String>) -> Result<(), String> {
         // Of a running cluster the store warns.
         let is_file = self.file.is_some();
+        let unused_secrets = std::cell::RefCell::new(Vec::new());
         let change = |now: &mut Cib| {
-            let after = change(now).map_err(|text| Problem::new(Exit::Error, text))?;
+            let failed = |text| Problem::new(Exit::Error, text);
+            let after = change(now).map_err(failed)?;
+            if !is_file {
+                unused_secrets.replace(self.copy_secrets(now, &after).map_err(failed)?);
+            }
             let before = std::mem::replace(now, after);
             let policy = now.property("no-quorum-policy");
             let changed = is_file && policy != before.property("no-quorum-policy");
@@ -186,6 +208,15 @@ impl rhapsody_crm::Host for Here {
         let risk = self.store()?.change(change).map_err(|problem| problem.text)?;
         if let Some(risk) = risk {
             rhapsody_crm::say::warning(risk.message);
+        }
+        for SecretName { resource, parameter } in unused_secrets.take() {
+            let request = DeleteSecret { resource, parameter, files_only: true };
+            if let Err(error) = self.ask(rest::SECRET_DELETE, &request, QUESTION) {
+                rhapsody_crm::say::warning(format!(
+                    "a secret of '{}' is left behind: {error}",
+                    request.resource
+                ));
+            }
         }
         Ok(())
     }

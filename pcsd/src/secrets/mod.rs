@@ -8,10 +8,12 @@ use crate::cluster_files;
 use crate::peers::{self, PeerError};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_cib::Cib;
+use rhapsody_conf::Conf;
 use rhapsody_host::Paths;
 use rhapsody_ops::resource::tree;
-use rhapsody_rest::SECRET_EXCHANGE;
+use rhapsody_rest::files::ConfOf;
 use rhapsody_rest::secrets::{SecretName, SecretRecords};
+use rhapsody_rest::{CLUSTER_COROSYNC, SECRET_EXCHANGE};
 use rhapsody_status::Warning;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -63,7 +65,11 @@ impl Secrets {
 
 /// Exchanges records with all other nodes, and returns those that were not reached.
 pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
-    let (own, nodes, mut missed) = (app.secrets.offer()?, cluster_files::other_names(app), Vec::new());
+    let (nodes, mut missed) = (cluster_files::other_names(app), Vec::new());
+    if was_removed(app, &nodes, timeout).await {
+        return app.secrets.store().remove_distributed().map(|()| missed);
+    }
+    let own = app.secrets.offer()?;
     for (node, answer) in
         peers::call_all(app, &nodes, SECRET_EXCHANGE, &own, &User::superuser(), timeout).await
     {
@@ -79,6 +85,27 @@ pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(
     }
     app.secrets.of_peers().retain(|node, _| nodes.contains(node));
     Ok(missed)
+}
+
+/// Whether this node was removed while it was off: it has no quorum, and every peer that answers has a newer
+/// corosync.conf without it. If that is wrong, the peers restore the secrets as soon as they list it again.
+async fn was_removed(app: &Arc<App>, nodes: &[String], timeout: Duration) -> bool {
+    if app.engine().quorum().await.is_ok_and(|quorum| quorum.quorate) {
+        return false;
+    }
+    let own = rhapsody_host::text_file::read_settings(app.paths.corosync_conf());
+    let Some(own) = own.ok().and_then(|text| Conf::parse(&text).ok()) else { return false };
+    let (name, request) = (cluster_files::own_name(app), ConfOf { node: None });
+    let answers = peers::call_all(app, nodes, CLUSTER_COROSYNC, &request, &User::superuser(), timeout).await;
+    let files: Vec<Conf> =
+        answers.into_iter().filter_map(|(_, text)| Conf::parse(&text.ok()?).ok()).collect();
+    let leaves_out = |conf: &Conf| {
+        let listed = conf.settings().nodes;
+        conf.config_version() > own.config_version()
+            && !listed.is_empty()
+            && listed.iter().all(|it| it.name != name)
+    };
+    !files.is_empty() && files.iter().all(leaves_out)
 }
 
 /// After the first exchange, a cluster without secrets has no such traffic.
