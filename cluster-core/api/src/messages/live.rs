@@ -200,6 +200,17 @@ pub fn resource_cleanup_done(resource: Option<&str>, nodes: &[String]) -> Messag
     cleaned_up(code::RESOURCE_CLEANUP_DONE, resource, nodes)
 }
 
+pub fn refresh_adopts_parameters(resource: &str, parameters: &[String]) -> Message {
+    let text = format!(
+        "'{resource}' was started with other values for {}. If its agent finds it running with the new ones, the cluster \
+         adopts them without a restart. Make sure that the service really uses them, or its next stop may miss it",
+        parameters.join(", ")
+    );
+    Message::new(code::RESOURCE_REFRESH_ADOPTS_PARAMETERS, text)
+        .with("resource", resource)
+        .with("parameters", parameters)
+}
+
 pub fn resource_refresh_done(resource: Option<&str>, nodes: &[String]) -> Message {
     cleaned_up(code::RESOURCE_REFRESH_DONE, resource, nodes)
 }

@@ -10,9 +10,10 @@ use crate::replica::entry::{Intent, Outcome, digest_of};
 use crate::resources::settings::Unmanaged;
 use crate::resources::{has_instance, is_configured};
 use crate::{Executed, OpStatus, Output};
+use rhapsody_protocol::EventData;
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Remembered under [`KEY`] and the resource's name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +62,24 @@ fn is_unique(intent: &Intent) -> bool {
 /// Whether a parameter describes the call rather than the resource.
 fn is_meta(name: &str) -> bool {
     name.starts_with("CRM_meta_") || name == "crm_feature_set"
+}
+
+/// An agent may find a service by a parameter that has not changed. Its stop would then miss what the others had set up.
+fn log_adoption(cx: &mut Context, started: &Intent, configured: &Intent) {
+    let (old, new) = (&started.params, &configured.params);
+    let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
+    let changed = names.into_iter().filter(|name| !is_meta(name) && old.get(*name) != new.get(*name));
+    let changed: Vec<&str> = changed.map(String::as_str).collect();
+    if changed.is_empty() {
+        return;
+    }
+    let (resource, node) = (&configured.resource.id, cx.name(cx.me()));
+    let text = format!(
+        "{resource} on {node} now counts as started with the changed parameters {}",
+        changed.join(", ")
+    );
+    let fields = serde_json::json!({"node": node, "resource": resource, "parameters": changed});
+    cx.event(text, EventData::Other { code: "parameters_adopted".to_owned(), fields });
 }
 
 impl Started {
@@ -199,6 +218,7 @@ impl LocalOperations {
             return;
         };
         if executed.code().is_some_and(OcfCode::is_active) {
+            log_adoption(cx, &refused.intent, &job.intent);
             self.remember_started(cx, &job.intent.resource.id, None);
         } else {
             (executed.status, executed.rc) = (OpStatus::Done, refused.rc.into());

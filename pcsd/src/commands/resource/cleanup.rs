@@ -46,9 +46,10 @@ async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
 }
 
 pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
-    let Refresh { resource, node, strict } = params;
     check_acls(ctx).await?;
     guard::check_status_change(ctx)?;
+    super::adoption::warn(ctx, &params).await;
+    let Refresh { resource, node, strict } = params;
     let done = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
     ctx.app.engine().refresh(Scope { resource, node, strict }).await.map_err(|error| refused(ctx, &error))?;
     let text = Cleaned { text: done.message.clone() };

@@ -3,6 +3,7 @@
 //! Each asks the scheduler on a copy of the live CIB before anything is changed, and rolls back its own
 //! temporary changes when a later step fails.
 
+mod adoption;
 pub mod awaited;
 pub mod cleanup;
 pub mod moving;
