@@ -1,0 +1,56 @@
+//! The memory of the daemons while resources with ever new names are created and deleted.
+
+use crate::table::Table;
+use rhapsody_tests::Cluster;
+
+/// `CHANGES` overrides it, for a quick look.
+const CHANGES: usize = 50_000;
+/// So many resources exist at once, so that most of them start before they are deleted.
+const AT_ONCE: usize = 10;
+const CHANGES_OF_CURL: usize = 1000;
+const PROCESSES: [(&str, &str); 2] =
+    [("node process", "$(grep -o '^[0-9]*' /run/rhapsody/node.pid)"), ("pcsd", "$(pidof -s rhapsody-pcsd)")];
+
+/// The requests of one curl, which keeps its connection.
+fn requests(token: &str, first: usize) -> String {
+    let mut all = Vec::new();
+    for batch in (first..first + CHANGES_OF_CURL / 2).step_by(AT_ONCE) {
+        for options in ["request = PUT\njson = {\"agent\":\"ocf:rhapsody:Dummy\"}", "request = DELETE"] {
+            all.extend((batch..batch + AT_ONCE).map(|number| {
+                format!(
+                    "url = https://localhost:2224/v1/resources/resource-{number}\n{options}\n\
+                     oauth2-bearer = {token}\ninsecure\nfail\noutput = /dev/null\n"
+                )
+            }));
+        }
+    }
+    all.join("next\n")
+}
+
+/// Resident memory on n1, in MiB.
+fn memory(lab: &Cluster) -> [f64; 2] {
+    lab.ok("n1", "rhapsody status wait");
+    PROCESSES.map(|(_, pid)| {
+        lab.ok("n1", &format!("ps -o rss= -p {pid}")).trim().parse::<f64>().expect("ps prints a number")
+            / 1024.0
+    })
+}
+
+pub fn measure(table: &mut Table) {
+    let changes = std::env::var("CHANGES").ok().and_then(|text| text.parse().ok()).unwrap_or(CHANGES);
+    let lab = Cluster::start("churn", 2, &["totem", "token=30000"]);
+    lab.ok("n1", "rhapsody property set stonith-enabled=false");
+    let token = lab.ok("n1", "rhapsody token create bench").trim().to_owned();
+    let mut earlier = None;
+    for done in (0..changes).step_by(CHANGES_OF_CURL) {
+        if earlier.is_none() && done >= changes / 5 {
+            earlier = Some(memory(&lab));
+        }
+        lab.write("n1", "/run/requests", requests(&token, done / 2));
+        lab.ok("n1", "curl -sS --fail-early -K /run/requests");
+    }
+    for (index, ((name, _), last)) in PROCESSES.into_iter().zip(memory(&lab)).enumerate() {
+        let what = format!("memory of the {name} after {changes} changes (peer: itself after a fifth)");
+        table.add(&what, "MiB", "<= 1.1", vec![last], earlier.iter().map(|all| all[index]).collect());
+    }
+}
