@@ -159,13 +159,17 @@ watchdog: programs
 
 .PHONY: recovery
 recovery: setup programs
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits::
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits:: secrets::
 
 witness: programs
 	@tests/witness $(BIN) $(ONLY)
 
 soak:
 	RHAPSODY_SEEDS=$(SEEDS) $(FIRST:%=RHAPSODY_FIRST_SEED=%) $(CARGO) test --release -p rhapsody-sim -- --nocapture
+
+.PHONY: exhaustive
+exhaustive:
+	RHAPSODY_DEPTH=$(or $(DEPTH),7) $(CARGO) test --release -p rhapsody-node --lib -- --nocapture exhaustive::
 
 fuzz:
 	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release --no-fail-fast -p rhapsody-xml -p rhapsody-cib -p rhapsody-conf -p rhapsody-witness --test main -- --nocapture fuzz::

@@ -16,14 +16,17 @@ pub fn with_bug<T>(bug: impl Into<&'static str>, run: impl FnOnce() -> T) -> T {
     result
 }
 
-pub(crate) fn is_planted(config: &Config, bug: &'static str) -> bool {
-    cfg!(debug_assertions) && config.bug.map(Into::into).or(PLANTED.get()) == Some(bug)
+pub(crate) fn is_planted(config: Option<&Config>, bug: &'static str) -> bool {
+    cfg!(debug_assertions) && config.and_then(|it| it.bug).map(Into::into).or(PLANTED.get()) == Some(bug)
 }
 
 /// Whether a test has planted this bug, by [`with_bug`] or in a node's [`Config`].
 macro_rules! planted {
+    ($bug:ident) => {
+        $crate::bugs::is_planted(None, stringify!($bug))
+    };
     ($config:expr, $bug:ident) => {
-        $crate::bugs::is_planted(&$config, stringify!($bug))
+        $crate::bugs::is_planted(Some(&$config), stringify!($bug))
     };
 }
 pub(crate) use planted;

@@ -51,9 +51,36 @@ impl Membership {
 
     /// Whether a peer is to take the file of this node.
     pub(super) fn overrules_conf_of(&self, cx: &Reads, id: NodeId) -> bool {
-        self.corosync_conf_of(cx, id) < cx.config.corosync.version
+        (self.corosync_conf_of(cx, id) < cx.config.corosync.version && !self.withholds_conf_from(cx, id))
             || (self.contradicts(cx, id) && self.prevailing(cx).0 == self.conf.mark)
             || self.brings_unagreed_conf(cx, id)
+    }
+
+    /// A file that no quorum has accepted goes only to quorate peers, as long as one of them may make this node roll it
+    /// back. Other peers would keep it, and wait for members that do not use it.
+    fn withholds_conf_from(&self, cx: &Reads, id: NodeId) -> bool {
+        let is_quorate = |id: &NodeId| self.net.rows.get(id).is_some_and(|row| row.beacon.quorate);
+        if !self.conf_is_unagreed(cx) || is_quorate(&id) {
+            return false;
+        }
+        let connected = self.connected_peers(cx);
+        let may_miss_one = cx.now.mono_ms < self.all_heard_at(cx)
+            && cx
+                .config
+                .corosync
+                .nodes
+                .iter()
+                .any(|peer| peer.id != cx.me() && !connected.contains(&peer.id));
+        let may_overrule =
+            |id: &NodeId| is_quorate(id) && self.corosync_conf_of(cx, *id) < cx.config.corosync.version;
+        let withholds = may_miss_one || connected.iter().any(may_overrule);
+        cover!(UnagreedConfWithheld, withholds);
+        withholds
+    }
+
+    /// By then a starting node is connected to the peers that run.
+    pub(super) fn all_heard_at(&self, cx: &Reads) -> u64 {
+        self.begun_at + cx.token_ms() / 2
     }
 
     /// No quorate view has ordered the file in force here, or counted by it.

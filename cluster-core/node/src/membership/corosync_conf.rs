@@ -120,7 +120,8 @@ impl Membership {
     }
 
     pub fn conf_deadline(&self, cx: &Reads) -> Option<u64> {
-        self.conf.told.values().map(|(_, at)| at + RESEND_MS).filter(|at| *at > cx.now.mono_ms).min()
+        let resends = self.conf.told.values().map(|(_, at)| at + RESEND_MS);
+        resends.chain([self.all_heard_at(cx)]).filter(|at| *at > cx.now.mono_ms).min()
     }
 }
 

@@ -1,7 +1,8 @@
 //! What a member flushes into a view change, and how the proposer builds the view from it.
 
+use super::agreement::{self, Agreement};
 use super::view::{View, ViewId};
-use super::{Context, Effect, Members, Membership, Phase, Reads, witness};
+use super::{Context, Effect, Members, Membership, Phase, Reads};
 use crate::coverage::cover;
 use crate::replica::config::{Configuration, Stamp};
 use crate::replica::status::{NodeState, Status};
@@ -80,30 +81,23 @@ impl Membership {
         if self.exclude_fenced(cx, &flushes) {
             return;
         }
-        let won = match merge::configuration(
-            view,
-            cx.merge_rule(&flushes),
-            self.offered_configuration(cx),
-            &flushes,
-        ) {
-            Ok(won) => won,
-            Err(text) => {
-                cx.event(format!("view {view} failed: {text}"), EventData::ViewFailed {});
-                self.phase = Phase::Out;
-                return;
-            }
-        };
-        let mut install = self.compose(cx, view, &members, &flushes);
-        install.stamp = won.held.stamp.clone();
-        install.lineage = won.held.lineage.clone();
-        install.losers = won.losers;
-        install.since = won.since;
+        let offered = self.offered_configuration(cx);
+        let agreed =
+            match agreement::agree(&cx.config, view, offered, &flushes, || cx.all_ignore_quorum(&flushes)) {
+                Ok(agreed) => agreed,
+                Err(text) => {
+                    cx.event(format!("view {view} failed: {text}"), EventData::ViewFailed {});
+                    self.phase = Phase::Out;
+                    return;
+                }
+            };
+        let (mut install, held) = self.compose(cx, view, &members, &flushes, agreed);
         install.awaits_disks = cx.starts_without_disks(&install.view, &flushes);
         cover!(ViewAwaitsDisks, install.awaits_disks);
         let holds = |s: &FlushState| s.stored && s.stamp == install.stamp;
         install.stored = flushes.iter().filter(|(_, s)| holds(s)).map(|(id, _)| *id).collect();
         let have = |flush: &FlushState| flush.stamp == install.stamp;
-        let xml = (!flushes.values().all(have)).then(|| won.held.cib.to_xml());
+        let xml = (!flushes.values().all(have)).then(|| held.cib.to_xml());
         let me = cx.me();
         let status = std::mem::take(&mut install.status);
         for (id, flush) in flushes.iter().filter(|(id, _)| **id != me) {
@@ -112,7 +106,7 @@ impl Membership {
             let message = Message::Install(Box::new(Install { xml, status, ..install.clone() }));
             self.send_encoded(cx, me, *id, message);
         }
-        cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), Some(Box::new(won.held))));
+        cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), Some(Box::new(held))));
     }
 
     fn compose(
@@ -121,28 +115,9 @@ impl Membership {
         view: ViewId,
         members: &Members,
         flushes: &BTreeMap<NodeId, FlushState>,
-    ) -> Install {
-        let ids: BTreeSet<NodeId> = members.keys().copied().collect();
-        let known = flushes.values().map(|s| (s.last_view, &s.quorum));
-        let mut memory = quorum::together(known, cx.config.corosync.version);
-        // A member has rebooted, and no other remembers the current `last_man_standing` set. A quorum may exist
-        // elsewhere.
-        let knows_more = |s: &FlushState| s.persistent.standing_changed_in > memory.latest;
-        memory.standing_unknown = flushes.values().any(knows_more);
-        cover!(UnknownStandingWaitsForAll, memory.standing_unknown);
-        memory.waited &= !memory.standing_unknown;
-        // Likewise for the holder of the tie breaker.
-        if flushes.values().any(|s| s.persistent.tie_moved_in > memory.latest) {
-            cover!(UnknownTieBreakerIgnored);
-            memory.last_quorate.clear();
-        }
-        let doubtful = merge::doubtful(flushes);
-        // Manually set votes leave out the quorum device, which is needed again when all nodes are back.
-        if cx.config.corosync.quorum.device.is_some() && ids.len() == cx.config.corosync.nodes.len() {
-            memory.ordered = 0;
-        }
-        let (verdict, witness) =
-            witness::arbitrate(view, flushes, |vote| cx.judge_members(&memory, &ids, &doubtful, vote));
+        agreed: Agreement,
+    ) -> (Install, Configuration) {
+        let Agreement { winner, memory, doubtful, verdict, witness } = agreed;
         let mut status = merge::status(view, flushes);
         status.nodes.retain(|id, _| cx.is_known(*id));
         let by_vote =
@@ -150,7 +125,7 @@ impl Membership {
         cx.drop_unconfirmed_down(&mut status, flushes, by_vote);
         let cannot_persist: BTreeSet<NodeId> =
             flushes.iter().filter(|(_, s)| s.cannot_persist).map(|(id, _)| *id).collect();
-        Install {
+        let install = Install {
             view: View {
                 id: view,
                 members: members.clone(),
@@ -161,19 +136,20 @@ impl Membership {
                 cannot_persist,
                 witness,
             },
-            stamp: Stamp::default(),
-            lineage: Default::default(),
+            stamp: winner.held.stamp.clone(),
+            lineage: winner.held.lineage.clone(),
             xml: None,
             status,
-            losers: Vec::new(),
+            losers: winner.losers,
             quorum: memory,
-            since: ViewId::default(),
+            since: winner.since,
             stored: BTreeSet::new(),
             doubtful,
             at_rest: flushes.iter().filter(|(_, s)| s.at_rest).map(|(id, _)| *id).collect(),
             awaits_disks: false,
             updates: cx.replica.updates() + 1,
-        }
+        };
+        (install, winner.held)
     }
 
     pub fn handle_install(&mut self, cx: &mut Context, from: NodeId, mut install: Install) {
@@ -208,43 +184,11 @@ fn choose_dc(flushes: &BTreeMap<NodeId, FlushState>) -> NodeId {
 }
 
 impl Reads<'_> {
-    fn merge_rule(&self, flushes: &BTreeMap<NodeId, FlushState>) -> merge::Rule {
-        if witness::is_unordered(flushes) {
-            cover!(UnorderedViewsMerged, flushes.len() > 1);
-            return merge::Rule::LastActive;
-        }
-        if self.two_node_peer().is_none() {
-            return merge::Rule::LatestQuorum;
-        }
-        // If only one node ignores quorum, that setting may have been forced.
+    /// If only one node ignores quorum, that setting may have been forced.
+    fn all_ignore_quorum(&self, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
         let ignores =
             |xml: &str| crate::Cib::parse(xml).is_ok_and(|cib| quorum::is_ignored(&cib, self.wall_s()));
-        if self.ignores_quorum() && flushes.values().all(|s| s.xml.as_deref().is_none_or(ignores)) {
-            merge::Rule::LastActiveWithoutQuorum
-        } else if self.config.corosync.quorum.is_two_node() {
-            merge::Rule::LastActive
-        } else {
-            cover!(UnequalPairMergesByQuorum);
-            merge::Rule::LatestQuorum
-        }
-    }
-
-    /// Members that have lost data do not vote, unless all nodes are present.
-    fn judge_members(
-        &self,
-        memory: &quorum::Memory,
-        ids: &BTreeSet<NodeId>,
-        doubtful: &BTreeSet<NodeId>,
-        vote: quorum::DeviceVote,
-    ) -> quorum::Verdict {
-        let mut verdict = quorum::judge_with(&self.config, memory, ids, vote);
-        let sure: BTreeSet<NodeId> = ids.difference(doubtful).copied().collect();
-        let all = self.config.corosync.nodes.iter().all(|peer| ids.contains(&peer.id));
-        if verdict.quorate && !all && !quorum::judge_with(&self.config, memory, &sure, vote).quorate {
-            cover!(DataLossWithholdsVote);
-            verdict.wait();
-        }
-        verdict
+        self.ignores_quorum() && flushes.values().all(|s| s.xml.as_deref().is_none_or(ignores))
     }
 
     /// Drops the state of nodes that may have rejoined elsewhere, so that they are fenced like unseen ones.

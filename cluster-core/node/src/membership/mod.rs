@@ -4,6 +4,7 @@
 //! member asks for a new view, one node proposes it. Each member that promises leaves its old view and flushes its
 //! state to the proposer, which installs the view with one configuration, one status and one DC.
 
+mod agreement;
 pub(crate) mod catch_up;
 pub mod clique;
 mod cluster;

@@ -78,6 +78,9 @@ impl Membership {
         let blocks = |speaks| {
             speaks == VERSION_0 && self.net.rows.values().all(|row| row.beacon.view == Default::default())
         };
-        beacons.any(|b| b.quorate || newer(b.speaks.1) || blocks(b.speaks))
+        // They have started together with this node, and are about to form a quorate view.
+        let starting = incompatible_peers.iter().filter(|id| self.net.rows[id].beacon.view == (0, 0));
+        let are_majority = 2 * starting.count() > cx.config.corosync.nodes.len();
+        are_majority || beacons.any(|b| b.quorate || newer(b.speaks.1) || blocks(b.speaks))
     }
 }

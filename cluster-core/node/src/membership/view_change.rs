@@ -2,9 +2,8 @@
 
 use super::conf_at_start::EDITED_CONF;
 use super::view::{View, ViewId};
-use super::{Context, Demand, Early, Effect, Membership, Phase, Tenure};
+use super::{Context, Demand, Early, Effect, Membership, Phase, Tenure, agreement};
 use crate::coverage::cover;
-use crate::quorum::standing;
 use crate::replica::config::PersistentState;
 use crate::replica::status::NodeState;
 use crate::wire::Install;
@@ -75,35 +74,10 @@ impl Membership {
 
     /// What is written with the configuration of this view.
     pub fn persistent_state_for(&mut self, cx: &mut Context, install: &Install) -> PersistentState {
-        let (view, before) = (&install.view, &install.quorum);
-        let corosync = cx.config.corosync.as_counted_in(view);
-        let change = standing::change(&cx.config, before, &view.quorum, &view.ids());
-        let was = self.view.as_ref().filter(|was| was.quorum.quorate);
-        let has_come = |(id, incarnation)| was.is_none_or(|was| was.members.get(id) != Some(incarnation));
-        let mut persistent = cx.replica.persistent().clone();
-        persistent.lost |= install.doubtful.contains(&cx.me());
-        persistent.since = if view.quorum.quorate && !install.awaits_disks { view.id } else { install.since };
-        persistent.unordered = view.witness.is_some_and(|arbitration| arbitration.unordered);
-        if view.quorum.quorate {
-            persistent.added = false;
-            if view.members.iter().any(has_come) {
-                persistent.came_in = view.id;
-            }
-            if quorum::moves_tie(&corosync.quorum, before, &view.ids()) || before.tie_unnoted {
-                persistent.tie_moved_in = view.id;
-            }
-            cover!(RestoredVotesPersisted, matches!(change, Some(standing::Change::TakeBack(_))));
-            if change.is_some() {
-                persistent.standing_changed_in = view.id;
-            } else if standing::do_all_stand(&cx.config, before, &view.ids()) {
-                persistent.standing_changed_in = ViewId::default();
-            }
-            persistent.holders.extend(view.members.keys());
-            persistent.holders.retain(|id| corosync.nodes.iter().any(|peer| peer.id == *id));
-            persistent.corosync = Some(corosync);
+        if install.view.quorum.quorate {
             cx.emit(Effect::Flag(EDITED_CONF, false));
         }
-        persistent
+        agreement::persistent_state(&cx.config, cx.replica.persistent().clone(), self.view.as_ref(), install)
     }
 
     pub fn announce_view(&mut self, cx: &mut Context, was: Option<&View>) {

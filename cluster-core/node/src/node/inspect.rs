@@ -108,8 +108,7 @@ impl Node {
 
     /// Whether this node is in a view, and knows of no quorum that its cluster has ever had.
     pub fn awaits_first_quorum(&self) -> bool {
-        let disk = self.replica.persistent();
-        let is_new = disk.since == ViewId::default() && disk.holders.is_empty() && !disk.lost && !disk.added;
+        let is_new = self.replica.persistent().knows_no_quorum();
         is_new && self.membership.view().is_some() && !self.membership.quorate()
     }
 

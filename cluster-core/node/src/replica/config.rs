@@ -3,7 +3,7 @@
 use crate::config::CorosyncConf;
 use crate::kept;
 use crate::membership::view::ViewId;
-use crate::{Cib, NodeId};
+use crate::{Cib, Incarnation, NodeId};
 use rhapsody_witness::Revision;
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
@@ -37,8 +37,11 @@ impl Stamp {
     }
 }
 
-/// What a configuration went through: of each view in which it was changed the last version, newest
-/// last. Within a view every change is made from the one before, so that this stands for all of them.
+/// The ancestors of a configuration: the last version of each view that changed it, newest last. Within a view every
+/// change builds on the one before, so the last stands for all.
+///
+/// The first entry may be the origin, which identifies the cluster's first quorum. It has the form of an ancestor, so
+/// that version 0.2.0 stores it and passes it on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lineage(Vec<Ancestor>);
 
@@ -48,6 +51,9 @@ struct Ancestor {
     version: (u64, u64),
     digest: u64,
 }
+
+/// The node that proposed a cluster's first quorate view, and its incarnation.
+pub(crate) type Origin = (NodeId, Incarnation);
 
 /// Views remembered.
 const LINEAGE_MAX: usize = 100;
@@ -59,6 +65,10 @@ impl Ancestor {
 
     fn revision(&self) -> Revision {
         Revision { made_in: self.made_in.into(), version: self.version, digest: self.digest }
+    }
+
+    fn is_origin(&self) -> bool {
+        self.made_in.counter == 0 && self.made_in.proposer != 0
     }
 
     /// Configurations made outside of any view are unrelated.
@@ -78,8 +88,24 @@ impl Lineage {
         }
         self.0.push(next);
         if self.0.len() > LINEAGE_MAX {
-            self.0.remove(0);
+            self.0.remove(self.oldest());
         }
+    }
+
+    /// The index of the oldest ancestor.
+    fn oldest(&self) -> usize {
+        usize::from(self.origin().is_some())
+    }
+
+    /// `None` before the first quorum, and in a cluster that version 0.2.0 has begun.
+    pub(crate) fn origin(&self) -> Option<Origin> {
+        self.0.first().filter(|first| first.is_origin()).map(|first| (first.made_in.proposer, first.digest))
+    }
+
+    pub(crate) fn set_origin(&mut self, (proposer, digest): Origin) {
+        let origin = Ancestor { made_in: ViewId { counter: 0, proposer }, version: (0, 0), digest };
+        let replaced = self.oldest().max(usize::from(self.0.len() == LINEAGE_MAX));
+        self.0.splice(..replaced, [origin]);
     }
 
     pub fn contains(&self, stamp: &Stamp) -> bool {
@@ -97,7 +123,14 @@ impl Lineage {
         self.0.iter().rev().find(|one| one.made_in <= view).map(|one| one.version)
     }
 
-    /// The same for the witness.
+    /// The same, without raises of the version that changed nothing else.
+    pub(crate) fn last_change_in(&self, view: ViewId) -> Option<(u64, u64)> {
+        let mut ancestors = self.0.iter().rev().skip_while(|one| one.made_in > view).peekable();
+        let digest = ancestors.peek()?.digest;
+        ancestors.take_while(|one| one.digest == digest).last().map(|one| one.version)
+    }
+
+    /// The revision that it had at the end of a view, for the witness.
     pub fn revision_in(&self, view: ViewId) -> Revision {
         self.0.iter().rev().find(|one| one.made_in <= view).map(Ancestor::revision).unwrap_or_default()
     }
@@ -112,7 +145,7 @@ impl Lineage {
     pub fn descends_from(&self, other: &Stamp) -> bool {
         other.version() == (0, 0)
             || self.contains(other)
-            || (self.0.len() == LINEAGE_MAX && self.0[0].version > other.version())
+            || (self.0.len() == LINEAGE_MAX && self.0[self.oldest()].version > other.version())
     }
 }
 
@@ -135,8 +168,7 @@ pub struct PersistentState {
     /// This node was added to the cluster and has been in no quorate view yet: such nodes alone know nothing.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub added: bool,
-    /// Every node that was in a quorate view and therefore had it: one that comes with nothing has
-    /// lost it.
+    /// The nodes that have shared a quorate view with this one. It is empty on a new, erased or restored disk.
     pub holders: BTreeSet<NodeId>,
     /// The corosync.conf that the last quorate view counted by, without its text.
     #[serde(rename = "layout")]
@@ -273,6 +305,17 @@ mod tests {
             lineage.push(&stamp(n, n, &digest(n)));
         }
         assert!(lineage.descends_from(&stamp(3, 0, "gone")));
+    }
+
+    #[test]
+    fn the_origin_outlasts_all_ancestors() {
+        let mut lineage = Lineage::default();
+        lineage.push(&stamp(1, 1, "a"));
+        lineage.set_origin((2, 70));
+        lineage.set_origin((3, 77));
+        (2..300).for_each(|n| lineage.push(&stamp(n, n, "b")));
+        assert_eq!((lineage.origin(), lineage.0.len()), (Some((3, 77)), LINEAGE_MAX));
+        assert!(lineage.descends_from(&stamp(5, 5, "trimmed")));
     }
 
     #[test]

@@ -52,6 +52,11 @@ struct Writing {
 }
 
 impl PersistentState {
+    /// Whether nothing on this disk shows that the cluster has ever had quorum.
+    pub(crate) fn knows_no_quorum(&self) -> bool {
+        self.since == ViewId::default() && self.holders.is_empty() && !self.lost && !self.added
+    }
+
     /// Whether a write is needed although the configuration is the same. `since` alone needs none, because it is
     /// written with every change.
     fn differs(&self, stored: &PersistentState) -> bool {

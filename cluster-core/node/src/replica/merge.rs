@@ -1,8 +1,11 @@
 //! Merges the members' configurations and statuses for a new view, as pure functions.
+//!
+//! A copy outranks another only by what a quorum has acknowledged (`docs/protocol.md`, "Which copy wins").
 
 use super::config::{Configuration, Stamp};
 use super::status::Status;
 use crate::NodeId;
+use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::membership::view::ViewId;
 use crate::wire::FlushState;
@@ -30,48 +33,74 @@ pub enum Rule {
     LastActiveWithoutQuorum,
 }
 
-/// The member whose configuration wins: by the rule, then the higher version, the later view and the smallest digest. A
-/// descendant of the winner replaces it, because a node that was forced to work alone may know less than those that
-/// return. `None` only if there are no members.
+/// The member whose configuration wins. `None` only if there are no members.
 pub fn winner(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<NodeId> {
-    let started_over = started_over(flushes);
+    let (id, first) = highest_ranked(rule, flushes)?;
+    // A node that was forced to work alone may know less than those that return.
+    let adds = |(_, s): &(&NodeId, &FlushState)| {
+        s.stamp != first.stamp
+            && !is_withdrawn(s, flushes)
+            && match has_same_history(s, first) {
+                true => s.lineage.contains(&first.stamp),
+                false => s.lineage.has_gone_on_from(&first.stamp),
+            }
+    };
+    Some(best_of_history(rule, flushes.iter().filter(adds)).map_or(*id, |(heir, _)| *heir))
+}
+
+type Member<'a> = (&'a NodeId, &'a FlushState);
+
+/// The best copy of the best history.
+fn highest_ranked(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<Member<'_>> {
+    let all_withdrawn = flushes.values().all(|s| is_withdrawn(s, flushes));
+    let standing = || flushes.iter().filter(move |(_, s)| all_withdrawn || !is_withdrawn(s, flushes));
+    let (_, mut leader) = standing().next()?;
+    if standing().any(|(_, s)| !has_same_history(s, leader)) {
+        cover!(HistoriesCompared);
+        let rank = |s: &&FlushState| {
+            let since = s.persistent.since;
+            let is_active = s.was_active && rule != Rule::LatestQuorum;
+            (has_rank(s) && has_resources(s, flushes), is_active, s.lineage.last_change_in(since), since)
+        };
+        leader = standing().map(|(_, s)| s).max_by_key(rank)?;
+    }
+    best_of_history(rule, standing().filter(|(_, s)| has_same_history(s, leader)))
+}
+
+/// By the rule, then the higher version, the later view and the smallest digest.
+fn best_of_history<'a>(rule: Rule, members: impl Iterator<Item = Member<'a>>) -> Option<Member<'a>> {
     let rank = |s: &FlushState| match rule {
         // A version that a merge without quorum has raised gains nothing.
         Rule::LatestQuorum => (false, s.persistent.since, s.lineage.version_in(s.persistent.since)),
         Rule::LastActive => (s.was_active, ViewId::default(), s.lineage.version_in(s.persistent.since)),
         Rule::LastActiveWithoutQuorum => (s.was_active, ViewId::default(), None),
     };
-    let best = |flushes: &mut dyn Iterator<Item = (&NodeId, &FlushState)>| {
-        let best = flushes.max_by(|(ia, a), (ib, b)| {
-            rank(a).cmp(&rank(b)).then_with(|| a.stamp.rank(&b.stamp)).then_with(|| ib.cmp(ia))
-        });
-        best.map(|(id, _)| *id)
-    };
-    let standing =
-        || flushes.iter().filter(|(id, s)| !is_withdrawn(s, flushes) && !started_over.contains(id));
-    let first = best(&mut standing()).or_else(|| best(&mut flushes.iter()))?;
-    let base = &flushes.get(&first)?.stamp;
-    let adds = |(_, s): &(&NodeId, &FlushState)| s.stamp != *base && s.lineage.contains(base);
-    let heir = best(&mut standing().filter(adds));
-    heir.or(Some(first))
+    members.max_by(|(ia, a), (ib, b)| {
+        rank(a).cmp(&rank(b)).then_with(|| a.stamp.rank(&b.stamp)).then_with(|| ib.cmp(ia))
+    })
 }
 
-/// Members that began a second history after their disks were erased, and had quorum among themselves. The numbers of
-/// their views say nothing about the first one.
-///
-/// Another member shows that: it has shared a quorum with the member, which does not remember it, and its copy is
-/// unrelated and has the higher version.
-fn started_over(flushes: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
-    let has_started_over = |(id, own): &(&NodeId, &FlushState)| {
-        flushes.iter().any(|(other_id, other)| {
-            other.persistent.holders.contains(id)
-                && !own.persistent.holders.is_empty()
-                && !own.persistent.holders.contains(other_id)
-                && other.stamp.version() > own.stamp.version()
-                && !other.lineage.is_related_to(&own.lineage)
-        })
-    };
-    flushes.iter().filter(has_started_over).map(|(id, _)| *id).collect()
+/// Whether a quorum has used this copy, or one of its ancestors.
+fn has_rank(flush: &FlushState) -> bool {
+    flush.persistent.since != ViewId::default()
+}
+
+/// Whether both copies come from the same first quorum, or neither from any. Only then do the numbers of their views
+/// say which is later.
+fn has_same_history(one: &FlushState, other: &FlushState) -> bool {
+    planted!(ComparesViewsOfAnyHistory)
+        || match (one.lineage.origin(), other.lineage.origin()) {
+            (Some(one), Some(other)) => one == other,
+            (None, None) => has_rank(one) == has_rank(other),
+            // A member of version 0.2.0 may have missed the origin.
+            _ => one.lineage.is_related_to(&other.lineage),
+        }
+}
+
+/// A member sends no text if the proposer has the same. A search is enough, where parsing would hold up the view.
+fn has_resources(flush: &FlushState, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
+    let mut copies = flushes.values().filter(|s| s.stamp == flush.stamp);
+    copies.find_map(|s| s.xml.as_deref()).is_some_and(|xml| xml.contains("<primitive "))
 }
 
 /// Whether the member missed the rollback of its change, and no later quorate view has committed it.
@@ -81,18 +110,21 @@ fn is_withdrawn(flush: &FlushState, flushes: &BTreeMap<NodeId, FlushState>) -> b
     flush.persistent.since <= stamp.made_in && flushes.values().any(takes_back)
 }
 
-/// Members that have lost something: their disks say so, or they remember no quorum although the others have shared one
-/// with them. A change made alone or a restored backup does not alter that. They do not vote before they have caught
-/// up; nor do new nodes that have met no old one.
+/// Members that may have acknowledged changes which their disks no longer have. They do not vote before they have caught
+/// up; nor do added nodes that have met no old one.
 pub fn doubtful(flushes: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
     if flushes.values().all(|s| s.persistent.added) {
         cover!(AddedNodesDoNotVote);
         return flushes.keys().copied().collect();
     }
-    let had = |id: &NodeId| flushes.values().any(|s| s.persistent.holders.contains(id));
-    let is_blank = |s: &FlushState| s.stamp.version() == (0, 0) || s.persistent.holders.is_empty();
-    let lost = |(id, s): &(&NodeId, &FlushState)| s.persistent.lost || (is_blank(s) && had(id));
-    flushes.iter().filter(lost).map(|(id, _)| *id).chain(started_over(flushes)).collect()
+    // A member that was away cannot know whether this node has been in a quorum meanwhile.
+    let had_quorum = flushes.values().any(|s| !s.persistent.holders.is_empty());
+    let first = highest_ranked(Rule::LatestQuorum, flushes).map(|(_, first)| first);
+    let has_lost = |s: &FlushState| match s.persistent.holders.is_empty() {
+        true => had_quorum && !s.persistent.added && !planted!(ErasedNodesVote),
+        false => first.is_some_and(|first| s.stamp != first.stamp && !has_same_history(s, first)),
+    };
+    flushes.iter().filter(|(_, s)| s.persistent.lost || has_lost(s)).map(|(id, _)| *id).collect()
 }
 
 /// The configuration of a new view. After a conflict the winner gets an epoch above all known ones, so that it cannot
@@ -103,10 +135,11 @@ pub fn configuration(
     proposer: &Configuration,
     flushes: &BTreeMap<NodeId, FlushState>,
 ) -> Result<Winner, String> {
-    let best =
-        winner(rule, flushes).and_then(|id| flushes.get(&id)).ok_or("no member has a configuration")?;
-    let held = if best.stamp == proposer.stamp {
-        proposer.clone()
+    let best = winner(rule, flushes).and_then(|id| flushes.get(&id));
+    let (best, (_, first)) =
+        best.zip(highest_ranked(rule, flushes)).ok_or("no member has a configuration")?;
+    let mut held = if best.stamp == proposer.stamp {
+        Configuration { lineage: best.lineage.clone(), ..proposer.clone() }
     } else {
         let xml = best.xml.as_deref().ok_or("a member did not bring its configuration")?;
         let cib = crate::Cib::parse(xml).map_err(|e| e.to_string())?;
@@ -115,14 +148,18 @@ pub fn configuration(
         held.stamp.clone_from(&best.stamp);
         held
     };
-    let loses = |s: &&FlushState| {
-        s.stamp != held.stamp && !held.lineage.descends_from(&s.stamp) && !is_withdrawn(s, flushes)
+    if let Some(origin) = first.lineage.origin() {
+        held.lineage.set_origin(origin);
+    }
+    let is_ancestor = |s: &FlushState| match has_same_history(s, first) {
+        true => held.lineage.descends_from(&s.stamp),
+        false => s.stamp.version() == (0, 0) || held.lineage.has_gone_on_from(&s.stamp),
     };
+    let loses = |s: &&FlushState| s.stamp != held.stamp && !is_ancestor(s) && !is_withdrawn(s, flushes);
     let losers: Vec<(NodeId, Stamp)> =
         flushes.iter().filter(|(_, s)| loses(s)).map(|(id, s)| (*id, s.stamp.clone())).collect();
-    let started_over = started_over(flushes);
-    let ancestors = flushes.iter().filter(|(id, s)| !loses(s) && !started_over.contains(id));
-    let since = ancestors.map(|(_, s)| s.persistent.since).max().unwrap_or_default();
+    let ancestors = flushes.values().filter(|s| !loses(s) && has_same_history(s, first));
+    let since = ancestors.map(|s| s.persistent.since).max().unwrap_or_default();
     if losers.is_empty() {
         return Ok(Winner { held, since, losers });
     }

@@ -70,6 +70,9 @@ impl Replica {
             Some(next) => self.replace_committed(cx, next),
             None => self.former.unmanaged = Default::default(),
         }
+        if let Some(origin) = install.lineage.origin() {
+            self.committed.lineage.set_origin(origin);
+        }
         if let Some(dropped) = dropped {
             cover!(DroppedChangeRemembered);
             self.save_rollback(cx, &dropped);

@@ -147,8 +147,9 @@ fn data_loss_is_detected() {
     knows.persistent.holders = [1, 2].into();
     let mut damaged = flush(&full, false);
     damaged.persistent.lost = true;
-    let flushes =
-        BTreeMap::from([(1, knows), (2, flush(&empty, false)), (3, flush(&empty, false)), (4, damaged)]);
+    let mut added = flush(&empty, false);
+    added.persistent.added = true;
+    let flushes = BTreeMap::from([(1, knows), (2, flush(&empty, false)), (3, added), (4, damaged)]);
     assert_eq!(doubtful(&flushes), [2, 4].into(), "3 is new");
 }
 
@@ -229,7 +230,9 @@ fn a_change_made_alone_gives_an_erased_node_no_vote() {
 
 #[test]
 fn later_views_of_erased_nodes_do_not_outrank_the_first_history() {
-    let (real, second) = (held(20, 3, "real", None), held(2, 8, "second", None));
+    // The first is from version 0.2.0, and has no origin.
+    let (real, mut second) = (held(20, 3, "real", None), held(2, 8, "second", None));
+    second.lineage.set_origin((2, 1000));
     let flushes = [
         (1, with_holders(&real, &[1, 2, 3])),
         (2, with_holders(&second, &[2, 3])),

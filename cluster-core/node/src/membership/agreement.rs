@@ -1,0 +1,139 @@
+//! Derives a new view's configuration and quorum from its members' flushes, and what each member then persists.
+//!
+//! These are pure functions, so that `exhaustive` can run them over every sequence of repairs.
+
+#[cfg(test)]
+mod exhaustive;
+
+use super::view::{Arbitration, View, ViewId};
+use super::witness;
+use crate::coverage::cover;
+use crate::quorum::{self, DeviceVote, Memory, Verdict, standing};
+use crate::replica::config::{Configuration, PersistentState};
+use crate::replica::merge::{self, Rule, Winner};
+use crate::wire::{FlushState, Install};
+use crate::{Config, NodeId};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) struct Agreement {
+    pub winner: Winner,
+    pub memory: Memory,
+    pub doubtful: BTreeSet<NodeId>,
+    pub verdict: Verdict,
+    pub witness: Option<Arbitration>,
+}
+
+/// `config` and `offered` are the proposer's. `all_ignore_quorum` is asked only of two nodes.
+pub(super) fn agree(
+    config: &Config,
+    view: ViewId,
+    offered: &Configuration,
+    flushes: &BTreeMap<NodeId, FlushState>,
+    all_ignore_quorum: impl Fn() -> bool,
+) -> Result<Agreement, String> {
+    let rule = merge_rule(config, flushes, all_ignore_quorum);
+    let mut winner = merge::configuration(view, rule, offered, flushes)?;
+    let ids: BTreeSet<NodeId> = flushes.keys().copied().collect();
+    let (memory, doubtful) = (joint_memory(config, flushes), merge::doubtful(flushes));
+    let (verdict, witness) =
+        witness::arbitrate(view, flushes, |vote| judge_members(config, &memory, &ids, &doubtful, vote));
+    let lineage = &mut winner.held.lineage;
+    if verdict.quorate && winner.since == ViewId::default() && lineage.origin().is_none() {
+        lineage.set_origin((config.id, config.incarnation));
+    }
+    Ok(Agreement { winner, memory, doubtful, verdict, witness })
+}
+
+fn merge_rule(
+    config: &Config,
+    flushes: &BTreeMap<NodeId, FlushState>,
+    all_ignore_quorum: impl Fn() -> bool,
+) -> Rule {
+    if witness::is_unordered(flushes) {
+        cover!(UnorderedViewsMerged, flushes.len() > 1);
+        Rule::LastActive
+    } else if config.corosync.nodes.len() != 2 {
+        Rule::LatestQuorum
+    } else if all_ignore_quorum() {
+        Rule::LastActiveWithoutQuorum
+    } else if config.corosync.quorum.is_two_node() {
+        Rule::LastActive
+    } else {
+        cover!(UnequalPairMergesByQuorum);
+        Rule::LatestQuorum
+    }
+}
+
+fn joint_memory(config: &Config, flushes: &BTreeMap<NodeId, FlushState>) -> Memory {
+    let known = flushes.values().map(|s| (s.last_view, &s.quorum));
+    let mut memory = quorum::together(known, config.corosync.version);
+    // A member has rebooted, and no other remembers the current `last_man_standing` set. A quorum may exist elsewhere.
+    memory.standing_unknown = flushes.values().any(|s| s.persistent.standing_changed_in > memory.latest);
+    cover!(UnknownStandingWaitsForAll, memory.standing_unknown);
+    memory.waited &= !memory.standing_unknown;
+    // Likewise for the holder of the tie breaker.
+    if flushes.values().any(|s| s.persistent.tie_moved_in > memory.latest) {
+        cover!(UnknownTieBreakerIgnored);
+        memory.last_quorate.clear();
+    }
+    // Manually set votes leave out the quorum device, which is needed again when all nodes are back.
+    if config.corosync.quorum.device.is_some() && flushes.len() == config.corosync.nodes.len() {
+        memory.ordered = 0;
+    }
+    memory
+}
+
+/// Members that have lost data do not vote, unless all nodes are present.
+fn judge_members(
+    config: &Config,
+    memory: &Memory,
+    ids: &BTreeSet<NodeId>,
+    doubtful: &BTreeSet<NodeId>,
+    vote: DeviceVote,
+) -> Verdict {
+    let mut verdict = quorum::judge_with(config, memory, ids, vote);
+    let sure: BTreeSet<NodeId> = ids.difference(doubtful).copied().collect();
+    let all = config.corosync.nodes.iter().all(|peer| ids.contains(&peer.id));
+    if verdict.quorate && !all && !quorum::judge_with(config, memory, &sure, vote).quorate {
+        cover!(DataLossWithholdsVote);
+        verdict.wait();
+    }
+    verdict
+}
+
+/// What a member writes with the configuration of a new view. `last` is its previous view.
+pub(super) fn persistent_state(
+    config: &Config,
+    mut persistent: PersistentState,
+    last: Option<&View>,
+    install: &Install,
+) -> PersistentState {
+    let (view, before) = (&install.view, &install.quorum);
+    persistent.lost |= install.doubtful.contains(&config.id);
+    persistent.since = if view.quorum.quorate && !install.awaits_disks { view.id } else { install.since };
+    persistent.unordered = view.witness.is_some_and(|arbitration| arbitration.unordered);
+    if !view.quorum.quorate {
+        return persistent;
+    }
+    let corosync = config.corosync.as_counted_in(view);
+    let last = last.filter(|last| last.quorum.quorate);
+    let has_come = |(id, incarnation)| last.is_none_or(|last| last.members.get(id) != Some(incarnation));
+    persistent.added = false;
+    if view.members.iter().any(has_come) {
+        persistent.came_in = view.id;
+    }
+    if quorum::moves_tie(&corosync.quorum, before, &view.ids()) || before.tie_unnoted {
+        persistent.tie_moved_in = view.id;
+    }
+    let change = standing::change(config, before, &view.quorum, &view.ids());
+    cover!(RestoredVotesPersisted, matches!(change, Some(standing::Change::TakeBack(_))));
+    if change.is_some() {
+        persistent.standing_changed_in = view.id;
+    } else if standing::do_all_stand(config, before, &view.ids()) {
+        persistent.standing_changed_in = ViewId::default();
+    }
+    persistent.holders.extend(view.members.keys());
+    persistent.holders.retain(|id| corosync.nodes.iter().any(|peer| peer.id == *id));
+    persistent.corosync = Some(corosync);
+    persistent
+}
