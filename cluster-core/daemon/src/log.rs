@@ -7,10 +7,16 @@ use crate::clock;
 use crate::store::log_file::LogFile;
 use std::io::Write;
 use std::path::Path;
-use std::sync::{Mutex, OnceLock};
+use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
 
 /// At this size the file is moved aside (one older file is kept).
 const BYTES_MAX: u64 = 8 << 20;
+/// Lines that wait for a slow disk. More are lost.
+const LINES_MAX: usize = 256;
+const FLUSH_TIME: Duration = Duration::from_millis(500);
+const STACK_BYTES: usize = 128 << 10;
 
 struct Log {
     who: String,
@@ -28,7 +34,37 @@ enum Stderr {
     Elsewhere,
 }
 
+struct Line {
+    to_stderr: String,
+    to_file: String,
+}
+
 static LOG: OnceLock<Log> = OnceLock::new();
+/// The queue of the writing thread, and a channel that closes when that thread has ended.
+static WRITER: Mutex<Option<(SyncSender<Line>, Receiver<()>)>> = Mutex::new(None);
+
+fn writer() -> MutexGuard<'static, Option<(SyncSender<Line>, Receiver<()>)>> {
+    WRITER.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// From now on no caller waits for the disk. Call [`flush`] before the process ends.
+pub fn write_in_background() {
+    let ((lines, waiting), (running, ended)) = (sync_channel(LINES_MAX), channel());
+    let work = move || {
+        waiting.into_iter().for_each(append);
+        drop(running);
+    };
+    if std::thread::Builder::new().name("log".to_owned()).stack_size(STACK_BYTES).spawn(work).is_ok() {
+        *writer() = Some((lines, ended));
+    }
+}
+
+/// Gives the waiting lines a moment. Later ones are written directly.
+pub fn flush() {
+    let Some((lines, ended)) = writer().take() else { return };
+    drop(lines);
+    let _ = ended.recv_timeout(FLUSH_TIME);
+}
 
 /// Opens the log; `who` stands in each line.
 pub fn open(folder: &Path, who: &str) {
@@ -76,8 +112,17 @@ fn write(level: &str, text: &str) {
         }
         Stderr::Elsewhere => line.clone(),
     };
-    let _ = std::io::stderr().write_all(to_stderr.as_bytes());
+    let line = Line { to_stderr, to_file: line };
+    let queue = writer().as_ref().map(|(lines, _)| lines.clone());
+    match queue {
+        Some(queue) => drop(queue.try_send(line)),
+        None => append(line),
+    }
+}
+
+fn append(line: Line) {
+    let _ = std::io::stderr().write_all(line.to_stderr.as_bytes());
     let Some(log) = LOG.get() else { return };
     let Ok(mut file) = log.file.lock() else { return };
-    let _ = file.append(line.as_bytes());
+    let _ = file.append(line.to_file.as_bytes());
 }

@@ -1,6 +1,7 @@
 //! `cargo run -p rhapsody-sim --example seed -- FROM [COUNT] [first]`: runs runs; of a single one it prints
 //! the log. With `first` they are drawn without the topics, as the runs of old are known.
 //! With `witness`, seeds without a quorum device are skipped, and likewise with `watchdogs`, `consensus` and `slowness`.
+//! With `act=WORDS`, only seeds run that have an act with these words in its name.
 
 use rhapsody_sim::{Plan, run, tally::Tally};
 
@@ -17,8 +18,10 @@ fn main() {
     let only_watchdogs = std::env::args().any(|a| a == "watchdogs");
     let only_consensus = std::env::args().any(|a| a == "consensus");
     let only_slowness = std::env::args().any(|a| a == "slowness");
+    let act = std::env::args().find_map(|a| Some(a.strip_prefix("act=")?.to_owned()));
     let is_wanted = |plan: Plan| {
-        (!only_consensus || plan.consensus_ms > 0)
+        act.as_ref().is_none_or(|words| plan.acts.iter().any(|act| act.name.contains(words)))
+            && (!only_consensus || plan.consensus_ms > 0)
             && (!only_slowness || plan.acts.iter().any(|act| act.name == "L3"))
             && (!only_witness || plan.quorum.device.is_some())
             && (!only_watchdogs || plan.watchdogs.is_some())

@@ -34,7 +34,7 @@ fn measure(nodes: usize, resources: usize, stickiness: usize) -> [(u64, u64); 2]
     let mut since = (0, 0);
     tell(&mut world, &mut since, "from power-on until all runs");
     let is_idle = |world: &World| {
-        let idle = |m: usize| world.machines[m].process.as_ref().is_some_and(|p| p.node.belief().idle);
+        let idle = |m: usize| world.machines[m].process.as_ref().is_some_and(|p| p.node().belief().idle);
         world.dc().is_some_and(idle)
     };
     world.change(1, |cib| {
@@ -53,7 +53,7 @@ fn measure(nodes: usize, resources: usize, stickiness: usize) -> [(u64, u64); 2]
     world.power_off(0, "size");
     run(&mut world, VIEW_MS, 1, |world| {
         world.machines[1..].iter().all(|machine| {
-            let now = machine.process.as_ref().and_then(|process| process.node.view_id());
+            let now = machine.process.as_ref().and_then(|process| process.node().view_id());
             now.is_some_and(|now| now.counter > old && now.counter == view(world))
         })
     });
@@ -75,7 +75,7 @@ fn tell(world: &mut World, since: &mut (u64, u64), what: &str) -> (u64, u64) {
 }
 
 fn view(world: &World) -> u64 {
-    world.machines[1].process.as_ref().and_then(|p| p.node.view_id()).map_or(0, |id| id.counter)
+    world.machines[1].process.as_ref().and_then(|p| p.node().view_id()).map_or(0, |id| id.counter)
 }
 
 /// Until `over`, for so long at most.

@@ -3,7 +3,7 @@
 //! With `RHAPSODY_HASHES=FILE`, each run without a planted bug appends `SEED HASH` to the file. With `RHAPSODY_TRACE=1`
 //! as well, every output is printed to stderr, so that `diff` finds where two builds diverge.
 
-use rhapsody_node::Output;
+use rhapsody_node::driver::Effect;
 use std::fs::OpenOptions;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Write;
@@ -22,20 +22,20 @@ impl Fingerprint {
         Some(Fingerprint { file, traces, hasher: DefaultHasher::new() })
     }
 
-    /// Adds one step of machine `m`: its outputs in order, and its next deadline.
-    pub fn add(&mut self, now: u64, m: usize, outputs: &[Output], deadline: u64) {
-        for output in outputs {
-            match output {
-                Output::Datagram { to, bytes } => self.write(&to.to_string(), bytes),
-                Output::Remember { key, value: Some(value) } => self.write(key, value),
-                Output::Persist { seq, document } => {
+    /// Adds one step of machine `m`: its effects in order, and its next deadline.
+    pub fn add(&mut self, now: u64, m: usize, effects: &[Effect], deadline: u64) {
+        for effect in effects {
+            match effect {
+                Effect::Datagram(to, bytes) => self.write(&to.to_string(), bytes),
+                Effect::Remember(key, Some(value)) => self.write(key, value),
+                Effect::Persist(seq, document) => {
                     self.write(&format!("persist {seq} {}", document.xml), &document.meta);
                 }
-                Output::Schedule { request, picture, now, .. } => {
+                Effect::Schedule(request, picture, _, now) => {
                     let input = picture.clone().write().to_xml();
                     self.write(&format!("schedule {request} {now}"), input.as_bytes());
                 }
-                Output::Spent(_) => self.write("spent", &[]),
+                Effect::Spent(_) => self.write("spent", &[]),
                 other => self.write(&format!("{other:?}"), &[]),
             }
         }

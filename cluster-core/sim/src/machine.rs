@@ -1,9 +1,11 @@
 //! One machine: power, clocks, disk, executor, the services that really run, and the node process.
 
 use rhapsody_node::config::CorosyncConf;
+use rhapsody_node::driver::{Driver, Purpose};
 use rhapsody_node::format::{SPEAKS, Versions};
+use rhapsody_node::links::{Incumbent, PeerLinks};
 use rhapsody_node::replica::snapshot::CibSnapshot;
-use rhapsody_node::{Document, Executed, Heartbeat, Node, NodeId, Operation, OperationId, Tended};
+use rhapsody_node::{Document, Executed, Node, NodeId, Operation, OperationId, Tended};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub struct Machine {
@@ -48,7 +50,11 @@ pub struct Machine {
     pub remembered: BTreeMap<String, Vec<u8>>,
     pub running: BTreeMap<OperationId, Running>,
     pub unreported: Vec<Executed>,
-    pub highest_operation: OperationId,
+    pub purposes: BTreeMap<OperationId, Purpose>,
+    /// The executor reports nothing until it is replaced.
+    pub executor_stalls: bool,
+    /// No agent can be started until then.
+    pub spawns_from: u64,
     /// Services that are active (or may be), by resource.
     pub active: BTreeSet<String>,
     /// What the cluster has stopped, and nobody has started since.
@@ -57,21 +63,29 @@ pub struct Machine {
     pub sends_guest: bool,
     /// What they were started with.
     pub values: BTreeMap<String, String>,
-    /// When a heartbeat of each peer last arrived at a process that could read it.
+    /// When a heartbeat or data of each peer last arrived at a process that could read it.
     pub heard: BTreeMap<usize, u64>,
     /// Events that wait for the end of a pause.
     pub deferred: Vec<crate::world::Event>,
 }
 
 pub struct Process {
-    pub node: Node,
-    pub heartbeat: Heartbeat,
+    pub driver: Driver,
+    pub links: PeerLinks,
+    /// By peer: the process that has completed the handshake.
+    pub sessions: BTreeMap<usize, (crate::world::Sender, Incumbent)>,
     /// The earliest wake-up that is scheduled.
     pub wake_at: u64,
     /// When the node wants to be called, by its own clock.
     pub deadline: u64,
     /// Its CIB when it was last looked at, under the key that this had.
     pub known: Option<((u64, u64, u64, u64), CibSnapshot)>,
+}
+
+impl Process {
+    pub fn node(&self) -> &Node {
+        self.driver.node()
+    }
 }
 
 pub struct Running {
@@ -89,9 +103,11 @@ pub struct Disk {
     pub older: Option<Document>,
     /// The newest file was damaged; the one before is read instead.
     pub lost: bool,
+    /// The version of the damaged file.
+    pub missed: Option<(u64, u64)>,
     /// It was emptied for a cluster to which its machine is added.
     pub added: bool,
-    /// Its corosync.conf was written manuallys, not by a command.
+    /// Its corosync.conf was written manually, not by a command.
     pub edited: bool,
     /// Written but not synced.
     pub pending: usize,
@@ -119,7 +135,7 @@ impl Disk {
         if !same {
             self.older = before;
         }
-        self.lost = false;
+        (self.lost, self.missed) = (false, None);
     }
 
     /// A version above the one that is to be written was withdrawn. To remove it needs no room.
@@ -140,6 +156,7 @@ impl Disk {
 
     /// The newest file is not as it was written; the one before is read at the next start.
     pub fn damage(&mut self) {
+        self.missed = self.stored.as_ref().map(|stored| (stored.admin_epoch, stored.epoch));
         self.stored = self.older.take();
         self.lost = true;
     }
@@ -178,7 +195,9 @@ impl Machine {
             remembered: BTreeMap::new(),
             running: BTreeMap::new(),
             unreported: Vec::new(),
-            highest_operation: 0,
+            purposes: BTreeMap::new(),
+            executor_stalls: false,
+            spawns_from: 0,
             active: BTreeSet::new(),
             stopped: BTreeSet::new(),
             sends_guest: false,

@@ -4,10 +4,14 @@ use crate::rng::Rng;
 use crate::tally::{Fault, Tally};
 use std::collections::BTreeMap;
 
+/// Heartbeats fit, and the longest datagrams do not.
+const SMALL_MTU: usize = 1100;
+
 #[derive(Debug, Clone, Default)]
 pub struct Link {
     /// Nothing passes.
     pub cut: bool,
+    pub drops_heartbeats: bool,
     pub loss_percent: u64,
     pub duplicate_percent: u64,
     pub delay_ms: u64,
@@ -47,8 +51,10 @@ pub struct Network {
     links: BTreeMap<(usize, usize), Link>,
     /// There is a second network, slower by so many milliseconds. What [`Link`] says is true of both.
     pub second_ms: Option<u64>,
-    /// A machine whose cable to the first network is out, and whether the senders have noticed.
-    pub unplugged: Option<(usize, bool)>,
+    /// A machine whose cable to the first network is out.
+    pub unplugged: Option<usize>,
+    /// A machine whose path through the first network drops long datagrams.
+    pub small_mtu: Option<usize>,
 }
 
 impl Network {
@@ -68,11 +74,18 @@ impl Network {
         self.links.clear();
     }
 
-    /// What each network that this packet takes adds to its delay. As the daemon does it, beats take all, and
-    /// the rest takes the first that is believed to work.
-    pub fn ways(&self, from: usize, to: usize, beat: bool) -> [Option<u64>; 2] {
-        let noticed = self.unplugged.filter(|(m, _)| [from, to].contains(m)).map(|(_, noticed)| noticed);
-        [noticed.is_none().then_some(0), self.second_ms.filter(|_| beat || noticed == Some(true))]
+    pub fn drops_heartbeats(&self, from: usize, to: usize) -> bool {
+        self.links.get(&(from, to)).is_some_and(|link| link.drops_heartbeats)
+    }
+
+    /// What the network of this number adds to the delay. `None` if it is missing, or loses the packet.
+    pub fn detour_ms(&self, network: usize, ends: [usize; 2], bytes: impl Fn() -> usize) -> Option<u64> {
+        if network > 0 {
+            return self.second_ms;
+        }
+        let is_at = |fault: Option<usize>| fault.is_some_and(|m| ends.contains(&m));
+        let is_lost = is_at(self.unplugged) || (is_at(self.small_mtu) && bytes() > SMALL_MTU);
+        (!is_lost).then_some(0)
     }
 
     /// After how many milliseconds copies of this packet arrive.

@@ -132,7 +132,7 @@ fn compare(seed: u64) -> Result<bool, String> {
     settle(&mut world, SETTLE_MS);
     // As the daemon does.
     for m in 0..nodes {
-        let status = world.machines[m].process.as_ref().and_then(|process| process.node.witness_status());
+        let status = world.machines[m].process.as_ref().and_then(|process| process.node().witness_status());
         if let Some(problem) = status.and_then(|status| status.problem) {
             let (name, value) = ("#witness-problem".to_owned(), Some(problem));
             world.request(m, Request::SetAttribute { node: None, name, value, dampen_ms: None });
@@ -141,7 +141,7 @@ fn compare(seed: u64) -> Result<bool, String> {
     settle(&mut world, 1000);
     let members: Vec<usize> = (0..nodes).filter(|m| world.machines[*m].process.is_some()).collect();
     let (asked, victim) = (*rng.pick(&members), *rng.pick(&members));
-    let cib = world.machines[asked].process.as_ref().unwrap().node.cib();
+    let cib = world.machines[asked].process.as_ref().unwrap().node().cib();
     let mut site = Site::new(world.clock(asked).wall_ms as i64 / 1000, None);
     site.corosync = Some(world.plan.corosync());
     let predicted = check_combination(&cib, &site, &[format!("node:n{}", victim + 1)])?.failures.remove(0);

@@ -33,7 +33,7 @@ fn holds(seed: u64, report: &Report) {
 fn speaks(plan: &mut Plan, at: u64, version: u16) {
     plan.act(at, "look", move |world| {
         for m in 0..world.plan.nodes {
-            let belief = world.machines[m].process.as_ref().map(|process| process.node.belief());
+            let belief = world.machines[m].process.as_ref().map(|process| process.node().belief());
             let spoken = belief.and_then(|belief| belief.view).map(|view| (view.members.len(), view.version));
             if spoken != Some((3, version)) {
                 Checks::fail(world, format!("n{}: {spoken:?} in place of version {version}", m + 1));
@@ -113,7 +113,7 @@ fn refuse(seed: u64, nodes: usize, goes: Goes, other: Versions) {
         world.after(0, Event::StartProcess { m, boot });
     });
     plan.act(28_000, "look", move |world| {
-        let view = |m: usize| world.machines[m].process.as_ref().and_then(|p| p.node.belief().view);
+        let view = |m: usize| world.machines[m].process.as_ref().and_then(|p| p.node().belief().view);
         let members: Vec<usize> = (0..nodes).map(|m| view(m).map_or(0, |view| view.members.len())).collect();
         let mut expected = vec![nodes - 1; nodes];
         expected[m] = 0;

@@ -1,13 +1,12 @@
 //! The links as the node's loop has them: what it gives to their thread, and what it may know of it.
 
 use super::crypto::Secret;
-use super::latency::Latency;
 use super::outlet::{Outlet, Route};
-use super::routing::Routing;
 use super::session::Sessions;
 use super::thread::Runner;
 use rhapsody_node::config::CorosyncConf;
-use rhapsody_node::{Beacon, Connectivity, Heartbeat, NodeId};
+use rhapsody_node::links::{Latency, PeerLinks, Routing};
+use rhapsody_node::{Beacon, Connectivity, NodeId};
 use rustix::event::{EventfdFlags, eventfd};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -24,8 +23,7 @@ pub struct Setup {
     pub id: NodeId,
     pub addresses: Addresses,
     pub sessions: Sessions,
-    pub heartbeat: Heartbeat,
-    pub token_ms: u64,
+    pub peers: PeerLinks,
     pub routing: Routing,
     /// Sockets of an earlier process. Those with an address of this node are used.
     pub inherited: Vec<Arc<UdpSocket>>,

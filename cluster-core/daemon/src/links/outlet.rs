@@ -3,9 +3,9 @@
 //! Encrypting and sending are most of the cost of a transfer. At real-time priority they would starve the rest of the
 //! node and delay its heartbeats, so the thread of the links only publishes where data should go.
 
-use super::routing::Routing;
 use super::session::DataKey;
 use rhapsody_node::NodeId;
+use rhapsody_node::links::Routing;
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;

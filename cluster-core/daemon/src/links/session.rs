@@ -14,8 +14,7 @@
 //! Counters never repeat in a life; a receiver keeps a window of those it has seen, which begins at
 //! the counter of the hello that was accepted.
 //!
-//! A hello also names the sender's boot. A session is replaced by one from another boot only after it has been silent
-//! for a while. Otherwise a copy of a running machine would count as its reboot, and its resources as stopped.
+//! A hello also names the sender's boot, from which [`Incumbent`] tells a reboot from a copy of a running machine.
 //!
 //! A new authkey applies to hellos at once. An established session keeps its keys until the peer has proved that it
 //! has the new authkey too, so no packet is lost while the nodes change one after the other:
@@ -27,6 +26,7 @@
 
 use super::crypto::{Key, Secret, cluster_hash};
 use super::packet::{Dropped, HEADER_BYTES, Header, Kind, TAG_BYTES};
+use rhapsody_node::links::{Admission, Boot, Incumbent};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -41,11 +41,6 @@ const PROBE_INTERVAL_MS: u64 = 200;
 /// Spare keys of one session; more than one only where the authkey changes again before the peer has followed.
 const SPARE_KEYS_MAX: usize = 3;
 
-/// A machine that has rebooted was silent for longer than this. Half of `token` is the limit, so that the reboot is seen
-/// before the node is lost.
-const REBOOT_SILENCE_MS: u64 = 2000;
-
-pub type Boot = [u8; 16];
 type Salt = [u8; 16];
 type Challenge = [u8; 16];
 type Random = Box<dyn FnMut() -> [u8; 16] + Send>;
@@ -56,7 +51,7 @@ pub struct Sessions {
     cluster: u64,
     salt: Salt,
     boot: Option<Boot>,
-    reboot_silence_ms: u64,
+    token_ms: u64,
     secret: Secret,
     /// Adopted as soon as a peer is seen to use it.
     offered: Option<Secret>,
@@ -80,11 +75,7 @@ struct Peer {
 struct Life {
     salt: Salt,
     incarnation: u64,
-    /// Version 0.2.0 names none.
-    boot: Option<Boot>,
-    heard_ms: u64,
-    /// When a hello from another boot was first refused.
-    contested_ms: Option<u64>,
+    incumbent: Incumbent,
     keys: SessionKeys,
     /// Accepted but not used for data: those of a newer authkey before the change, the former ones after it.
     spare: Vec<SessionKeys>,
@@ -148,7 +139,7 @@ impl Sessions {
             cluster,
             salt,
             boot: None,
-            reboot_silence_ms: REBOOT_SILENCE_MS,
+            token_ms: u64::MAX,
             secret,
             offered: None,
             probe_at_ms: 0,
@@ -166,7 +157,7 @@ impl Sessions {
     }
 
     pub fn set_token(&mut self, token_ms: u64) {
-        self.reboot_silence_ms = REBOOT_SILENCE_MS.min(token_ms / 2);
+        self.token_ms = token_ms;
     }
 
     /// Sets the peers. Those that remain keep their keys.
@@ -322,7 +313,8 @@ impl Sessions {
         if !life.window.accept(header.counter) {
             return Err(Dropped::Replay);
         }
-        (life.mutual, life.heard_ms) = (true, now_ms);
+        life.mutual = true;
+        life.incumbent.on_packet(now_ms);
         let switches = index > 0 && life.spare[index - 1].secret == self.secret;
         if switches {
             std::mem::swap(&mut life.keys, &mut life.spare[index - 1]);
@@ -354,13 +346,10 @@ impl Sessions {
         let knows_us = accepted == self.salt;
         let fresh = (self.random)();
         let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;
-        if let Some(life) = &mut peer.life
-            && life.boot.zip(boot).is_some_and(|(known, other)| known != other)
-            && now_ms < life.heard_ms + self.reboot_silence_ms
-        {
-            let has_sent_since =
-                life.heard_ms > *life.contested_ms.get_or_insert(now_ms) + self.reboot_silence_ms;
-            return Err(if has_sent_since { Dropped::Duplicate } else { Dropped::OtherLife });
+        match peer.life.as_mut().map(|life| life.incumbent.admit(now_ms, boot, self.token_ms)) {
+            None | Some(Admission::Admitted) => {}
+            Some(Admission::Duplicate) => return Err(Dropped::Duplicate),
+            Some(_) => return Err(Dropped::OtherLife),
         }
         let mut new_life = false;
         let echoed = echo == peer.challenge;
@@ -373,9 +362,7 @@ impl Sessions {
                 peer.life = Some(Life {
                     salt: header.salt,
                     incarnation: header.incarnation,
-                    boot,
-                    heard_ms: now_ms,
-                    contested_ms: None,
+                    incumbent: Incumbent::new(now_ms, boot),
                     keys: SessionKeys::new(&self.secret, &self.salt, &header.salt),
                     spare: Vec::new(),
                     window: Window::from(header.counter),

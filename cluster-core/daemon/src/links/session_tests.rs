@@ -265,6 +265,6 @@ fn another_boot_replaces_only_a_silent_session() {
     // A restarted process of the same boot does not wait.
     shake(4100, &mut peer, &mut machine(2, 21, 2));
     assert_eq!(peer.incarnation_of(2), Some(21));
-    shake(4100 + REBOOT_SILENCE_MS, &mut peer, &mut copy);
+    shake(6100, &mut peer, &mut copy);
     assert_eq!(peer.incarnation_of(2), Some(30));
 }

@@ -5,12 +5,12 @@
 //! only as fast as that loop acknowledges it, and the loop [sends](super::outlet) its own.
 
 use super::handle::{Addresses, Heard, Order, Setup, Shared, State};
-use super::health::Health;
-use super::latency::Echo;
 use super::outlet::Route;
 use super::packet::{Dropped, Header, Kind};
 use super::{Secret, buffers, interfaces};
 use crate::{clock, sys};
+use rhapsody_node::heartbeat::Beat;
+use rhapsody_node::links::Echo;
 use rhapsody_node::{Connectivity, NodeId};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::collections::BTreeMap;
@@ -70,9 +70,6 @@ type ToNode = Box<dyn Fn(Heard) -> Result<(), Heard> + Send>;
 pub(super) struct Runner {
     setup: Setup,
     sockets: Vec<Option<Arc<UdpSocket>>>,
-    health: BTreeMap<(NodeId, usize), Health>,
-    /// The links over which a peer heard us when it last said so (a bit for each), and when that was.
-    hears_us: BTreeMap<NodeId, (u8, u64)>,
     /// Until when nothing is sent over a link that has just failed, and for how long next time.
     rest: BTreeMap<(NodeId, usize), (u64, u64)>,
     bind_at: u64,
@@ -103,8 +100,6 @@ impl Runner {
         open_sockets(setup.own(), &mut sockets, &mut state)?;
         Ok(Runner {
             sockets,
-            health: BTreeMap::new(),
-            hears_us: BTreeMap::new(),
             rest: BTreeMap::new(),
             bind_at: 0,
             report_at: 0,
@@ -131,7 +126,7 @@ impl Runner {
             let now = clock::mono_ms();
             self.beat(now);
             if now >= self.report_at {
-                self.ping(now);
+                self.ping();
                 self.report();
             }
             self.report_connectivity(now);
@@ -193,69 +188,44 @@ impl Runner {
             self.send_over(from, link, &answer);
             self.report_at = 0;
         }
-        let is_down = self.drops_long(from, link);
+        let peers = &mut self.setup.peers;
         match opened.kind {
             Kind::Hello => {
                 if opened.new_life {
                     self.state.incarnations.insert(from, opened.incarnation);
-                    self.health
-                        .range_mut((from, 0)..=(from, usize::MAX))
-                        .for_each(|(_, it)| it.peer_restarted());
+                    peers.on_session(from);
                     self.report_at = 0;
-                    // It waits for a first sign of ours.
-                    self.setup.heartbeat.beat_now();
                 }
                 return;
             }
-            Kind::Call => return self.take_echo(from, link, &opened.body),
+            Kind::Call => {
+                let echo = Echo::decode(&opened.body);
+                if let Some(reply) = echo.and_then(|echo| peers.on_echo(clock::mono_us(), (from, link), echo))
+                {
+                    self.send_echo(from, link, reply);
+                }
+                return;
+            }
             Kind::Beat => {
-                // In front of the heartbeat: the links over which the peer hears us.
-                let Some((hears_us, beat)) = opened.body.split_first() else { return };
-                let before = self.hears_us.insert(from, (*hears_us, now));
-                if before.is_none_or(|(mask, _)| mask != *hears_us) {
+                let Some((heard_on, beat)) = opened.body.split_first() else { return };
+                if peers.on_heartbeat(now, (from, link), *heard_on, Beat::read(beat).as_ref()) {
                     // This heartbeat can make the peer a member, which must not show with its links down.
                     self.report_at = 0;
                 }
-                if !is_down {
-                    self.setup.heartbeat.receive(now, from, beat);
-                }
             }
             Kind::Data => {
-                if !is_down {
-                    self.setup.heartbeat.heard(now, from);
-                }
+                peers.on_data(now, (from, link));
                 if (self.to_node)(Heard::Datagram { from, bytes: opened.body }).is_err() {
                     self.state.lost_in_queue += 1;
                 }
             }
         }
-        self.health.entry((from, link)).or_default().heard(now);
         self.rest.remove(&(from, link));
     }
 
-    /// Needs no deadline of its own: the heartbeat wakes the thread.
-    fn ping(&mut self, now: u64) {
-        let fresh_ms = self.fresh_ms();
-        let heard = self.health.iter_mut().filter(|(_, health)| health.is_heard_within(now, fresh_ms));
-        let due = heard.filter_map(|(link, health)| health.take_ping(now).then_some(*link));
-        for (peer, link) in due.collect::<Vec<_>>() {
-            for is_long in [false, true] {
-                self.send_echo(peer, link, Echo::ping(clock::mono_us(), is_long));
-            }
-        }
-    }
-
-    fn take_echo(&mut self, from: NodeId, link: usize, body: &[u8]) {
-        match Echo::decode(body) {
-            Some(Echo::Ping { sent_us }) => self.send_echo(from, link, Echo::Pong { sent_us }),
-            Some(pong @ Echo::Pong { sent_us }) => {
-                self.health.entry((from, link)).or_default().answered(pong.is_long());
-                if !pong.is_long() {
-                    let round_trip_us = clock::mono_us().saturating_sub(sent_us);
-                    self.state.latency.entry((from, link)).or_default().record(round_trip_us);
-                }
-            }
-            None => {}
+    fn ping(&mut self) {
+        for ((peer, link), echo) in self.setup.peers.next_pings(clock::mono_us()) {
+            self.send_echo(peer, link, echo);
         }
     }
 
@@ -273,19 +243,16 @@ impl Runner {
         };
         for order in orders {
             match order {
-                Order::Advertise(beacon) => self.setup.heartbeat.advertise(beacon),
+                Order::Advertise(beacon) => self.setup.peers.advertise(beacon),
                 Order::Addresses(addresses) => self.set_addresses(addresses),
                 Order::SetSecret(secret) => self.setup.sessions.set_secret(secret),
                 Order::OfferSecret(secret) => self.setup.sessions.offer_secret(secret),
                 Order::CorosyncConf { corosync, consensus_ms, addresses, routing } => {
                     self.setup.routing = routing;
-                    self.setup.token_ms = corosync.token_ms;
                     self.setup.sessions.set_token(corosync.token_ms);
-                    self.setup.heartbeat.set_corosync_conf(&corosync);
-                    self.setup.heartbeat.set_consensus(consensus_ms);
+                    self.setup.peers.set_corosync_conf(&corosync, consensus_ms);
                     self.setup.sessions.set_peers(corosync.nodes.iter().map(|peer| peer.id));
                     let listed = |id: &NodeId| corosync.nodes.iter().any(|peer| peer.id == *id);
-                    self.hears_us.retain(|id, _| listed(id));
                     self.state.incarnations.retain(|id, _| listed(id));
                     self.set_addresses(addresses);
                 }
@@ -304,11 +271,10 @@ impl Runner {
                 self.sockets[link] = None;
             }
         }
-        self.health.retain(|(id, link), _| {
-            let here = addresses.get(id).and_then(|links| links.get(*link));
-            here == self.setup.addresses.get(id).and_then(|links| links.get(*link))
+        self.setup.peers.retain(|(id, link)| {
+            let address = |all: &Addresses| all.get(&id)?.get(link).copied();
+            address(&addresses) == address(&self.setup.addresses)
         });
-        self.state.latency.retain(|link, _| self.health.contains_key(link));
         self.rest.clear();
         self.setup.addresses = addresses;
         // The published routes keep the former sockets open.
@@ -325,11 +291,9 @@ impl Runner {
                 self.send_over(to, link, &packet);
             }
         }
-        for (to, beat) in self.setup.heartbeat.poll(now) {
-            let heard = (0..self.sockets.len().min(8)).filter(|link| self.is_fresh(now, to, *link));
-            let mut bytes = vec![heard.fold(0_u8, |mask, link| mask | (1 << link))];
-            bytes.extend_from_slice(&beat);
-            // On every link, so that each is known to be good before it is needed.
+        let Some(beat) = self.setup.peers.next_heartbeat(now).map(|beat| beat.write()) else { return };
+        for to in self.setup.peers.peers().collect::<Vec<_>>() {
+            let bytes = [&[self.setup.peers.heard_on(now, to)], &beat[..]].concat();
             for link in 0..self.sockets.len() {
                 if let Some(packet) = self.setup.sessions.seal(to, Kind::Beat, &bytes) {
                     self.send_over(to, link, &packet);
@@ -339,7 +303,7 @@ impl Runner {
     }
 
     fn report_connectivity(&mut self, now: u64) {
-        if let Some(found) = self.setup.heartbeat.changed(now) {
+        if let Some(found) = self.setup.peers.next_connectivity(now) {
             // A newer finding replaces one that had no room, but not its lateness.
             let late = self.unsent.take().map_or(0, |old| old.late_ms);
             self.unsent = Some(Connectivity { late_ms: found.late_ms.max(late), ..found });
@@ -351,30 +315,13 @@ impl Runner {
         }
     }
 
-    /// Over links that the peer hears us on (that we hear the peer does not say that: a
-    /// link may be dead in one direction); over all when none is known to be good.
     fn route(&self, now: u64, to: NodeId) -> Option<Route> {
-        let told = self.hears_us.get(&to).filter(|(_, at)| now.saturating_sub(*at) <= self.fresh_ms());
         let ends = self.sockets.iter().zip(self.setup.addresses.get(&to)?).take(8).enumerate();
         let links: Vec<_> =
             ends.filter_map(|(link, (socket, address))| Some((link, socket.clone()?, (*address)?))).collect();
-        let usable = links.iter().map(|(link, ..)| *link).filter(|link| !self.drops_long(to, *link));
-        let working = usable.fold(0, |all, link| all | (1 << link)) & told.map_or(0, |(mask, _)| *mask);
+        let usable = links.iter().fold(0, |all, (link, ..)| all | (1 << link));
+        let working = usable & self.setup.peers.working(now, to);
         Some(Route { key: self.setup.sessions.data_key(to)?, routing: self.setup.routing, working, links })
-    }
-
-    fn drops_long(&self, peer: NodeId, link: usize) -> bool {
-        self.health.get(&(peer, link)).is_some_and(Health::drops_long)
-    }
-
-    fn is_fresh(&self, now: u64, peer: NodeId, link: usize) -> bool {
-        let health = self.health.get(&(peer, link));
-        health.is_some_and(|health| health.is_heard_within(now, self.fresh_ms()) && !health.drops_long())
-    }
-
-    /// Three beats: a link silent for longer is not the first choice.
-    fn fresh_ms(&self) -> u64 {
-        3 * rhapsody_node::heartbeat::interval_ms(self.setup.token_ms)
     }
 
     fn send_over(&mut self, to: NodeId, link: usize, packet: &[u8]) {
@@ -410,17 +357,12 @@ impl Runner {
             *routes = peers.clone().filter_map(|id| Some((id, Arc::new(self.route(now, id)?)))).collect();
             self.report_at = now + REPORT_MS;
         }
-        let links = self.sockets.len();
-        // Up is what carries in both directions.
-        let heard = |id, link: usize| {
-            let there = self.hears_us.get(&id).is_some_and(|(mask, _)| link < 8 && mask & (1 << link) != 0);
-            there && self.is_fresh(now, id, link)
-        };
-        self.state.up = peers.map(|id| (id, (0..links).map(|link| heard(id, link)).collect())).collect();
-        let health = || self.health.iter();
-        self.state.longest_silence_ms =
-            health().filter_map(|(link, it)| Some((*link, it.longest_silence_ms(now)?))).collect();
-        self.state.drop_long = health().filter(|(_, it)| it.drops_long()).map(|(link, _)| *link).collect();
+        let (count, links) = (self.sockets.len().min(8), &self.setup.peers);
+        let each = |up: u8| (0..count).map(|link| up & (1 << link) != 0).collect();
+        self.state.up = peers.map(|id| (id, each(links.up(now, id)))).collect();
+        self.state.latency.clone_from(links.latencies());
+        self.state.longest_silence_ms = links.longest_silences_ms(now).collect();
+        self.state.drop_long = links.dropping_long().collect();
         self.state.on_former_key = self.setup.sessions.on_former_key().collect();
         let secret = self.setup.sessions.secret();
         if *secret != self.reported_secret && (self.to_node)(Heard::NewKey(secret.authkey().to_vec())).is_ok()
@@ -442,11 +384,10 @@ impl Runner {
         waits.extend(self.sockets.iter().flatten().map(|socket| PollFd::new(socket, PollFlags::IN)));
         let bind = self.sockets.iter().any(Option::is_none).then_some(self.bind_at);
         let retry = self.unsent.is_some().then(|| clock::mono_ms() + 1);
-        let deadline =
-            [Some(self.setup.heartbeat.deadline()), self.setup.sessions.hello_deadline(), bind, retry]
-                .into_iter()
-                .flatten()
-                .min();
+        let deadline = [Some(self.setup.peers.deadline()), self.setup.sessions.hello_deadline(), bind, retry]
+            .into_iter()
+            .flatten()
+            .min();
         let now = clock::mono_us();
         let timeout = deadline.map(|at| {
             let us = (at * 1000).saturating_sub(now);

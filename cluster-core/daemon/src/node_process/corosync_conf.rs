@@ -1,17 +1,16 @@
-//! A changed corosync.conf: read for a client who wants it in force, and put in force here when the
-//! members have agreed on it.
+//! Reads a changed corosync.conf for a reload, and applies and stores the one that the members have agreed on.
 
 use super::setup::{self, Setup};
-use super::{Shell, authkey, discovery};
+use super::{Shell, authkey, discovery, now};
 use crate::links::{Addresses, Secret};
 use crate::log;
 use crate::node_process::socket::ClientId;
 use anyhow::{Context, bail};
 use rhapsody_conf::Conf;
-use rhapsody_host::files;
-use rhapsody_node::Input;
+use rhapsody_host::{Paths, files};
 use rhapsody_node::NodeId;
 use rhapsody_node::config::CorosyncConf;
+use std::os::unix::fs::PermissionsExt;
 
 impl Shell {
     /// A client wants this node's file to be in force.
@@ -22,9 +21,14 @@ impl Shell {
                 if next.text == self.setup.text {
                     self.use_key(&next.authkey);
                 }
-                let corosync = next.corosync();
-                let id = self.requests.open(client, id);
-                self.handle(Input::Reload { id, corosync: Box::new(corosync) })
+                let (id, up) = (self.requests.open(client, id), self.links.state().up);
+                let links = |peer: NodeId| {
+                    let is_up =
+                        |link: usize| up.get(&peer).is_some_and(|links| links.get(link) == Some(&true));
+                    (set_of(is_up), set_of(|link| ends(&next, peer, link) == ends(&self.setup, peer, link)))
+                };
+                self.driver.on_reload(now(), id, next.corosync(), links);
+                self.carry_out_effects()
             }
             Err(error) => {
                 self.refuse(client, id, format!("{error:#}"));
@@ -38,19 +42,14 @@ impl Shell {
         let mut next = Setup::read(&self.paths, Some(&self.setup.name), &self.setup.text)?;
         // The version of a file without a nodelist also counts the nodes that were found.
         if next.places.is_empty() {
-            next.text = versioned(&next.text, &self.setup.text)?;
+            let version = |written, is_changed| self.driver.version_of_reload(written, is_changed);
+            next.text = versioned(&next.text, &self.setup.text, version)?;
             next.version = Conf::parse(&next.text)?.config_version();
         }
         let settings = |text: &str| Conf::parse(text).map(|conf| conf.settings());
         let stops = rhapsody_conf::needs_stop(&settings(&self.setup.text)?, &settings(&next.text)?);
         if !stops.is_empty() {
             bail!("a running cluster cannot change {}; stop it on all nodes first", stops.join(", "));
-        }
-        if let Some(node) = self.would_lose(&next) {
-            bail!(
-                "no working link to {node} would stay as it is, and a node would be lost; add another link first \
-                 ('rhapsody cluster link add'), or stop the cluster"
-            );
         }
         Ok(next)
     }
@@ -64,28 +63,20 @@ impl Shell {
         }
     }
 
-    /// A peer that is heard only by links which the new file changes: who takes the file first could not tell him.
-    fn would_lose(&self, next: &Setup) -> Option<String> {
-        let stays = |peer: NodeId, link: usize| {
-            let ends = |setup: &Setup| {
-                let address = |id| setup.written.get(&id)?.get(link)?.clone();
-                (address(self.setup.id), address(peer), setup.ports.get(link).copied())
-            };
-            ends(next) == ends(&self.setup)
-        };
-        let links = self.links.state().up;
-        let lost = next.corosync().nodes.into_iter().find(|peer| {
-            let Some(up) = links.get(&peer.id).filter(|up| up.contains(&true)) else { return false };
-            !(0..up.len()).any(|link| up[link] && stays(peer.id, link))
-        });
-        lost.map(|peer| peer.name)
+    /// Takes the key that was read with the write of this version of corosync.conf.
+    pub fn use_key_of(&mut self, version: u64, key: anyhow::Result<Vec<u8>>) {
+        match key {
+            _ if version != self.setup.version => {}
+            Ok(key) => self.use_key(&key),
+            Err(error) => {
+                log::error(format!("{error:#}; the former key stays in use"));
+                self.setup.has_former_key = true;
+            }
+        }
     }
 
-    /// It is in force: beat and link by it, and have it at the next start.
-    pub fn take_corosync_conf(&mut self, corosync: &CorosyncConf) {
-        if let Err(error) = self.keep(corosync) {
-            log::error(format!("cannot keep the new corosync.conf: {error:#}"));
-        }
+    /// Configures the links by the file that is in force now.
+    pub fn apply_corosync_conf(&mut self, corosync: &CorosyncConf) {
         let next = match setup::parse(&corosync.text) {
             Ok(next) => next.of_the_node_of(&mut self.setup),
             // The node that had it read it well.
@@ -100,36 +91,7 @@ impl Shell {
         self.keep_addresses(&addresses);
         let consensus_ms = self.setup.usable_consensus_ms(self.feeder.as_ref());
         self.links.set_corosync_conf(corosync.clone(), consensus_ms, addresses, self.setup.routing);
-        match Conf::parse(&corosync.text)
-            .map_err(anyhow::Error::new)
-            .and_then(|conf| authkey::read(&self.paths, &conf))
-        {
-            Ok(key) => self.use_key(&key),
-            Err(error) => {
-                log::error(format!("{error:#}; the former key stays in use"));
-                self.setup.has_former_key = true;
-            }
-        }
         self.names.watch(&self.setup, &self.addresses);
-    }
-
-    /// On the disk, unless a file that is as new is there already.
-    fn keep(&self, corosync: &CorosyncConf) -> anyhow::Result<()> {
-        if let Some(found) = discovery::listed(&corosync.text) {
-            return discovery::keep(&self.paths, &found);
-        }
-        let path = self.paths.corosync_conf();
-        let there = rhapsody_host::text_file::read_settings(&path).unwrap_or_default();
-        if Conf::parse(&there).is_ok_and(|conf| conf.config_version() >= corosync.version) {
-            return Ok(());
-        }
-        files::write_whole(&path, corosync.text.as_bytes(), 0o600)
-            .with_context(|| format!("cannot write {}", path.display()))?;
-        // As pcsd writes it.
-        let mode = Conf::parse(&corosync.text)?.file_mode();
-        use std::os::unix::fs::PermissionsExt;
-        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode))?;
-        Ok(())
     }
 
     /// Addresses of a new file; a name that was looked up for the old one is not lost meanwhile.
@@ -153,23 +115,49 @@ impl Shell {
     }
 }
 
-/// Members order files by `config_version`, which pcs, crmsh and templates leave out or leave alone. Such a file gets the
-/// next version if it changes anything. One that names an earlier version is stale, and stays so.
-fn versioned(text: &str, in_force: &str) -> anyhow::Result<String> {
-    let (mut new, mut old) = (Conf::parse(text)?, Conf::parse(in_force)?);
-    let version = old.config_version();
-    if ![0, version].contains(&new.config_version()) {
-        return Ok(text.to_owned());
+fn set_of(contains: impl Fn(usize) -> bool) -> u8 {
+    (0..8).filter(|link| contains(*link)).fold(0, |all, link| all | 1 << link)
+}
+
+/// The addresses of a link as they are written, and its port.
+fn ends(setup: &Setup, peer: NodeId, link: usize) -> ([Option<&String>; 2], Option<&u16>) {
+    ([setup.id, peer].map(|id| setup.written.get(&id)?.get(link)?.as_ref()), setup.ports.get(link))
+}
+
+/// Writes the file, unless the disk has one as new. This waits for the disk, so the loop never calls it.
+pub(super) fn store(paths: &Paths, corosync: &CorosyncConf) -> anyhow::Result<()> {
+    if let Some(found) = discovery::listed(&corosync.text) {
+        return discovery::keep(paths, &found);
     }
-    let settings = |conf: &mut Conf| {
+    let path = paths.corosync_conf();
+    let there = rhapsody_host::text_file::read_settings(&path).unwrap_or_default();
+    if Conf::parse(&there).is_ok_and(|conf| conf.config_version() >= corosync.version) {
+        return Ok(());
+    }
+    files::write_whole(&path, corosync.text.as_bytes(), 0o600)
+        .with_context(|| format!("cannot write {}", path.display()))?;
+    // As pcsd writes it.
+    let mode = Conf::parse(&corosync.text)?.file_mode();
+    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode))?;
+    Ok(())
+}
+
+/// The text with the version that `decide` gives it, from the written one and from whether a setting has changed.
+fn versioned(text: &str, in_force: &str, decide: impl Fn(u64, bool) -> u64) -> anyhow::Result<String> {
+    let (mut new, old) = (Conf::parse(text)?, Conf::parse(in_force)?);
+    let settings = |conf: &Conf| {
+        let mut conf = conf.clone();
         conf.remove("totem", "config_version");
         conf.canonical()
     };
-    if settings(&mut new.clone()) == settings(&mut old) {
-        return Ok(in_force.to_owned());
-    }
-    new.succeed(version);
-    Ok(new.to_text())
+    Ok(match decide(new.config_version(), settings(&new) != settings(&old)) {
+        version if version == old.config_version() => in_force.to_owned(),
+        version if version == new.config_version() => text.to_owned(),
+        version => {
+            new.succeed(version - 1);
+            new.to_text()
+        }
+    })
 }
 
 #[cfg(test)]
@@ -182,25 +170,21 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_file_gets_the_next_version_unless_it_names_another() {
-        for (in_force, written, expected) in [
-            (None, None, 1),
-            (Some(4), None, 5),
-            (Some(4), Some(4), 5),
-            (Some(4), Some(9), 9),
-            (Some(4), Some(3), 3),
-        ] {
-            assert_eq!(
-                versioned(&file(written, 2000), &file(in_force, 1000)).unwrap(),
-                file(Some(expected), 2000)
-            );
+    fn a_changed_file_keeps_its_text_and_gets_its_version() {
+        for (written, version) in [(None, 5), (Some(4), 5), (Some(9), 9), (Some(3), 3)] {
+            let decide = |seen, is_changed| {
+                assert_eq!((seen, is_changed), (written.unwrap_or(0), true));
+                version
+            };
+            let text = versioned(&file(written, 2000), &file(Some(4), 1000), decide).unwrap();
+            assert_eq!(text, file(Some(version), 2000));
         }
     }
 
     #[test]
     fn the_same_settings_are_no_change() {
-        for in_force in [file(None, 1000), file(Some(4), 1000)] {
-            assert_eq!(versioned(&file(None, 1000), &in_force).unwrap(), in_force);
-        }
+        let in_force = file(Some(4), 1000);
+        let decide = |_, is_changed| 4 + u64::from(is_changed);
+        assert_eq!(versioned(&file(None, 1000), &in_force, decide).unwrap(), in_force);
     }
 }

@@ -3,7 +3,6 @@
 //! is ended first.
 
 use super::Happened;
-use super::unanswered::{Silence, Unanswered};
 use crate::executor::protocol::{FRAME_BYTES_MAX, Known, Run, ToExecutor, ToNode};
 use crate::log;
 use anyhow::{Context, bail};
@@ -37,7 +36,7 @@ pub struct ExecutorLink {
     /// Which connection is meant, so that the end of an old one is not taken for that of a new one.
     connection: u64,
     /// Runs that the executor has not answered; repeated to a successor that does not know them.
-    unanswered: Unanswered,
+    unanswered: BTreeMap<u64, Run>,
     /// Blobs to be remembered; repeated likewise.
     blobs: BTreeMap<String, String>,
 }
@@ -63,7 +62,7 @@ impl ExecutorLink {
             process: None,
             writer: None,
             connection: 0,
-            unanswered: Unanswered::default(),
+            unanswered: BTreeMap::new(),
             blobs: BTreeMap::new(),
         };
         let (stream, greeting) = reach(socket, REACH).context("cannot reach the executor")?;
@@ -73,13 +72,13 @@ impl ExecutorLink {
     }
 
     pub fn run(&mut self, run: Run) {
-        self.unanswered.add(run.clone(), crate::clock::mono_ms());
+        self.unanswered.insert(run.id, run.clone());
         self.tell(ToExecutor::Run(Box::new(run)));
     }
 
     /// The result of a run has arrived and was used.
     pub fn acknowledge(&mut self, id: u64) {
-        self.unanswered.remove(id);
+        self.unanswered.remove(&id);
         self.tell(ToExecutor::Acknowledge { id });
     }
 
@@ -139,21 +138,11 @@ impl ExecutorLink {
         Ok(())
     }
 
-    /// When the executor must have reported what it runs.
-    pub fn deadline(&self) -> Option<u64> {
-        self.unanswered.deadline()
-    }
-
-    /// Ends an executor that has not. The number of an operation whose end nobody will report.
-    pub fn overdue(&mut self) -> Option<u64> {
-        match self.unanswered.overdue(crate::clock::mono_ms())? {
-            Silence::Operation(id) => Some(id),
-            Silence::Executor(label) => {
-                log::error(format!("the executor has stalled: no result for {label}; killing it"));
-                self.process.iter().for_each(|process| process.signal(Signal::KILL));
-                None
-            }
-        }
+    /// Kills an executor that has not reported this run. A successor is started when its connection ends.
+    pub fn kill(&mut self, id: u64) {
+        let label = self.unanswered.get(&id).map_or("a run", |run| &run.label);
+        log::error(format!("the executor has stalled: no result for {label}; killing it"));
+        self.process.iter().for_each(|process| process.signal(Signal::KILL));
     }
 
     /// The connection ended: another executor is needed. Returns at once.
@@ -196,7 +185,7 @@ impl ExecutorLink {
             // Without a thread there is no way back but a new life, which the executor's lock or
             // pcsd brings about.
             log::error(format!("cannot start a thread: {error}"));
-            crate::sys::exit_now(1);
+            super::abort(1);
         }
     }
 
@@ -205,7 +194,7 @@ impl ExecutorLink {
     pub fn back(&mut self, stream: UnixStream, greeting: Greeting) -> Vec<Known> {
         if let Err(error) = self.attach(stream) {
             log::error(format!("cannot talk to the executor: {error:#}"));
-            crate::sys::exit_now(1);
+            super::abort(1);
         }
         for (key, value) in &self.blobs {
             self.tell(ToExecutor::Remember { key: key.clone(), value: Some(value.clone()) });
@@ -214,7 +203,7 @@ impl ExecutorLink {
             self.tell(ToExecutor::Remember { key: key.clone(), value: None });
         }
         let known: Vec<u64> = greeting.operations.iter().map(|known| known.id).collect();
-        for run in self.unanswered.runs().filter(|run| !known.contains(&run.id)) {
+        for run in self.unanswered.values().filter(|run| !known.contains(&run.id)) {
             self.tell(ToExecutor::Run(Box::new(run.clone())));
         }
         greeting.operations

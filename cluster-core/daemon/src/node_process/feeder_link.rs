@@ -138,9 +138,9 @@ impl FeederLink {
         joined(&paths)
     }
 
-    /// The loser of a fence race must not fence the winner while it waits for its watchdog.
-    pub fn fencing_refusal(&self) -> Option<String> {
-        self.states.read()?.fenced.then(|| "this node is fenced itself".to_owned())
+    /// Whether the feeder has read a poison pill.
+    pub fn is_fenced(&self) -> bool {
+        self.states.read().is_some_and(|state| state.fenced)
     }
 
     /// The value of [`rhapsody_watchdog::IGNORED_ATTRIBUTE`].

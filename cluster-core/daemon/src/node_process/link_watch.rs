@@ -153,9 +153,9 @@ impl Shell {
         let others: Vec<_> = others.map(|node| (node.id, node.name.as_str())).collect();
         for (name, value) in [(LINKS_DOWN, down), (LINKS, self.link_watch.each(&others, &links))] {
             // Asked again until it is there: a request may get lost between two views.
-            if self.machine.own_attribute(name) != value.as_deref() {
+            if self.driver.node().own_attribute(name) != value.as_deref() {
                 let input = self.own_attribute(name, value);
-                self.at_once.push_back(input);
+                self.driver.on_input(super::now(), input);
             }
         }
     }

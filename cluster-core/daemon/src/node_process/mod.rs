@@ -1,8 +1,7 @@
-//! The node process: the loop around the state machine of `rhapsody-node`.
+//! The node process: the loop around the [`Driver`] of `rhapsody-node`.
 //!
-//! One thread runs the loop and owns the machine; everything else (links, clients, executor, disk,
-//! scheduler) is a thread that sends what happened to the loop and takes what the loop wants. The
-//! loop itself never waits for any of them.
+//! One thread runs the loop and owns the driver. Links, clients, the executor, the disk and the scheduler have threads
+//! of their own, which send it events. The loop never waits for any of them.
 
 mod agents;
 mod authkey;
@@ -24,11 +23,10 @@ mod snapshots;
 mod socket;
 mod start;
 mod thresholds;
-mod unanswered;
 mod workers;
 
 use crate::alerts::Alerts;
-use crate::executor::protocol::{Known, OperationResult, ToNode};
+use crate::executor::protocol::{Known, ToNode};
 use crate::links::search::Searching;
 use crate::links::{Addresses, Heard, Links, Secret};
 use crate::service_events::ServiceEvents;
@@ -41,12 +39,12 @@ use names::Names;
 use requests::Requests;
 use rhapsody_conf::Found;
 use rhapsody_host::Paths;
-use rhapsody_node::{Exit, Input, Node, Now, Runner};
+use rhapsody_node::driver::Driver;
+use rhapsody_node::{Input, Now, Runner};
 use rhapsody_protocol::Request;
 use setup::Setup;
 use snapshots::Snapshots;
 use socket::{ClientId, Clients, Turn};
-use std::collections::VecDeque;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -57,10 +55,6 @@ use workers::Workers;
 pub const EXIT_CANNOT_START: i32 = 78;
 /// Handled before the clock is looked at again.
 const ROUND_MAX: usize = 256;
-/// Blobs of the shell itself begin with this; the machine's own never do.
-const OWN: &str = "shell.";
-/// Numbers of operations are set aside in steps, so that not each one is remembered.
-const OPERATION_STEP: u64 = 1000;
 
 /// The load of the machine is looked at this often.
 const LOAD_MS: u64 = 10_000;
@@ -107,6 +101,12 @@ pub enum Happened {
         seq: u64,
         result: Result<(), String>,
     },
+    /// The write of this version has ended. The key that the file names was read with it.
+    CorosyncConfStored {
+        version: u64,
+        result: Result<(), String>,
+        key: anyhow::Result<Vec<u8>>,
+    },
     /// A configuration of this node lost in a merge and has this file now.
     Kept {
         name: String,
@@ -143,7 +143,7 @@ struct Shell {
     /// As far as names are looked up.
     addresses: Addresses,
     names: Names,
-    machine: Node,
+    driver: Driver,
     links: Links,
     witness: crate::witness::link::Link,
     link_watch: LinkWatch,
@@ -162,11 +162,6 @@ struct Shell {
     requests: Requests,
     snapshots: Snapshots,
     recent: Arc<Recent>,
-    /// Results that are there before anything was run.
-    at_once: VecDeque<Input>,
-    operations_reserved: u64,
-    /// The version that this disk has lost, until it is known whether the others have it.
-    missed: Option<(u64, u64)>,
     happened: Receiver<Happened>,
 }
 
@@ -179,11 +174,20 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
         log::error(format!("broken invariant: {info}"));
         // The scheduler's thread catches its own: a configuration must not be able to end the core.
         if std::thread::current().name() != Some("scheduler") {
-            sys::exit_now(101);
+            abort(101);
         }
     }));
     let mut shell = Shell::start(options, signals)?;
-    shell.serve()
+    log::write_in_background();
+    let result = shell.serve();
+    log::flush();
+    result
+}
+
+/// Ends the process at once, but keeps the last lines of its log.
+fn abort(code: i32) -> ! {
+    log::flush();
+    sys::exit_now(code)
 }
 
 impl Shell {
@@ -191,17 +195,8 @@ impl Shell {
         let mut load_at = 0;
         loop {
             let now = now();
-            while let Some(run) = self.agents.due() {
-                self.executor.run(run);
-            }
             for run in self.alerts.next(now.mono_ms) {
-                self.executor.run(run);
-            }
-            if let Some(id) = self.executor.overdue() {
-                let lost = OperationResult { lost: true, ..OperationResult::never("the result is unknown") };
-                if let Some(code) = self.finished(id, &lost) {
-                    return Ok(code);
-                }
+                self.send_run(run);
             }
             if now.mono_ms >= self.link_watch.deadline() {
                 self.look_at_links(now.mono_ms);
@@ -218,10 +213,8 @@ impl Shell {
             let deadlines = [
                 Some(load_at),
                 Some(self.link_watch.deadline()),
-                self.machine.deadline(),
-                self.agents.deadline(),
+                self.driver.deadline(),
                 self.alerts.deadline(),
-                self.executor.deadline(),
             ];
             let wait = deadlines.into_iter().flatten().min().map(|at| at.saturating_sub(now.mono_ms));
             let first = match wait {
@@ -240,14 +233,14 @@ impl Shell {
                             return Ok(code);
                         }
                     }
-                    if self.machine.deadline().is_some_and(|at| crate::clock::mono_ms() >= at)
-                        && let Some(code) = self.handle(Input::Timer)
+                    if self.driver.deadline().is_some_and(|at| crate::clock::mono_ms() >= at)
+                        && let Some(code) = self.on_timer()
                     {
                         return Ok(code);
                     }
                 }
                 Err(RecvTimeoutError::Timeout) => {
-                    if let Some(code) = self.handle(Input::Timer) {
+                    if let Some(code) = self.on_timer() {
                         return Ok(code);
                     }
                     // Never busy, should a deadline not move; but take what has come meanwhile.
@@ -288,7 +281,10 @@ impl Shell {
                 let input = self.own_attribute(rhapsody_cib::sbd::DISKS_ATTRIBUTE, disks);
                 self.handle(input)
             }
-            Happened::Executor(ToNode::Finished { id, result }) => self.finished(id, &result),
+            Happened::Executor(ToNode::Finished { id, result }) => {
+                self.finished(id, &result);
+                self.carry_out_effects()
+            }
             // Its services are being killed, and no unit can be stopped: the others must not wait for that.
             Happened::Signal(libc::SIGTERM) if systemd::is_gone() => {
                 log::warning("this machine is being forced down: the node cannot leave in order");
@@ -297,9 +293,7 @@ impl Shell {
             Happened::Executor(ToNode::Terminate) | Happened::Signal(libc::SIGTERM | libc::SIGINT) => {
                 self.leave_in_order()
             }
-            Happened::Signal(libc::SIGHUP) => {
-                self.exit(Exit::Restart { reason: "asked by SIGHUP".to_owned() })
-            }
+            Happened::Signal(libc::SIGHUP) => Some(self.restart("asked by SIGHUP")),
             Happened::Executor(ToNode::Hello { .. }) | Happened::Signal(_) => None,
             Happened::ServiceEvent { resource, reason } => {
                 self.handle(Input::ServiceEvent { resource, reason })
@@ -311,12 +305,12 @@ impl Shell {
             Happened::ExecutorBack { stream, greeting } => {
                 log::info("a new executor has adopted this node process");
                 let known = self.executor.back(stream, greeting);
-                known.into_iter().find_map(|known| self.finished_already(known))
+                self.take_known_results(known)
             }
             Happened::Asked { client, id, request, turn: _turn } => self.asked(client, id, request),
             Happened::Permitted { client, id, request } => self.ask_machine(client, id, request),
             Happened::Written { key, response } => {
-                self.snapshots.written(&self.machine, key, response);
+                self.snapshots.written(self.driver.node(), key, response);
                 None
             }
             Happened::Permit(connection, event) => self.handle_permit_client(connection, event),
@@ -328,6 +322,11 @@ impl Shell {
             }
             Happened::ClientGone { client } => self.client_gone(client),
             Happened::Persisted { seq, result } => self.handle(Input::Persisted { seq, result }),
+            Happened::CorosyncConfStored { version, result, key } => {
+                self.use_key_of(version, key);
+                self.driver.on_corosync_conf_stored(now(), result);
+                self.carry_out_effects()
+            }
             Happened::Kept { name } => self.tell_of_loser(name),
             Happened::Scheduled { request, transition } => {
                 self.handle(Input::Scheduled { request, transition })
@@ -340,29 +339,17 @@ impl Shell {
         }
     }
 
-    fn finished_already(&mut self, known: Known) -> Option<i32> {
-        let result = known.result?;
-        self.finished(known.id, &result)
+    fn on_timer(&mut self) -> Option<i32> {
+        self.driver.on_timer(now());
+        self.carry_out_effects()
     }
 
-    fn finished(&mut self, id: u64, result: &OperationResult) -> Option<i32> {
-        if self.alerts.finished(id, &result.finished) {
-            self.executor.acknowledge(id);
-            return None;
-        }
-        let (input, next) = self.agents.finished(id, result);
-        self.executor.acknowledge(id);
-        if let Some(run) = next {
-            self.executor.run(run);
-        }
-        if let Some(devices) = self.agents.devices_to_remember() {
-            self.executor.remember(format!("{OWN}stonith"), Some(devices));
-        }
-        if let Some(bytes) = self.agents.descriptions.take_if_changed() {
-            self.workers.cache(self.paths.descriptions(), bytes);
-        }
-        let released = self.agents.released();
-        input.into_iter().chain(released).find_map(|input| self.handle(input))
+    /// Handles the results that an executor had before this process was connected to it.
+    fn take_known_results(&mut self, known: Vec<Known>) -> Option<i32> {
+        known.into_iter().find_map(|known| {
+            self.finished(known.id, &known.result?);
+            self.carry_out_effects()
+        })
     }
 }
 

@@ -2,10 +2,11 @@
 //! because a node may come back at another address. No answer, or another one, takes away a link that works.
 
 use super::setup::{self, Setup};
-use super::{Happened, OWN, Shell};
+use super::{Happened, Shell};
 use crate::links::Addresses;
 use crate::log;
 use rhapsody_node::NodeId;
+use rhapsody_node::driver::OWN_KEYS;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -29,7 +30,7 @@ impl Shell {
 
     pub fn keep_addresses(&mut self, addresses: &Addresses) {
         self.addresses.clone_from(addresses);
-        self.executor.remember(format!("{OWN}{ADDRESSES}"), serde_json::to_string(addresses).ok());
+        self.executor.remember(format!("{OWN_KEYS}{ADDRESSES}"), serde_json::to_string(addresses).ok());
     }
 }
 

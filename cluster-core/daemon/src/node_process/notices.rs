@@ -29,8 +29,11 @@ impl Notices {
 impl Shell {
     /// Also logs each change of it.
     fn witness_problem(&mut self) -> Option<String> {
-        let problem =
-            self.machine.witness_status().map_or_else(|| self.setup.witness_problem.clone(), |it| it.problem);
+        let problem = self
+            .driver
+            .node()
+            .witness_status()
+            .map_or_else(|| self.setup.witness_problem.clone(), |it| it.problem);
         match (std::mem::replace(&mut self.notices.witness_problem, problem.clone()), &problem) {
             (before, _) if before == problem => {}
             (_, Some(text)) => {
@@ -57,24 +60,22 @@ impl Shell {
         let key_differs = self.setup.has_former_key || since.is_some_and(|at| now_ms >= at + KEY_TIMEOUT_MS);
         for (name, value) in [
             (WITNESS_ATTRIBUTE, self.witness_problem()),
-            (WITNESS_DISK_ATTRIBUTE, self.machine.witness_disk_is_failing().then(|| "true".to_owned())),
+            (WITNESS_DISK_ATTRIBUTE, self.driver.node().witness_disk_is_failing().then(|| "true".to_owned())),
             (IGNORED_OPTIONS_ATTRIBUTE, Some(self.setup.ignored.join(" ")).filter(|paths| !paths.is_empty())),
             (
                 rhapsody_watchdog::LOST_DISKS_ATTRIBUTE,
                 self.feeder.as_mut().and_then(|feeder| feeder.lost_disks()),
             ),
             (rhapsody_watchdog::IGNORED_ATTRIBUTE, self.feeder.as_ref().and_then(|feeder| feeder.ignored())),
-            (MISFIT_ATTRIBUTE, self.machine.watchdog_misfit()),
+            (MISFIT_ATTRIBUTE, self.driver.node().watchdog_misfit()),
             (AUTHKEY_ATTRIBUTE, key_differs.then(|| "true".to_owned())),
             (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),
         ] {
-            if self.machine.own_attribute(name) != value.as_deref() {
+            if self.driver.node().own_attribute(name) != value.as_deref() {
                 let input = self.own_attribute(name, value);
-                if let Some(code) = self.handle(input) {
-                    return Some(code);
-                }
+                self.driver.on_input(super::now(), input);
             }
         }
-        None
+        self.carry_out_effects()
     }
 }

@@ -1,137 +1,155 @@
-//! What the machine wants is carried out, up to the end of this process.
+//! Carries out the driver's effects, up to the end of this process.
 
-use super::agents::{self, Agents};
-use super::{OPERATION_STEP, OWN, Shell, now, thresholds};
-use crate::{log, stand_in};
+use super::agents::Step;
+use super::{Shell, now, thresholds};
+use crate::executor::protocol::{OperationResult, Run};
+use crate::{clock, log, stand_in};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use rhapsody_node::{Exit, FenceResult, Input, Output};
+use rhapsody_node::Input;
+use rhapsody_node::driver::{Effect, StandIn};
 use rhapsody_protocol::{Event, EventData};
+use std::time::Duration;
+
+/// How long a process that ends in order waits for the write of a new corosync.conf.
+const LAST_WRITE: Duration = Duration::from_secs(5);
 
 impl Shell {
-    /// One input, then everything that comes of it.
+    /// Handles one input and all that follows from it. Returns the exit code if the process is to end.
     pub(super) fn handle(&mut self, input: Input) -> Option<i32> {
-        self.at_once.push_back(input);
-        while let Some(input) = self.at_once.pop_front() {
-            self.machine.handle(now(), input);
-            while let Some(event) = self.machine.next_permit_event() {
-                self.permits.deliver(&event);
-            }
-            while let Some(output) = self.machine.next_output() {
-                if let Some(code) = self.carry_out(output) {
-                    return Some(code);
-                }
+        self.driver.on_input(now(), input);
+        self.carry_out_effects()
+    }
+
+    pub(super) fn carry_out_effects(&mut self) -> Option<i32> {
+        while let Some(effect) = self.driver.next_effect() {
+            if let Some(code) = self.carry_out(effect) {
+                return Some(code);
             }
         }
         None
     }
 
-    fn carry_out(&mut self, output: Output) -> Option<i32> {
-        match output {
-            Output::Datagram { to, bytes } => self.links.send(to, bytes),
-            Output::Witness(output) => self.witness.carry_out(output),
-            Output::Advertise(beacon) => self.links.advertise(beacon),
-            Output::Schedule { request, picture, basis, now } => {
-                self.workers.schedule(request, picture, basis, now)
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn carry_out(&mut self, effect: Effect) -> Option<i32> {
+        match effect {
+            Effect::Datagram(to, bytes) => self.links.send(to, bytes),
+            Effect::Witness(output) => self.witness.carry_out(output),
+            Effect::Advertise(beacon) => self.links.advertise(beacon),
+            Effect::Schedule(request, snapshot, basis, now) => {
+                self.workers.schedule(request, snapshot, basis, now)
             }
-            Output::Spent(runner) => self.workers.free(runner),
-            Output::Persist { seq, document } => self.workers.persist(seq, document),
-            Output::KeepLoser { origin, document } => self.workers.keep_loser(origin, document),
-            Output::Execute(operation) => {
-                if operation.id >= self.operations_reserved {
-                    self.operations_reserved = operation.id + OPERATION_STEP;
-                    let reserved = Some(self.operations_reserved.to_string());
-                    self.executor.remember(format!("{OWN}next_operation"), reserved);
-                }
-                self.service_events.on_operation(&operation);
-                self.begin_run(|agents| agents.execute(&operation));
-                if let Some(run) = self.agents.ask_beforehand(&operation) {
-                    self.executor.run(run);
-                }
+            Effect::Spent(runner) => self.workers.free(runner),
+            Effect::Persist(seq, document) => self.workers.persist(seq, document),
+            Effect::KeepLoser(origin, document) => self.workers.keep_loser(origin, document),
+            Effect::Execute(call) => {
+                self.service_events.on_operation(&call.operation);
+                let step = self.agents.execute(&call.operation, call.purpose, call.start_before_ms);
+                self.advance(step);
             }
-            Output::Cancel(id) => match self.agents.cancelled(id) {
-                Some(answer) => self.at_once.push_back(answer),
-                None => self.executor.cancel(self.agents.fence_run(id).unwrap_or(id)),
-            },
-            Output::LeftAlone(resource) => {
+            Effect::Describe(resource) => {
+                let step = self.agents.describe(*resource);
+                self.advance(step);
+            }
+            Effect::ReadFeeder => {
+                self.driver.on_feeder_state(now(), self.feeder.as_ref().is_some_and(|it| it.is_fenced()));
+            }
+            Effect::Fence(request) => {
+                let step = self.agents.fence(&request);
+                self.advance(step);
+            }
+            Effect::Cancel(id) => self.executor.cancel(self.agents.run_of(id)),
+            Effect::ReplaceExecutor(id) => self.executor.kill(id),
+            Effect::GiveUp(id) => {
+                self.finished(
+                    id,
+                    &OperationResult { lost: true, ..OperationResult::never("the result is unknown") },
+                );
+            }
+            Effect::LeftAlone(resource) => {
                 self.service_events.forget(&resource.id);
                 if matches!(resource.class.as_str(), "systemd" | "service") {
                     crate::systemd::unit::leave_alone(&resource.agent);
                 }
             }
-            Output::Fence(request) => {
-                match self.machine.sbd_refusal(&request).or_else(|| self.feeder.as_ref()?.fencing_refusal()) {
-                    Some(reason) => {
-                        let result = FenceResult::NotRun { reason };
-                        self.at_once.push_back(Input::Fenced { id: request.id, result });
-                    }
-                    None => self.begin_run(|agents| agents.fence(&request)),
-                }
-            }
-            Output::Watchdog(lease) => self.feeder.iter_mut().for_each(|feeder| feeder.grant(lease)),
-            Output::Remember { key, value } => {
+            Effect::Watchdog(lease) => self.feeder.iter_mut().for_each(|feeder| feeder.grant(lease)),
+            Effect::Permit(event) => self.permits.deliver(&event),
+            Effect::Remember(key, value) => {
                 self.executor.remember(key, value.map(|bytes| BASE64_STANDARD.encode(bytes)));
             }
-            Output::Reply { id, response } => self.reply(id, response),
-            Output::Event(event) => {
+            Effect::RememberText(key, text) => self.executor.remember(key, Some(text)),
+            Effect::Reply(id, response) => self.reply(id, response),
+            Effect::Event(event) => self.publish(event),
+            Effect::Warning(event) => {
+                log::warning(&event.text);
                 self.publish(event);
-                self.look_for_the_missed();
             }
-            Output::CorosyncConf(corosync) => self.take_corosync_conf(&corosync),
-            Output::Exit(exit) => return self.exit(exit),
+            Effect::ApplyCorosyncConf(corosync) => self.apply_corosync_conf(&corosync),
+            Effect::StoreCorosyncConf(corosync) => self.workers.store_corosync_conf(*corosync),
+            Effect::Leave => {
+                let _ = std::fs::remove_file(self.paths.corosync_conf_in_force());
+                self.end(Some(false));
+                return Some(0);
+            }
+            Effect::Detach(stand_in) => {
+                log::info("detached: resources keep running");
+                stand_in.into_iter().for_each(|stand_in| self.start_stand_in(*stand_in));
+                self.end(Some(true));
+                return Some(0);
+            }
+            Effect::Restart(reason) => return Some(self.restart(&reason)),
+            _ => unreachable!("the lint above rejects an effect without an arm"),
         }
         None
     }
 
-    fn begin_run(&mut self, plan: impl FnOnce(&mut Agents) -> agents::Begun) {
-        match plan(&mut self.agents) {
-            agents::Begun::Run(run) => self.executor.run(*run),
-            agents::Begun::Answered(input) => self.at_once.push_back(*input),
-        }
-        if let Some(devices) = self.agents.devices_to_remember() {
-            self.executor.remember(format!("{OWN}stonith"), Some(devices));
+    pub(super) fn send_run(&mut self, run: Run) {
+        let limit_ms = run.command.timeout_ms.saturating_add(2 * run.command.grace_ms);
+        self.driver.on_run_sent(clock::mono_ms(), run.id, limit_ms);
+        self.executor.run(run);
+    }
+
+    /// Passes the end of a run on. The effects remain to be carried out.
+    pub(super) fn finished(&mut self, id: u64, result: &OperationResult) {
+        self.driver.on_run_reported(id);
+        self.executor.acknowledge(id);
+        if !self.alerts.finished(id, &result.finished)
+            && let Some(step) = self.agents.finished(id, result)
+        {
+            self.advance(step);
         }
     }
 
-    pub(super) fn exit(&mut self, exit: Exit) -> Option<i32> {
-        match exit {
-            Exit::Left => {
-                let _ = std::fs::remove_file(self.paths.corosync_conf_in_force());
-                self.end(Some(false));
-                Some(0)
+    fn advance(&mut self, step: Step) {
+        match step {
+            Step::Run(run) => self.send_run(*run),
+            Step::Executed { executed, never_started } => {
+                self.driver.on_executed(now(), executed, never_started)
             }
-            Exit::Detached => {
-                log::info("detached: resources keep running");
-                self.start_stand_in();
-                self.end(Some(true));
-                Some(0)
-            }
-            Exit::Outlive(life) => {
-                self.executor.remember(format!("{OWN}incarnation"), Some(life.to_string()));
-                self.exit(Exit::Restart {
-                    reason: "the other nodes know a later incarnation of this node".to_owned(),
-                })
-            }
-            Exit::Restart { reason } => {
-                log::warning(format!("the node process starts again: {reason}"));
-                self.end(None);
-                Some(1)
+            Step::Fenced { id, result } => self.driver.on_input(now(), Input::Fenced { id, result }),
+            Step::Described { agent, has_answered } => {
+                if let Some(bytes) = self.agents.descriptions.take_if_changed() {
+                    self.workers.cache(self.paths.descriptions(), bytes);
+                }
+                self.driver.on_description(now(), agent, has_answered);
             }
         }
     }
 
-    fn start_stand_in(&mut self) {
-        let Some(view) = self.machine.belief().view.filter(|view| view.version >= stand_in::VERSION) else {
-            return;
-        };
-        let Some(incarnation) = view.members.get(&self.setup.id).map(|own| own + 1) else { return };
-        self.executor.remember(format!("{OWN}incarnation"), Some(incarnation.to_string()));
+    /// Returns the exit code.
+    pub(super) fn restart(&mut self, reason: &str) -> i32 {
+        log::warning(format!("the node process starts again: {reason}"));
+        self.end(None);
+        1
+    }
+
+    fn start_stand_in(&mut self, StandIn { config, members, .. }: StandIn) {
         let duty = stand_in::Duty {
-            id: self.setup.id,
-            incarnation,
-            cluster_name: self.setup.cluster_name.clone(),
-            corosync: self.machine.corosync().clone(),
+            id: config.id,
+            incarnation: config.incarnation,
+            cluster_name: config.cluster_name,
+            corosync: config.corosync,
             consensus_ms: self.setup.usable_consensus_ms(self.feeder.as_ref()),
-            members: view.members.into_keys().collect(),
+            members,
             addresses: self.addresses.clone(),
             authkey: self.setup.authkey.clone(),
             encrypted: self.setup.encrypted,
@@ -141,39 +159,28 @@ impl Shell {
         }
     }
 
-    /// Tells everybody and waits until they have heard it. `leave`: the executor ends too, and
-    /// whether it keeps what it knows.
+    /// With `leave`, the executor ends too. It then keeps its state if the value is true.
     fn end(&mut self, leave: Option<bool>) {
         self.permits.revoke_all();
         self.links.stop();
         if let Some(detach) = leave {
             self.deliver_last_alerts();
+            if self.driver.is_storing_corosync_conf() {
+                self.workers.await_writes(LAST_WRITE);
+            }
             self.executor.leave(detach);
         }
         self.clients.flush();
     }
 
     fn publish(&mut self, mut event: Event) {
-        thresholds::note(&mut event, self.machine.configuration());
+        let node = self.driver.node();
+        thresholds::note(&mut event, node.configuration());
         let event = self.recent.add(event);
-        let nodes = &self.machine.corosync().nodes;
-        let id_of = |name: &str| nodes.iter().find(|node| node.name == name).map(|node| node.id);
-        self.alerts.heard(&event, self.machine.configuration(), id_of);
+        let id_of =
+            |name: &str| node.corosync().nodes.iter().find(|peer| peer.name == name).map(|peer| peer.id);
+        self.alerts.heard(&event, node.configuration(), id_of);
         self.workers.write_line(event);
-    }
-
-    /// What a quorum has not brought back is gone, and may have been acknowledged.
-    fn look_for_the_missed(&mut self) {
-        let Some(missed) = self.missed.take_if(|_| self.machine.is_quorate()) else { return };
-        if self.machine.belief().config < missed {
-            let version = format!("{}.{}", missed.0, missed.1);
-            self.warning_event(
-                format!("no member has the configuration {version} any more"),
-                EventData::ConfigDamaged,
-            );
-            let input = self.own_attribute("#missed-configuration", Some(version));
-            self.at_once.push_back(input);
-        }
     }
 
     /// Publishes an event of the daemon itself, and also logs it as a warning.

@@ -1,12 +1,12 @@
 //! Serves the [permit socket](rhapsody_agents_run::permit). The node decides; this module answers, and kills the agent
 //! of a revoked permit.
 
-use super::{Happened, Shell};
+use super::{Happened, Shell, now};
 use crate::log;
 use anyhow::Context;
 use rhapsody_agents_run::permit::{Kind, Request, line};
 use rhapsody_host::Process;
-use rhapsody_node::{Input, PermitEvent, PermitKind};
+use rhapsody_node::{PermitEvent, PermitKind};
 use rustix::process::Signal;
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -117,7 +117,7 @@ impl Shell {
                     Kind::Manual => PermitKind::Manual,
                     _ => PermitKind::Probe,
                 };
-                let permit = self.machine.request_permit(&request.resource, kind, request.timeout_ms);
+                let permit = self.driver.request_permit(now(), &request.resource, kind, request.timeout_ms);
                 self.permits.0.insert(connection, Holder { permit, stream, agent: None, is_revoked: false });
             }
             ClientEvent::Started(agent) => {
@@ -131,9 +131,9 @@ impl Shell {
                 let holder = self.permits.0.remove(&connection)?;
                 // It still runs if the client has died.
                 holder.kill_agent();
-                self.machine.release_permit(holder.permit);
+                self.driver.release_permit(now(), holder.permit);
             }
         }
-        self.handle(Input::Timer)
+        self.carry_out_effects()
     }
 }

@@ -49,7 +49,7 @@ impl Shell {
         }
         match request {
             Request::Snapshot => {
-                self.snapshots.asked(&self.machine, client, id);
+                self.snapshots.asked(self.driver.node(), client, id);
                 None
             }
             Request::Note { user, text } => {
@@ -67,7 +67,7 @@ impl Shell {
             }
             Request::Reload => self.reload(client, id),
             request => {
-                let request = self.snapshots.judge(&self.machine, (client, id), request)?;
+                let request = self.snapshots.judge(self.driver.node(), (client, id), request)?;
                 if let Some(text) = (request == Request::Detach).then(|| self.why_not_detach()).flatten() {
                     self.answer(client, id, Response::Error(CoreError::Refused { text }));
                     return None;
@@ -94,7 +94,7 @@ impl Shell {
         })
     }
 
-    pub fn ask_machine(&mut self, client: ClientId, id: u64, mut request: Request) -> Option<i32> {
+    pub fn ask_machine(&mut self, client: ClientId, id: u64, request: Request) -> Option<i32> {
         if self.requests.open.values().filter(|open| open.client == client).count() >= OPEN_MAX {
             let text = "too many requests at once".to_owned();
             self.answer(client, id, Response::Error(CoreError::NotReady { text }));
@@ -102,10 +102,8 @@ impl Shell {
         }
         self.requests.last += 1;
         let statistics = request == Request::Statistics;
-        let change = match &mut request {
-            Request::Apply { patch, user, force, .. } => {
-                // Sites configure their first node alone. No acknowledged change exists that this could override.
-                *force |= self.machine.awaits_first_quorum();
+        let change = match &request {
+            Request::Apply { patch, user, .. } => {
                 Some((user.clone().unwrap_or_else(|| "root".to_owned()), changes::told(patch)))
             }
             _ => None,

@@ -3,12 +3,13 @@
 use super::feeder_link::FeederLink;
 use super::{authkey, discovery};
 use crate::links::place::Place;
-use crate::links::{Addresses, Routing, interfaces};
+use crate::links::{Addresses, interfaces};
 use crate::log;
 use anyhow::{Context, bail};
 use rhapsody_conf::{Conf, Severity};
 use rhapsody_host::{Paths, files};
 use rhapsody_node::config::{CorosyncConf, TieBreaker};
+use rhapsody_node::links::{LinkMode, Routing};
 use rhapsody_node::{NodeId, Peer, QuorumConfig};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -312,7 +313,7 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
         ignored: conf.ignored().iter().take(IGNORED_MAX.0).map(|ignored| word(&ignored.path)).collect(),
         witness_problem: conf.witness_problem().map(|problem| problem.to_string()),
         ip_version: settings.ip_version.clone(),
-        routing: Routing::of(&settings),
+        routing: routing(&settings),
         version: settings.config_version,
         text: text.to_owned(),
         places: Vec::new(),
@@ -335,6 +336,15 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
         ),
         ports,
     })
+}
+
+fn routing(settings: &rhapsody_conf::Settings) -> Routing {
+    let mode = match settings.link_mode.as_str() {
+        "active" => LinkMode::Active,
+        "rr" => LinkMode::RoundRobin,
+        _ => LinkMode::Passive,
+    };
+    Routing::new(mode, |link| settings.link(link as u8).map_or(0, |link| link.priority))
 }
 
 fn quorum(quorum: &rhapsody_conf::Quorum, device: Option<rhapsody_witness::Settings>) -> QuorumConfig {
@@ -387,6 +397,13 @@ mod tests {
         let far =
             parse(&CONF.replace("127.0.0.1", "192.0.2.3").replace("addr: n2", "addr: 203.0.113.2")).unwrap();
         assert!(far.find_self(None).unwrap_err().to_string().contains("n2, n3, n1"));
+    }
+
+    #[test]
+    fn the_mode_and_the_priorities_choose_the_links() {
+        let chosen = |conf: String| parse(&conf).unwrap().routing.choose(0b11, 0);
+        assert_eq!(chosen(CONF.replace("mcastport: 6000", "knet_link_priority: 9")), 0b10);
+        assert_eq!(chosen(CONF.replace("token: 1000", "link_mode: active")), 0b11);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use super::requests::Requests;
 use super::setup::Setup;
 use super::snapshots::Snapshots;
 use super::workers::Workers;
-use super::{Happened, OPERATION_STEP, OWN, Options, Shell, discovery, sbd, socket};
+use super::{Happened, Options, Shell, discovery, now, sbd, socket};
 use crate::agent::Places;
 use crate::alerts::Alerts;
 use crate::links::{Links, Secret, Sessions};
@@ -24,9 +24,10 @@ use crate::{clock, links, log, sys, systemd};
 use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_host::{Process, files};
-use rhapsody_node::{Config, Heartbeat, Input, Node, Start};
+use rhapsody_node::driver::{Driver, OWN_KEYS, Resumed};
+use rhapsody_node::links::PeerLinks;
+use rhapsody_node::{Config, Start};
 use rhapsody_protocol::{EventData, Hello, PROTOCOL};
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, TrySendError, sync_channel};
 
@@ -55,7 +56,7 @@ impl Shell {
             .or_else(|_| std::fs::write(&pid_file, &pid))
             .with_context(|| format!("cannot write {}", pid_file.display()))?;
         let (to_loop, happened) = sync_channel(HAPPENED_MAX);
-        let (mut executor, greeting) =
+        let (executor, greeting) =
             ExecutorLink::connect(&paths.executor_socket(), &options.args, to_loop.clone())?;
         let searching = discovery::search(paths, &mut setup, &to_loop)?;
         let (store, found) = Store::open(&paths.cib())?;
@@ -64,15 +65,12 @@ impl Shell {
         let edited = rhapsody_host::text_file::read_settings(paths.corosync_conf_changed())
             .ok()
             .is_none_or(|text| text != setup.text);
-        let own = |key: &str| greeting.remembered.get(&format!("{OWN}{key}")).map(String::as_str);
-        let remembered_incarnation = own("incarnation").and_then(|text| text.parse().ok());
-        let incarnation = incarnation::next(&paths.state(), clock::wall_ms(), remembered_incarnation);
-        let next_operation = own("next_operation").and_then(|text| text.parse().ok()).unwrap_or(1_u64);
-        let started_devices = own("stonith").unwrap_or_default().to_owned();
-        let addresses = names::with_remembered(setup.addresses(false), own(names::ADDRESSES));
-        executor.remember(format!("{OWN}incarnation"), Some(incarnation.to_string()));
-        executor
-            .remember(format!("{OWN}next_operation"), Some((next_operation + OPERATION_STEP).to_string()));
+        let remembered = |key: &str| greeting.remembered.get(key).cloned();
+        let resumed = Resumed::new(clock::wall_ms(), incarnation::read(&paths.state()), remembered);
+        let incarnation = resumed.incarnation();
+        incarnation::write(&paths.state(), incarnation);
+        let known_addresses = remembered(&format!("{OWN_KEYS}{}", names::ADDRESSES));
+        let addresses = names::with_remembered(setup.addresses(false), known_addresses.as_deref());
         let config = Config {
             id: setup.id,
             cluster_name: setup.cluster_name.clone(),
@@ -91,7 +89,7 @@ impl Shell {
         };
         let places = Places::find(paths);
         let alerts = Alerts::new(places.surroundings.clone(), incarnation);
-        let mut agents = Agents::new(places, incarnation, &started_devices);
+        let mut agents = Agents::new(places, incarnation);
         let described = std::fs::read(paths.descriptions()).unwrap_or_default();
         agents.descriptions = Descriptions::read(&described, agents.places());
         let links = start_links(&setup, stand_in, addresses.clone(), &config, feeder.as_ref(), &to_loop)?;
@@ -103,7 +101,7 @@ impl Shell {
         let clients = socket::listen(&paths.core_socket(), hello, recent.clone(), to_loop.clone())?;
         super::permits::listen(&paths.permit_socket(), to_loop.clone())?;
         let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
-        let workers = Workers::start(paths, &setup.name, store, &to_loop)?;
+        let workers = Workers::start(paths, &setup.name, store, agents.places(), &to_loop)?;
         watch_signals(signals, to_loop.clone())?;
         let events = to_loop.clone();
         let service_events = ServiceEvents::new(agents.places().systemd_runs, move |resource, reason| {
@@ -126,7 +124,7 @@ impl Shell {
             paths: options.paths,
             addresses,
             names,
-            machine: Node::new(config),
+            driver: Driver::new(config, resumed),
             links,
             witness,
             searching,
@@ -144,9 +142,6 @@ impl Shell {
             requests: Requests::of_life(incarnation),
             snapshots,
             recent,
-            at_once: VecDeque::new(),
-            operations_reserved: next_operation + OPERATION_STEP,
-            missed: found.missed,
             happened,
             setup,
         };
@@ -166,36 +161,39 @@ impl Shell {
             added,
             edited,
             watchdog: shell.feeder.as_ref().and_then(FeederLink::announcement),
-            next_operation,
             fence_history,
             ..Start::default()
         };
-        shell.begin(stored, greeting);
+        shell.begin(stored, found.missed, greeting);
         systemd::ready();
         Ok(shell)
     }
 
     /// The first input, then the results that waited for us.
-    fn begin(&mut self, stored: Start, greeting: Greeting) {
+    fn begin(&mut self, stored: Start, missed: Option<(u64, u64)>, greeting: Greeting) {
         let mut remembered = greeting.remembered;
-        remembered.retain(|key, _| !key.starts_with(OWN));
+        remembered.retain(|key, _| !key.starts_with(OWN_KEYS));
         let remembered = remembered
             .into_iter()
             .filter_map(|(key, value)| Some((key, BASE64_STANDARD.decode(value).ok()?)))
             .collect();
         Agents::orphans(&greeting.operations).for_each(|id| self.executor.cancel(id));
-        let running = self.agents.adopt(&greeting.operations);
-        for agent in self.agents.descriptions.all().map(|known| known.agent.clone()).collect::<Vec<_>>() {
-            self.handle(Input::Agent(agent));
+        for (id, purpose) in self.agents.adopt(&greeting.operations) {
+            self.driver.adopt(id, purpose);
         }
-        let mut start = Start { remembered, running, ..stored };
+        for known in self.agents.descriptions.all() {
+            self.driver.on_description(now(), known.agent.clone(), true);
+        }
+        let mut start = Start { remembered, ..stored };
         start.set_sbd_disks(self.notices.sbd_disks.as_deref());
-        self.handle(Input::Start(Box::new(start)));
-        for known in greeting.operations {
-            self.finished_already(known);
-        }
-        self.machine.stopped().for_each(|resource| self.service_events.watch_stopped(&resource));
-        self.machine.monitored().for_each(|(resource, params)| self.service_events.watch(resource, params));
+        self.driver.start(now(), start, missed);
+        self.carry_out_effects();
+        self.take_known_results(greeting.operations);
+        self.driver.node().stopped().for_each(|resource| self.service_events.watch_stopped(&resource));
+        self.driver
+            .node()
+            .monitored()
+            .for_each(|(resource, params)| self.service_events.watch(resource, params));
     }
 }
 
@@ -223,14 +221,11 @@ fn start_links(
         Err(TrySendError::Full(Happened::Heard(heard))) => Err(heard),
         _ => Ok(()),
     };
-    let mut heartbeat = Heartbeat::new(config);
-    heartbeat.set_consensus(setup.usable_consensus_ms(feeder));
     let wanted = links::Setup {
         id: setup.id,
         addresses,
         sessions,
-        heartbeat,
-        token_ms: setup.token_ms,
+        peers: PeerLinks::new(config, setup.usable_consensus_ms(feeder)),
         routing: setup.routing,
         inherited: stand_in.map(StandIn::relieve).unwrap_or_default(),
     };

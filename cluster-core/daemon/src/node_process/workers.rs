@@ -1,21 +1,26 @@
 //! Work that may take long: writing the configuration, scheduling, writing the journal. Each on a
 //! thread of its own, so that a hung disk delays neither membership nor the next transition.
 
-use super::Happened;
+use super::{Happened, authkey, corosync_conf};
+use crate::agent::Places;
 use crate::log;
 use crate::store::cib::Store;
 use crate::store::event_log::EventLog;
 use crate::store::journal::Writer;
+use crate::store::log_file;
 use crate::store::transitions::Inputs;
+use rhapsody_conf::Conf;
 use rhapsody_host::{Paths, files};
+use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::{Basis, Cib, Document, Picture, Runner};
 use rhapsody_protocol::{Event, EventData};
 use rhapsody_transition::Transition;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
 use std::thread;
+use std::time::Duration;
 
 /// Lines that wait for a slow disk; more are lost to the file (not to those who listen).
 const LINES_MAX: usize = 4096;
@@ -24,6 +29,9 @@ const INPUTS_WAITING: usize = 4;
 /// A scheduler run on a deep configuration may need more than a small thread has.
 const SCHEDULER_STACK_BYTES: usize = 8 << 20;
 const STACK_BYTES: usize = 512 << 10;
+/// At this size agents.log is rotated; one older file is kept.
+const AGENTS_LOG_BYTES_MAX: u64 = 8 << 20;
+const ROTATION_INTERVAL: Duration = Duration::from_secs(10);
 
 pub struct Workers {
     persist: Sender<Persist>,
@@ -32,9 +40,21 @@ pub struct Workers {
 }
 
 enum Persist {
-    Write { seq: u64, document: Document },
-    Loser { origin: String, document: Document },
-    Cache { path: PathBuf, bytes: Vec<u8> },
+    Write {
+        seq: u64,
+        document: Document,
+    },
+    Loser {
+        origin: String,
+        document: Document,
+    },
+    Cache {
+        path: PathBuf,
+        bytes: Vec<u8>,
+    },
+    CorosyncConf(CorosyncConf),
+    /// It is dropped when the orders before it are done.
+    Mark(Sender<()>),
 }
 
 enum Schedule {
@@ -47,11 +67,12 @@ impl Workers {
         paths: &Paths,
         node: &str,
         store: Store,
+        places: &Places,
         to_loop: &SyncSender<Happened>,
     ) -> std::io::Result<Workers> {
         let (persist, waiting) = channel();
-        let answers = to_loop.clone();
-        spawn("persist", STACK_BYTES, move || write_configurations(store, &waiting, &answers))?;
+        let (answers, own_paths) = (to_loop.clone(), paths.clone());
+        spawn("persist", STACK_BYTES, move || write_configurations(&own_paths, store, &waiting, &answers))?;
         let (schedule, waiting) = channel();
         let (keep, to_keep) = sync_channel(INPUTS_WAITING);
         let mut inputs = Inputs::open(&paths.transitions());
@@ -62,8 +83,8 @@ impl Workers {
         spawn("scheduler", SCHEDULER_STACK_BYTES, move || run_schedules(&keep, &waiting, &answers))?;
         let (journal, waiting) = sync_channel(LINES_MAX);
         let (writer, event_log) = (Writer::open(&paths.journal()), EventLog::open(paths, node));
-        let paths = paths.clone();
-        spawn("journal", STACK_BYTES, move || write_lines(&paths, writer, event_log, &waiting))?;
+        let (paths, agents_log) = (paths.clone(), places.surroundings.log_file.clone());
+        spawn("journal", STACK_BYTES, move || write_lines(&paths, &agents_log, writer, event_log, &waiting))?;
         Ok(Workers { persist, schedule, journal })
     }
 
@@ -73,6 +94,17 @@ impl Workers {
 
     pub fn keep_loser(&self, origin: String, document: Document) {
         let _ = self.persist.send(Persist::Loser { origin, document });
+    }
+
+    /// It shares the thread of the CIB, whose next file may record that this version was in force.
+    pub fn store_corosync_conf(&self, corosync: CorosyncConf) {
+        let _ = self.persist.send(Persist::CorosyncConf(corosync));
+    }
+
+    pub fn await_writes(&self, timeout: Duration) {
+        let (mark, done) = channel();
+        let _ = self.persist.send(Persist::Mark(mark));
+        let _ = done.recv_timeout(timeout);
     }
 
     /// A file that only saves time.
@@ -97,7 +129,12 @@ pub fn spawn(name: &str, stack: usize, work: impl FnOnce() + Send + 'static) -> 
     thread::Builder::new().name(name.to_owned()).stack_size(stack).spawn(work).map(|_| ())
 }
 
-fn write_configurations(mut store: Store, waiting: &Receiver<Persist>, to_loop: &SyncSender<Happened>) {
+fn write_configurations(
+    paths: &Paths,
+    mut store: Store,
+    waiting: &Receiver<Persist>,
+    to_loop: &SyncSender<Happened>,
+) {
     while let Ok(first) = waiting.recv() {
         // While one was written others may have come: only the last of them matters.
         let mut newest: Option<(Vec<u64>, Document)> = None;
@@ -107,6 +144,14 @@ fn write_configurations(mut store: Store, waiting: &Receiver<Persist>, to_loop: 
                     let mut seqs = newest.take().map_or_else(Vec::new, |(seqs, _)| seqs);
                     seqs.push(seq);
                     newest = Some((seqs, document));
+                }
+                Persist::Mark(mark) => drop(mark),
+                Persist::CorosyncConf(corosync) => {
+                    let result = corosync_conf::store(paths, &corosync).map_err(|error| format!("{error:#}"));
+                    let conf = Conf::parse(&corosync.text).map_err(anyhow::Error::new);
+                    let key = conf.and_then(|conf| authkey::read(paths, &conf));
+                    let _ =
+                        to_loop.send(Happened::CorosyncConfStored { version: corosync.version, result, key });
                 }
                 Persist::Cache { path, bytes } => drop(files::write_volatile(&path, &bytes, 0o600)),
                 Persist::Loser { origin, document } => match store.keep_loser(&origin, &document) {
@@ -169,9 +214,22 @@ fn plan(cib: &Cib, now: i64) -> Transition {
     rhapsody_scheduler::schedule(cib, &options).transition
 }
 
-fn write_lines(paths: &Paths, mut writer: Writer, mut event_log: EventLog, waiting: &Receiver<Arc<Event>>) {
+fn write_lines(
+    paths: &Paths,
+    agents_log: &Path,
+    mut writer: Writer,
+    mut event_log: EventLog,
+    waiting: &Receiver<Arc<Event>>,
+) {
     let mut failed = false;
-    while let Ok(event) = waiting.recv() {
+    loop {
+        // Agents open the file for each line, so it can be renamed at any time.
+        log_file::rotate(agents_log, AGENTS_LOG_BYTES_MAX, 1);
+        let event = match waiting.recv_timeout(ROTATION_INTERVAL) {
+            Ok(event) => event,
+            Err(RecvTimeoutError::Timeout) => continue,
+            Err(RecvTimeoutError::Disconnected) => return,
+        };
         let result = writer.write(&event);
         event_log.write(&event);
         match event.data() {

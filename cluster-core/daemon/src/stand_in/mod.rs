@@ -5,14 +5,15 @@
 pub mod handover;
 
 use crate::executor::{lock, timespec};
-use crate::links::{self, Addresses, Heard, Links, Routing, Secret, Sessions};
+use crate::links::{self, Addresses, Heard, Links, Secret, Sessions};
 use crate::sys;
 use anyhow::Context;
 use handover::Sockets;
 use rhapsody_host::{Paths, files};
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::heartbeat::interval_ms;
-use rhapsody_node::{Beacon, Config, Heartbeat, NodeId};
+use rhapsody_node::links::{PeerLinks, Routing};
+use rhapsody_node::{Beacon, Config, NodeId};
 use rustix::event::{PollFd, PollFlags, poll};
 use serde::{Deserialize, Serialize};
 use std::io::{BufReader, Read, Write};
@@ -22,8 +23,6 @@ use std::path::PathBuf;
 use std::sync::mpsc::sync_channel;
 use std::time::{Duration, Instant};
 
-/// The first protocol version whose nodes recognise a stand-in.
-pub const VERSION: u16 = 3;
 /// The others wait no longer for a detached node.
 const LIFETIME: Duration = Duration::from_secs(600);
 /// A core that has not asked for the sockets by then is of a version that needs the port to be free.
@@ -133,20 +132,19 @@ impl Duty {
     }
 
     fn start_links(self, inherited: Sockets) -> std::io::Result<Links> {
-        let mut heartbeat = Heartbeat::of_stand_in(&self.config());
-        heartbeat.set_consensus(self.consensus_ms);
+        let peers = PeerLinks::of_stand_in(&self.config(), self.consensus_ms);
         let Duty { id, incarnation, corosync, members, addresses, .. } = self;
-        let (peers, secret) =
+        let (ids, secret) =
             (corosync.nodes.iter().map(|peer| peer.id), Secret::new(&self.authkey, self.encrypted));
         let mut sessions =
-            Sessions::new(id, incarnation, &self.cluster_name, peers, secret, Box::new(sys::random_bytes));
+            Sessions::new(id, incarnation, &self.cluster_name, ids, secret, Box::new(sys::random_bytes));
         sessions.set_boot(sys::boot());
         sessions.set_token(corosync.token_ms);
         let (token_ms, routing) = (corosync.token_ms, Routing::default());
         let (greeted, all_greeted) = sync_channel(1);
         #[allow(clippy::result_large_err, reason = "a box would allocate on the real-time thread")]
         let links = Links::start(
-            links::Setup { id, addresses, sessions, heartbeat, token_ms, routing, inherited },
+            links::Setup { id, addresses, sessions, peers, routing, inherited },
             move |heard| {
                 if matches!(heard, Heard::Connectivity(net) if members.iter().all(|id| net.rows.contains_key(id)))
                 {

@@ -1,31 +1,20 @@
-//! The number of this life of the node process: greater than all before, also when the clock was
-//! set back, and when the disk takes nothing (then the executor still remembers it).
+//! The file with the number of the last node process.
 
 use rhapsody_host::files;
 use std::path::Path;
 
-pub fn next(folder: &Path, wall_ms: u64, remembered: Option<u64>) -> u64 {
-    let path = folder.join("incarnation");
-    let stored = std::fs::read_to_string(&path).ok().and_then(|text| text.trim().parse::<u64>().ok());
-    let last = stored.max(remembered).unwrap_or(0);
-    let next = wall_ms.max(last + 1);
-    let written = files::private_folder(folder)
-        .and_then(|()| files::write_volatile(&path, format!("{next}\n").as_bytes(), 0o600));
-    if let Err(error) = written {
-        crate::log::warning(format!("cannot write {}: {error}", path.display()));
-    }
-    next
+const NAME: &str = "incarnation";
+
+pub fn read(directory: &Path) -> Option<u64> {
+    std::fs::read_to_string(directory.join(NAME)).ok()?.trim().parse().ok()
 }
 
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn it_only_grows() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-incarnation-{}", std::process::id()));
-        let next = |wall, remembered| super::next(&folder, wall, remembered);
-        assert_eq!(next(100, None), 100);
-        assert_eq!(next(50, None), 101);
-        assert_eq!(next(50, Some(900)), 901);
-        std::fs::remove_dir_all(folder).unwrap();
+/// A failure is only logged, because the executor and the clock keep the numbers rising too.
+pub fn write(directory: &Path, incarnation: u64) {
+    let path = directory.join(NAME);
+    let written = files::private_folder(directory)
+        .and_then(|()| files::write_volatile(&path, format!("{incarnation}\n").as_bytes(), 0o600));
+    if let Err(error) = written {
+        crate::log::warning(format!("cannot write {}: {error}", path.display()));
     }
 }

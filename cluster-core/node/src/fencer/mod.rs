@@ -62,6 +62,7 @@ pub(crate) struct Fencer {
     rounds: BTreeMap<NodeId, backoff::Round>,
     /// The length of a time slot, fixed while a two-node cluster is split.
     slot_ms: Option<u64>,
+    latency: two_node::Latency,
     /// The number of operations begun.
     begun: u64,
 }
@@ -194,6 +195,7 @@ impl Fencer {
         self.request_metadata(cx);
         self.power.reassign(cx);
         self.permits.on_view(cx);
+        self.remember_latency(cx);
         self.update_slot_length(cx);
         self.republish_history(cx);
         self.redelegate(cx);
@@ -246,6 +248,7 @@ impl Fencer {
             Entry::Fenced { node, incarnation } => self.on_fenced(cx, *node, *incarnation),
             Entry::FenceEvent { key, event } => self.on_history_entry(cx, *key, event.as_deref()),
             Entry::Commit { .. } => self.on_commit(cx),
+            Entry::Outcome(outcome) if outcome.resource.class == "stonith" => self.remember_latency(cx),
             _ => {}
         }
     }

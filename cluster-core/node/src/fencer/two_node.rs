@@ -16,14 +16,14 @@
 //! nothing to stop. If its stops depend on the fencing, the peer gets all its slots first.
 
 use super::operation::FenceOperation;
-use super::{Fencer, Reads};
-use crate::NodeId;
+use super::{Context, Fencer, Reads};
 use crate::coverage::cover;
 use crate::fencing::devices;
 use crate::fencing::topology::levels;
 use crate::fencing::wire::FenceAction;
 use crate::heartbeat::{interval_ms, silent_after_ms};
 use crate::ocf::{OcfCode, Task};
+use crate::{NodeId, Start, kept};
 
 /// For starting the agent and cutting the power, in addition to the device's latency.
 const POWER_OFF_MS: u64 = 1_000;
@@ -31,8 +31,34 @@ const POWER_OFF_MS: u64 = 1_000;
 const PILL_MS: u64 = 1_500;
 /// How late in its slot fencing may start, plus one heartbeat. A view change and the scheduler come first.
 const LATE_MS: u64 = 200;
+const LATENCY_KEY: &str = "device_latency";
+
+/// The latency of the devices that both nodes knew last. A process that starts during a split has none of its peer's
+/// status, and would otherwise use shorter slots than the peer.
+#[derive(Default)]
+pub(super) struct Latency {
+    remembered_ms: u64,
+    /// It is from the last process, and this one has not met the peer yet.
+    is_inherited: bool,
+}
 
 impl Fencer {
+    pub fn restore(&mut self, start: &Start) {
+        if let Some(remembered_ms) = start.remembered.get(LATENCY_KEY).and_then(|bytes| kept::read(bytes)) {
+            self.latency = Latency { remembered_ms, is_inherited: true };
+        }
+    }
+
+    pub(super) fn remember_latency(&mut self, cx: &mut Context) {
+        if !cx.two_node_peer().is_some_and(|id| cx.is_member(id)) {
+            return;
+        }
+        let latency = Latency { remembered_ms: cx.device_latency_ms(), is_inherited: false };
+        if std::mem::replace(&mut self.latency, latency).remembered_ms != self.latency.remembered_ms {
+            cx.remember(LATENCY_KEY, Some(kept::write(&self.latency.remembered_ms)));
+        }
+    }
+
     /// `by_priority` is the scheduler's delay for fencing the node with the more important resources.
     pub(super) fn race_wait_ms(&self, cx: &Reads, target: &str, by_priority: u64) -> u64 {
         let Some(peer) = cx.slotted_peer(target) else { return by_priority };
@@ -112,19 +138,16 @@ impl Fencer {
         self.slot_ms = Some(self.slot_ms(cx));
     }
 
-    /// The duration of a device's start, which also queries it, is the estimate of its latency.
     fn slot_ms(&self, cx: &Reads) -> u64 {
         if let Some(slot_ms) = self.slot_ms {
             return slot_ms;
         }
-        let nodes = cx.status().nodes.values();
-        let devices = nodes.flat_map(|state| state.resources.values()).filter(|h| h.class == "stonith");
-        let starts = devices
-            .filter_map(|h| h.ops.get("last_0"))
-            .filter(|op| op.task == Task::Start && op.rc == OcfCode::Success);
+        let Latency { remembered_ms, is_inherited } = self.latency;
+        cover!(RaceInheritsLatency, is_inherited && remembered_ms > cx.device_latency_ms() + 1000);
+        let latency_ms = if is_inherited { remembered_ms } else { cx.device_latency_ms() };
         let reads_disks = |id: &NodeId| cx.watchdog_of(*id).is_some_and(|armed| !armed.is_diskless());
         let pill_ms = if cx.replica.watchdogs().keys().any(reads_disks) { PILL_MS } else { 0 };
-        cx.race_late_ms() + POWER_OFF_MS + pill_ms + 2 * starts.map(|op| op.exec_ms).max().unwrap_or(0)
+        cx.race_late_ms() + POWER_OFF_MS + pill_ms + 2 * latency_ms
     }
 
     /// The earliest fencing by a node that is shutting down. If both are, they wait equally and keep their order.
@@ -200,6 +223,16 @@ impl Reads<'_> {
             }
         };
         peer.filter(|_| !has_own_delays())
+    }
+
+    /// The duration of a device's start, which also queries it, is the estimate of its latency.
+    fn device_latency_ms(&self) -> u64 {
+        let nodes = self.status().nodes.values();
+        let devices = nodes.flat_map(|state| state.resources.values()).filter(|h| h.class == "stonith");
+        let starts = devices
+            .filter_map(|h| h.ops.get("last_0"))
+            .filter(|op| op.task == Task::Start && op.rc == OcfCode::Success);
+        starts.map(|op| op.exec_ms).max().unwrap_or(0)
     }
 
     fn race_late_ms(&self) -> u64 {

@@ -1,49 +1,53 @@
 //! The round-trip time of each link, and the pings that measure it.
 //!
-//! A ping carries its sender's clock, and the pong returns it over the same link. Both travel in a session as packets of
-//! the kind `Call`, which releases that do not measure ignore there.
+//! A ping carries its sender's clock, and the pong returns it over the same link. Releases that do not measure ignore both.
 
 use serde_json::{Value, json};
 
-pub const PING_INTERVAL_MS: u64 = 2000;
+pub(super) const PING_INTERVAL_MS: u64 = 2000;
 /// The average follows about this many of the latest samples.
 const WINDOW: u64 = 32;
 
+/// A ping or a pong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Echo {
-    Ping { sent_us: u64 },
-    Pong { sent_us: u64 },
+pub struct Echo {
+    is_pong: bool,
+    /// A pong returns only the clock, so its lowest bit marks a ping that is padded to the longest datagram.
+    sent_us: u64,
 }
 
 impl Echo {
-    /// A pong returns only the clock, so its lowest bit marks a ping that is padded to the longest datagram.
-    pub fn ping(now_us: u64, is_long: bool) -> Echo {
-        Echo::Ping { sent_us: (now_us & !1) | u64::from(is_long) }
+    pub(super) fn ping(now_us: u64, is_long: bool) -> Echo {
+        Echo { is_pong: false, sent_us: (now_us & !1) | u64::from(is_long) }
     }
 
-    pub fn is_long(self) -> bool {
-        let (Echo::Ping { sent_us } | Echo::Pong { sent_us }) = self;
-        sent_us & 1 == 1
+    pub(super) fn reply(self) -> Echo {
+        Echo { is_pong: true, ..self }
+    }
+
+    /// When the ping was sent, if this is its pong.
+    pub(super) fn returned_us(self) -> Option<u64> {
+        self.is_pong.then_some(self.sent_us)
+    }
+
+    pub(super) fn is_long(self) -> bool {
+        self.sent_us & 1 == 1
+    }
+
+    /// The length of its encoding.
+    pub fn bytes(self) -> usize {
+        if self.is_long() && !self.is_pong { crate::DATAGRAM_MAX } else { 9 }
     }
 
     pub fn encode(self) -> Vec<u8> {
-        let (Echo::Ping { sent_us } | Echo::Pong { sent_us }) = self;
-        let is_pong = matches!(self, Echo::Pong { .. });
-        let mut body = [&[u8::from(is_pong)], &sent_us.to_be_bytes()[..]].concat();
-        if self.is_long() && !is_pong {
-            body.resize(rhapsody_node::DATAGRAM_MAX, 0);
-        }
+        let mut body = [&[u8::from(self.is_pong)], &self.sent_us.to_be_bytes()[..]].concat();
+        body.resize(self.bytes(), 0);
         body
     }
 
     pub fn decode(body: &[u8]) -> Option<Echo> {
-        let (tag, rest) = body.split_first()?;
-        let sent_us = u64::from_be_bytes(*rest.first_chunk()?);
-        match tag {
-            0 => Some(Echo::Ping { sent_us }),
-            1 => Some(Echo::Pong { sent_us }),
-            _ => None,
-        }
+        let (tag, rest) = body.split_first().filter(|(tag, _)| **tag <= 1)?;
+        Some(Echo { is_pong: *tag == 1, sent_us: u64::from_be_bytes(*rest.first_chunk()?) })
     }
 }
 
@@ -56,7 +60,7 @@ pub struct Latency {
 }
 
 impl Latency {
-    pub fn record(&mut self, round_trip_us: u64) {
+    pub(super) fn record(&mut self, round_trip_us: u64) {
         self.min_us = if self.samples == 0 { round_trip_us } else { self.min_us.min(round_trip_us) };
         self.max_us = self.max_us.max(round_trip_us);
         self.samples += 1;
@@ -75,7 +79,7 @@ mod tests {
 
     #[test]
     fn only_a_whole_echo_is_decoded() {
-        for echo in [Echo::Ping { sent_us: 6 }, Echo::Pong { sent_us: u64::MAX }] {
+        for echo in [Echo::ping(6, false), Echo::ping(u64::MAX, true).reply()] {
             let body = echo.encode();
             assert_eq!(Echo::decode(&body), Some(echo));
             assert!((0..body.len()).all(|length| Echo::decode(&body[..length]).is_none()));

@@ -214,6 +214,7 @@ impl Node {
         self.local(|l, cx| l.restore_self_fence(cx, &start.remembered));
         self.local(|l, cx| l.restore(cx, start));
         self.watchdog(|w, cx| w.restore(cx, start));
+        self.fencer.restore(start);
         let armed = start.watchdog.as_ref().map(ToString::to_string);
         if self.own_attribute(rhapsody_watchdog::ATTRIBUTE) != armed.as_deref() {
             self.local(|l, cx| l.set_attribute(cx, rhapsody_watchdog::ATTRIBUTE, armed.as_deref()));

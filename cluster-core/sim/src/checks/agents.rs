@@ -14,7 +14,7 @@ impl Checks {
         let rises = matches!(operation.task.as_str(), "start" | "promote");
         let what = format!("{} {} on n{}", operation.task, operation.resource.id, m + 1);
         if rises {
-            let belief = world.machines[m].process.as_ref().map(|p| p.node.belief());
+            let belief = world.machines[m].process.as_ref().map(|p| p.node().belief());
             let view = belief.as_ref().and_then(|b| b.view.as_ref()).map(|v| v.id.counter);
             // Or ordered in the view that the same input made it leave, or enter and leave.
             if view != Some(operation.view) && world.checks.view_before > operation.view {
@@ -46,7 +46,7 @@ impl Checks {
         let lied = &world.checks.lied;
         let everywhere = arrangements::is_clone(rsc);
         // Who was not fenced after all brings what it knew before: that a node is off which has long been back.
-        let view = world.machines[m].process.as_ref().and_then(|process| process.node.belief().view);
+        let view = world.machines[m].process.as_ref().and_then(|process| process.node().belief().view);
         let is_misled =
             view.is_some_and(|view| view.ids().iter().any(|id| lied.contains_key(&(*id as usize - 1))));
         if !world.checks.fencing || lied.contains_key(&m) || is_misled || unsafe_by_order || everywhere {

@@ -9,10 +9,10 @@ impl Checks {
     /// S3: quorate nodes with one version have one digest.
     pub fn same_configuration(world: &mut World, m: usize) {
         let Some(process) = &world.machines[m].process else { return };
-        if !process.node.is_quorate() {
+        if !process.node().is_quorate() {
             return;
         }
-        let belief = process.node.belief();
+        let belief = process.node().belief();
         // The halves of a two-node cluster may each be quorate: there one version has one digest in one view.
         let alone = world.checks.two_node || world.checks.ignore || world.checks.by_order;
         let alone = alone || world.checks.given_up.contains(&belief.config);
@@ -33,13 +33,14 @@ impl Checks {
     /// Whoever keeps what he made of a CIB finds out by its key that this has changed.
     pub(super) fn key_tells_changes(world: &mut World, m: usize) {
         let Some(process) = &mut world.machines[m].process else { return };
-        let now = (process.node.cib_key(), process.node.picture());
+        let now = (process.node().cib_key(), process.node().picture());
+        let known = process.known.take();
         let is_stale = |(key, picture): (_, CibSnapshot)| {
             key == now.0
                 && !picture.is_like(&now.1)
-                && picture.write().to_xml() != process.node.cib().to_xml()
+                && picture.write().to_xml() != process.node().cib().to_xml()
         };
-        let is_stale = process.known.take().is_some_and(is_stale);
+        let is_stale = known.is_some_and(is_stale);
         process.known = Some(now);
         if is_stale {
             Self::fail(world, format!("the CIB of n{} has changed and its key has not", m + 1));
@@ -86,7 +87,7 @@ impl Checks {
         let there = world.machines[m]
             .process
             .as_ref()
-            .is_some_and(|p| p.node.configuration().to_xml().contains(&format!("name=\"{marker}\"")));
+            .is_some_and(|p| p.node().configuration().to_xml().contains(&format!("name=\"{marker}\"")));
         if there {
             Self::fail(world, format!("S3: {marker} was refused and is in force"));
         }
@@ -119,7 +120,7 @@ impl Checks {
     /// After everything has settled: what was acknowledged is there.
     pub fn finally(world: &mut World) {
         let Some(process) = &world.machines[0].process else { return };
-        let text = process.node.configuration().to_xml();
+        let text = process.node().configuration().to_xml();
         // The halves of a two-node cluster may both have worked, unless one of them was fenced in time.
         let halves = (world.checks.two_node || world.checks.ignore) && !Self::fences_in_time(world)
             || world.checks.by_order;

@@ -16,7 +16,7 @@ impl Checks {
         // Who is declared fenced pretends that a stop has not failed, to try it again; its next process does so again.
         let is_judged = !before.is_empty() && !world.checks.lied.contains_key(&m);
         let Some(process) = machine.process.as_ref().filter(|_| is_judged) else { return };
-        let (now, nothing) = (process.node.tended(), Tended::default());
+        let (now, nothing) = (process.node().tended(), Tended::default());
         let ids: BTreeSet<&String> = before.iter().chain([&now]).flat_map(|all| all.keys()).collect();
         for id in ids {
             let is = now.get(id).unwrap_or(&nothing);

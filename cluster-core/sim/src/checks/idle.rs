@@ -20,7 +20,7 @@ impl Checks {
         let machine = &world.machines[m];
         let is_awake = world.now >= machine.paused_until.max(machine.process_paused_until);
         let idle = machine.process.as_ref().is_some_and(|process| {
-            let belief = process.node.belief();
+            let belief = process.node().belief();
             is_awake && belief.idle && belief.quorate
         });
         let now = world.now;
@@ -36,7 +36,7 @@ impl Checks {
         let Some(process) = &world.machines[m].process else { return };
         let work = work(world, m);
         let is_excused = |cib: &Cib| takes_two_plans(cib) || runs_twice(world, cib);
-        if !work.is_empty() && !is_excused(&process.node.cib()) {
+        if !work.is_empty() && !is_excused(&process.node().cib()) {
             Self::fail(world, format!("L2: n{} rests, and there is to do: {}", m + 1, work.join(", ")));
         }
     }
@@ -49,9 +49,9 @@ pub(super) fn work(world: &World, m: usize) -> Vec<String> {
         now: i64::try_from(world.clock(m).wall_ms / 1000).unwrap_or(i64::MAX),
         ..rhapsody_scheduler::Options::default()
     };
-    let plan = rhapsody_scheduler::schedule(&process.node.to_plan_for().write(), &options).transition;
+    let plan = rhapsody_scheduler::schedule(&process.node().to_plan_for().write(), &options).transition;
     // Who is detached is asked for nothing.
-    let members = process.node.belief().view.map(|view| view.members).unwrap_or_default();
+    let members = process.node().belief().view.map(|view| view.members).unwrap_or_default();
     let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
     let work = plan.actions.iter().filter(|action| {
         // A monitor that has failed in maintenance is cancelled by every plan. And every plan tells agents

@@ -236,7 +236,7 @@ impl Checks {
     pub fn last_crash(world: &mut World, m: usize) {
         // A shutdown that is blocked is cancelled by the crash, and resources may come back.
         let leaves = world.machines[m].process.as_ref().is_some_and(|process| {
-            let cib = process.node.cib();
+            let cib = process.node().cib();
             cib.descendants(cib.root()).any(|e| cib.attr(e, "name") == Some("shutdown"))
         });
         // A stop whose failure was told by a process that died then is done once more, unknown to the DC.

@@ -15,11 +15,11 @@ impl Checks {
     /// After each step of a node.
     pub fn look(world: &mut World, m: usize) {
         let Some(process) = &world.machines[m].process else { return };
-        let Some(id) = process.node.view_id() else { return };
-        let quorate = process.node.is_quorate();
+        let Some(id) = process.node().view_id() else { return };
+        let quorate = process.node().is_quorate();
         let checks = &mut world.checks;
         if id != checks.views[m] {
-            let Some(view) = process.node.belief().view else { return };
+            let Some(view) = process.node().belief().view else { return };
             let old = checks.views[m];
             checks.views[m] = view.id;
             checks.late[m] = false;
@@ -34,7 +34,7 @@ impl Checks {
                 world.machines.iter().all(|other| other.corosync.nodes.iter().any(|peer| peer.id == me));
             let majority = !needs_more
                 && is_listed
-                && process.node.corosync().version == view.corosync
+                && process.node().corosync().version == view.corosync
                 && !world.plan.quorum.last_man_standing
                 && Self::is_majority(world, m, &Self::healthy(world));
             if majority && !view.quorum.quorate && Self::healthy(world).contains(&m) {
@@ -47,7 +47,7 @@ impl Checks {
             let checks = &mut world.checks;
             if quorate && view.members.keys().any(|id| checks.lied.contains_key(&(*id as usize - 1))) {
                 // Who was not fenced after all tells the others that a node is down which has long been back.
-                let cib = process.node.cib();
+                let cib = process.node().cib();
                 let states = cib.status().into_iter().flat_map(|status| cib.children(status));
                 let down: Vec<_> = states.filter(|e| cib.attr(*e, "expected") == Some("down")).collect();
                 for (other, machine) in world.machines.iter().enumerate() {
@@ -61,7 +61,7 @@ impl Checks {
                 let life = |m: &usize| view.members.get(&(*m as u32 + 1)).copied();
                 checks.lied.retain(|m, since| life(m).is_none_or(|life| life <= *since));
             }
-            let all = process.node.corosync().nodes.iter().all(|peer| view.members.contains_key(&peer.id));
+            let all = process.node().corosync().nodes.iter().all(|peer| view.members.contains_key(&peer.id));
             let has_waited = view.members.keys().any(|id| checks.has_waited[*id as usize - 1]);
             if all || has_waited || checks.waited_in == Some((view.id, view.members.clone())) {
                 checks.waited_in = Some((view.id, view.members.clone()));
@@ -83,7 +83,7 @@ impl Checks {
         // What it finds out in the first moment after a pause it finds out in time.
         let paused = machine.paused_until.max(machine.process_paused_until);
         let Some(process) = &machine.process else { return };
-        let token = process.node.corosync().token_ms;
+        let token = process.node().corosync().token_ms;
         let grace = if paused > 0 { rhapsody_node::heartbeat::grace_ms(token) + 20 } else { 0 };
         let token = world.plan.tolerated_ms(token);
         // Who just got a shorter token has heard the others in time by the longer one.
@@ -94,14 +94,18 @@ impl Checks {
         }
         let heard = machine.heard.iter().filter(|(_, at)| now.saturating_sub(**at) <= token + 20);
         let heard: Vec<usize> = heard.map(|(peer, _)| *peer).chain([m]).collect();
-        let quorate = process.node.is_quorate();
+        let quorate = process.node().is_quorate();
         // Its view counts by the one before, and is given up.
         let is_between_files = || {
-            process.node.belief().view.is_some_and(|view| view.corosync != process.node.corosync().version)
+            process
+                .node()
+                .belief()
+                .view
+                .is_some_and(|view| view.corosync != process.node().corosync().version)
         };
         // Where fewer than half are enough, that is for a view to say: it has none with those who are gone.
         if world.checks.two_node || world.checks.shrinks {
-            let view = process.node.belief().view.filter(|_| quorate && now > paused + 3 * token);
+            let view = process.node().belief().view.filter(|_| quorate && now > paused + 3 * token);
             let is_gone =
                 |id: &u32| machine.heard.get(&(*id as usize - 1)).is_some_and(|at| now > at + 3 * token);
             if let Some(gone) = view.and_then(|view| view.members.into_keys().find(is_gone)) {
@@ -116,10 +120,10 @@ impl Checks {
     /// By the votes of the corosync.conf that is in force on machine `m`.
     pub(super) fn is_majority(world: &World, m: usize, machines: &[usize]) -> bool {
         let Some(process) = &world.machines[m].process else { return false };
-        let peers = &process.node.corosync().nodes;
+        let peers = &process.node().corosync().nodes;
         let of = |peer: &&rhapsody_node::Peer| machines.contains(&(peer.id as usize - 1));
         let votes: u32 = peers.iter().filter(of).map(|peer| peer.votes).sum();
-        let device = process.node.corosync().quorum.device.as_ref().map_or(0, |device| device.votes);
+        let device = process.node().corosync().quorum.device.as_ref().map_or(0, |device| device.votes);
         votes > (peers.iter().map(|peer| peer.votes).sum::<u32>() + device) / 2
     }
 
@@ -133,8 +137,8 @@ impl Checks {
         let believes = |machine: &crate::machine::Machine| {
             let paused = machine.paused_until.max(machine.process_paused_until);
             let process = machine.process.as_ref().filter(|_| now > paused + 20)?;
-            let view = process.node.belief().view?;
-            process.node.is_quorate().then_some(view.ids())
+            let view = process.node().belief().view?;
+            process.node().is_quorate().then_some(view.ids())
         };
         let parts: Vec<_> = world.machines.iter().filter_map(believes).collect();
         let split = parts.iter().any(|one| parts.iter().any(|other| one.is_disjoint(other)));

@@ -9,7 +9,7 @@ impl Checks {
         let mut first: Option<rhapsody_node::Belief> = None;
         for (m, machine) in world.machines.iter().enumerate() {
             let Some(process) = &machine.process else { return Err(format!("n{} is down", m + 1)) };
-            let belief = process.node.belief();
+            let belief = process.node().belief();
             let Some(view) = &belief.view else { return Err(format!("n{} is in no view", m + 1)) };
             if view.members.len() != world.plan.nodes {
                 return Err(format!("n{} is in view {} of {:?}", m + 1, view.id, view.members.keys()));
@@ -26,11 +26,11 @@ impl Checks {
                     return Err(format!("n{} has another corosync.conf: {}", m + 1, belief.corosync));
                 }
             }
-            let untold = process.node.untold();
+            let untold = process.node().untold();
             if !untold.is_empty() {
                 return Err(format!("n{} has told nobody: {untold:?}", m + 1));
             }
-            let cib = process.node.configuration();
+            let cib = process.node().configuration();
             let mut listed = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
             if !listed.any(|node| cib.attr(node, "uname") == Some(&machine.name)) {
                 return Err(format!("n{} is not listed in the CIB", m + 1));

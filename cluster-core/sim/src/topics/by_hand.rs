@@ -76,7 +76,7 @@ fn must_go_on(world: &mut World, m: usize, once_more: bool) {
     if is_cut_off || (world.plan.acts.len() > 1 && world.machines.iter().any(is_gone)) {
         return;
     }
-    let has_quorum = world.machines[m].process.as_ref().is_none_or(|p| p.node.is_quorate());
+    let has_quorum = world.machines[m].process.as_ref().is_none_or(|p| p.node().is_quorate());
     if !has_quorum && once_more {
         world.later(world.plan.token_ms, move |world| must_go_on(world, m, false));
     } else if !has_quorum {

@@ -197,7 +197,7 @@ fn last_man(plan: &mut Plan, rng: &mut Rng) {
             world.power_off(victim, "crash");
             world.later(step - 100, |world| {
                 let works =
-                    world.machines[0].process.as_ref().is_some_and(|process| process.node.is_quorate());
+                    world.machines[0].process.as_ref().is_some_and(|process| process.node().is_quorate());
                 // Another topic may have stopped one.
                 if !works && world.machines.iter().all(|machine| machine.enabled) {
                     Checks::fail(world, "last_man_standing: n1 has no quorum".to_owned());
@@ -306,7 +306,7 @@ fn unblocked(plan: &mut Plan, rng: &mut Rng) {
                 };
                 world.later(6000, move |world| {
                     let process = world.machines[sleeps].process.as_ref();
-                    if process.is_some_and(|p| !p.node.configuration().to_xml().contains(&marker)) {
+                    if process.is_some_and(|p| !p.node().configuration().to_xml().contains(&marker)) {
                         Checks::fail(
                             world,
                             format!("S3: {marker} is gone, and nobody changed anything else"),
@@ -347,7 +347,7 @@ fn survivor(plan: &mut Plan, rng: &mut Rng) {
                 };
                 world.later(5000, move |world| {
                     let process = world.machines[alone].process.as_ref();
-                    if process.is_some_and(|p| !p.node.configuration().to_xml().contains(&marker)) {
+                    if process.is_some_and(|p| !p.node().configuration().to_xml().contains(&marker)) {
                         Checks::fail(
                             world,
                             format!("S3: {marker} is gone, and nobody changed anything else"),
@@ -357,7 +357,7 @@ fn survivor(plan: &mut Plan, rng: &mut Rng) {
             });
             world.later(11_000, move |world| world.isolate(alone));
             world.later(11_500 + token, move |world| {
-                if world.machines[alone].process.as_ref().is_some_and(|p| p.node.is_quorate()) {
+                if world.machines[alone].process.as_ref().is_some_and(|p| p.node().is_quorate()) {
                     Checks::fail(world, format!("S2: n{} counts by an order of once", alone + 1));
                 }
                 world.network.heal();

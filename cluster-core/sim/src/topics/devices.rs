@@ -54,7 +54,7 @@ fn confirm_by_mistake(world: &mut World, asked: usize, of: usize) {
     world.checks.hurt(None, now + 7000);
     world.later(5000, |world| world.network.heal());
     world.later(1300, move |world| {
-        let view = world.machines[asked].process.as_ref().and_then(|p| p.node.belief().view);
+        let view = world.machines[asked].process.as_ref().and_then(|p| p.node().belief().view);
         if view.is_some_and(|view| !view.members.contains_key(&(of as u32 + 1))) && world.machines[of].powered
         {
             let now = world.now;

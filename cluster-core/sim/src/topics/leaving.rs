@@ -76,7 +76,7 @@ fn two_leave(plan: &mut Plan, rng: &mut Rng) {
 /// `second` is asked as soon as it knows that `first` has gone, and not yet who is left.
 fn leaves_after(world: &mut World, first: usize, second: usize, patience_ms: u64) {
     let gone = world.machines[first].process.is_none();
-    let agrees = world.machines[second].process.as_ref().is_some_and(|p| p.node.view_id().is_none());
+    let agrees = world.machines[second].process.as_ref().is_some_and(|p| p.node().view_id().is_none());
     if !(gone && agrees) {
         if patience_ms > 0 && !world.end_of_faults {
             world.later(1, move |world| leaves_after(world, first, second, patience_ms - 1));
@@ -94,7 +94,7 @@ fn leaves_after(world: &mut World, first: usize, second: usize, patience_ms: u64
 /// Whoever stays in one view tells it what has become of him.
 fn must_tell(world: &mut World, m: usize) {
     let untold = move |world: &World| {
-        let node = &world.machines[m].process.as_ref()?.node;
+        let node = &world.machines[m].process.as_ref()?.node();
         Some((node.view_id()?, node.untold())).filter(|(_, untold)| !untold.is_empty())
     };
     let Some(before) = untold(world) else { return };

@@ -5,9 +5,26 @@ use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::World;
-use rhapsody_node::heartbeat::interval_ms;
 
 pub const TOPIC: Topic = Topic { acts: &["a second link", "the first link fails"], draw, repair: |_| {} };
+
+/// A path passes heartbeats and loses bulk data.
+pub const SMALL_MTU: Topic = Topic {
+    acts: &["long datagrams are lost"],
+    draw: |plan, rng| {
+        if plan.faults.is_empty() || !rng.percent(4) {
+            return;
+        }
+        let (m, lasts) = (rng.below(plan.nodes as u64) as usize, *rng.pick(&[3000, 9000, 12_000]));
+        plan.act(rng.between(FIRST_MS, LAST_MS - lasts), "long datagrams are lost", move |world| {
+            world.network.small_mtu = Some(m);
+            world.checks.hurt(None, world.now + lasts);
+            world.checks.fault_at(world.now, lasts);
+            world.later(lasts, |world| world.network.small_mtu = None);
+        });
+    },
+    repair: |_| {},
+};
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     // In the stories of `configuration` nothing else goes wrong.
@@ -25,12 +42,6 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 
 /// Pulls the cable between a machine and the first network for a time.
 pub fn unplug(world: &mut World, m: usize, lasts: u64) {
-    world.network.unplugged = Some((m, false));
-    // Three beats are missed, and the next one says so.
-    let process = world.machines[m].process.as_ref();
-    let token_ms = process.map_or(world.plan.token_ms, |process| process.node.corosync().token_ms);
-    world.later(4 * interval_ms(token_ms), move |world| {
-        world.network.unplugged = world.network.unplugged.and(Some((m, true)));
-    });
+    world.network.unplugged = Some(m);
     world.later(lasts, |world| world.network.unplugged = None);
 }

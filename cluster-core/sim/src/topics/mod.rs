@@ -11,6 +11,7 @@ mod by_hand;
 mod cleanups;
 mod clocks;
 mod configuration;
+mod copies;
 mod devices;
 pub mod leaving;
 pub mod links;
@@ -18,10 +19,12 @@ mod maintenance;
 mod mid_sentence;
 pub mod migration;
 mod nodes;
+mod odd_devices;
 mod operators;
 pub mod parameters;
 mod power_checks;
 mod racks;
+pub mod repairs;
 pub mod resources;
 mod slow_agents;
 mod slow_devices;
@@ -78,6 +81,10 @@ const ALL: &[(&str, Topic)] = &[
     ("consensus", slowness::CONSENSUS),
     ("slowness", slowness::TOPIC),
     ("broken agents", broken_agents::TOPIC),
+    ("small mtu", links::SMALL_MTU),
+    ("copies", copies::TOPIC),
+    ("odd devices", odd_devices::TOPIC),
+    ("repairs", repairs::TOPIC),
 ];
 
 /// The first so many.

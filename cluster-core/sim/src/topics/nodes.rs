@@ -75,7 +75,7 @@ fn take_out(world: &mut World, m: usize) {
 
 /// Whether the cluster has taken the file that leaves a node out; a member of it that can change the CIB.
 pub(super) fn has_left(world: &World, id: NodeId) -> Option<usize> {
-    let taken = |process: &Process| process.node.corosync().nodes.iter().all(|peer| peer.id != id);
+    let taken = |process: &Process| process.node().corosync().nodes.iter().all(|peer| peer.id != id);
     quorate(world).filter(|m| world.machines[*m].process.as_ref().is_some_and(taken))
 }
 
@@ -120,7 +120,7 @@ fn is_known_to_be_down(world: &World, m: usize) -> bool {
         return false;
     }
     let name = Some(world.machines[m].name.as_str());
-    let nodes = world.machines.iter().flat_map(|machine| &machine.process).map(|process| &process.node);
+    let nodes = world.machines.iter().flat_map(|machine| &machine.process).map(|process| process.node());
     nodes.filter(|node| node.is_quorate() && node.belief().idle).any(|node| {
         let cib = node.cib();
         let mut states = cib.status().into_iter().flat_map(|status| cib.children(status));
@@ -129,7 +129,7 @@ fn is_known_to_be_down(world: &World, m: usize) -> bool {
 }
 
 fn quorate(world: &World) -> Option<usize> {
-    let is_quorate = |m: &usize| world.machines[*m].process.as_ref().is_some_and(|p| p.node.is_quorate());
+    let is_quorate = |m: &usize| world.machines[*m].process.as_ref().is_some_and(|p| p.node().is_quorate());
     (0..world.plan.nodes).find(is_quorate)
 }
 
@@ -173,7 +173,7 @@ fn insist(world: &mut World) {
     world.later(3000, |world| {
         let corosync = newest(world).clone();
         let Some(m) = quorate(world) else { return insist(world) };
-        let held = world.machines[m].process.as_ref().map(|process| process.node.corosync().version);
+        let held = world.machines[m].process.as_ref().map(|process| process.node().corosync().version);
         if held.is_some_and(|held| held < corosync.version) {
             world.drive(m, Input::Reload { id: 0, corosync: Box::new(corosync) });
             insist(world);

@@ -57,7 +57,7 @@ pub(super) fn clear(world: &mut World, what: &'static str) {
     for m in 0..world.plan.nodes {
         let id = format!("id=\"n{}-attributes-{what}\"", m + 1);
         let known = |m: &crate::machine::Machine| {
-            m.process.as_ref().is_some_and(|p| p.node.configuration().to_xml().contains(&id))
+            m.process.as_ref().is_some_and(|p| p.node().configuration().to_xml().contains(&id))
                 || m.disk.stored.as_ref().is_some_and(|stored| stored.xml.contains(&id))
         };
         if world.machines.iter().any(known) {

@@ -126,7 +126,7 @@ impl Checks {
     /// What is configured runs once and as it is configured; of what is not, nothing is left.
     pub fn as_configured(world: &World) -> Result<(), String> {
         let Some(process) = &world.machines[0].process else { return Ok(()) };
-        let cib = process.node.configuration();
+        let cib = process.node().configuration();
         let wanted = find(cib).map(|e| {
             let set = cib.child(e, "instance_attributes");
             set.and_then(|set| nvpair::get(cib, set, "value")).unwrap_or_default().to_owned()
@@ -142,7 +142,7 @@ impl Checks {
             world.plan.watchdogs.as_ref().is_some_and(|all| all.timeouts_s.contains(&None));
         match (&wanted, &running[..]) {
             (Some(value), [(_, one)]) if *one == value => Ok(()),
-            (None, []) if has_unarmed_node || !process.node.has_history_of(NAME) => Ok(()),
+            (None, []) if has_unarmed_node || !process.node().has_history_of(NAME) => Ok(()),
             _ => Err(format!("{NAME} is to have {wanted:?} and has {running:?}")),
         }
     }

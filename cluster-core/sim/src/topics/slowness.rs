@@ -55,7 +55,7 @@ pub fn healthy(nodes: usize) -> Plan {
     plan.act(100, "L3", all_keep_power);
     plan.act(LAST_MS - 100, "L3", |world| {
         let beliefs =
-            world.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node.belief()));
+            world.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node().belief()));
         let joined =
             beliefs.filter_map(|belief| belief.view).filter(|view| view.members.len() == world.plan.nodes);
         if joined.count() < world.plan.nodes {

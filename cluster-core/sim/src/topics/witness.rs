@@ -89,7 +89,7 @@ fn draw_split(plan: &mut Plan, rng: &mut Rng) {
         let (changes, crashes, after_ms) = (rng.percent(70), rng.percent(50), rng.below(50));
         plan.act(at + round * 5500 - 2500, FAULTS[6], move |world| {
             let is_quorate =
-                |m: &usize| world.machines[*m].process.as_ref().is_some_and(|it| it.node.is_quorate());
+                |m: &usize| world.machines[*m].process.as_ref().is_some_and(|it| it.node().is_quorate());
             let side: Vec<usize> = (0..world.plan.nodes).filter(is_quorate).collect();
             if let Some(m) = side.first().filter(|_| changes) {
                 world.change(*m, |_| {});

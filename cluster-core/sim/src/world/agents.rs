@@ -1,32 +1,25 @@
 //! The executor and its agents.
 
 use super::defects::{self, Defect};
-use super::{Event, World};
+use super::{Event, Step, World};
 use crate::checks::Checks;
 use crate::machine::Running;
 use crate::tally::Fault;
 use crate::topics::{arrangements, leaving, migration, resources};
-use rhapsody_node::{Executed, Input, OpStatus, Operation, OperationId};
+use rhapsody_node::driver::Call;
+use rhapsody_node::{Executed, OpStatus, OperationId};
+
+const NEVER_STARTED: &str = "too many open files";
 
 impl World {
-    pub(super) fn execute(&mut self, m: usize, operation: Operation) {
-        let boot = self.machines[m].boot;
-        let mono = self.clock(m).mono_ms;
-        let id = operation.id;
-        let rises = matches!(operation.task.as_str(), "start" | "promote");
-        self.machines[m].highest_operation = self.machines[m].highest_operation.max(id);
-        if rises && mono > operation.exec_before_ms {
-            self.machines[m].unreported.push(Executed {
-                id,
-                status: OpStatus::NotExecuted,
-                rc: 1,
-                exit_reason: "too late".to_owned(),
-                stderr: String::new(),
-                exec_ms: 0,
-                queue_ms: 0,
-            });
-            self.after(0, Event::Result { m, boot, id });
-            return;
+    pub(super) fn execute(&mut self, m: usize, Call { operation, purpose, start_before_ms, .. }: Call) {
+        let (boot, id, mono_ms) = (self.machines[m].boot, operation.id, self.clock(m).mono_ms);
+        self.machines[m].purposes.insert(id, purpose);
+        if start_before_ms.is_some_and(|at| mono_ms > at) {
+            return self.end_without_agent(m, id, OpStatus::NotExecuted, "too late");
+        }
+        if self.now < self.machines[m].spawns_from {
+            return self.end_without_agent(m, id, OpStatus::Done, NEVER_STARTED);
         }
         let rsc = operation.resource.id.clone();
         let task = operation.task.clone();
@@ -48,7 +41,7 @@ impl World {
             "migrate_to" => migration::begins(self, m, &operation),
             _ => self.rng.between(1, 10),
         };
-        if task == "start" && self.rng.percent(5) {
+        if task == "start" && self.rng.percent(5) && !self.prompt_starts {
             delay = 3000;
         }
         if let Some(at) =
@@ -66,8 +59,10 @@ impl World {
                     _ => false,
                 }
         });
-        let unreachable = operation.resource.class == "stonith" && !self.plan.rack.reaches(m, &rsc);
-        let mut rc = unreachable.then_some(1).filter(|_| matches!(task.as_str(), "start" | "monitor"));
+        let asks_device =
+            operation.resource.class == "stonith" && matches!(task.as_str(), "start" | "monitor");
+        let fails = asks_device && !(self.plan.rack.reaches(m, &rsc) && self.log_in(&rsc, (m, id), delay));
+        let mut rc = fails.then_some(1);
         if operation.resource.class == "ocf" {
             let blinds = self.plan.rack.devices.iter().find_map(|device| device.blinds);
             match blinds.filter(|_| self.machines[m].shut_out) {
@@ -111,6 +106,10 @@ impl World {
                 self.machines[m].active.insert(rsc.clone());
                 Checks::becomes_active(self, m, &rsc);
             }
+        }
+        if let Some(process) = &mut self.machines[m].process {
+            process.driver.on_run_sent(mono_ms, id, operation.timeout_ms.max(delay));
+            process.deadline = process.deadline.min(process.driver.deadline().unwrap_or(u64::MAX));
         }
         let begun = self.now;
         self.machines[m].running.insert(id, Running { operation, begun, unseen: false, rc });
@@ -177,31 +176,42 @@ impl World {
     }
 
     pub(super) fn cancel(&mut self, m: usize, id: OperationId) {
-        let machine = &mut self.machines[m];
-        if machine.running.remove(&id).is_some() {
-            let (status, exit_reason, boot) = (OpStatus::Cancelled, String::new(), machine.boot);
-            machine.unreported.push(Executed {
-                id,
-                status,
-                rc: 1,
-                exit_reason,
-                stderr: String::new(),
-                exec_ms: 0,
-                queue_ms: 0,
-            });
-            self.after(1, Event::Result { m, boot, id });
+        if self.machines[m].running.remove(&id).is_some() {
+            self.end_without_agent(m, id, OpStatus::Cancelled, "");
         }
     }
 
-    /// The executor tells the node process how an operation ended.
+    fn end_without_agent(&mut self, m: usize, id: OperationId, status: OpStatus, reason: &str) {
+        let (machine, exit_reason, stderr) = (&mut self.machines[m], reason.to_owned(), String::new());
+        machine.unreported.push(Executed { id, status, rc: 1, exit_reason, stderr, exec_ms: 0, queue_ms: 0 });
+        let boot = machine.boot;
+        self.after(1, Event::Result { m, boot, id });
+    }
+
+    /// Its successor finds the results.
+    pub(super) fn replace_executor(&mut self, m: usize) {
+        self.say(m, || "EXECUTOR REPLACED".to_owned());
+        let machine = &mut self.machines[m];
+        let (boot, waiting) = (machine.boot, Vec::from_iter(machine.unreported.iter().map(|e| e.id)));
+        if !std::mem::take(&mut machine.executor_stalls) {
+            Checks::fail(self, format!("n{} kills a sound executor", m + 1));
+        }
+        waiting.into_iter().for_each(|id| self.after(50, Event::Result { m, boot, id }));
+    }
+
+    /// The executor reports the end of an operation to the node process.
     pub(super) fn report(&mut self, m: usize, boot: u64, id: OperationId) {
         let machine = &mut self.machines[m];
-        if machine.boot != boot || machine.process.is_none() {
+        if machine.boot != boot || machine.process.is_none() || machine.executor_stalls {
             return;
         }
         if let Some(at) = machine.unreported.iter().position(|e| e.id == id) {
             let executed = machine.unreported.remove(at);
-            self.drive(m, Input::Executed(executed));
+            machine.purposes.remove(&id);
+            self.take_step(
+                m,
+                Step::Executed { never_started: executed.exit_reason == NEVER_STARTED, executed },
+            );
         }
     }
 }

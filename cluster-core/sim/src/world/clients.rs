@@ -32,9 +32,10 @@ impl World {
     /// Asks node `m`, once, for a change, to which a property is added that tells whether it stays;
     /// the name of that.
     pub fn change(&mut self, m: usize, edit: impl Fn(&mut Cib)) -> Option<String> {
-        let process = self.machines[m].process.as_ref()?;
-        let old = process.node.configuration().clone();
-        let (admin_epoch, epoch) = process.node.belief().config;
+        // Before its first quorum a node accepts changes alone, which is what `change_alone` is for.
+        let process = self.machines[m].process.as_ref().filter(|it| !it.node().awaits_first_quorum())?;
+        let old = process.node().configuration().clone();
+        let (admin_epoch, epoch) = process.node().belief().config;
         let marker = format!("change-{}", self.next_request);
         let mut new = old.clone();
         edit(&mut new);
@@ -48,10 +49,26 @@ impl World {
         Some(marker)
     }
 
+    /// Adds a resource on a node that knows of no quorum. No quorum has acknowledged it, so it may be lost.
+    pub fn change_alone(&mut self, m: usize) {
+        let process = self.machines[m].process.as_ref().filter(|it| it.node().awaits_first_quorum());
+        let Some(node) = process.map(|process| process.node()) else { return };
+        let (mut new, (admin_epoch, epoch)) = (node.configuration().clone(), node.belief().config);
+        let resources = new.resources_mut();
+        let resource = new.append(resources, "primitive");
+        let id = format!("alone-{}", self.next_request);
+        for (name, value) in [("id", &*id), ("class", "ocf"), ("provider", "heartbeat"), ("type", "Dummy")] {
+            new.set_attr(resource, name, value);
+        }
+        let Some(patch) = patch::diff(node.configuration(), &new) else { return };
+        let base = ConfigVersion { admin_epoch, epoch };
+        self.request(m, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
+    }
+
     /// Somebody changes the configuration and does not give up before he is told that it is done.
     /// Only what is right to do twice: an answer may get lost.
     pub fn insist(&mut self, edit: Edit) {
-        let quorate = |m: &usize| self.machines[*m].process.as_ref().is_some_and(|p| p.node.is_quorate());
+        let quorate = |m: &usize| self.machines[*m].process.as_ref().is_some_and(|p| p.node().is_quorate());
         let asked = (0..self.plan.nodes).find(quorate).and_then(|m| self.change(m, &*edit));
         self.insisting += 1;
         self.later(2000, move |world| {

@@ -33,12 +33,14 @@ impl World {
         }
         self.check_device_is_free(m, &request);
         if let Some(victim) = victim.filter(|_| request.agent == "fence_sbd") {
-            let (delay, result) = self.write_pill(m, victim, &request);
+            let (delay, result) = self.write_pill(m, victim);
             return self.after(delay, Event::FenceEnd { m, life, id, result });
         }
         let device = self.plan.rack.device(&request.device).cloned().unwrap_or_default();
-        let (delay, result, works) = match self.fence_mode {
+        let mode = self.fence_mode;
+        let (delay, result, works) = match mode {
             _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed("no route"), false),
+            _ if !self.log_in(device.id, (m, id), 300) => (50, failed("too many sessions"), false),
             _ if request.action == "on" && device.keeps_out.is_some() && device.keeps_out == victim => {
                 (50 + device.keeps_out_ms, failed("no path"), false)
             }
@@ -66,7 +68,6 @@ impl World {
                 (100, ok(""), false)
             }
         };
-        let mode = self.fence_mode;
         self.say(m, || format!("FENCE {target} {} by {} ({mode:?})", request.action, request.device));
         if let (Some(victim), true) = (victim, works) {
             let action = request.action.clone();
@@ -80,7 +81,20 @@ impl World {
         self.after(delay, Event::FenceEnd { m, life, id, result });
     }
 
+    /// Returns false if the device takes one login, and another call has it.
+    pub fn log_in(&mut self, device: &str, call: (usize, u64), ms: u64) -> bool {
+        let Some(device) = self.plan.rack.device(device).filter(|device| device.one_login) else {
+            return true;
+        };
+        let is_free = self.logins.get(device.id).is_none_or(|(_, until)| self.now >= *until);
+        if is_free {
+            self.logins.insert(device.id, (call, self.now + ms));
+        }
+        is_free
+    }
+
     pub(super) fn fence_ends(&mut self, m: usize, life: u64, id: u64, result: FenceResult) {
+        self.logins.retain(|_, (call, _)| *call != (m, id));
         self.status.end(m, id);
         if self.machines[m].life == life {
             self.drive(m, Input::Fenced { id, result });

@@ -5,6 +5,7 @@ mod clients;
 pub mod defects;
 mod document;
 mod fencing;
+mod links;
 mod power;
 mod process;
 mod queue;
@@ -23,22 +24,15 @@ use crate::rng::Rng;
 use crate::tally::{Fault, Tally};
 pub use clients::Edit;
 pub use fencing::FenceMode;
+pub use links::{Packet, Sender};
+pub use process::Step;
 use queue::Queue;
 pub use rack::{Device, Rack};
-use rhapsody_node::heartbeat::Beat;
 use rhapsody_node::{Document, FenceResult, Input, OperationId, Runner};
 pub use status::StatusMode;
 use std::collections::BTreeMap;
-use std::rc::Rc;
 use std::time::Duration;
 pub use watchdog::{Driver, Watchdog, Watchdogs};
-
-/// What travels between machines.
-#[derive(Clone)]
-pub enum Packet {
-    Beat(Rc<Beat>),
-    Datagram(Vec<u8>),
-}
 
 /// What happens, and to which machine (by index).
 pub enum Event {
@@ -48,7 +42,8 @@ pub enum Event {
     },
     Packet {
         m: usize,
-        from: usize,
+        from: Sender,
+        link: usize,
         packet: Packet,
     },
     FromWitness {
@@ -71,6 +66,12 @@ pub enum Event {
         life: u64,
         id: u64,
         result: FenceResult,
+    },
+    /// Any other result for a node process.
+    Step {
+        m: usize,
+        life: u64,
+        step: Step,
     },
     Stored {
         m: usize,
@@ -119,6 +120,7 @@ impl Event {
             | Event::FromWitness { m, .. }
             | Event::Result { m, .. }
             | Event::FenceEnd { m, .. }
+            | Event::Step { m, .. }
             | Event::Stored { m, .. }
             | Event::Planned { m, .. } => Some((*m, true)),
             Event::OpEnd { m, .. } | Event::StartProcess { m, .. } => Some((*m, false)),
@@ -140,7 +142,11 @@ pub struct World {
     pub checks: Checks,
     pub fence_mode: FenceMode,
     status: status::StatusQueries,
+    /// By device with one login: the call that has it, and until when.
+    logins: BTreeMap<&'static str, ((usize, u64), u64)>,
     pub slow_schedules: bool,
+    /// No start takes seconds by chance.
+    pub prompt_starts: bool,
     /// The next probe on this machine says that its resource is not configured.
     pub refuses_probe: Option<usize>,
     /// Operations that go wrong next, by machine.
@@ -184,7 +190,9 @@ impl World {
             checks,
             fence_mode: FenceMode::Works,
             status: status::StatusQueries::default(),
+            logins: BTreeMap::new(),
             slow_schedules: false,
+            prompt_starts: false,
             refuses_probe: None,
             agent_faults: Vec::new(),
             slow_agents: Vec::new(),
@@ -239,11 +247,16 @@ impl World {
     fn happen(&mut self, event: Event) {
         match event {
             Event::Wake { m, life } => self.wake(m, life),
-            Event::Packet { m, from, packet } => self.packet(m, from, packet),
+            Event::Packet { m, from, link, packet } => self.packet(m, from, link, packet),
             Event::FromWitness { m, life, input } => self.witness_input(m, life, input),
             Event::OpEnd { m, boot, id } => self.operation_ends(m, boot, id),
             Event::Result { m, boot, id } => self.report(m, boot, id),
             Event::FenceEnd { m, life, id, result } => self.fence_ends(m, life, id, result),
+            Event::Step { m, life, step } => {
+                if self.machines[m].life == life {
+                    self.take_step(m, step);
+                }
+            }
             Event::Stored { m, boot, life, seq, document, ok } => {
                 self.stored(m, boot, life, seq, *document, ok)
             }
@@ -276,7 +289,7 @@ impl World {
     /// The machine that is the DC of its view, if there is one.
     pub fn dc(&self) -> Option<usize> {
         self.machines.iter().position(|machine| {
-            let view = machine.process.as_ref().and_then(|process| process.node.belief().view);
+            let view = machine.process.as_ref().and_then(|process| process.node().belief().view);
             view.is_some_and(|view| view.dc == machine.id)
         })
     }

@@ -1,10 +1,12 @@
 //! Power, and the incarnation of the node process.
 
-use super::{Event, World};
+use super::{Event, Step, World};
 use crate::checks::Checks;
 use crate::machine::Process;
 use crate::tally::Fault;
-use rhapsody_node::{Agent, Config, Heartbeat, Input, Node, OpStatus, OperationId, Start};
+use rhapsody_node::driver::{Driver, OWN_KEYS, Resumed};
+use rhapsody_node::links::PeerLinks;
+use rhapsody_node::{Config, Incarnation, OpStatus, OperationId, Start};
 
 impl World {
     pub fn boot(&mut self, m: usize) {
@@ -40,7 +42,8 @@ impl World {
         machine.tended.clear();
         machine.running.clear();
         machine.unreported.clear();
-        machine.highest_operation = 0;
+        machine.purposes.clear();
+        machine.executor_stalls = false;
         machine.active.clear();
         machine.stopped.clear();
         machine.heard.clear();
@@ -101,7 +104,7 @@ impl World {
         self.close_witness_connection(m);
         let machine = &mut self.machines[m];
         let Some(process) = machine.process.take() else { return };
-        machine.tended.push(process.node.tended());
+        machine.tended.push(process.node().tended());
         machine.life += 1;
         if executor_too {
             for running in machine.running.values_mut() {
@@ -114,57 +117,53 @@ impl World {
         self.say(m, || if executor_too { "EXECUTOR KILLED" } else { "NODE PROCESS KILLED" }.to_owned());
     }
 
-    pub(super) fn start_process(&mut self, m: usize) {
+    pub(super) fn config(&self, m: usize, incarnation: Incarnation) -> Config {
         let machine = &self.machines[m];
-        if machine.process.is_some() || !machine.powered || !machine.enabled || !self.arm_watchdog(m) {
-            return;
-        }
-        let machine = &mut self.machines[m];
-        machine.life += 1;
-        machine.incarnation = machine.incarnation.max(self.now) + 1;
-        self.checks.spared.remove(&m);
-        let config = Config {
+        Config {
             id: machine.id,
             cluster_name: "sim".to_owned(),
-            incarnation: machine.incarnation,
+            incarnation,
             corosync: machine.corosync.clone(),
             version: "sim".to_owned(),
             have_watchdog: false,
             speaks: machine.speaks,
             cores: 8,
             bug: self.plan.bug,
-        };
+        }
+    }
+
+    pub(super) fn start_process(&mut self, m: usize) {
+        let machine = &self.machines[m];
+        if machine.process.is_some() || !machine.powered || !machine.enabled || !self.arm_watchdog(m) {
+            return;
+        }
+        let machine = &mut self.machines[m];
+        let text = |key: &str| String::from_utf8(machine.remembered.get(key)?.clone()).ok();
+        // The checkers compare incarnations with the time of the run, so that is the clock here.
+        let resumed = Resumed::new(self.now + 1, Some(machine.incarnation), text);
+        (machine.life, machine.incarnation) = (machine.life + 1, resumed.incarnation());
+        self.checks.spared.remove(&m);
+        let config = self.config(m, resumed.incarnation());
+        let links = PeerLinks::new(&config, self.consensus_ms(m, &config.corosync));
+        self.say(m, || format!("node process starts, incarnation {}", config.incarnation));
+        let (machine, mut driver) = (&mut self.machines[m], Driver::new(config, resumed));
+        machine.purposes.iter().for_each(|(id, purpose)| driver.adopt(*id, purpose.clone()));
+        let mut remembered = machine.remembered.clone();
+        remembered.retain(|key, _| !key.starts_with(OWN_KEYS));
         let start = Start {
             document: machine.disk.stored.clone(),
             lost: machine.disk.lost,
             added: machine.disk.added,
             edited: machine.disk.edited,
-            remembered: machine.remembered.clone(),
-            running: machine.running.keys().copied().chain(machine.unreported.iter().map(|e| e.id)).collect(),
-            next_operation: machine.highest_operation,
+            remembered,
             ..Start::default()
         };
-        machine.process = Some(Process {
-            node: Node::new(config.clone()),
-            heartbeat: Heartbeat::new(&config),
-            wake_at: u64::MAX,
-            deadline: u64::MAX,
-            known: None,
-        });
+        let (sessions, wake_at, deadline) = (Default::default(), u64::MAX, u64::MAX);
+        machine.process = Some(Process { driver, links, sessions, wake_at, deadline, known: None });
         let boot = machine.boot;
         let waiting: Vec<OperationId> = machine.unreported.iter().map(|e| e.id).collect();
-        self.say(m, || format!("node process starts, incarnation {}", config.incarnation));
-        let start = self.with_watchdog(m, start);
-        self.set_consensus(m, start.watchdog.clone());
-        self.drive(m, Input::Start(Box::new(start)));
+        self.take_step(m, Step::Start(Box::new(self.with_watchdog(m, start))));
         Checks::goes_on(self, m);
-        if self.plan.reloads {
-            let fixed = Some(vec!["state".to_owned(), "value".to_owned()]);
-            self.drive(
-                m,
-                Input::Agent(Agent { name: "ocf:heartbeat:Dummy".to_owned(), fixed, secret: Vec::new() }),
-            );
-        }
         for id in waiting {
             self.after(1, Event::Result { m, boot, id });
         }

@@ -1,21 +1,56 @@
-//! What goes into a node process and what comes out of it.
+//! Runs the [`Driver`](rhapsody_node::driver::Driver) of a node process, and carries out its effects.
 
-mod stand_in;
-
-use super::{Event, Packet, WALL_START_MS, World};
+use super::{Event, WALL_START_MS, World};
 use crate::checks::Checks;
 use crate::machine::Process;
-use crate::plan::Sent;
 use crate::tally::Fault;
-#[cfg(debug_assertions)]
-use rhapsody_node::format::SPEAKS;
-use rhapsody_node::heartbeat::{Beat, usable_consensus_ms};
-use rhapsody_node::{Document, Exit, Input, Now, Output};
-use rhapsody_watchdog::Announcement;
+use rhapsody_node::config::CorosyncConf;
+use rhapsody_node::driver::Effect;
+use rhapsody_node::{Agent, Document, Executed, Input, Now, Start, agent_name};
 use rustix::time::{ClockId, clock_gettime};
 use std::panic::resume_unwind;
-use std::rc::Rc;
 use std::time::Duration;
+
+/// One call of the driver.
+pub enum Step {
+    Input(Input),
+    Start(Box<Start>),
+    /// With the links that the file leaves as they are.
+    Reload {
+        id: u64,
+        corosync: Box<CorosyncConf>,
+        unchanged: u8,
+    },
+    Executed {
+        executed: Executed,
+        never_started: bool,
+    },
+    Described(Agent),
+    CorosyncConfStored(Result<(), String>),
+}
+
+impl Step {
+    fn apply(self, now: Now, Process { driver, links, .. }: &mut Process, missed: Option<(u64, u64)>) {
+        match self {
+            Step::Input(Input::Timer) => driver.on_timer(now),
+            Step::Input(input) => driver.on_input(now, input),
+            Step::Start(start) => driver.start(now, *start, missed),
+            Step::Reload { id, mut corosync, unchanged } => {
+                let CorosyncConf { version, text, .. } = driver.node().corosync().clone();
+                let changes =
+                    CorosyncConf { version, text, ..*corosync.clone() } != *driver.node().corosync();
+                corosync.version = driver.version_of_reload(corosync.version, changes);
+                driver.on_reload(now, id, *corosync, |peer| (links.up(now.mono_ms, peer), unchanged));
+            }
+            Step::Executed { executed, never_started } => {
+                driver.on_run_reported(executed.id);
+                driver.on_executed(now, executed, never_started);
+            }
+            Step::Described(agent) => driver.on_description(now, agent, true),
+            Step::CorosyncConfStored(result) => driver.on_corosync_conf_stored(now, result),
+        }
+    }
+}
 
 impl World {
     pub fn clock(&self, m: usize) -> Now {
@@ -30,86 +65,10 @@ impl World {
         let is_awaited = |process: &&mut Process| machine.life == life && process.wake_at <= self.now;
         let Some(process) = machine.process.as_mut().filter(is_awaited) else { return };
         process.wake_at = u64::MAX;
-        self.beat(m);
+        self.run_links(m);
         let now = self.clock(m).mono_ms;
         if self.machines[m].process.as_ref().is_some_and(|process| process.deadline <= now) {
             self.drive(m, Input::Timer);
-        }
-    }
-
-    pub(super) fn packet(&mut self, m: usize, from: usize, packet: Packet) {
-        let now = self.clock(m);
-        let machine = &mut self.machines[m];
-        let Some(process) = &mut machine.process else { return };
-        match packet {
-            Packet::Beat(beat) => {
-                machine.heard.insert(from, self.now);
-                process.heartbeat.take(now.mono_ms, from as u32 + 1, &beat);
-                self.beat(m);
-            }
-            Packet::Datagram(bytes) => self.drive(m, Input::Datagram { from: from as u32 + 1, bytes }),
-        }
-    }
-
-    /// Programs before protocol version 3 know no `consensus`.
-    pub(super) fn set_consensus(&mut self, m: usize, watchdog: Option<Announcement>) {
-        let machine = &mut self.machines[m];
-        if let Some(process) = machine.process.as_mut().filter(|_| machine.speaks.1 >= 3) {
-            let usable =
-                usable_consensus_ms(self.plan.consensus_ms, process.node.corosync(), watchdog.as_ref());
-            process.heartbeat.set_consensus(usable);
-        }
-    }
-
-    /// What the heartbeat thread does when it runs.
-    fn beat(&mut self, m: usize) {
-        let now = self.clock(m);
-        let Some(process) = &mut self.machines[m].process else { return };
-        let beat = process.heartbeat.due(now.mono_ms);
-        let changed = process.heartbeat.changed(now.mono_ms);
-        if let Some(mut beat) = beat {
-            let peers: Vec<u32> = process.heartbeat.peers().collect();
-            if self.plan.writes_beats || self.plan.listener.is_some() {
-                match Beat::read(&self.said(m, true, beat.write(), peers.len())) {
-                    Some(read) => beat = read,
-                    None => Checks::fail(self, format!("a beat of n{} cannot be read", m + 1)),
-                }
-            }
-            let beat = Rc::new(beat);
-            for to in peers {
-                self.send(m, to as usize - 1, Packet::Beat(beat.clone()));
-            }
-        }
-        if let Some(connectivity) = changed {
-            self.drive(m, Input::Connectivity(connectivity));
-        }
-        self.schedule_wake(m);
-    }
-
-    /// These bytes as the program of a machine says them, to so many peers.
-    fn said(&mut self, _from: usize, beat: bool, bytes: Vec<u8>, peers: usize) -> Vec<u8> {
-        #[cfg(debug_assertions)]
-        let later = self.machines[_from].speaks.1 > SPEAKS.1;
-        #[cfg(debug_assertions)]
-        let bytes = if later { rhapsody_node::format::with_more(&bytes) } else { bytes };
-        self.sent_bytes += (bytes.len() * peers) as u64;
-        if let Some(listener) = &self.plan.listener {
-            let _ = listener.send(Sent { beat, bytes: bytes.clone() });
-        }
-        bytes
-    }
-
-    fn send(&mut self, from: usize, to: usize, packet: Packet) {
-        let bytes = || match &packet {
-            Packet::Beat(beat) => beat.write().len(),
-            Packet::Datagram(bytes) => bytes.len(),
-        };
-        let uplink = self.network.uplinks.get_mut(&from);
-        let Some(queued) = uplink.map_or(Some(0), |uplink| uplink.enqueue(self.now, bytes())) else { return };
-        for detour in self.network.ways(from, to, matches!(packet, Packet::Beat(_))).into_iter().flatten() {
-            for delay in self.network.carry(&mut self.rng, &mut self.tally, from, to).into_iter().flatten() {
-                self.after(queued + detour + delay, Event::Packet { m: to, from, packet: packet.clone() });
-            }
         }
     }
 
@@ -117,7 +76,7 @@ impl World {
         let machine = &mut self.machines[m];
         let (offset, life) = (machine.booted_at, machine.life);
         let Some(process) = &mut machine.process else { return };
-        let mono = process.deadline.min(process.heartbeat.deadline());
+        let mono = process.deadline.min(process.links.deadline());
         if mono == u64::MAX {
             return;
         }
@@ -128,17 +87,25 @@ impl World {
         }
     }
 
-    /// On a slow processor inputs queue up, while the heartbeats keep their priority.
     pub fn drive(&mut self, m: usize, input: Input) {
+        let step = match input {
+            Input::Reload { id, corosync } => Step::Reload { id, corosync, unchanged: u8::MAX },
+            other => Step::Input(other),
+        };
+        self.take_step(m, step);
+    }
+
+    /// On a slow processor inputs queue up, while the heartbeats keep their priority.
+    pub fn take_step(&mut self, m: usize, step: Step) {
         let machine = &mut self.machines[m];
         let is_free = machine.step_ms == 0 && machine.busy_until.is_none_or(|until| self.now > until);
-        if is_free || matches!(input, Input::Start(_)) {
-            return self.step_node(m, input);
+        if is_free || matches!(step, Step::Start(_)) {
+            return self.step_node(m, step);
         }
         let (life, until) = (machine.life, machine.busy_until.unwrap_or(0).max(self.now) + machine.step_ms);
-        if let (Input::Timer, Some(process)) = (&input, &mut machine.process) {
+        if let (Step::Input(Input::Timer), Some(process)) = (&step, &mut machine.process) {
             process.deadline = u64::MAX;
-            // Every step runs the timers.
+            // Every step runs the node's timers, and sets the deadline again.
             if machine.busy_until > Some(self.now) {
                 return;
             }
@@ -146,50 +113,56 @@ impl World {
         machine.busy_until = Some(until);
         self.later(until - self.now, move |world| {
             if world.machines[m].life == life {
-                world.step_node(m, input);
+                world.step_node(m, step);
             }
         });
     }
 
-    fn step_node(&mut self, m: usize, input: Input) {
-        // Who asks a node that stalls has to wait.
+    fn step_node(&mut self, m: usize, step: Step) {
+        // A client of a stalled node has to wait.
         let awake = self.machines[m].paused_until.max(self.machines[m].process_paused_until);
-        if self.now < awake && matches!(input, Input::Request { .. } | Input::Reload { .. }) {
+        if self.now < awake && matches!(step, Step::Input(Input::Request { .. }) | Step::Reload { .. }) {
             self.insisting += 1;
             return self.later(awake - self.now + 1, move |world| {
                 world.insisting -= 1;
                 world.checks.calm_since = None;
-                world.drive(m, input);
+                world.take_step(m, step);
             });
         }
-        let now = self.clock(m);
-        let dies_after = self.machines[m].dies_after.filter(|_| matches!(input, Input::Executed(_)));
-        let Some(process) = &mut self.machines[m].process else { return };
-        self.checks.view_before = process.node.view_id().map_or(0, |v| v.counter);
-        let tended = dies_after.map(|_| process.node.tended());
+        let (now, machine) = (self.clock(m), &mut self.machines[m]);
+        let (life, is_fenced) = (machine.life, machine.watchdog.has_read_pill());
+        let dies_after = machine.dies_after.filter(|_| matches!(step, Step::Executed { .. }));
+        let Some(process) = &mut machine.process else { return };
+        self.checks.view_before = process.node().view_id().map_or(0, |v| v.counter);
+        let tended = dies_after.map(|_| process.node().tended());
         let began = self.longest_step.map(|_| processor_time());
-        process.node.handle(now, input);
-        process.deadline = process.node.deadline().unwrap_or(u64::MAX);
-        self.longest_step = self.longest_step.max(began.map(|began| processor_time() - began));
-        let mut outputs = Vec::new();
-        while let Some(output) = process.node.next_output() {
-            outputs.push(output);
+        step.apply(now, process, machine.disk.missed);
+        let mut effects = Vec::new();
+        while let Some(effect) = process.driver.next_effect() {
+            match effect {
+                Effect::ReadFeeder => process.driver.on_feeder_state(now, is_fenced),
+                other => effects.push(other),
+            }
         }
+        process.deadline = process.driver.deadline().unwrap_or(u64::MAX);
+        self.longest_step = self.longest_step.max(began.map(|began| processor_time() - began));
         if let Some(fingerprint) = &mut self.fingerprint {
-            fingerprint.add(self.now, m, &outputs, process.deadline);
+            fingerprint.add(self.now, m, &effects, process.deadline);
         }
         // A planted bug has to be caught by the checker that it is for.
         if self.plan.bug.is_none()
-            && let Err(invariant) = process.node.check_invariants()
+            && let Err(invariant) = process.node().check_invariants()
         {
             Checks::fail(self, format!("an invariant of n{} does not hold: {invariant}", m + 1));
         }
         Checks::look(self, m);
-        let words = dies_after.filter(|words| *words < outputs.len());
-        for output in outputs.into_iter().take(words.unwrap_or(usize::MAX)) {
-            self.output(m, output);
+        let done = dies_after.filter(|done| *done < effects.len());
+        for effect in effects.into_iter().take(done.unwrap_or(usize::MAX)) {
+            if self.machines[m].life == life {
+                self.carry_out(m, effect);
+            }
         }
-        if words.is_some() {
+        if done.is_some() {
             self.machines[m].dies_after = None;
             self.machines[m].tended.extend(tended);
             self.kill_process(m, false);
@@ -199,26 +172,24 @@ impl World {
         self.schedule_wake(m);
     }
 
-    pub(super) fn output(&mut self, m: usize, output: Output) {
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn carry_out(&mut self, m: usize, effect: Effect) {
         let life = self.machines[m].life;
-        match output {
-            Output::Datagram { to, bytes } => {
-                let bytes = self.said(m, false, bytes, 1);
-                self.send(m, to as usize - 1, Packet::Datagram(bytes));
-            }
-            Output::Advertise(_) if self.now < self.machines[m].advertises_from => {
+        match effect {
+            Effect::Datagram(to, bytes) => self.send_data(m, to, bytes),
+            Effect::Advertise(_) if self.now < self.machines[m].advertises_from => {
                 self.later(self.machines[m].advertises_from - self.now, move |world| {
                     if world.machines[m].life == life {
-                        world.output(m, output);
+                        world.carry_out(m, effect);
                     }
                 });
             }
-            Output::Advertise(beacon) => {
+            Effect::Advertise(beacon) => {
                 if let Some(process) = &mut self.machines[m].process {
-                    process.heartbeat.advertise(beacon);
+                    process.links.advertise(beacon);
                 }
             }
-            Output::Schedule { request, picture, basis, now } => {
+            Effect::Schedule(request, picture, basis, now) => {
                 self.checks.plans(m);
                 let options =
                     rhapsody_scheduler::Options { now, live: true, ..rhapsody_scheduler::Options::default() };
@@ -232,9 +203,9 @@ impl World {
                 }
                 self.after(delay, Event::Planned { m, life, request, transition });
             }
-            Output::Witness(output) => self.witness_output(m, output),
-            Output::Spent(runner) => self.aside(move || drop(runner)),
-            Output::Persist { seq, document } => {
+            Effect::Witness(output) => self.witness_output(m, output),
+            Effect::Spent(runner) => self.aside(move || drop(runner)),
+            Effect::Persist(seq, document) => {
                 let boot = self.machines[m].boot;
                 let disk = &mut self.machines[m].disk;
                 disk.pending += 1;
@@ -253,40 +224,44 @@ impl World {
                     Event::Stored { m, boot, life, seq, document: Box::new(document), ok: !refuses },
                 );
             }
-            Output::LeftAlone(resource) => self.say(m, || format!("leaves {} alone", resource.id)),
-            Output::KeepLoser { origin, document } => {
+            Effect::LeftAlone(resource) => self.say(m, || format!("leaves {} alone", resource.id)),
+            Effect::KeepLoser(origin, document) => {
                 self.say(m, || format!("keeps a loser: {origin}"));
                 self.kept.push(document.xml);
             }
-            Output::CorosyncConf(corosync) => {
+            Effect::ApplyCorosyncConf(corosync) => {
+                let consensus_ms = self.consensus_ms(m, &corosync);
                 if let Some(process) = &mut self.machines[m].process {
-                    process.heartbeat.set_corosync_conf(&corosync);
-                }
-                self.set_consensus(m, self.with_watchdog(m, Default::default()).watchdog);
-                // Unless the operator has put a newer one there meanwhile.
-                if corosync.version > self.machines[m].corosync.version {
-                    self.machines[m].corosync = *corosync;
+                    process.links.set_corosync_conf(&corosync, consensus_ms);
                 }
             }
-            Output::Execute(operation) => self.execute(m, *operation),
-            Output::Cancel(id) if self.status.is_running(m, id) => self.kill_query(m, id),
-            Output::Cancel(id) => self.cancel(m, id),
-            Output::Fence(request) => self.fence(m, *request),
-            Output::Watchdog(lease) => self.grant_lease(m, lease),
-            Output::Remember { key, value } => {
-                let remembered = &mut self.machines[m].remembered;
-                match value {
-                    Some(value) => remembered.insert(key, value),
-                    None => remembered.remove(&key),
-                };
+            Effect::StoreCorosyncConf(corosync) => self.store_corosync_conf(m, *corosync),
+            Effect::Execute(call) => self.execute(m, *call),
+            Effect::Describe(resource) => {
+                let fixed = self.plan.reloads.then(|| vec!["state".to_owned(), "value".to_owned()]);
+                let agent = Agent { name: agent_name(&resource), fixed, secret: Vec::new() };
+                self.after(5, Event::Step { m, life, step: Step::Described(agent) });
             }
-            Output::Reply { id, response } => self.reply(m, id, response),
-            Output::Event(event) if event.is_elsewhere() => {}
-            Output::Event(event) => {
+            Effect::Cancel(id) if self.status.is_running(m, id) => self.kill_query(m, id),
+            Effect::Cancel(id) => self.cancel(m, id),
+            Effect::ReplaceExecutor(_) => self.replace_executor(m),
+            Effect::GiveUp(id) => {
+                Checks::fail(self, format!("n{} gives up operation {id} of a sound executor", m + 1))
+            }
+            Effect::Fence(request) => self.fence(m, *request),
+            Effect::Watchdog(lease) => self.grant_lease(m, lease),
+            Effect::Remember(key, value) => match value {
+                Some(value) => _ = self.machines[m].remembered.insert(key, value),
+                None => _ = self.machines[m].remembered.remove(&key),
+            },
+            Effect::RememberText(key, text) => _ = self.machines[m].remembered.insert(key, text.into_bytes()),
+            Effect::Reply(id, response) => self.reply(m, id, response),
+            Effect::Event(event) if event.is_elsewhere() => {}
+            Effect::Event(event) | Effect::Warning(event) => {
                 self.say(m, || format!("{}: {}", event.code, event.text));
                 Checks::fences_once(self, m, &event);
             }
-            Output::Exit(Exit::Left) => {
+            Effect::Leave => {
                 self.say(m, || "left in order".to_owned());
                 self.close_witness_connection(m);
                 let machine = &mut self.machines[m];
@@ -294,6 +269,10 @@ impl World {
                 machine.life += 1;
                 machine.enabled = false;
                 machine.remembered.retain(|key, _| key.starts_with(rhapsody_node::KEPT));
+                // The executor ends too, and with it all that it runs.
+                machine.running.clear();
+                machine.unreported.clear();
+                machine.purposes.clear();
                 self.checks.left(m);
                 if self.end_of_faults {
                     let machine = &mut self.machines[m];
@@ -302,25 +281,48 @@ impl World {
                     self.after(100, Event::StartProcess { m, boot });
                 }
             }
-            Output::Exit(Exit::Detached) => {
+            Effect::Detach(stand_in) => {
                 self.say(m, || "detached".to_owned());
-                self.start_stand_in(m);
                 self.kill_process(m, false);
+                stand_in.iter().for_each(|stand_in| self.start_stand_in(m, &stand_in.config));
                 let (boot, upgrade) = (self.machines[m].boot, self.rng.between(200, 8000));
                 self.checks.hurt(Some(m), self.now + upgrade);
                 self.after(upgrade, Event::StartProcess { m, boot });
             }
-            Output::Exit(Exit::Outlive(life)) => {
-                self.machines[m].incarnation = life;
-                self.output(m, Output::Exit(Exit::Restart { reason: "a later life is known".to_owned() }));
-            }
-            Output::Exit(Exit::Restart { reason }) => {
+            Effect::Restart(reason) => {
                 self.say(m, || format!("restarts itself: {reason}"));
                 self.kill_process(m, false);
                 let boot = self.machines[m].boot;
                 self.after(50, Event::StartProcess { m, boot });
             }
+            // No simulated client asks for a permit, and the feeder is read within the step.
+            Effect::Permit(_) | Effect::ReadFeeder => {}
+            _ => unreachable!("the lint above rejects an effect without an arm"),
         }
+    }
+
+    /// The write ends no later than one of the CIB that follows it, because they share a thread.
+    fn store_corosync_conf(&mut self, m: usize, corosync: CorosyncConf) {
+        let machine = &self.machines[m];
+        let (life, disk) = (machine.life, &machine.disk);
+        let delay =
+            disk.stalled_until.saturating_sub(self.now) + if self.now < disk.slow_until { 2500 } else { 0 };
+        let is_full = self.now < disk.refuses_until;
+        let finish = move |world: &mut World| {
+            let machine = &mut world.machines[m];
+            if machine.life != life {
+                return;
+            }
+            // The administrator may have put a newer one there meanwhile.
+            let is_needed = corosync.version > machine.corosync.version;
+            let result =
+                if is_needed && is_full { Err("no space left on device".to_owned()) } else { Ok(()) };
+            if is_needed && !is_full {
+                machine.corosync = corosync;
+            }
+            world.after(0, Event::Step { m, life, step: Step::CorosyncConfStored(result) });
+        };
+        self.later(delay, finish);
     }
 
     /// What the daemon does on another thread. So it is here where steps are timed: else the allocator would tidy up

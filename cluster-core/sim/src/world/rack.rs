@@ -37,6 +37,8 @@ pub struct Device {
     pub blinds: Option<Fault>,
     /// It switches off, and says that it has failed.
     pub denies: bool,
+    /// It refuses a call while another is logged in, and has a recurring monitor.
+    pub one_login: bool,
     /// `pcmk_*`.
     pub options: Vec<(&'static str, &'static str)>,
 }
@@ -99,6 +101,11 @@ impl Rack {
                 meta += &pair("target-role", "Stopped");
             }
             meta = format!("<meta_attributes id=\"{id}-m\">{meta}</meta_attributes>");
+            if device.one_login {
+                meta += &format!(
+                    "<operations><op id='{id}-o' name='monitor' interval='3s' timeout='20s'/></operations>"
+                );
+            }
             let _ = write!(
                 xml,
                 "<primitive id=\"{id}\" class=\"stonith\" type=\"fence_sim\"><instance_attributes id=\"{id}-i\">{params}</instance_attributes>{meta}</primitive>"

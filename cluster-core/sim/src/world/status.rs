@@ -50,6 +50,9 @@ impl World {
         });
         let failed = |rc, reason: &str| FenceResult::Failed { rc, reason: reason.to_owned() };
         let state = |is_off| if is_off { failed(2, "") } else { FenceResult::Ok { stdout: String::new() } };
+        if let Some(action) = request.params.get("action").filter(|action| *action != "status") {
+            Checks::fail(self, format!("n{} runs '{action}' to ask for a power state", m + 1));
+        }
         if device.unfences || device.feeds.is_empty() {
             return self.after(5, Event::FenceEnd { m, life, id, result: state(is_off) });
         }
@@ -62,6 +65,8 @@ impl World {
             StatusMode::Hangs => (request.timeout_ms, FenceResult::Timeout),
             StatusMode::Throttles => (5, failed(1, "too many requests")),
         };
+        let is_refused = !self.log_in(device.id, (m, id), delay);
+        let (delay, result) = if is_refused { (5, failed(1, "too many sessions")) } else { (delay, result) };
         self.say(m, || {
             format!("STATUS of {} by {}", request.target.as_deref().unwrap_or_default(), request.device)
         });

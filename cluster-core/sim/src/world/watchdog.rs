@@ -2,7 +2,7 @@
 
 use super::{Event, World};
 use crate::checks::Checks;
-use rhapsody_node::{FenceRequest, FenceResult, Start};
+use rhapsody_node::{FenceResult, Start};
 use rhapsody_watchdog::feeder::{Action, Feeder, Lease, Memory, Reset};
 use rhapsody_watchdog::format::Command;
 use rhapsody_watchdog::{Announcement, majority, timing};
@@ -36,6 +36,8 @@ pub struct Watchdog {
     pub driver: Driver,
     /// Another program opens and feeds the device as soon as it is closed.
     pub has_rival: bool,
+    /// The feeder cannot reset the machine through the kernel, and waits for the device.
+    pub lacks_kernel_reset: bool,
     /// By disk: this machine's message, unless its slot is clear.
     pills: [Option<Command>; 3],
     /// By disk: this machine cannot reach it until then.
@@ -57,6 +59,7 @@ pub(super) struct Armed {
     unread: BTreeSet<usize>,
     is_open: bool,
     is_taken: bool,
+    has_read_pill: bool,
     fed_at: u64,
 
     read_at: u64,
@@ -77,6 +80,10 @@ impl Armed {
 }
 
 impl Watchdog {
+    pub(super) fn has_read_pill(&self) -> bool {
+        self.armed.as_ref().is_some_and(|armed| armed.has_read_pill)
+    }
+
     fn read_slot(&mut self, disk: usize, now: u64) -> Command {
         if let Some(Armed { feeder: Some(feeder), unread, .. }) = &mut self.armed
             && unread.remove(&disk)
@@ -112,6 +119,7 @@ impl World {
             lease: Lease::RELEASED,
             is_open: true,
             is_taken: false,
+            has_read_pill: false,
             memory: Memory { late_disks, ..Memory::default() },
             unread: BTreeSet::new(),
             fed_at: self.now,
@@ -192,7 +200,9 @@ impl World {
         let Some(feeder) = &mut armed.feeder else { return };
         let action = feeder.decide(mono_ms, &armed.lease, machine.process.is_some());
         armed.memory.clone_from(feeder.memory());
-        if let Some(reset) = feeder.reset_due(mono_ms) {
+        let reset = feeder.reset_due(mono_ms);
+        armed.has_read_pill |= matches!(reset, Some(Reset::Pill(_)));
+        if let Some(reset) = reset.filter(|_| !machine.watchdog.lacks_kernel_reset) {
             return self.reset(m, reset);
         }
         match action {
@@ -233,17 +243,7 @@ impl World {
     }
 
     /// `fence_sbd` on machine `m`: how long it takes, and its result.
-    pub(super) fn write_pill(
-        &mut self,
-        m: usize,
-        victim: usize,
-        request: &FenceRequest,
-    ) -> (u64, FenceResult) {
-        if let Some(reason) =
-            self.machines[m].process.as_ref().and_then(|process| process.node.sbd_refusal(request))
-        {
-            return (0, FenceResult::NotRun { reason });
-        }
+    pub(super) fn write_pill(&mut self, m: usize, victim: usize) -> (u64, FenceResult) {
         self.say(m, || format!("PILL for n{}", victim + 1));
         let reachable = self.reachable_disks(m);
         reachable.iter().for_each(|disk| self.machines[victim].watchdog.pills[*disk] = Some(Command::Reset));

@@ -126,3 +126,13 @@ fn random_runs_reach_rare_rules() {
         assert!([known].into_iter().chain(1..=1000).any(hits), "no run hits {mark:?}");
     }
 }
+
+#[test]
+fn comparing_the_views_of_two_histories_is_noticed() {
+    let fails = |seed| {
+        let plan = rhapsody_sim::topics::repairs::random(&mut rhapsody_sim::rng::Rng::new(seed));
+        plan.acts.iter().any(|act| act.name == "two disks are erased")
+            && run(seed, plan, false).failure.is_some()
+    };
+    assert!(rhapsody_node::with_bug("ComparesViewsOfAnyHistory", || (1..=50).any(fails)));
+}

@@ -192,14 +192,14 @@ fn a_reloadable_parameter_restarts_nothing() {
 fn failure_counts_once_despite_dc_loss() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
-        plan.act(10_000 + 120 * seed, "the coordinator dies, and a monitor fails", |world| {
+        plan.act(9400 + 120 * seed, "the coordinator dies, and a monitor fails", |world| {
             let dc = world.dc().unwrap();
             let runs = |m: &usize| *m != dc && world.machines[*m].active.iter().any(|id| id.starts_with('r'));
             let m = (0..3).find(runs).unwrap();
             world.power_off(dc, "crash");
             world.agent_faults.push((m, rhapsody_sim::tally::Fault::AgentFailed));
             world.later(7000, move |world| {
-                let cib = world.machines[m].process.as_ref().unwrap().node.cib();
+                let cib = world.machines[m].process.as_ref().unwrap().node().cib();
                 let is_count =
                     |e: &Element| cib.attr(*e, "name").is_some_and(|name| name.starts_with("fail-count"));
                 for count in cib.descendants(cib.root()).filter(is_count) {

@@ -8,7 +8,7 @@ use rhapsody_sim::faults::start_again;
 
 fn versions(world: &World) -> Vec<u64> {
     let processes = world.machines.iter().flat_map(|machine| &machine.process);
-    processes.map(|process| process.node.corosync().version).collect()
+    processes.map(|process| process.node().corosync().version).collect()
 }
 
 fn reload(world: &mut World, m: usize, version: u64) {
@@ -157,4 +157,27 @@ fn a_file_that_was_edited_on_a_stopped_node_gives_it_no_quorum_beside_the_others
         must(&report, !seen(&report, "quorum: quorum").iter().any(is_beside), "n1 has no quorum")
     }
     check(scenario, Cover::EditedConfDistrusted);
+}
+
+#[test]
+fn a_file_that_is_rolled_back_does_not_reach_a_node_outside_the_cluster() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default()) };
+        plan.act(6000, "n5 is stopped", |world| _ = world.request(4, Request::Stop));
+        plan.act(8000, "it is removed, and starts again with its old file", |world| {
+            let mut corosync = CorosyncConf { version: 2, ..world.plan.corosync() };
+            corosync.nodes.pop();
+            world.drive(0, Input::Reload { id: 0, corosync: Box::new(corosync) });
+            world.later(500, |world| start_again(world, 4));
+        });
+        plan.act(10_000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
+        plan.act(13_000 + 13 * seed, "it starts with a file that has n5 again", |world| {
+            world.machines[0].corosync = CorosyncConf { version: 3, ..world.plan.corosync() };
+            start_again(world, 0);
+        });
+        plan.act(20_000, "n5 is added", |world| reload(world, 1, 4));
+        let report = run(seed, plan, true);
+        must(&report, seen(&report, "version 3 is applied").is_empty(), "no node takes that file")
+    }
+    check(scenario, "UnagreedConfWithheld");
 }

@@ -3,7 +3,9 @@
 mod agents;
 mod corosync_conf;
 mod departures;
+mod driver;
 mod fencing;
+mod links;
 mod migrations;
 mod power_checks;
 mod requests;

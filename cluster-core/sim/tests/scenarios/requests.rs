@@ -165,14 +165,14 @@ fn empty_change_beats_a_lost_nodes_prepared_change() {
         });
         plan.act(20_000, "n2 is told to leave all as it is", |world| {
             let Some(process) = &world.machines[1].process else { return };
-            let (admin_epoch, epoch) = process.node.belief().config;
+            let (admin_epoch, epoch) = process.node().belief().config;
             let (patch, base) = (String::new(), ConfigVersion { admin_epoch, epoch });
             world.request(1, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
         });
         plan.act(22_000, "n1 is heard again", |world| world.network.heal());
         plan.act(26_000, "a look", |world| {
             let process = world.machines[1].process.as_ref();
-            if process.is_none_or(|process| process.node.configuration().to_xml().contains("unheard")) {
+            if process.is_none_or(|process| process.node().configuration().to_xml().contains("unheard")) {
                 Checks::fail(world, "the change has come into force".to_owned());
             }
         });

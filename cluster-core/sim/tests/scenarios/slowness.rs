@@ -85,7 +85,7 @@ fn a_long_change_does_not_starve_the_watchdogs() {
 fn a_long_view_change_does_not_starve_the_watchdogs() {
     let mut plan = armed(3);
     narrow(&mut plan, 6000, 512, 200);
-    change(&mut plan, 7000, 0, 250_000);
+    change(&mut plan, 7000, 0, 220_000);
     // The new view's messages queue behind the change.
     plan.act(7100, "n3 stalls for over a token", |world| world.pause(2, 1200, false));
     reaches(Cover::LeaseRenewedBetweenViews, plan);

@@ -173,6 +173,7 @@ fn stalled_node_does_not_undo_the_tie_breakers_change() {
 fn change_forced_during_wait_for_all_loses() {
     for (name, value) in [("batch-limit", "1"), ("no-quorum-policy", "ignore")] {
         let mut plan = quiet(1, 2, Rack::default());
+        plan.act(1, "no slow start delays the stop", |world| world.prompt_starts = true);
         plan.act(6000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
         plan.act(9000, "a change on n2", |world| drop(world.change(1, |_| {})));
         plan.act(10_000, "n1 alone comes back from a power cut", |world| {
@@ -181,7 +182,7 @@ fn change_forced_during_wait_for_all_loses() {
             world.boot(0);
         });
         plan.act(13_000, "a change is forced on it, and n2 comes", move |world| {
-            let node = &world.machines[0].process.as_ref().unwrap().node;
+            let node = &world.machines[0].process.as_ref().unwrap().node();
             let (old, (admin_epoch, epoch)) = (node.configuration(), node.belief().config);
             let mut new = old.clone();
             let config = new.crm_config_mut();
@@ -206,7 +207,7 @@ fn empty_change_queues_behind_a_pending_one() {
     for at in [6000, 8200] {
         plan.act(at, "nothing to change", |world| {
             let Some(m) = world.dc() else { return };
-            let (admin_epoch, epoch) = world.machines[m].process.as_ref().unwrap().node.belief().config;
+            let (admin_epoch, epoch) = world.machines[m].process.as_ref().unwrap().node().belief().config;
             let (patch, base) = (String::new(), ConfigVersion { admin_epoch, epoch });
             world.request(m, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
         });
@@ -407,4 +408,18 @@ fn unblock_confirms_that_the_peer_is_down() {
         let works = seen(&report, "EXEC start").iter().any(|(at, _)| (8.0..14.0).contains(at));
         must(&report, works && seen(&report, "FENCE").is_empty(), "it works, and fences nobody").unwrap();
     }
+}
+
+#[test]
+fn a_restarted_process_keeps_the_slot_length_of_a_slow_device() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::one(|device| device.slow_ms = 500));
+        plan.constraints += "<rsc_location id='fence-l' rsc='fence' node='n2' score='INFINITY'/>";
+        plan.act(1, "the first starts take seconds", |world| world.slow_agents.extend([("start", 3000); 4]));
+        cut_off(&mut plan, 8000, 20_000);
+        plan.act(8000 + seed * 70, "restart", |world| restart(world, 0));
+        let report = run(seed, plan, true);
+        must(&report, fenced(&report).windows(2).all(|two| two[0] == two[1]), "one survives")
+    }
+    check(scenario, "RaceInheritsLatency");
 }

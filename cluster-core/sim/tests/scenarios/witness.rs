@@ -42,7 +42,7 @@ fn expect(plan: &mut Plan, at: u64, what: &'static str, holds: fn(&World) -> boo
 }
 
 fn is_quorate(world: &World, m: usize) -> bool {
-    world.machines[m].process.as_ref().is_some_and(|process| process.node.is_quorate())
+    world.machines[m].process.as_ref().is_some_and(|process| process.node().is_quorate())
 }
 
 fn keeps_running(plan: &mut Plan) {
@@ -243,6 +243,7 @@ fn a_cluster_is_whole_again_after_a_node_is_removed() {
         let original = plan.corosync();
         plan.act(8000, "n3 leaves", |world| _ = world.request(2, Request::Stop));
         // So that the new file arrives during the wait for the vote.
+        plan.act(1, "no slow start delays the stop", |world| world.prompt_starts = true);
         plan.act(7900, "slow disk", |world| world.witness.disk_ms = 1200);
         for (at, version, nodes) in [(9000, 2, 2), (20_000, 3, 3)] {
             let mut corosync = original.clone();
@@ -254,7 +255,7 @@ fn a_cluster_is_whole_again_after_a_node_is_removed() {
             });
         }
         expect(&mut plan, 15_000, "the vote is not needed", |world| {
-            let view = world.machines[0].process.as_ref().and_then(|process| process.node.belief().view);
+            let view = world.machines[0].process.as_ref().and_then(|process| process.node().belief().view);
             view.is_some_and(|view| view.quorum.quorate && !view.needs_vote())
         });
         keeps_running(&mut plan);

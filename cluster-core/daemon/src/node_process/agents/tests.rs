@@ -9,7 +9,7 @@ fn agents() -> Agents {
         own_agents: Some("/x/agent".into()),
         ..Places::find(&Paths::below(root))
     };
-    Agents::new(places, 7, "old")
+    Agents::new(places, 7)
 }
 
 fn operation(id: u64, class: &str, task: &str, interval_ms: u64) -> Operation {
@@ -52,127 +52,88 @@ fn request(action: &str) -> FenceRequest {
     }
 }
 
-fn run(begun: Begun) -> Run {
-    match begun {
-        Begun::Run(run) => *run,
-        Begun::Answered(input) => panic!("{input:?}"),
+fn run(step: Step) -> Run {
+    match step {
+        Step::Run(run) => *run,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn execute(agents: &mut Agents, operation: &Operation) -> Step {
+    agents.execute(operation, Purpose::default(), Some(operation.exec_before_ms))
+}
+
+fn executed(step: Option<Step>) -> (OpStatus, i32, bool) {
+    match step {
+        Some(Step::Executed { executed, never_started }) => (executed.status, executed.rc, never_started),
+        other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn a_device_is_found_where_it_was_started() {
+fn a_device_is_asked_at_its_start_and_not_at_its_stop() {
     let mut agents = agents();
-    let probe = |agents: &mut Agents, id| match agents.execute(&operation(id, "stonith", "monitor", 0)) {
-        Begun::Run(_) => "asked",
-        Begun::Answered(input) => {
-            assert!(matches!(*input, Input::Executed(Executed { rc: 7, .. })));
-            "not there"
-        }
-    };
-    assert_eq!(probe(&mut agents, 1), "not there");
-    let start = run(agents.execute(&operation(2, "stonith", "start", 0)));
+    let start = run(execute(&mut agents, &operation(2, "stonith", "start", 0)));
     assert_eq!(start.start_before_mono_ms, Some(99));
     assert!(start.command.stdin.unwrap().contains("action=monitor"));
-    let (input, _) = agents.finished(2, &result(End::Exited(0), ""));
-    assert!(matches!(input, Some(Input::Executed(Executed { rc: 0, status: OpStatus::Done, .. }))));
-    assert_eq!(agents.devices_to_remember().as_deref(), Some("f,old"));
-    assert_eq!(probe(&mut agents, 3), "asked");
-    assert!(matches!(agents.execute(&operation(4, "stonith", "stop", 0)), Begun::Answered(_)));
-    assert_eq!(agents.devices_to_remember().as_deref(), Some("old"));
-    assert_eq!(probe(&mut agents, 5), "not there");
+    assert_eq!(executed(agents.finished(2, &result(End::Exited(0), ""))), (OpStatus::Done, 0, false));
+    let stop = execute(&mut agents, &operation(4, "stonith", "stop", 0));
+    assert_eq!(executed(Some(stop)), (OpStatus::Done, 0, false));
 }
 
 #[test]
-fn a_stop_is_never_too_late_and_a_lost_one_is_lost() {
+fn lost_refused_and_unstarted_runs_are_told_apart() {
     let mut agents = agents();
-    let stop = run(agents.execute(&operation(1, "ocf", "stop", 0)));
-    assert_eq!(stop.start_before_mono_ms, None);
-    let lost = OperationResult { lost: true, ..OperationResult::never("x") };
-    let (input, _) = agents.finished(1, &lost);
-    assert!(matches!(input, Some(Input::Executed(Executed { status: OpStatus::Lost, .. }))));
-    run(agents.execute(&operation(3, "ocf", "start", 0)));
-    let (input, _) = agents.finished(3, &OperationResult::refused("too late"));
-    assert!(matches!(input, Some(Input::Executed(Executed { status: OpStatus::NotExecuted, .. }))));
-    run(agents.execute(&operation(2, "ocf", "start", 0)));
-    agents.cancelled(2);
-    let (input, _) = agents.finished(2, &result(End::Signaled(15), ""));
-    assert!(matches!(input, Some(Input::Executed(Executed { status: OpStatus::Cancelled, .. }))));
-    assert!(agents.finished(2, &result(End::Exited(0), "")).0.is_none(), "said twice");
+    for (end, expected) in [
+        (OperationResult { lost: true, ..OperationResult::never("x") }, (OpStatus::Lost, 1, false)),
+        (OperationResult::refused("too late"), (OpStatus::NotExecuted, 1, false)),
+        (OperationResult::never("too many open files"), (OpStatus::Done, 1, true)),
+    ] {
+        run(execute(&mut agents, &operation(1, "ocf", "start", 0)));
+        assert_eq!(executed(agents.finished(1, &end)), expected);
+        assert!(agents.finished(1, &end).is_none(), "reported twice");
+    }
 }
 
 #[test]
-fn the_operations_of_an_earlier_life_are_understood() {
-    let mut first = agents();
-    let started = run(first.execute(&operation(1, "ocf", "monitor", 10)));
-    let probe = run(first.execute(&operation(2, "ocf", "monitor", 0)));
-    let mut second = agents();
-    let known = Known { id: 1, tag: started.tag, result: None };
-    let fence = Known { id: FENCE_NUMBERS + 1, tag: String::new(), result: None };
-    let both = [known, fence];
-    assert_eq!(second.adopt(&both), [1]);
-    assert!(Agents::orphans(&both).eq([FENCE_NUMBERS + 1]));
-    let (input, _) = second.finished(1, &result(End::Exited(7), ""));
-    assert!(matches!(input, Some(Input::Executed(Executed { rc: 7, .. }))));
-    assert!(second.finished(FENCE_NUMBERS + 1, &result(End::Exited(0), "")).0.is_none());
-    // The later life has to ask the agent itself.
-    second.adopt(&[Known { id: 2, tag: probe.tag, result: None }]);
-    let (input, metadata) = second.finished(2, &result(End::Exited(7), ""));
-    assert!(input.is_none());
-    second.finished(metadata.unwrap().id, &result(End::TimedOut, ""));
-    assert!(matches!(second.released()[..], [Input::Executed(Executed { id: 2, .. })]));
+fn the_operations_of_an_earlier_incarnation_are_read() {
+    // As version 0.2.0 writes it.
+    let tag = r#"{"reading":"lsb_status","asked_mono_ms":5,"device":["f","start"],"described":null,"secrets_of":null}"#;
+    assert_eq!(serde_json::to_string(&serde_json::from_str::<Tag>(tag).unwrap()).unwrap(), tag);
+    let mut agents = agents();
+    let known = [
+        Known { id: 1, tag: tag.to_owned(), result: None },
+        Known { id: FENCE_NUMBERS + 1, tag: String::new(), result: None },
+    ];
+    assert!(matches!(&agents.adopt(&known)[..], [(1, purpose)] if purpose.ordered_ms() == 5));
+    assert!(Agents::orphans(&known).eq([FENCE_NUMBERS + 1]));
+    assert_eq!(executed(agents.finished(1, &result(End::Exited(3), ""))), (OpStatus::Done, 7, false));
+    assert!(agents.finished(FENCE_NUMBERS + 1, &result(End::Exited(0), "")).is_none());
 }
 
 #[test]
 fn a_fence_request_is_one_call() {
     let mut agents = agents();
     let off = run(agents.fence(&request("off")));
-    assert_eq!(off.start_before_mono_ms, Some(77));
-    let (input, _) = agents.finished(off.id, &result(End::Exited(0), ""));
-    assert!(matches!(input, Some(Input::Fenced { id: 5, result: FenceResult::Ok { .. } })));
+    assert_eq!((off.start_before_mono_ms, agents.run_of(5)), (Some(77), off.id));
+    let end = agents.finished(off.id, &result(End::Exited(0), ""));
+    assert!(matches!(end, Some(Step::Fenced { id: 5, result: FenceResult::Ok { .. } })));
     let metadata = run(agents.fence(&request("metadata")));
     assert!(metadata.command.args.contains(&"metadata".to_owned()));
     let missing = FenceRequest { agent: "fence_gone".into(), ..request("off") };
-    let Begun::Answered(input) = agents.fence(&missing) else { panic!("it cannot run") };
-    assert!(matches!(*input, Input::Fenced { id: 5, result: FenceResult::NotRun { .. } }));
-}
-
-/// Some devices take one connection at a time, and `fence_x monitor` meets another one.
-#[test]
-fn a_device_is_asked_again_before_it_has_failed() {
-    let mut agents = agents();
-    let mut operation = operation(1, "stonith", "monitor", 10_000);
-    operation.timeout_ms = 60_000;
-    let first = run(agents.execute(&operation));
-    assert!(agents.finished(1, &result(End::Exited(1), "")).0.is_none());
-    assert!(agents.deadline().is_some() && agents.due().is_none(), "not at once");
-    let input = agents.cancelled(1);
-    assert!(matches!(input, Some(Input::Executed(Executed { status: OpStatus::Cancelled, .. }))));
-    assert!(agents.deadline().is_none());
-    // The last try is the answer.
-    operation.params.insert("pcmk_monitor_retries".into(), "1".into());
-    assert_eq!(run(agents.execute(&operation)).command, first.command);
-    let (input, _) = agents.finished(1, &result(End::Exited(1), ""));
-    assert!(matches!(input, Some(Input::Executed(Executed { rc: 1, .. }))));
+    assert!(matches!(agents.fence(&missing), Step::Fenced { id: 5, result: FenceResult::NotRun { .. } }));
 }
 
 #[test]
-fn a_result_waits_until_its_agent_has_described_itself() {
-    let mut agents = agents();
-    let probe = operation(1, "ocf", "monitor", 0);
-    run(agents.execute(&probe));
-    let metadata = agents.ask_beforehand(&probe).unwrap();
-    assert!(agents.ask_beforehand(&probe).is_none(), "once");
-    let (input, next) = agents.finished(1, &result(End::Exited(7), ""));
-    assert!(input.is_none() && next.is_none());
+fn an_agent_reloads_by_the_action_in_its_metadata() {
+    let (mut agents, reload) = (agents(), operation(3, "ocf", "reload-agent", 0));
+    let metadata = run(agents.describe(reload.resource.clone()));
     let text = "<resource-agent><actions><action name='reload'/></actions></resource-agent>";
-    let (input, _) = agents.finished(metadata.id, &result(End::Exited(0), text));
-    assert!(matches!(input, Some(Input::Agent(agent)) if agent.fixed == Some(vec![])));
-    assert!(matches!(agents.released()[..], [Input::Executed(Executed { id: 1, rc: 7, .. })]));
-    // From now on nothing waits, and it reloads by the name that it knows.
-    run(agents.execute(&operation(2, "ocf", "start", 0)));
-    assert!(agents.finished(2, &result(End::Exited(0), "")).0.is_some());
-    let reload = run(agents.execute(&operation(3, "ocf", "reload-agent", 0)));
-    assert_eq!(reload.command.args.last().map(String::as_str), Some("reload"));
+    let end = agents.finished(metadata.id, &result(End::Exited(0), text));
+    assert!(
+        matches!(end, Some(Step::Described { agent, has_answered: true }) if agent.fixed == Some(vec![]))
+    );
+    assert_eq!(run(execute(&mut agents, &reload)).command.args.last().map(String::as_str), Some("reload"));
 }
 
 #[test]
@@ -188,14 +149,14 @@ fn a_program_without_metadata_is_no_fence_agent() {
     let asked = run(agents.fence(&off));
     assert_eq!(asked.command.stdin.as_deref(), Some("action=metadata\n"));
     let end = agents.finished(asked.id, &result(End::Exited(0), "usage"));
-    assert!(matches!(end, (Some(Input::Fenced { id: 5, result: FenceResult::NotRun { .. } }), None)));
-    let asked = run(agents.execute(&start));
+    assert!(matches!(end, Some(Step::Fenced { id: 5, result: FenceResult::NotRun { .. } })));
+    let asked = run(execute(&mut agents, &start));
     let end = agents.finished(asked.id, &result(End::Exited(0), "usage"));
-    assert!(matches!(end, (Some(Input::Executed(Executed { id: 1, rc: 5, .. })), None)));
+    assert_eq!(executed(end), (OpStatus::NotInstalled, 5, false));
 
-    let asked = run(agents.execute(&start));
-    let end = agents.finished(asked.id, &result(End::Exited(0), "<resource-agent/>"));
-    assert!(matches!(end, (None, Some(Run { id: 1, start_before_mono_ms: None, .. }))));
+    let asked = run(execute(&mut agents, &start));
+    let next = run(agents.finished(asked.id, &result(End::Exited(0), "<resource-agent/>")).unwrap());
+    assert_eq!((next.id, next.start_before_mono_ms), (1, None));
     assert_eq!(run(agents.fence(&off)).label, "off of f for n2");
     std::fs::remove_dir_all(folder).unwrap();
 }
@@ -209,46 +170,20 @@ fn a_local_secret_reaches_the_agent_and_nothing_else() {
     let with_secret = |id, task| Operation { params: params.clone(), ..operation(id, "ocf", task, 0) };
     let off = FenceRequest { params: params.clone(), ..request("off") };
 
-    for refused in [agents.execute(&with_secret(1, "start")), agents.fence(&off)] {
-        assert!(
-            matches!(refused, Begun::Answered(input) if format!("{input:?}").contains("parameter 'key'"))
-        );
+    for refused in [execute(&mut agents, &with_secret(1, "start")), agents.fence(&off)] {
+        assert!(format!("{refused:?}").contains("parameter 'key'"));
     }
-    assert!(!run(agents.execute(&with_secret(2, "stop"))).command.env.contains_key("OCF_RESKEY_key"));
+    assert!(!run(execute(&mut agents, &with_secret(2, "stop"))).command.env.contains_key("OCF_RESKEY_key"));
 
     rhapsody_host::files::write_volatile(&root.join("f/key"), b"tiger\n", 0o600).unwrap();
-    let (stop, off) = (run(agents.execute(&with_secret(3, "stop"))), run(agents.fence(&off)));
+    let (stop, off) = (run(execute(&mut agents, &with_secret(3, "stop"))), run(agents.fence(&off)));
     assert_eq!(stop.command.env["OCF_RESKEY_key"], "tiger");
     assert_eq!(off.command.stdin.as_deref(), Some("key=tiger\n"));
     let mut failed = result(End::Exited(1), "");
     failed.finished.stderr = "no login with tiger".to_owned();
     for id in [stop.id, off.id] {
-        let input = format!("{:?}", agents.finished(id, &failed).0);
-        assert!(input.contains("no login with ****"), "{input}");
+        let step = format!("{:?}", agents.finished(id, &failed));
+        assert!(step.contains("no login with ****"), "{step}");
     }
     std::fs::remove_dir_all(root).unwrap();
-}
-
-#[test]
-fn the_log_of_agents_is_rotated() {
-    let root = std::env::temp_dir().join(format!("rhapsody-agents-log-{}", std::process::id()));
-    let (mut agents, log) = (agents(), root.join("agents.log"));
-    agents.places.surroundings.log_file.clone_from(&log);
-    std::fs::create_dir_all(&root).unwrap();
-    for (id, bytes, rotated) in [(1, LOG_BYTES_MAX, false), (2, LOG_BYTES_MAX + 1, true)] {
-        std::fs::File::create(&log).unwrap().set_len(bytes).unwrap();
-        agents.execute(&operation(id, "ocf", "monitor", 1000));
-        assert_eq!((log.exists(), root.join("agents.log.1").exists()), (!rotated, rotated));
-    }
-    std::fs::remove_dir_all(root).unwrap();
-}
-
-#[test]
-fn an_agent_that_could_not_be_started_is_retried_until_its_timeout() {
-    for (timeout_ms, is_retried) in [(60_000, true), (0, false)] {
-        let mut agents = agents();
-        agents.execute(&Operation { timeout_ms, ..operation(1, "ocf", "stop", 0) });
-        let (input, _) = agents.finished(1, &OperationResult::never("too many open files"));
-        assert_eq!((input.is_none(), agents.deadline().is_some()), (is_retried, is_retried));
-    }
 }

@@ -1,0 +1,235 @@
+//! Decides when the agent of an operation is called, and when its result reaches the node.
+
+use super::{Driver, Effect};
+use crate::coverage::cover;
+use crate::{Agent, Executed, Input, Now, OpStatus, Operation, OperationId, agent_name, needs_agent};
+use rhapsody_transition::ActionResource;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The key of the started fence devices.
+pub(super) const DEVICES: &str = "stonith";
+/// Between two calls of a fence device's monitor. Some devices take one connection at a time.
+const DEVICE_RETRY_MS: u64 = 1_000;
+/// Between two attempts to start an agent, while the system lacks descriptors or memory.
+const SPAWN_RETRY_MS: u64 = 200;
+const RC_ERROR: i32 = 1;
+const RC_NOT_RUNNING: i32 = 7;
+
+/// One attempt at an operation.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Call {
+    pub operation: Operation,
+    /// The executor keeps it, for [`Driver::adopt`] in the next incarnation.
+    pub purpose: Purpose,
+    /// On the monotonic clock. The executor refuses a later start, because the view may be gone by then.
+    pub start_before_ms: Option<u64>,
+}
+
+/// What follows from the result of a call. Its fields change only as stored state does.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Purpose {
+    asked_mono_ms: u64,
+    /// A fence device and the task, which may start or stop it.
+    #[serde(default)]
+    device: Option<(String, String)>,
+    /// The node needs the metadata of this resource's agent before the result.
+    #[serde(default)]
+    described: Option<ActionResource>,
+}
+
+impl Purpose {
+    /// When the node ordered the operation, on the monotonic clock.
+    pub fn ordered_ms(&self) -> u64 {
+        self.asked_mono_ms
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Agents {
+    running: BTreeMap<OperationId, Running>,
+    /// The fence devices that were started on this node in this boot.
+    devices: BTreeSet<String>,
+    described: BTreeSet<String>,
+    /// The agents that are being asked for their metadata, with the results that wait for them.
+    describing: BTreeMap<String, Vec<Executed>>,
+}
+
+struct Running {
+    purpose: Purpose,
+    is_cancelled: bool,
+    /// `None` for an operation of an earlier incarnation.
+    retry: Option<Box<Retry>>,
+}
+
+struct Retry {
+    call: Call,
+    /// A device that fails is asked again, as on Pacemaker, unless most of the timeout is used up.
+    attempts: u32,
+    fail_before_ms: u64,
+    /// An agent that could not be started is retried until then.
+    spawn_before_ms: u64,
+    due_ms: Option<u64>,
+}
+
+impl Agents {
+    pub fn with_devices(devices: &str) -> Agents {
+        let devices = devices.split(',').filter(|name| !name.is_empty()).map(str::to_owned).collect();
+        Agents { devices, ..Agents::default() }
+    }
+
+    pub fn running(&self) -> Vec<OperationId> {
+        self.running.keys().copied().collect()
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        self.running.values().filter_map(|running| running.retry.as_ref()?.due_ms).min()
+    }
+}
+
+impl Driver {
+    /// Takes over an operation that an earlier incarnation has left with the executor. Call it before the start.
+    pub fn adopt(&mut self, id: OperationId, purpose: Purpose) {
+        self.agents.running.insert(id, Running { purpose, is_cancelled: false, retry: None });
+    }
+
+    pub(super) fn execute(&mut self, operation: Operation) {
+        let (id, resource) = (operation.id, &operation.resource);
+        let is_device = resource.class == "stonith";
+        // A device has no state that its agent could report: it runs where it was started.
+        let is_probe = operation.task == "monitor" && operation.interval_ms == 0;
+        if is_device && is_probe && !self.agents.devices.contains(&resource.id) {
+            cover!(DeviceProbeAnswered);
+            return self.inputs.push_back(without_agent(id, OpStatus::Done, RC_NOT_RUNNING));
+        }
+        let needs_metadata = resource.class == "ocf" && needs_agent(&operation.task, operation.interval_ms);
+        let purpose = Purpose {
+            asked_mono_ms: self.now.mono_ms,
+            device: is_device.then(|| (resource.id.clone(), operation.task.clone())),
+            described: needs_metadata.then(|| resource.clone()),
+        };
+        let activates = matches!(operation.task.as_str(), "start" | "promote");
+        let start_before_ms = Some(operation.exec_before_ms).filter(|at| activates && *at > 0);
+        let call = Call { operation, purpose: purpose.clone(), start_before_ms };
+        let retry = Some(Box::new(Retry::new(self.now.mono_ms, call.clone())));
+        self.effects.push_back(Effect::Execute(Box::new(call)));
+        purpose.described.iter().for_each(|resource| _ = self.describe(resource));
+        self.agents.running.insert(id, Running { purpose, is_cancelled: false, retry });
+    }
+
+    pub(super) fn cancel(&mut self, id: u64) {
+        if let Some(running) = self.agents.running.get_mut(&id) {
+            running.is_cancelled = true;
+            if running.retry.as_ref().is_some_and(|retry| retry.due_ms.is_some()) {
+                self.agents.running.remove(&id);
+                return self.inputs.push_back(without_agent(id, OpStatus::Cancelled, RC_ERROR));
+            }
+        }
+        self.effects.push_back(Effect::Cancel(id));
+    }
+
+    /// `never_started`: the system lacked the means to start the agent, so nothing has happened.
+    pub fn on_executed(&mut self, now: Now, mut executed: Executed, never_started: bool) {
+        self.now = now;
+        let Some(mut running) = self.agents.running.remove(&executed.id) else { return };
+        if let Some((device, task)) = &running.purpose.device
+            && (executed.status, executed.rc) == (OpStatus::Done, 0)
+        {
+            self.track_device(device, task);
+        }
+        if running.is_cancelled && executed.status != OpStatus::NotExecuted {
+            executed.status = OpStatus::Cancelled;
+        } else if running.retry.as_mut().is_some_and(|it| it.schedule(now.mono_ms, &executed, never_started))
+        {
+            self.agents.running.insert(executed.id, running);
+            return;
+        }
+        let resource = running.purpose.described.filter(|_| executed.status == OpStatus::Done);
+        match resource.and_then(|resource| self.describe(&resource)) {
+            Some(waiting) => {
+                cover!(ResultAwaitsMetadata);
+                waiting.push(executed);
+            }
+            None => self.inputs.push_back(Input::Executed(executed)),
+        }
+    }
+
+    /// An agent that has not answered is asked again with its next operation.
+    pub fn on_description(&mut self, now: Now, agent: Agent, has_answered: bool) {
+        let waiting = self.agents.describing.remove(&agent.name).unwrap_or_default();
+        if has_answered {
+            self.agents.described.insert(agent.name.clone());
+        }
+        self.on_input(now, Input::Agent(agent));
+        self.inputs.extend(waiting.into_iter().map(Input::Executed));
+    }
+
+    /// Asks for the agent's metadata if they are unknown, and then returns the results that wait for them.
+    fn describe(&mut self, resource: &ActionResource) -> Option<&mut Vec<Executed>> {
+        let name = Some(agent_name(resource)).filter(|name| !self.agents.described.contains(name))?;
+        Some(self.agents.describing.entry(name).or_insert_with(|| {
+            self.effects.push_back(Effect::Describe(Box::new(resource.clone())));
+            Vec::new()
+        }))
+    }
+
+    fn track_device(&mut self, device: &str, task: &str) {
+        let devices = &mut self.agents.devices;
+        if (task == "start" && devices.insert(device.to_owned()))
+            || (task == "stop" && devices.remove(device))
+        {
+            let names = Vec::from_iter(devices.iter().map(String::as_str)).join(",");
+            self.remember(DEVICES, names);
+        }
+    }
+
+    pub(super) fn retry_calls(&mut self) {
+        for retry in self.agents.running.values_mut().filter_map(|running| running.retry.as_mut()) {
+            if retry.due_ms.take_if(|at| self.now.mono_ms >= *at).is_some() {
+                self.effects.push_back(Effect::Execute(Box::new(retry.call.clone())));
+            }
+        }
+    }
+}
+
+impl Retry {
+    fn new(now_ms: u64, call: Call) -> Retry {
+        let operation = &call.operation;
+        let asks_device =
+            call.purpose.device.is_some() && matches!(operation.task.as_str(), "start" | "monitor");
+        let configured = operation.params.get("pcmk_monitor_retries").and_then(|n| n.trim().parse().ok());
+        // The executor refuses a later activation, which would never count as a failure.
+        let limit_ms = call.start_before_ms.map_or(u64::MAX, |at| at.saturating_sub(2 * SPAWN_RETRY_MS));
+        Retry {
+            attempts: if asks_device { configured.unwrap_or(2) } else { 1 },
+            fail_before_ms: now_ms.saturating_add(operation.timeout_ms / 10 * 7),
+            spawn_before_ms: now_ms.saturating_add(operation.timeout_ms).min(limit_ms),
+            due_ms: None,
+            call,
+        }
+    }
+
+    /// Returns false if this result is final.
+    fn schedule(&mut self, now_ms: u64, executed: &Executed, never_started: bool) -> bool {
+        let has_failed = executed.status == OpStatus::Done && executed.rc != 0;
+        if never_started && now_ms < self.spawn_before_ms {
+            cover!(SpawnRetried);
+            self.due_ms = Some(now_ms + SPAWN_RETRY_MS);
+        } else if has_failed && self.attempts > 1 && now_ms < self.fail_before_ms {
+            cover!(DeviceRetried);
+            self.attempts -= 1;
+            let timeout_ms = &mut self.call.operation.timeout_ms;
+            *timeout_ms = timeout_ms.saturating_sub(executed.exec_ms + DEVICE_RETRY_MS).max(1);
+            // Asking a device does no harm, however late.
+            self.call.start_before_ms = None;
+            self.due_ms = Some(now_ms + DEVICE_RETRY_MS);
+        }
+        self.due_ms.is_some()
+    }
+}
+
+fn without_agent(id: OperationId, status: OpStatus, rc: i32) -> Input {
+    let (exit_reason, stderr) = Default::default();
+    Input::Executed(Executed { id, status, rc, exit_reason, stderr, exec_ms: 0, queue_ms: 0 })
+}

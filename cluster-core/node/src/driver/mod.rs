@@ -1,0 +1,205 @@
+//! The decisions between a [`Node`] and the machine that it runs on, shared by the daemon and the simulation.
+//!
+//! Call an input method, take [`Driver::next_effect`] until none is left, and call [`Driver::on_timer`] by
+//! [`Driver::deadline`]. An effect may be answered at once, before the next one is taken.
+
+mod agents;
+mod fencing;
+mod overdue;
+mod reload;
+mod restart;
+
+pub use agents::{Call, Purpose};
+pub use restart::{Resumed, StandIn};
+
+use crate::config::CorosyncConf;
+use crate::{
+    Basis, Beacon, CibSnapshot, Config, Document, FenceRequest, Input, Node, NodeId, Now, Output,
+    PermitEvent, PermitKind, Runner,
+};
+use rhapsody_protocol::{Event, Request, Response};
+use rhapsody_transition::ActionResource;
+use std::collections::VecDeque;
+
+/// The driver's keys in the executor begin with this. Their values are text, and the node's keys never do.
+pub const OWN_KEYS: &str = "shell.";
+
+/// The number of the driver's own requests, whose responses are dropped.
+const OWN_REQUEST: u64 = u64::MAX;
+
+/// What the daemon or the simulation has to do. [`Output`] describes those that are passed on unchanged.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Effect {
+    Datagram(NodeId, Vec<u8>),
+    Witness(rhapsody_witness::client::Output),
+    Advertise(Beacon),
+    /// The request's number, the input, and the time in seconds since 1970.
+    Schedule(u64, Box<CibSnapshot>, Box<Basis>, i64),
+    Spent(Box<Runner>),
+    Persist(u64, Document),
+    /// With a description of its origin.
+    KeepLoser(String, Document),
+    /// Run a resource's agent once, and pass the result to [`Driver::on_executed`].
+    Execute(Box<Call>),
+    /// Ask this resource's agent for its metadata, and pass them to [`Driver::on_description`].
+    Describe(Box<ActionResource>),
+    /// Pass the present state of the watchdog's feeder to [`Driver::on_feeder_state`].
+    ReadFeeder,
+    Fence(Box<FenceRequest>),
+    /// End the operation or fence request of this number. Its result is still reported.
+    Cancel(u64),
+    /// The executor has not reported this run in time. Kill it, so that its successor takes over.
+    ReplaceExecutor(u64),
+    /// The successor has not reported it either. Report its result as lost.
+    GiveUp(u64),
+    LeftAlone(Box<ActionResource>),
+    Watchdog(rhapsody_watchdog::feeder::Lease),
+    Permit(PermitEvent),
+    Remember(String, Option<Vec<u8>>),
+    /// Keep this text in the executor, under a key that begins with [`OWN_KEYS`].
+    RememberText(String, String),
+    Reply(u64, Response),
+    Event(Event),
+    /// An event that also belongs in the daemon's own log.
+    Warning(Event),
+    /// Configure the links by this file, which is in force now.
+    ApplyCorosyncConf(Box<CorosyncConf>),
+    /// Write it off the event loop, unless the disk has one as new. Then call [`Driver::on_corosync_conf_stored`].
+    StoreCorosyncConf(Box<CorosyncConf>),
+    /// End the process and the executor, because no resource runs here any more.
+    Leave,
+    /// End the process and leave the resources running.
+    Detach(Option<Box<StandIn>>),
+    /// End the process for this reason, and start the next incarnation at once.
+    Restart(String),
+}
+
+pub struct Driver {
+    node: Node,
+    config: Config,
+    now: Now,
+    /// Inputs for the node that arose while its outputs were handled.
+    inputs: VecDeque<Input>,
+    effects: VecDeque<Effect>,
+    agents: agents::Agents,
+    runs: overdue::Runs,
+    fencing: fencing::Waiting,
+    storing: reload::Storing,
+    resumed: Resumed,
+}
+
+impl Driver {
+    /// `config` has the incarnation of `resumed`. Then call [`start`](Self::start).
+    pub fn new(config: Config, resumed: Resumed) -> Driver {
+        let mut driver = Driver {
+            node: Node::new(config.clone()),
+            config,
+            now: Now { mono_ms: 0, wall_ms: 0 },
+            inputs: VecDeque::new(),
+            effects: VecDeque::new(),
+            agents: agents::Agents::with_devices(&resumed.devices),
+            runs: Default::default(),
+            fencing: Default::default(),
+            storing: Default::default(),
+            resumed,
+        };
+        driver.remember_numbers();
+        driver
+    }
+
+    /// Read access, for status and checkers.
+    pub fn node(&self) -> &Node {
+        &self.node
+    }
+
+    /// For the inputs that have no method of their own.
+    pub fn on_input(&mut self, now: Now, mut input: Input) {
+        self.now = now;
+        if let Input::Request { request: Request::Apply { force, .. }, .. } = &mut input {
+            // Sites configure their first node alone. Such a change has no rank, and overrides no acknowledged one.
+            *force |= self.node.awaits_first_quorum();
+        }
+        self.inputs.push_back(input);
+    }
+
+    pub fn on_timer(&mut self, now: Now) {
+        self.on_input(now, Input::Timer);
+        self.retry_calls();
+        self.check_runs();
+        self.retry_storing();
+    }
+
+    /// See [`Node::request_permit`].
+    pub fn request_permit(&mut self, now: Now, resource: &str, kind: PermitKind, timeout_ms: u64) -> u64 {
+        self.on_input(now, Input::Timer);
+        self.node.request_permit(resource, kind, timeout_ms)
+    }
+
+    pub fn release_permit(&mut self, now: Now, id: u64) {
+        self.on_input(now, Input::Timer);
+        self.node.release_permit(id);
+    }
+
+    /// The node gets its next input only when the effects of the last are taken, so that none of them waits for it.
+    pub fn next_effect(&mut self) -> Option<Effect> {
+        loop {
+            if let Some(effect) = self.effects.pop_front() {
+                return Some(effect);
+            }
+            if let Some(event) = self.node.next_permit_event() {
+                return Some(Effect::Permit(event));
+            }
+            match self.node.next_output() {
+                Some(output) => self.route(output),
+                None => {
+                    let input = self.inputs.pop_front()?;
+                    self.node.handle(self.now, input);
+                }
+            }
+        }
+    }
+
+    /// On the monotonic clock.
+    pub fn deadline(&self) -> Option<u64> {
+        let deadlines =
+            [self.node.deadline(), self.agents.deadline(), self.runs.deadline(), self.storing.retry_at];
+        deadlines.into_iter().flatten().min()
+    }
+
+    fn route(&mut self, output: Output) {
+        let effect = match output {
+            Output::Datagram { to, bytes } => Effect::Datagram(to, bytes),
+            Output::Witness(output) => Effect::Witness(output),
+            Output::Advertise(beacon) => Effect::Advertise(beacon),
+            Output::Schedule { request, picture, basis, now } => {
+                Effect::Schedule(request, picture, basis, now)
+            }
+            Output::Spent(runner) => Effect::Spent(runner),
+            Output::Persist { seq, document } => Effect::Persist(seq, document),
+            Output::KeepLoser { origin, document } => Effect::KeepLoser(origin, document),
+            Output::LeftAlone(resource) => Effect::LeftAlone(resource),
+            Output::Watchdog(lease) => Effect::Watchdog(lease),
+            Output::Remember { key, value } => Effect::Remember(key, value),
+            Output::Reply { id: OWN_REQUEST, .. } => return,
+            Output::Reply { id, response } => Effect::Reply(id, response),
+            Output::Event(event) => {
+                self.effects.push_back(Effect::Event(event));
+                return self.report_lost_configuration();
+            }
+            Output::Execute(operation) => {
+                self.reserve_operation(operation.id);
+                return self.execute(*operation);
+            }
+            Output::Cancel(id) => return self.cancel(id),
+            Output::Fence(request) => return self.fence(request),
+            Output::CorosyncConf(corosync) => return self.adopt_corosync_conf(corosync),
+            Output::Exit(exit) => return self.exit(exit),
+        };
+        self.effects.push_back(effect);
+    }
+
+    fn remember(&mut self, key: &str, value: String) {
+        self.effects.push_back(Effect::RememberText(format!("{OWN_KEYS}{key}"), value));
+    }
+}

@@ -1,0 +1,137 @@
+//! What passes from one incarnation to the next: its number, the numbers of operations, and the stand-in.
+
+use super::{Driver, Effect, OWN_KEYS, OWN_REQUEST, agents};
+use crate::coverage::cover;
+use crate::{Config, Exit, Incarnation, Input, NodeId, Now, OperationId, Start, journal};
+use rhapsody_protocol::{EventData, Request};
+
+const INCARNATION: &str = "incarnation";
+const NEXT_OPERATION: &str = "next_operation";
+/// Numbers of operations are reserved in steps, so that not each one is remembered.
+const OPERATION_STEP: u64 = 1000;
+/// The first protocol version whose nodes recognise a stand-in.
+const STAND_IN_VERSION: u16 = 3;
+
+/// What a new node process takes from the executor and the disk.
+#[derive(Debug)]
+pub struct Resumed {
+    incarnation: Incarnation,
+    first_operation: OperationId,
+    reserved_operations: OperationId,
+    pub(super) devices: String,
+    /// The version that this disk has lost, until it is known whether a member has it.
+    missed: Option<(u64, u64)>,
+}
+
+impl Resumed {
+    /// `stored` is the last incarnation on disk, and `remembered` looks up a key in the executor. The clock covers a
+    /// lost file, the file a clock that was set back, and the executor a full disk.
+    pub fn new(
+        wall_ms: u64,
+        stored: Option<Incarnation>,
+        remembered: impl Fn(&str) -> Option<String>,
+    ) -> Resumed {
+        let text = |key: &str| remembered(&format!("{OWN_KEYS}{key}"));
+        let number = |key: &str| text(key).and_then(|text| text.parse::<u64>().ok());
+        let first_operation = number(NEXT_OPERATION).unwrap_or(1);
+        Resumed {
+            incarnation: wall_ms.max(stored.max(number(INCARNATION)).unwrap_or(0) + 1),
+            first_operation,
+            reserved_operations: first_operation + OPERATION_STEP,
+            devices: text(agents::DEVICES).unwrap_or_default(),
+            missed: None,
+        }
+    }
+
+    /// Store it for the next process.
+    pub fn incarnation(&self) -> Incarnation {
+        self.incarnation
+    }
+}
+
+/// The process that sends the heartbeats of a detached node.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct StandIn {
+    /// For [`PeerLinks::of_stand_in`](crate::links::PeerLinks::of_stand_in).
+    pub config: Config,
+    pub members: Vec<NodeId>,
+}
+
+impl Driver {
+    /// The driver fills in the operations of `start`. `missed` is the version of a configuration that the disk has lost.
+    pub fn start(&mut self, now: Now, start: Start, missed: Option<(u64, u64)>) {
+        self.resumed.missed = missed;
+        self.fencing.has_feeder = start.watchdog.is_some();
+        let (running, next_operation) = (self.agents.running(), self.resumed.first_operation);
+        self.on_input(now, Input::Start(Box::new(Start { running, next_operation, ..start })));
+    }
+
+    pub(super) fn remember_numbers(&mut self) {
+        self.remember(INCARNATION, self.resumed.incarnation.to_string());
+        self.remember(NEXT_OPERATION, self.resumed.reserved_operations.to_string());
+    }
+
+    pub(super) fn reserve_operation(&mut self, id: OperationId) {
+        if id >= self.resumed.reserved_operations {
+            self.resumed.reserved_operations = id + OPERATION_STEP;
+            self.remember_numbers();
+        }
+    }
+
+    pub(super) fn exit(&mut self, exit: Exit) {
+        let effect = match exit {
+            Exit::Left => Effect::Leave,
+            Exit::Detached => Effect::Detach(self.stand_in()),
+            Exit::Restart { reason } => Effect::Restart(reason),
+            Exit::Outlive(known) => {
+                self.remember(INCARNATION, known.to_string());
+                Effect::Restart("the other nodes know a later incarnation of this node".to_owned())
+            }
+        };
+        self.effects.push_back(effect);
+    }
+
+    /// Its incarnation lies between this one and the next.
+    fn stand_in(&mut self) -> Option<Box<StandIn>> {
+        let view = self.node.belief().view.filter(|view| view.version >= STAND_IN_VERSION)?;
+        let (incarnation, corosync) = (self.config.incarnation + 1, self.node.corosync().clone());
+        self.remember(INCARNATION, incarnation.to_string());
+        let config = Config { incarnation, corosync, ..self.config.clone() };
+        Some(Box::new(StandIn { config, members: view.members.into_keys().collect() }))
+    }
+
+    /// What a quorum has not brought back is gone, and may have been acknowledged.
+    pub(super) fn report_lost_configuration(&mut self) {
+        let Some(missed) = self.resumed.missed.take_if(|_| self.node.is_quorate()) else { return };
+        if self.node.belief().config >= missed {
+            return;
+        }
+        cover!(LostConfigurationReported);
+        let version = format!("{}.{}", missed.0, missed.1);
+        let text = format!("no member has the configuration {version} any more");
+        self.effects.push_back(Effect::Warning(journal::event_at(self.now, text, EventData::ConfigDamaged)));
+        let name = "#missed-configuration".to_owned();
+        let request = Request::SetAttribute { node: None, name, value: Some(version), dampen_ms: None };
+        self.inputs.push_back(Input::Request { id: OWN_REQUEST, request });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_incarnation_only_grows() {
+        let next = |wall_ms, stored, remembered: Option<u64>| {
+            Resumed::new(wall_ms, stored, |key| {
+                remembered.filter(|_| key == "shell.incarnation").map(|n| n.to_string())
+            })
+            .incarnation()
+        };
+        assert_eq!(
+            [next(100, None, None), next(50, Some(100), None), next(50, Some(101), Some(900))],
+            [100, 101, 901]
+        );
+    }
+}

@@ -1,0 +1,180 @@
+//! The links to the peers: which of them work, which packets are signs of life, and where data is sent.
+//!
+//! [`PeerLinks`] owns the [`Heartbeat`]. The daemon runs it on its real-time thread, and the simulation on its network.
+//! Both pass it packets that are already authenticated, with the number of the link on which they arrived.
+
+mod admission;
+mod health;
+mod latency;
+mod routing;
+
+pub use admission::{Admission, Boot, Incumbent};
+pub use latency::{Echo, Latency};
+pub use routing::{LinkMode, Routing};
+
+use crate::bugs::planted;
+use crate::config::CorosyncConf;
+use crate::coverage::cover;
+use crate::heartbeat::{Beat, interval_ms};
+use crate::{Beacon, Config, Connectivity, Heartbeat, NodeId};
+use health::Health;
+use std::collections::BTreeMap;
+
+/// A set of links has one bit for each.
+const LINKS_MAX: usize = 8;
+
+/// A peer, and the number of a link to it.
+pub type Link = (NodeId, usize);
+
+pub struct PeerLinks {
+    heartbeat: Heartbeat,
+    token_ms: u64,
+    health: BTreeMap<Link, Health>,
+    latency: BTreeMap<Link, Latency>,
+    /// The links on which each peer last reported hearing this node, and when it did.
+    heard_by: BTreeMap<NodeId, (u8, u64)>,
+}
+
+impl PeerLinks {
+    /// `consensus_ms` is this node's [usable](crate::heartbeat::usable_consensus_ms) one.
+    pub fn new(config: &Config, consensus_ms: u64) -> PeerLinks {
+        PeerLinks::with(Heartbeat::new(config), config, consensus_ms)
+    }
+
+    /// For the [stand-in](crate::driver::StandIn) of a detached node.
+    pub fn of_stand_in(config: &Config, consensus_ms: u64) -> PeerLinks {
+        PeerLinks::with(Heartbeat::of_stand_in(config), config, consensus_ms)
+    }
+
+    fn with(mut heartbeat: Heartbeat, config: &Config, consensus_ms: u64) -> PeerLinks {
+        heartbeat.set_consensus(consensus_ms);
+        let (health, latency, heard_by) = Default::default();
+        PeerLinks { heartbeat, token_ms: config.corosync.token_ms, health, latency, heard_by }
+    }
+
+    pub fn set_corosync_conf(&mut self, corosync: &CorosyncConf, consensus_ms: u64) {
+        self.token_ms = corosync.token_ms;
+        self.heartbeat.set_corosync_conf(corosync);
+        self.heartbeat.set_consensus(consensus_ms);
+        self.heard_by.retain(|id, _| corosync.nodes.iter().any(|peer| peer.id == *id));
+    }
+
+    /// Forgets the other links, whose addresses have changed.
+    pub fn retain(&mut self, is_unchanged: impl Fn(Link) -> bool) {
+        self.health.retain(|link, _| is_unchanged(*link));
+        self.latency.retain(|link, _| is_unchanged(*link));
+    }
+
+    pub fn advertise(&mut self, beacon: Beacon) {
+        self.heartbeat.advertise(beacon);
+    }
+
+    /// A new incarnation of the peer has completed the handshake, and waits for a heartbeat.
+    pub fn on_session(&mut self, peer: NodeId) {
+        self.health.range_mut((peer, 0)..=(peer, usize::MAX)).for_each(|(_, link)| link.peer_restarted());
+        self.heartbeat.beat_now();
+    }
+
+    /// `heard_on` is the sender's [`heard_on`](Self::heard_on), and `beat` is `None` if it cannot be read. Returns true
+    /// if the routes may have changed.
+    pub fn on_heartbeat(&mut self, now_ms: u64, link: Link, heard_on: u8, beat: Option<&Beat>) -> bool {
+        let before = self.heard_by.insert(link.0, (heard_on, now_ms));
+        if let Some(beat) = beat.filter(|_| self.counts(link)) {
+            self.heartbeat.take(now_ms, link.0, beat);
+        }
+        self.health.entry(link).or_default().heard(now_ms);
+        before.is_none_or(|(links, _)| links != heard_on)
+    }
+
+    /// Data is a sign of life too, because it can crowd out heartbeats on a narrow link.
+    pub fn on_data(&mut self, now_ms: u64, link: Link) {
+        if self.counts(link) {
+            self.heartbeat.heard(now_ms, link.0);
+        }
+        self.health.entry(link).or_default().heard(now_ms);
+    }
+
+    /// Returns the reply, which goes back on the same link.
+    pub fn on_echo(&mut self, now_us: u64, link: Link, echo: Echo) -> Option<Echo> {
+        let Some(sent_us) = echo.returned_us() else { return Some(echo.reply()) };
+        self.health.entry(link).or_default().answered(echo.is_long());
+        if !echo.is_long() {
+            self.latency.entry(link).or_default().record(now_us.saturating_sub(sent_us));
+        }
+        None
+    }
+
+    /// The heartbeat that is due. It goes to each of the [`peers`](Self::peers) on every link, so that a link is known
+    /// to work before it is needed.
+    pub fn next_heartbeat(&mut self, now_ms: u64) -> Option<Beat> {
+        self.heartbeat.due(now_ms)
+    }
+
+    pub fn peers(&self) -> impl Iterator<Item = NodeId> {
+        self.heartbeat.peers()
+    }
+
+    /// The pings that are due. They need no deadline of their own, because heartbeats are more frequent.
+    pub fn next_pings(&mut self, now_us: u64) -> Vec<(Link, Echo)> {
+        let (now_ms, fresh_ms) = (now_us / 1000, self.fresh_ms());
+        let heard = self.health.iter_mut().filter(|(_, health)| health.is_heard_within(now_ms, fresh_ms));
+        let due = heard.filter_map(|(link, health)| health.take_ping(now_ms).then_some(*link));
+        due.flat_map(|link| [false, true].map(|is_long| (link, Echo::ping(now_us, is_long)))).collect()
+    }
+
+    /// The connectivity matrix, if it has changed. Call it after packets and heartbeats.
+    pub fn next_connectivity(&mut self, now_ms: u64) -> Option<Connectivity> {
+        self.heartbeat.changed(now_ms)
+    }
+
+    /// When to call [`next_heartbeat`](Self::next_heartbeat) at the latest.
+    pub fn deadline(&self) -> u64 {
+        self.heartbeat.deadline()
+    }
+
+    /// The links on which this node hears the peer.
+    pub fn heard_on(&self, now_ms: u64, peer: NodeId) -> u8 {
+        self.links_to(peer, |health| health.is_heard_within(now_ms, self.fresh_ms()) && !health.drops_long())
+    }
+
+    /// The links on which the peer hears this node, for [`Routing::choose`]. A link may be dead in one direction.
+    pub fn working(&self, now_ms: u64, peer: NodeId) -> u8 {
+        let report = self.heard_by.get(&peer).filter(|(_, at)| now_ms.saturating_sub(*at) <= self.fresh_ms());
+        report.map_or(0, |(links, _)| *links) & !self.links_to(peer, Health::drops_long)
+    }
+
+    /// The links that work in both directions.
+    pub fn up(&self, now_ms: u64, peer: NodeId) -> u8 {
+        self.heard_by.get(&peer).map_or(0, |(links, _)| *links) & self.heard_on(now_ms, peer)
+    }
+
+    pub fn latencies(&self) -> &BTreeMap<Link, Latency> {
+        &self.latency
+    }
+
+    pub fn longest_silences_ms(&self, now_ms: u64) -> impl Iterator<Item = (Link, u64)> {
+        self.health.iter().filter_map(move |(link, health)| Some((*link, health.longest_silence_ms(now_ms)?)))
+    }
+
+    /// The links that are down because they lose long datagrams.
+    pub fn dropping_long(&self) -> impl Iterator<Item = Link> {
+        self.health.iter().filter(|(_, health)| health.drops_long()).map(|(link, _)| *link)
+    }
+
+    /// A peer that is reached only by short datagrams would stay a member, and hold up every change.
+    fn counts(&self, link: Link) -> bool {
+        let drops_long = self.health.get(&link).is_some_and(Health::drops_long);
+        cover!(NarrowLinkNotCounted, drops_long);
+        !drops_long || planted!(CountsNarrowLinks)
+    }
+
+    fn links_to(&self, peer: NodeId, wanted: impl Fn(&Health) -> bool) -> u8 {
+        let links = self.health.range((peer, 0)..(peer, LINKS_MAX)).filter(|(_, health)| wanted(health));
+        links.fold(0, |all, ((_, link), _)| all | 1 << link)
+    }
+
+    /// A link that misses three heartbeats is no longer preferred.
+    fn fresh_ms(&self) -> u64 {
+        3 * interval_ms(self.token_ms)
+    }
+}

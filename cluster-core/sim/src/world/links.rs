@@ -1,0 +1,209 @@
+//! Carries packets between the machines' [`PeerLinks`], in place of the daemon's sockets and handshakes.
+
+use super::{Event, World};
+use crate::checks::Checks;
+use crate::plan::Sent;
+#[cfg(debug_assertions)]
+use rhapsody_node::format::SPEAKS;
+use rhapsody_node::heartbeat::{Beat, interval_ms, usable_consensus_ms};
+use rhapsody_node::links::{Admission, Boot, Echo, Incumbent, PeerLinks, Routing};
+use rhapsody_node::{Config, Input, NodeId};
+use std::rc::Rc;
+
+/// The boot of a copied machine.
+const COPY: u64 = u64::MAX;
+const ALL_LINKS: u8 = u8::MAX;
+
+#[derive(Clone)]
+pub enum Packet {
+    /// With the links on which the sender hears the receiver.
+    Beat(u8, Rc<Beat>),
+    Datagram(Vec<u8>),
+    Echo(Echo),
+}
+
+/// The process that has sent a packet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Sender {
+    m: usize,
+    boot: u64,
+    life: u64,
+}
+
+impl Sender {
+    fn boot_id(self) -> Option<Boot> {
+        Some(u128::from(self.boot).to_be_bytes())
+    }
+}
+
+impl World {
+    fn sender(&self, m: usize) -> Sender {
+        Sender { m, boot: self.machines[m].boot, life: self.machines[m].life }
+    }
+
+    /// Programs before protocol version 3 know no `consensus`.
+    pub(super) fn consensus_ms(&self, m: usize, corosync: &rhapsody_node::config::CorosyncConf) -> u64 {
+        let configured = if self.machines[m].speaks.1 >= 3 { self.plan.consensus_ms } else { 0 };
+        usable_consensus_ms(configured, corosync, self.with_watchdog(m, Default::default()).watchdog.as_ref())
+    }
+
+    /// Returns false if machine `m` has no session with the sender, and gets none.
+    fn has_session(&mut self, m: usize, now_ms: u64, from: Sender) -> bool {
+        // Only a process that still runs can complete a handshake.
+        let runs = from.boot == COPY || from == self.sender(from.m);
+        let Some(process) = &mut self.machines[m].process else { return false };
+        let token_ms = process.node().corosync().token_ms;
+        let is_admitted = match process.sessions.get_mut(&from.m) {
+            Some((sender, incumbent)) if *sender == from => {
+                incumbent.on_packet(now_ms);
+                return true;
+            }
+            Some((_, incumbent)) => {
+                runs && incumbent.admit(now_ms, from.boot_id(), token_ms) == Admission::Admitted
+            }
+            None => runs,
+        };
+        if is_admitted {
+            process.sessions.insert(from.m, (from, Incumbent::new(now_ms, from.boot_id())));
+            process.links.on_session(from.m as NodeId + 1);
+        }
+        is_admitted
+    }
+
+    pub(super) fn packet(&mut self, m: usize, from: Sender, link: usize, packet: Packet) {
+        let now_ms = self.clock(m).mono_ms;
+        if !self.has_session(m, now_ms, from) {
+            return;
+        }
+        let (machine, peer) = (&mut self.machines[m], from.m as NodeId + 1);
+        let Some(process) = &mut machine.process else { return };
+        match packet {
+            Packet::Beat(heard_on, beat) => {
+                machine.heard.insert(from.m, self.now);
+                process.links.on_heartbeat(now_ms, (peer, link), heard_on, Some(&beat));
+                self.run_links(m);
+            }
+            Packet::Datagram(bytes) => {
+                machine.heard.insert(from.m, self.now);
+                process.links.on_data(now_ms, (peer, link));
+                self.run_links(m);
+                self.drive(m, Input::Datagram { from: peer, bytes });
+            }
+            Packet::Echo(echo) => {
+                if let Some(reply) = process.links.on_echo(now_ms * 1000, (peer, link), echo) {
+                    self.send(self.sender(m), from.m, 1 << link, Packet::Echo(reply));
+                }
+                self.schedule_wake(m);
+            }
+        }
+    }
+
+    /// One round of the daemon's real-time thread.
+    pub(super) fn run_links(&mut self, m: usize) {
+        let (now_ms, from) = (self.clock(m).mono_ms, self.sender(m));
+        let Some(links) = self.machines[m].process.as_mut().map(|process| &mut process.links) else { return };
+        let (beat, connectivity) = (links.next_heartbeat(now_ms), links.next_connectivity(now_ms));
+        if let Some(mut beat) = beat {
+            let peers: Vec<(NodeId, u8)> = links.peers().map(|id| (id, links.heard_on(now_ms, id))).collect();
+            let pings = links.next_pings(now_ms * 1000);
+            if self.plan.writes_beats || self.plan.listener.is_some() {
+                match Beat::read(&self.on_wire(m, true, beat.write(), peers.len())) {
+                    Some(read) => beat = read,
+                    None => Checks::fail(self, format!("a heartbeat of n{} cannot be read", m + 1)),
+                }
+            }
+            let beat = Rc::new(beat);
+            for (to, heard_on) in peers {
+                self.send(from, to as usize - 1, ALL_LINKS, Packet::Beat(heard_on, beat.clone()));
+            }
+            for ((to, link), echo) in pings {
+                self.send(from, to as usize - 1, 1 << link, Packet::Echo(echo));
+            }
+        }
+        if let Some(connectivity) = connectivity {
+            self.drive(m, Input::Connectivity(connectivity));
+        }
+        self.schedule_wake(m);
+    }
+
+    pub(super) fn send_data(&mut self, m: usize, to: NodeId, bytes: Vec<u8>) {
+        let (bytes, now_ms) = (self.on_wire(m, false, bytes, 1), self.clock(m).mono_ms);
+        let working =
+            self.machines[m].process.as_ref().map_or(0, |process| process.links.working(now_ms, to));
+        self.send(
+            self.sender(m),
+            to as usize - 1,
+            Routing::default().choose(working, 0),
+            Packet::Datagram(bytes),
+        );
+    }
+
+    /// These bytes as the program of a machine writes them, to so many peers.
+    fn on_wire(&mut self, _from: usize, beat: bool, bytes: Vec<u8>, peers: usize) -> Vec<u8> {
+        #[cfg(debug_assertions)]
+        let later = self.machines[_from].speaks.1 > SPEAKS.1;
+        #[cfg(debug_assertions)]
+        let bytes = if later { rhapsody_node::format::with_more(&bytes) } else { bytes };
+        self.sent_bytes += (bytes.len() * peers) as u64;
+        if let Some(listener) = &self.plan.listener {
+            let _ = listener.send(Sent { beat, bytes: bytes.clone() });
+        }
+        bytes
+    }
+
+    fn send(&mut self, from: Sender, to: usize, links: u8, packet: Packet) {
+        let bytes = || match &packet {
+            Packet::Beat(_, beat) => beat.write().len(),
+            Packet::Datagram(bytes) => bytes.len(),
+            Packet::Echo(echo) => echo.bytes(),
+        };
+        if matches!(packet, Packet::Beat(..)) && self.network.drops_heartbeats(from.m, to) {
+            return;
+        }
+        let uplink = self.network.uplinks.get_mut(&from.m);
+        let Some(queued) = uplink.map_or(Some(0), |uplink| uplink.enqueue(self.now, bytes())) else { return };
+        for link in (0..2).filter(|link| links & 1 << link != 0) {
+            let Some(detour) = self.network.detour_ms(link, [from.m, to], bytes) else { continue };
+            for delay in self.network.carry(&mut self.rng, &mut self.tally, from.m, to).into_iter().flatten()
+            {
+                self.after(
+                    queued + detour + delay,
+                    Event::Packet { m: to, from, link, packet: packet.clone() },
+                );
+            }
+        }
+    }
+
+    /// Call it when the node process has ended.
+    pub(super) fn start_stand_in(&mut self, m: usize, config: &Config) {
+        let (links, from) =
+            (PeerLinks::of_stand_in(config, self.consensus_ms(m, &config.corosync)), self.sender(m));
+        self.later(20, move |world| world.send_heartbeats(from, links, u64::MAX));
+    }
+
+    /// A copy of this machine boots with its identity, and sends heartbeats for a time. Its node never joins.
+    pub fn start_copy(&mut self, m: usize, lasts_ms: u64) {
+        let config = self.config(m, self.machines[m].incarnation.max(self.now) + 1);
+        let links = PeerLinks::new(&config, self.consensus_ms(m, &config.corosync));
+        self.send_heartbeats(Sender { m, boot: COPY, life: 0 }, links, self.now + lasts_ms);
+    }
+
+    /// For a process that has no node, and receives nothing.
+    fn send_heartbeats(&mut self, from: Sender, mut links: PeerLinks, until: u64) {
+        let is_copy = from.boot == COPY;
+        if self.now >= until || (!is_copy && from != self.sender(from.m)) {
+            return;
+        }
+        let now_ms = if is_copy { self.now } else { self.clock(from.m).mono_ms };
+        if (is_copy || self.now >= self.machines[from.m].paused_until)
+            && let Some(beat) = links.next_heartbeat(now_ms).map(Rc::new)
+        {
+            links
+                .peers()
+                .for_each(|to| self.send(from, to as usize - 1, ALL_LINKS, Packet::Beat(0, beat.clone())));
+        }
+        self.later(interval_ms(self.plan.token_ms).min(100), move |world| {
+            world.send_heartbeats(from, links, until)
+        });
+    }
+}
