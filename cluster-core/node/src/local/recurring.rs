@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 const RECHECK_MS: u64 = 2000;
 /// About the silence after which the power check asks a device.
 const STALL_MS: u64 = 350;
+/// Between two records of a monitor that differ only in the exit reason. Each one makes the DC schedule again.
+const REASON_PAUSE_MS: u64 = 60_000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Recurring {
@@ -29,6 +31,9 @@ pub(crate) struct Recurring {
     cause: Option<(String, u64)>,
     #[serde(skip)]
     pub restart: Option<Restart>,
+    /// Before this time, no result is recorded only for its exit reason.
+    #[serde(skip)]
+    next_reason_at: u64,
 }
 
 impl Recurring {
@@ -47,6 +52,7 @@ impl LocalOperations {
             trigger: None,
             cause: None,
             restart: None,
+            next_reason_at: 0,
         };
         self.recurring.insert(key.clone(), recurring);
         self.remember_recurring(cx, &key);
@@ -116,7 +122,7 @@ impl LocalOperations {
         let seen = Some((outcome.record.status, outcome.record.rc));
         // Events without an effect, such as the exit of an agent's helper process, are not logged.
         if seen == last {
-            return;
+            return self.record_reason(cx, &key, outcome);
         }
         match cause {
             Some((cause, _)) if outcome.failed => {
@@ -133,6 +139,30 @@ impl LocalOperations {
         // In this order, a crash between the two reports the result twice rather than never.
         self.publish_outcome(cx, outcome);
         self.remember_recurring(cx, &key);
+    }
+
+    /// Records a successful monitor that has begun or ceased to give an exit reason, which `cluster check` shows.
+    /// Another text alone does not count, because it may hold a number that changes with each run.
+    fn record_reason(&mut self, cx: &mut Context, key: &(String, String), outcome: Outcome) {
+        let (now, record) = (cx.now.mono_ms, &outcome.record);
+        let Some(history) = self.state.resources.get(&key.0) else { return };
+        let Some(known) = history.ops.get(&record.task.slot(record.interval_ms)) else { return };
+        if outcome.failed
+            || !outcome.recorded
+            || known.exit_reason.is_empty() == record.exit_reason.is_empty()
+        {
+            return;
+        }
+        // A newer success would hide a later failure or operation from the scheduler.
+        let is_settled = history.ops.values().all(|op| {
+            !op.is_pending() && (op.call_id <= known.call_id || (op.interval_ms > 0 && !op.has_failed()))
+        });
+        if let Some(recurring) =
+            self.recurring.get_mut(key).filter(|it| is_settled && now >= it.next_reason_at)
+        {
+            recurring.next_reason_at = now.saturating_add(REASON_PAUSE_MS);
+            self.publish_outcome(cx, outcome);
+        }
     }
 
     /// Runs the monitor early. The daemon also begins to watch the service's new process with it.
