@@ -210,6 +210,13 @@ fn score_problem(value: &str) -> Option<String> {
 
 fn time_problem(value: &str) -> Option<String> {
     const ADVICE: &str = "use a whole number with ms, s, min or h";
+    if let Some(calendar) = duration::iso(value).filter(|it| (it.years, it.months, it.days) != (0, 0, 0)) {
+        let seconds = calendar.approximate_seconds();
+        return Some(match calendar.months {
+            0 => format!("is {seconds}s, but not for Pacemaker, which drops a day; {ADVICE}"),
+            _ => format!("is {seconds}s, because an M before the T means months; {ADVICE}"),
+        });
+    }
     match (duration::parse_exact_ms(value), duration::parse_ms(value)) {
         (Some(_), _) => None,
         (None, Some(ms)) if ms.is_multiple_of(1000) => Some(format!("is read as {}s; {ADVICE}", ms / 1000)),
@@ -257,6 +264,8 @@ mod tests {
             ("resource-stickiness", "1,000", "resource-stickiness=1,000 in 'a' is read as 1;"),
             ("resource-stickiness", "infinity", "resource-stickiness=infinity in 'a' is 0 for Pacemaker"),
             ("failure-timeout", "1.5min", "failure-timeout=1.5min in 'a' is read as 60s;"),
+            ("failure-timeout", "P1DT1S", "failure-timeout=P1DT1S in 'a' is 86401s, but not for Pacemaker"),
+            ("failure-timeout", "P5M", "failure-timeout=P5M in 'a' is 12960000s, because an M"),
             ("is-managed", "", "is-managed=\"\" in 'a' cannot be read"),
             ("promoteable", "true", "'promoteable' in 'a' has no effect; did you mean 'promotable'?"),
             ("Target_Role", "Stopped", "'Target_Role' in 'a' has no effect; did you mean 'target-role'?"),
@@ -274,6 +283,7 @@ mod tests {
         for (name, value) in [
             ("target-role", "master"),
             ("failure-timeout", "5minutes"),
+            ("failure-timeout", "PT25H"),
             ("priority", "-INFINITY"),
             ("owner", "x"),
         ] {
