@@ -63,6 +63,11 @@ async fn api_v1_runs_commands_and_status_shows_their_effect() {
     let name = json!({"standard": "ocf", "provider": "heartbeat", "type": "Dummy"});
     let agent = v1(&pcsd, &token, "resource-agent-get-agent-metadata", json!({"agent_name": name})).await;
     assert_eq!(agent["data"]["name"], name);
+    let form = [("resource_agent", "ocf:heartbeat:Dummy")];
+    assert_eq!(remote(&pcsd, &token, "get_resource_agent_metadata", &form).await["type"], "Dummy");
+    let form = [("fence_agent", "stonith:fence_none")];
+    let (status, text) = pcsd.post(&token, "/remote/get_fence_agent_metadata", &form).await;
+    assert!(status == 400 && text.contains("fence_none"), "{status} {text}");
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! pcs's `/api/v1/NAME/v1`: the commands of `/api/v2` under other names, in an older envelope.
 
-use super::v0_command::required_json;
+use super::v0_command::{required, required_json};
 use crate::commands::{self, Sink};
 use crate::http::{Call, Reply};
 use rhapsody_agents_catalog::AgentName;
@@ -73,6 +73,21 @@ pub async fn add_nodes(call: Call) -> Result<Reply, Reply> {
     };
     answer["report_list"] = envelope.report_list.into_iter().map(flat).collect();
     Ok(Reply::v0(&answer))
+}
+
+/// `/remote/get_resource_agent_metadata` and its twin for fence agents have the data without the envelope.
+pub async fn agent_metadata(call: Call, parameter: &str) -> Result<Reply, Reply> {
+    let name = required(&call, parameter)?;
+    let (command, name) = match name.strip_prefix("stonith:") {
+        Some(kind) => (table::STONITH_AGENT_DESCRIBE_AGENT.name, kind),
+        None if parameter == "fence_agent" => (table::STONITH_AGENT_DESCRIBE_AGENT.name, name.as_str()),
+        None => (table::RESOURCE_AGENT_DESCRIBE_AGENT.name, name.as_str()),
+    };
+    let envelope = execute(&call, command, json!({"agent_name": name})).await;
+    match envelope.report_list.into_iter().find(Report::is_error) {
+        Some(error) => Err(Reply::refused(error.message.message)),
+        None => Ok(Reply::v0(&with_metadata(&call, envelope.data, true).await)),
+    }
 }
 
 async fn execute(call: &Call, name: &str, params: Value) -> Envelope {

@@ -124,6 +124,8 @@ pub static ROUTES: &[Route] = &[
     route!(Any "/remote/status", Needs(Read), v0_status::status),
     route!(Any "/remote/cluster_status", Needs(Read), v0_status::cluster::status),
     route!(Any "/remote/get_avail_resource_agents", Needs(Read), v0_agents::list),
+    route!(Any "/remote/get_resource_agent_metadata", Needs(Read), api_v1::agent_metadata, "resource_agent"),
+    route!(Any "/remote/get_fence_agent_metadata", Needs(Read), api_v1::agent_metadata, "fence_agent"),
     route!(Any "/remote/get_cluster_properties_definition", Needs(Read), v0_agents::properties),
     route!(Any "/remote/cluster_status_plaintext", Needs(Read), v0_cluster::status_plaintext),
 
