@@ -94,5 +94,7 @@ fn the_version_is_that_of_pcs_only_under_its_name() {
     let full = call(root, "/usr/sbin/pcs", &["--version", "--full"]);
     let (version, capabilities) = full.trim().split_once('\n').unwrap();
     assert!(version.starts_with("0.12."));
-    assert!(capabilities.split(' ').any(|id| id == "cluster.config.uuid"));
+    let has = |wanted: &str| capabilities.split(' ').any(|id| id == wanted);
+    assert!(has("cluster.config.uuid") && has("pcmk.tag.output-formats"));
+    assert!(!has("pcmk.stonith.update.scsi-devices"), "that command only refuses");
 }
