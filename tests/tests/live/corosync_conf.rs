@@ -45,6 +45,9 @@ fn a_stopped_cluster_gets_what_a_running_one_cannot_take() {
     assert!(new != key && new == c.ok("n2", "sha256sum < /etc/corosync/authkey"));
     c.ok("n1", "head -c 8 /dev/zero > /run/short");
     c.refused("n1", "rhapsody cluster authkey corosync /run/short", &["16 to 4096 bytes"]);
+    let short =
+        c.ok("n1", "head -c 64 /dev/urandom > /run/short; rhapsody cluster authkey corosync /run/short 2>&1");
+    assert!(short.contains("Warning: for Corosync, an authkey has 128"), "{short}");
 
     // A node that cannot be asked: nothing, or all the others.
     c.ok("n2", "kill $(pidof rhapsody-pcsd)");

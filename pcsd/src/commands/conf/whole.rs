@@ -12,8 +12,10 @@ use rhapsody_rest::files::{Authkey, Everywhere, SetConf};
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Of Corosync itself, as the core demands it.
+/// As the core demands it.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
+/// Corosync does not start with a shorter key.
+const COROSYNC_KEY_BYTES_MIN: usize = 128;
 
 /// This node's file for all of them, whatever they have; those that run take it.
 pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
@@ -80,7 +82,7 @@ pub async fn set(ctx: &Ctx, params: SetConf) -> Done {
 /// A new link key for all nodes. Those that run change to it when one of them is told to reload.
 pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
     let key = match params.key {
-        Some(text) => checked_key(ctx, &text)?,
+        Some(text) => checked_key(ctx, &text, params.force_flags.force())?,
         None => setup::new_key(ctx, "corosync authkey")?,
     };
     let conf: Conf = super::read(ctx)?;
@@ -100,9 +102,18 @@ pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
     push::reload(ctx, &nodes.running).await
 }
 
-fn checked_key(ctx: &Ctx, text: &str) -> Result<String, Stop> {
+fn checked_key(ctx: &Ctx, text: &str, force: bool) -> Result<String, Stop> {
     let bytes = base64::engine::general_purpose::STANDARD.decode(text).unwrap_or_default();
     if KEY_BYTES.contains(&bytes.len()) {
+        if bytes.len() < COROSYNC_KEY_BYTES_MIN {
+            let mut message =
+                messages::invalid_authkey(bytes.len(), COROSYNC_KEY_BYTES_MIN, *KEY_BYTES.end());
+            message.message.insert_str(0, "for Corosync, ");
+            if !force && ctx.app.engine().capabilities().external_daemons {
+                return Err(ctx.fail(Report::unless_forced(false, message)));
+            }
+            ctx.warning(message);
+        }
         return Ok(text.to_owned());
     }
     let message = messages::invalid_authkey(bytes.len(), *KEY_BYTES.start(), *KEY_BYTES.end());
