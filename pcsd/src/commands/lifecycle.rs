@@ -151,7 +151,6 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
         let failed = |error| ctx.stop(messages::cluster_stop_failed(error));
         local_node::stop(&ctx.app).await.map_err(failed)?;
         if params.force_flags.0.iter().any(|flag| flag == "KEEP_MEMBERSHIP") {
-            ctx.info(messages::cluster_stop_success("pacemaker"));
             return Ok(());
         }
         local_node::stop_membership(&ctx.app).await.map_err(failed)?;
