@@ -79,5 +79,5 @@ fn a_refresh_in_maintenance_names_the_parameters_that_it_adopts() {
     c.ok("n1", "rhapsody status wait && rhapsody resource update db fake=lion");
     let said = c.ok("n1", "rhapsody resource refresh db 2>&1");
     assert!(said.contains("other values for fake.") && !said.contains("lion"), "{said}");
-    c.shows("n1", "rhapsody log", &["db on n1 now counts as started with the changed parameters fake"]);
+    c.shows("n1", "rhapsody log", &["probe of db on n1 adopts its changed parameters: fake"]);
 }

@@ -74,10 +74,8 @@ fn log_adoption(cx: &mut Context, started: &Intent, configured: &Intent) {
         return;
     }
     let (resource, node) = (&configured.resource.id, cx.name(cx.me()));
-    let text = format!(
-        "{resource} on {node} now counts as started with the changed parameters {}",
-        changed.join(", ")
-    );
+    let text =
+        format!("the probe of {resource} on {node} adopts its changed parameters: {}", changed.join(", "));
     let fields = serde_json::json!({"node": node, "resource": resource, "parameters": changed});
     cx.event(text, EventData::Other { code: "parameters_adopted".to_owned(), fields });
 }

@@ -59,8 +59,9 @@ fn highest_ranked(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<
         cover!(HistoriesCompared);
         let rank = |s: &&FlushState| {
             let since = s.persistent.since;
-            let is_active = s.was_active && rule != Rule::LatestQuorum;
-            (has_rank(s) && has_resources(s, flushes), is_active, s.lineage.last_change_in(since), since)
+            let is_in_use = has_rank(s) && has_resources(s, flushes);
+            let is_active = is_in_use && s.was_active && rule != Rule::LatestQuorum;
+            (is_in_use, is_active, s.lineage.last_change_in(since), since)
         };
         leader = standing().map(|(_, s)| s).max_by_key(rank)?;
     }
