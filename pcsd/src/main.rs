@@ -5,6 +5,7 @@
 mod acl_filter;
 mod address_warnings;
 mod admission;
+mod allocator;
 mod app;
 mod auth;
 mod backup;
@@ -114,6 +115,7 @@ async fn show_life(limit: std::time::Duration) {
 }
 
 fn serve() -> anyhow::Result<()> {
+    allocator::limit();
     let filter = tracing_subscriber::EnvFilter::try_from_env("RHAPSODY_LOG")
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("info"));
     // The journal knows the time and the process, and takes fields; JOURNAL_STREAM is there when a

@@ -206,6 +206,7 @@ impl Shell {
             }
             if now.mono_ms >= load_at {
                 load_at = now.mono_ms + LOAD_MS;
+                self.forget_deleted_resources();
                 if let Some(code) = self.handle(Input::Load(sys::load())) {
                     return Ok(code);
                 }
@@ -337,6 +338,13 @@ impl Shell {
                 None
             }
         }
+    }
+
+    fn forget_deleted_resources(&mut self) {
+        let node = self.driver.node();
+        self.service_events.forget_deleted(|id| {
+            node.has_history_of(id) || rhapsody_cib::ids::find(node.configuration(), id).is_some()
+        });
     }
 
     fn on_timer(&mut self) -> Option<i32> {

@@ -16,7 +16,7 @@ use crate::systemd::unit;
 use rhapsody_node::Operation;
 use rhapsody_transition::ActionResource;
 use source::{Report, Watcher};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub struct ServiceEvents {
@@ -24,6 +24,8 @@ pub struct ServiceEvents {
     network: Watcher<network::Network>,
     /// `None` without a systemd.
     units: Option<Watcher<units::Units>>,
+    /// The stopped resources whose units are watched. No operation tells when they are deleted.
+    stopped: BTreeSet<String>,
 }
 
 impl ServiceEvents {
@@ -34,6 +36,7 @@ impl ServiceEvents {
             processes: Watcher::new(report.clone()),
             network: Watcher::new(report.clone()),
             units: systemd_runs.then(|| Watcher::new(report)),
+            stopped: BTreeSet::new(),
         }
     }
 
@@ -75,10 +78,17 @@ impl ServiceEvents {
     pub fn watch_stopped(&mut self, resource: &ActionResource) {
         if let ("systemd" | "service", Some(units)) = (resource.class.as_str(), &mut self.units) {
             units.watch(&resource.id, (unit::full_name(&resource.agent), Change::Started));
+            self.stopped.insert(resource.id.clone());
         }
     }
 
+    pub fn forget_deleted(&mut self, exists: impl Fn(&str) -> bool) {
+        let deleted: Vec<String> = self.stopped.iter().filter(|id| !exists(id)).cloned().collect();
+        deleted.iter().for_each(|id| self.forget(id));
+    }
+
     pub fn forget(&mut self, resource: &str) {
+        self.stopped.remove(resource);
         self.processes.forget(resource);
         self.network.forget(resource);
         self.units.iter().for_each(|units| units.forget(resource));

@@ -229,6 +229,7 @@ impl Configuration {
     /// Gives a configuration its identity; `before` is what it was made from.
     pub fn new(mut cib: Cib, made_in: ViewId, before: Option<&Lineage>) -> Configuration {
         strip(&mut cib);
+        cib.release_unused();
         let version = cib.version();
         let stamp =
             Stamp { admin_epoch: version.admin_epoch, epoch: version.epoch, made_in, digest: digest(&cib) };
@@ -305,6 +306,19 @@ mod tests {
             lineage.push(&stamp(n, n, &digest(n)));
         }
         assert!(lineage.descends_from(&stamp(3, 0, "gone")));
+    }
+
+    #[test]
+    fn removed_resources_leave_no_memory_behind() {
+        let mut held = Configuration::new(Cib::empty(), ViewId::default(), None);
+        for n in 0..2000 {
+            let resources = held.cib.resources_mut();
+            held.cib.clear(resources);
+            let resource = held.cib.append(resources, "primitive");
+            held.cib.set_attr(resource, "id", &format!("a-resource-with-a-long-name-{n}"));
+            held = Configuration::new(held.cib, ViewId::default(), None);
+        }
+        assert!(held.cib.memory() < 20_000, "{}", held.cib.memory());
     }
 
     #[test]

@@ -36,6 +36,16 @@ impl Deleted {
         self.stop_timeouts_ms.is_empty()
     }
 
+    /// Takes a resource that has stopped everywhere out of the order, and keeps the order of the others.
+    fn bypass(&mut self, id: &str) {
+        let before = self.order.remove(id).unwrap_or_default();
+        for earlier in self.order.values_mut() {
+            if earlier.remove(id) {
+                earlier.extend(before.iter().cloned());
+            }
+        }
+    }
+
     pub fn has(&self, history: &str) -> bool {
         self.stop_timeouts_ms.contains_key(base(history))
     }
@@ -62,6 +72,10 @@ impl Replica {
         deleted.stop_timeouts_ms.retain(|id, _| !configured.contains(id.as_str()) && has_history(id));
         if deleted.is_empty() {
             deleted.order.clear();
+        }
+        let earlier_deleted = self.former.deleted.stop_timeouts_ms.keys();
+        for id in earlier_deleted.filter(|id| !configured.contains(id.as_str()) && !has_history(id)) {
+            deleted.bypass(id);
         }
         let mut gone = primitives(&old).filter(|(id, _)| !configured.contains(id)).peekable();
         if gone.peek().is_some() {
@@ -115,5 +129,19 @@ impl<'a> Replicated<'a> {
             }
         }
         found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_order_outlasts_a_resource_in_its_middle() {
+        let order =
+            |pairs: &[(&str, &str)]| pairs.iter().map(|(a, b)| ((*a).into(), [(*b).into()].into())).collect();
+        let mut deleted = Deleted { order: order(&[("ip", "fs"), ("fs", "db")]), ..Deleted::default() };
+        deleted.bypass("fs");
+        assert_eq!(deleted.order, order(&[("ip", "db")]));
     }
 }

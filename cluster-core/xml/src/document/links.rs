@@ -197,7 +197,17 @@ impl Document {
 
     /// Rebuilds the string when more than half of a large one is unused.
     pub(super) fn compact_if_worth(&mut self) {
-        if self.garbage < 1 << 20 || self.garbage * 2 < self.text.len() {
+        self.compact_from(1 << 20);
+    }
+
+    /// Frees the text of removed elements, for a document that is edited without end. It may lose the spelling of
+    /// tags and entities, so a file of a user should not be given to it.
+    pub fn release_unused(&mut self) {
+        self.compact_from(1 << 12);
+    }
+
+    fn compact_from(&mut self, unused_bytes: usize) {
+        if self.garbage < unused_bytes || self.garbage * 2 < self.text.len() {
             return;
         }
         let old = std::mem::take(&mut self.text);

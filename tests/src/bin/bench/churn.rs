@@ -1,4 +1,4 @@
-//! The memory of the daemons while resources with ever new names are created and deleted.
+//! The memory of the daemons while resources with ever new names are created and deleted, and users log in.
 
 use crate::table::Table;
 use rhapsody_tests::Cluster;
@@ -38,9 +38,19 @@ fn memory(lab: &Cluster) -> [f64; 2] {
 
 pub fn measure(table: &mut Table) {
     let changes = std::env::var("CHANGES").ok().and_then(|text| text.parse().ok()).unwrap_or(CHANGES);
-    let lab = Cluster::start("churn", 2, &["totem", "token=30000"]);
+    let lab = Cluster::boot("churn", 2);
+    for node in lab.nodes() {
+        // The disk is not what is measured, and would take most of the time.
+        lab.ok(
+            node,
+            "mkdir -p /var/lib/rhapsody/cib && mount -t tmpfs -o mode=700 cib /var/lib/rhapsody/cib",
+        );
+    }
+    lab.authenticate();
+    lab.set_up("churn", &["totem", "token=30000"]);
+    lab.ok("n1", "rhapsody cluster start --all --wait=120");
     lab.ok("n1", "rhapsody property set stonith-enabled=false");
-    let token = lab.ok("n1", "rhapsody token create bench").trim().to_owned();
+    let token = lab.ok("n1", "rhapsody token create bench scope=write").trim().to_owned();
     let mut earlier = None;
     for done in (0..changes).step_by(CHANGES_OF_CURL) {
         if earlier.is_none() && done >= changes / 5 {
@@ -48,6 +58,10 @@ pub fn measure(table: &mut Table) {
         }
         lab.write("n1", "/run/requests", requests(&token, done / 2));
         lab.ok("n1", "curl -sS --fail-early -K /run/requests");
+        lab.ok(
+            "n1",
+            "curl -fsk https://localhost:2224/remote/auth -d username=hacluster -d password=rhapsody",
+        );
     }
     for (index, ((name, _), last)) in PROCESSES.into_iter().zip(memory(&lab)).enumerate() {
         let what = format!("memory of the {name} after {changes} changes (peer: itself after a fifth)");
