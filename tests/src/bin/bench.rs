@@ -74,6 +74,9 @@ fn main() {
     }
     if wanted("check") {
         check::measure(&mut table, runs);
+        if rhapsody_tests::can_run_live() {
+            check::measure_round(&mut table);
+        }
     }
     if matches!(only.as_deref(), Some("files" | "input" | "scheduler" | "check"))
         || !rhapsody_tests::can_run_live()

@@ -3,10 +3,13 @@
 use crate::clusters::{Size, cib};
 use crate::scheduler::processor_ms;
 use crate::table::Table;
-use rhapsody_tests::bin_dir;
+use rhapsody_tests::{Cluster, bin_dir};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::Instant;
+use std::time::{Duration, Instant};
+
+/// The DC makes its first round two minutes after its pcsd has started. By this time all nodes have predicted from it.
+const FIRST_ROUND_OVER: Duration = Duration::from_secs(170);
 
 /// Wall time, because pcs does its work in child processes.
 fn wall_ms(program: &Path, words: &[&str]) -> Option<f64> {
@@ -66,4 +69,34 @@ pub fn measure(table: &mut Table, runs: usize) {
     });
     table.add("cluster check, 300 unrelated resources on 3 nodes; 30 of them", "ms", "ratio 15", many, few);
     let _ = std::fs::remove_file(&file);
+}
+
+/// The processor time of a node's pcsd so far, with that of the programs which it has run.
+fn pcsd_ms(cluster: &Cluster, node: &str) -> f64 {
+    let script = "awk -v hz=$(getconf CLK_TCK) '{ print ($14 + $15 + $16 + $17) * 1000 / hz }' \
+                  /proc/$(pidof -s rhapsody-pcsd)/stat";
+    cluster.ok(node, script).trim().parse().expect("awk prints a number")
+}
+
+/// One round of probes, comparisons and predictions, as pcsd runs it unasked. Each resource has a process.
+pub fn measure_round(table: &mut Table) {
+    let began = Instant::now();
+    let c = Cluster::start("round", 3, &[]);
+    c.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2 n3'");
+    c.ok(
+        "n1",
+        "rhapsody cluster cib /run/new.xml && for n in $(seq 30); do rhapsody -f /run/new.xml resource create r$n \
+         ocf:heartbeat:anything binfile=/bin/sleep cmdline_options=9$n$n$n$n || exit; done \
+         && rhapsody cluster cib-push /run/new.xml --config --wait=90",
+    );
+    let was_probed = || !c.ok("n1", "rhapsody cluster check --no-probes").contains("were not probed");
+    // The prediction after this change is not part of the round.
+    std::thread::sleep(Duration::from_secs(15));
+    assert!(!was_probed(), "the setup took so long that the round is over");
+    let before: Vec<f64> = c.nodes().iter().map(|node| pcsd_ms(&c, node)).collect();
+    std::thread::sleep(FIRST_ROUND_OVER.saturating_sub(began.elapsed()));
+    let used = c.nodes().iter().zip(before).map(|(node, before)| pcsd_ms(&c, node) - before).collect();
+    assert!(was_probed(), "no round has run");
+    let what = "one background round of the check, 3 nodes with 30 resources, processor time on each node";
+    table.add(what, "ms", "1000 ms", used, Vec::new());
 }

@@ -48,7 +48,7 @@ pub fn cib(size: Size, probed: bool) -> String {
     }
     out += "</resources><constraints>";
     // What follows another stands later in the list, so that there is no circle; each follows one.
-    let count = (primitives / 10).max(1).min(tops.len() - 1);
+    let count = (primitives / 10).max(1).min(tops.len().saturating_sub(1));
     for k in 0..count {
         let at = 1 + k * (tops.len() - 1) / count;
         let (then, first) = (&tops[at], &tops[at - 1 - dice.below(at.min(10))]);
