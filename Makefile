@@ -159,7 +159,7 @@ watchdog: programs
 
 .PHONY: recovery
 recovery: setup programs
-	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits::
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits:: readiness::
 
 witness: programs
 	@tests/witness $(BIN) $(ONLY)

@@ -6,12 +6,13 @@ use crate::probes::{Obstacle, Probes};
 use crate::quorum::Votes;
 use crate::services::{Names, Service};
 use crate::settle::{self, Broken, State};
-use crate::verdict::POWER_CHECK;
+use crate::verdict::{MONITORED_DEVICE, POWER_CHECK};
 use crate::watchdogs::Watchdogs;
 use crate::{Site, acknowledged};
 use rhapsody_api::readiness::ResourceProblem;
 use rhapsody_cib::{Cib, nvpair, sbd};
 use rhapsody_fencing::{devices, power};
+use rhapsody_scheduler::observe::Verdict;
 use rhapsody_scheduler::simulate::Injections;
 use rhapsody_scheduler::{Cluster, unpack};
 use std::collections::BTreeMap;
@@ -53,7 +54,7 @@ impl<'a> Baseline<'a> {
         let is_embedded = !cluster.config.settings.remote_nodes;
         let waits = cluster.config.settings.fencing && sbd::watchdog_wait_ms(&cib, site.now).is_some();
         let (devices, watchdogs) = (Devices::new(&cib, cluster), Watchdogs::new(site, cluster, waits));
-        unchecked.extend(devices_not_asked(&cib, site));
+        unchecked.extend(devices_not_asked(&cib, cluster, site));
         if is_embedded && cluster.config.settings.fencing && members.len() > 1 {
             unchecked.extend(without_power_check(&cib, &members, site.now));
         }
@@ -89,15 +90,34 @@ impl<'a> Baseline<'a> {
     }
 }
 
-fn devices_not_asked(cib: &Cib, site: &Site) -> Vec<String> {
+fn devices_not_asked(cib: &Cib, cluster: &Cluster, site: &Site) -> Vec<String> {
     let nodes = || site.evidence.iter().flat_map(|evidence| evidence.nodes.values());
-    let reason = |id: &str| {
-        nodes().find_map(|node| match node.resources.get(id)? {
-            ResourceProblem::Unknown { text } => Some(format!("the fence device {id}: {text}")),
+    let line = |id: &str| {
+        let why = nodes().find_map(|node| match node.resources.get(id)? {
+            ResourceProblem::Unknown { text } => Some(text),
             _ => None,
+        })?;
+        // The embedded engine does query devices, so there a missing answer is a sign of trouble.
+        Some(match monitoring_node(cluster, id).filter(|_| cluster.config.settings.remote_nodes) {
+            Some(node) => format!(
+                "{MONITORED_DEVICE}the fence device {id}, and its use from other nodes than {node}, where its monitor \
+                 succeeds; see 'rhapsody stonith test'"
+            ),
+            None => format!("the fence device {id}: {why}"),
         })
     };
-    devices::elements(cib).filter_map(|device| reason(cib.attr(device, "id")?)).collect()
+    devices::elements(cib).filter_map(|device| line(cib.attr(device, "id")?)).collect()
+}
+
+/// The node on which a recurring monitor of the device succeeds.
+fn monitoring_node<'a>(cluster: &'a Cluster, device: &str) -> Option<&'a str> {
+    let Cluster { config, observed, .. } = cluster;
+    let state = Some(&observed[config.resource_or_instance(device)?]).filter(|state| !state.failed)?;
+    let mut histories = state.histories.iter().filter(|it| state.active.contains(&it.node));
+    let history = histories.find(|history| {
+        observed.records(history).iter().any(|it| it.result == Verdict::Done && it.interval_ms > 0)
+    })?;
+    Some(config[history.node].name.as_str())
 }
 
 fn without_power_check(cib: &Cib, members: &Names, now: i64) -> Option<String> {

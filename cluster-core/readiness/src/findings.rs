@@ -38,8 +38,8 @@ pub fn all(base: &Baseline) -> Vec<Finding> {
         of_cluster(base),
         of_fencing(base),
         of_nodes(base),
-        crate::service_findings::all(base),
         of_probes(base),
+        crate::service_findings::all(base),
     ];
     for mut finding in parts.into_iter().flatten().chain(base.durations.findings.clone()) {
         if !all.iter().any(|known| known.id == finding.id) {

@@ -1,9 +1,9 @@
 //! Where the services run, and what moves along with them. The comparison of the spares needs both.
 
-use crate::relations::{Relations, is_address, may_provide_files};
+use crate::relations::{Relations, is_address, is_mount, may_provide_files, moving_path};
 use crate::services;
 use rhapsody_cib::Cib;
-use rhapsody_scheduler::config::{Agent, ResourceIdx};
+use rhapsody_scheduler::config::ResourceIdx;
 use rhapsody_scheduler::{Cluster, Input};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,6 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Layout {
     /// The nodes of each service, the promoted ones first.
     pub active: BTreeMap<String, Vec<String>>,
+    /// Of the services that are promoted somewhere.
+    promoted: BTreeMap<String, BTreeSet<String>>,
     /// The mount points and links that resources make.
     pub moving_paths: Vec<String>,
     pub moving_addresses: Vec<String>,
@@ -29,20 +31,17 @@ impl Layout {
         let (config, mut layout) = (&cluster.config, Layout::default());
         for (id, service) in services::running(&cluster, |_, _| true) {
             let nodes = service.promoted.iter().chain(service.nodes.difference(&service.promoted));
-            layout.active.insert(id, nodes.cloned().collect());
+            layout.active.insert(id.clone(), nodes.cloned().collect());
+            if !service.promoted.is_empty() {
+                layout.promoted.insert(id, service.promoted);
+            }
         }
         let relations = Relations::new(&cib, config);
         for unit in config.units().filter(|&unit| config[unit].instance.unwrap_or(0) == 0) {
             let Some(agent) = config[unit].agent() else { continue };
             let parameters = config.parameters(&input, unit, None);
             let parameter = |name: &str| parameters.get(name).map(|value| value.to_string());
-            layout.moving_paths.extend(match agent.name.as_str() {
-                "Filesystem" => parameter("directory"),
-                "symlink" => parameter("link"),
-                name => name
-                    .strip_suffix(".mount")
-                    .map(|it| format!("/{}", it.replace('-', "/").replace("\\x2d", "-"))),
-            });
+            layout.moving_paths.extend(moving_path(agent, &parameters));
             layout
                 .moving_addresses
                 .extend(parameter("ip").or(parameter("ipv6addr")).filter(|_| is_address(agent)));
@@ -62,8 +61,9 @@ impl Layout {
     pub fn runs_on(&self, service: &str, node: &str) -> bool {
         self.active.get(service).is_some_and(|nodes| nodes.iter().any(|it| it == node))
     }
-}
 
-fn is_mount(agent: &Agent) -> bool {
-    agent.name == "Filesystem" || agent.name.ends_with(".mount")
+    /// Whether an unpromoted instance runs on the node, while another one is promoted.
+    pub fn is_replica_on(&self, service: &str, node: &str) -> bool {
+        self.runs_on(service, node) && self.promoted.get(service).is_some_and(|nodes| !nodes.contains(node))
+    }
 }

@@ -7,6 +7,7 @@
 pub mod acknowledged;
 mod baseline;
 mod causes;
+mod complaints;
 mod durations;
 mod fault;
 mod fencing;
@@ -25,11 +26,13 @@ pub mod text;
 mod verdict;
 mod watchdogs;
 
+pub use complaints::paths_in;
 pub use fencing::same_machine;
 pub use findings::{FILE_DIFFERS_FIX, warning};
 pub use layout::Layout;
 pub use probes::{Candidate, candidates, definitions};
 pub use rhapsody_api::readiness::*;
+pub use service_findings::stopped_replica;
 pub use site::Site;
 pub use verdict::{Verdict, assumptions, unknowns};
 

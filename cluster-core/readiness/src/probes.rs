@@ -1,7 +1,8 @@
 //! What is probed on a node, and what the results mean. A failed validation counts only where nothing else explains it.
 
 use crate::Site;
-use crate::relations::{Relations, is_address, may_provide_files};
+use crate::complaints::{Explains, explains};
+use crate::relations::Relations;
 use crate::services::{self, Names, Service};
 use rhapsody_api::readiness::ResourceProblem;
 use rhapsody_cib::digest::md5_hex;
@@ -140,10 +141,11 @@ impl Probes {
             for (id, problem) in found.resources.iter().filter(|(id, _)| probes.current.contains(*id)) {
                 let key = (id.clone(), node.clone());
                 match reading.judge(id, node, problem) {
-                    Ok(obstacle) => drop(probes.obstacles.insert(key, obstacle)),
-                    // The comparison with the active node stands in for a validation that proves nothing.
-                    Err(_) if site.alike.contains(&key) => {}
-                    Err(why) => drop(probes.unknown.insert(key, why)),
+                    Judgement::Fails(obstacle) => drop(probes.obstacles.insert(key, obstacle)),
+                    Judgement::ProvesNothing(_) if site.alike.contains(&key) => {}
+                    Judgement::ProvesNothing(why) | Judgement::MayFail(why) => {
+                        drop(probes.unknown.insert(key, why))
+                    }
                 }
             }
         }
@@ -159,6 +161,14 @@ impl Probes {
     }
 }
 
+enum Judgement {
+    Fails(Obstacle),
+    /// Only a real start can tell.
+    MayFail(String),
+    /// The comparison with the active node stands in for the validation.
+    ProvesNothing(String),
+}
+
 struct Reading<'a> {
     input: &'a Input<'a>,
     relations: &'a Relations<'a>,
@@ -168,13 +178,12 @@ struct Reading<'a> {
 }
 
 impl Reading<'_> {
-    /// An error says why the problem proves nothing.
-    fn judge(&self, id: &str, node: &str, problem: &ResourceProblem) -> Result<Obstacle, String> {
+    fn judge(&self, id: &str, node: &str, problem: &ResourceProblem) -> Judgement {
         let (rc, complaint) = match problem {
-            ResourceProblem::Unknown { text } => return Err(text.clone()),
+            ResourceProblem::Unknown { text } => return Judgement::ProvesNothing(text.clone()),
             ResourceProblem::Missing { text, fix } => {
                 let (fails_to_stop, text, fix) = (text.starts_with(MISSING_AGENT), text.clone(), fix.clone());
-                return Ok(Obstacle { rc: rc::NOT_INSTALLED, text, fix, fails_to_stop });
+                return Judgement::Fails(Obstacle { rc: rc::NOT_INSTALLED, text, fix, fails_to_stop });
             }
             ResourceProblem::Invalid { rc, text } => (*rc, text),
         };
@@ -185,37 +194,37 @@ impl Reading<'_> {
         };
         if let Some(host) = self.running.get(id).and_then(|service| service.nodes.iter().find(says_the_same))
         {
-            return Err(format!("{text}, as it does on {host}, where it runs"));
+            return Judgement::ProvesNothing(format!("{text}, as it does on {host}, where it runs"));
         }
-        if let Some(provider) = self.provider(id, node, complaint) {
-            return Err(format!("{text}; it may need {provider}, which is not active there"));
+        match self.provider(id, node, complaint) {
+            Some((Explains::Yes, provider)) => {
+                Judgement::ProvesNothing(format!("{text}; it needs {provider}, which is not active there"))
+            }
+            Some((Explains::Perhaps, provider)) => {
+                Judgement::MayFail(format!("{text}; it may need {provider}, which is not active there"))
+            }
+            Some((Explains::No, _)) | None => {
+                let fix = format!("correct that on {node}; 'rhapsody cluster check' validates it again");
+                Judgement::Fails(Obstacle { rc, text, fix, fails_to_stop: false })
+            }
         }
-        let fix = format!("correct that on {node}; 'rhapsody cluster check' validates it again");
-        Ok(Obstacle { rc, text, fix, fails_to_stop: false })
     }
 
-    /// A resource that starts before this one, does not run on the node, and might bring what is lacking.
-    fn provider(&self, id: &str, node: &str, complaint: &str) -> Option<String> {
+    /// Of the resources that start before this one and do not run on the node, the one that explains the complaint best.
+    fn provider(&self, id: &str, node: &str, complaint: &str) -> Option<(Explains, &str)> {
         let config = &self.cluster.config;
         let own = config.resource_or_instance(id)?;
-        let needs_files = !config[own].agent().is_some_and(is_address);
-        let may_provide = |unit: &ResourceIdx| {
-            let Some(agent) = config[*unit].agent() else { return false };
-            let service = self.running.get(config[*unit].name.as_str());
-            let is_ready = service.is_some_and(|it| match config.is_promotable(*unit) {
+        let judge = |unit: ResourceIdx| {
+            let name = config[unit].name.as_str();
+            let is_there = self.running.get(name).is_some_and(|it| match config.is_promotable(unit) {
                 true => it.promoted.contains(node),
                 false => it.nodes.contains(node),
             });
-            let is_named = || {
-                let parameters = config.parameters(self.input, *unit, None);
-                (needs_files && is_address(agent) && complaint.contains("address"))
-                    || parameters.values().any(|value| value.len() > 4 && complaint.contains(value.as_str()))
-            };
-            let is_of_use = may_provide_files(agent) && (needs_files || agent.name != "Filesystem");
-            !is_ready && (is_of_use || is_named())
+            let (agent, parameters) = (config[unit].agent()?, config.parameters(self.input, unit, None));
+            let answer = explains(agent, &parameters, config[own].agent()?, complaint);
+            (!is_there).then_some((answer, name))
         };
-        let unit = self.relations.predecessors(own).into_iter().find(may_provide)?;
-        Some(config[unit].name.to_string())
+        self.relations.predecessors(own).into_iter().filter_map(judge).max()
     }
 }
 

@@ -1,6 +1,6 @@
 //! Which resources come before a resource, and what they may bring to a node.
 
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, Values};
 use rhapsody_scheduler::config::{Agent, Config, ResourceIdx};
 use std::collections::BTreeMap;
 
@@ -25,6 +25,22 @@ const PROVIDE_NOTHING: [&str; 15] = [
 
 pub fn is_address(agent: &Agent) -> bool {
     ["IPaddr", "IPaddr2", "IPv6addr"].contains(&agent.name.as_str())
+}
+
+pub fn is_mount(agent: &Agent) -> bool {
+    agent.name == "Filesystem" || agent.name.ends_with(".mount")
+}
+
+/// The mount point or link that a resource makes.
+pub fn moving_path(agent: &Agent, parameters: &Values) -> Option<String> {
+    let parameter = |name: &str| parameters.get(name).map(|value| value.to_string());
+    match agent.name.as_str() {
+        "Filesystem" => parameter("directory"),
+        "symlink" => parameter("link"),
+        name => {
+            name.strip_suffix(".mount").map(|it| format!("/{}", it.replace('-', "/").replace("\\x2d", "-")))
+        }
+    }
 }
 
 pub fn may_provide_files(agent: &Agent) -> bool {

@@ -53,6 +53,15 @@ fn down(base: &Baseline) -> Vec<Finding> {
     config.units().filter_map(finding).collect()
 }
 
+/// The warning about a replica. `state` is the predicate of its sentence.
+pub fn stopped_replica(id: &str, node: &str, state: &str) -> Finding {
+    warning(
+        format!("replica-behind@{id}@{node}"),
+        format!("The replica of {id} on {node} {state}, so its promotion would lose data"),
+        format!("repair the replication on {node}, and run the check again"),
+    )
+}
+
 /// What agents say about an instance whose monitor succeeds.
 fn complaints(base: &Baseline) -> Vec<Finding> {
     let Cluster { config, observed, .. } = &base.state.cluster;
@@ -62,15 +71,9 @@ fn complaints(base: &Baseline) -> Vec<Finding> {
         for &at in &observed[unit].active {
             let (node, readable) = (config[at].name.as_str(), is_readable(base, unit, at));
             if readable == Some(false) {
-                found.push(warning(
-                    format!("replica-behind@{id}@{node}"),
-                    format!(
-                        "The replica of {id} on {node} has stopped or lags, so its promotion would lose data"
-                    ),
-                    format!("repair the replication on {node}"),
-                ));
+                found.push(stopped_replica(id, node, "has stopped or lags"));
             }
-            // A reason is recorded only with a change of the exit code, so the attribute is more recent.
+            // The attribute is more recent than a recorded reason, and says the same.
             let histories = observed[unit].histories.iter().filter(|it| it.node == at && readable.is_none());
             let mut monitors = histories
                 .flat_map(|history| observed.records(history))

@@ -4,6 +4,8 @@ use rhapsody_api::readiness::Readiness;
 
 /// Begins the line of `unchecked` about the power check, which concerns only the speed of a failover.
 pub(crate) const POWER_CHECK: &str = "the power of ";
+/// Begins the line of `unchecked` about a fence device for which Pacemaker's own monitor stands in.
+pub(crate) const MONITORED_DEVICE: &str = "the plugs of ";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -41,6 +43,7 @@ pub fn assumptions(readiness: &Readiness) -> Vec<&String> {
 
 /// All that keeps a ready cluster from being proven.
 pub fn unknowns(readiness: &Readiness) -> Vec<&String> {
-    let unchecked = readiness.unchecked.iter().filter(|what| !what.starts_with(POWER_CHECK));
+    let is_note = |what: &String| what.starts_with(POWER_CHECK) || what.starts_with(MONITORED_DEVICE);
+    let unchecked = readiness.unchecked.iter().filter(|what| !is_note(what));
     assumptions(readiness).into_iter().chain(unchecked).collect()
 }

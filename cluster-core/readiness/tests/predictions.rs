@@ -457,7 +457,6 @@ fn a_failed_validation_counts_unless_something_else_explains_it() {
     let mut silent = Cluster::with(|c| c.probed(&[]));
     silent.evidence.as_mut().unwrap().nodes.remove("n2");
     for (cluster, word) in [
-        (after("Filesystem"), "it may need first"),
         (Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")])), "as it does on n1"),
         (silent, "did not answer"),
     ] {
@@ -650,4 +649,69 @@ fn a_spare_that_is_alike_needs_no_validation_but_a_failed_one_counts() {
         site.alike.insert(("svc".to_owned(), "n2".to_owned()));
         assert_eq!(Verdict::of(&check(&cluster.cib(), &site, Scope::All)), verdict);
     }
+}
+
+#[test]
+fn a_complaint_is_discounted_only_if_it_is_about_what_moves_along() {
+    let verdict = |agent: &str, parameter: &str, complaint: &str| {
+        let mut cluster = Cluster::with(|c| {
+            let first = primitive("first", agent, &format!("{{instance_attributes {parameter}}}"));
+            c.resources = format!("<group id='g'>{first}{}</group>", dummy("svc", ""));
+            c.probed(&[]);
+        });
+        let problem = ResourceProblem::Invalid { rc: 2, text: complaint.to_owned() };
+        cluster
+            .evidence
+            .as_mut()
+            .unwrap()
+            .nodes
+            .get_mut("n2")
+            .unwrap()
+            .resources
+            .insert("svc".into(), problem);
+        let mut site = cluster.site();
+        site.alike.insert(("svc".to_owned(), "n2".to_owned()));
+        Verdict::of(&check(&cluster.cib(), &site, Scope::All))
+    };
+    for (agent, parameter, complaint, expected) in [
+        ("Filesystem", "directory=/srv/app/", "cannot open '/srv/app/db'.", Verdict::Ready),
+        ("Filesystem", "directory=/srv/app", "/srv/application is missing", Verdict::NotReady),
+        ("Filesystem", "directory=/srv/app", "/etc/app.conf has an error", Verdict::NotReady),
+        ("Filesystem", "directory=/srv/app", "no such instance", Verdict::NotProven),
+        ("LVM-activate", "vgname=data", "no device [/dev/data/one]", Verdict::Ready),
+        ("symlink", "link=/etc/app.conf", "/etc/app.conf is missing", Verdict::Ready),
+        ("symlink", "link=/etc/app.conf", "no such user", Verdict::NotReady),
+        ("IPaddr2", "ip=192.0.2.1", "Cannot assign requested address", Verdict::Ready),
+        ("own-storage", "place=/vol", "/vol/db is missing", Verdict::Ready),
+        ("anything", "user=root", "no such program", Verdict::NotReady),
+    ] {
+        assert_eq!(verdict(agent, parameter, complaint), expected, "{agent}: {complaint}");
+    }
+}
+
+#[test]
+fn beside_pacemaker_the_monitor_of_a_device_stands_in_for_a_query() {
+    let verdict = |version: &str, operations: &str| {
+        let mut cluster = Cluster::with(|c| {
+            c.fence =
+                FENCE.replace("</primitive>", &format!("<operations>{operations}</operations></primitive>"));
+            c.probed(&[]);
+        });
+        let unknown = ResourceProblem::Unknown { text: "it is not asked".to_owned() };
+        cluster
+            .evidence
+            .as_mut()
+            .unwrap()
+            .nodes
+            .get_mut("n1")
+            .unwrap()
+            .resources
+            .insert("fence".into(), unknown);
+        let cib = Cib::parse(&cluster.cib().to_xml().replace("1-rhapsody", version)).unwrap();
+        Verdict::of(&check(&cib, &cluster.site(), Scope::All))
+    };
+    let monitor = "<op id='f-m' name='monitor' interval='60s'/>";
+    assert_eq!(verdict("2.1.5", monitor), Verdict::Ready);
+    assert_eq!(verdict("2.1.5", ""), Verdict::NotProven);
+    assert_eq!(verdict("1-rhapsody", monitor), Verdict::NotProven);
 }

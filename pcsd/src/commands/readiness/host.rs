@@ -115,11 +115,15 @@ async fn look_up(here: &str, name: String) -> Option<Finding> {
     })
 }
 
+/// The free bytes of a file system that has next to none.
+pub(super) fn free_if_full(disk: &rustix::fs::StatVfs) -> Option<u64> {
+    let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+    (free < FREE_BYTES_MIN && disk.f_bavail < disk.f_blocks / 10).then_some(free)
+}
+
 fn full_disks(app: &App, here: &str) -> Vec<Finding> {
     let full = |(name, directory): (&str, std::path::PathBuf)| {
-        let disk = rustix::fs::statvfs(&directory).ok().filter(|disk| disk.f_blocks > 0)?;
-        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
-        (free < FREE_BYTES_MIN && disk.f_bavail < disk.f_blocks / 10).then(|| {
+        free_if_full(&rustix::fs::statvfs(&directory).ok()?).map(|free| {
             let text =
                 format!("The disk of {} on {here} has only {} KiB free", directory.display(), free >> 10);
             warning(format!("{name}-disk-full@{here}"), text, "make room there")

@@ -4,6 +4,7 @@ pub mod host;
 pub mod monitor;
 pub mod preview;
 pub mod probes;
+mod replication;
 mod resources;
 pub mod spares;
 
@@ -134,26 +135,13 @@ pub async fn status_warning(app: &App) -> Option<Warning> {
     if crate::cluster_files::node_names(app).len() < 2 {
         return None;
     }
-    let readiness = latest(app, Scope::Infrastructure).await?;
-    let (code, text) = match news(&readiness) {
+    let readiness = latest(app, Scope::All).await?;
+    let (code, text) = match Verdict::of(&readiness) {
         Verdict::NotReady => ("NOT_READY", text::summary(&readiness).or_else(|| first_problem(&readiness))?),
         Verdict::NotProven => ("NOT_PROVEN", "The next failover is not proven".to_owned()),
         _ => return None,
     };
     Some(Warning { code, text: format!("{text}: see 'rhapsody cluster check'") })
-}
-
-/// The verdict for those who have not asked. Only an unknown about a service is news: the first probes may be still
-/// to come, and beside Pacemaker a fence device may never be asked.
-fn news(readiness: &Readiness) -> Verdict {
-    match Verdict::of(readiness) {
-        Verdict::NotProven
-            if readiness.probed_at.is_none() || rhapsody_readiness::assumptions(readiness).is_empty() =>
-        {
-            Verdict::Ready
-        }
-        verdict => verdict,
-    }
 }
 
 /// `None` if the status shows it by itself.

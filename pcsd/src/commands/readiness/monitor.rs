@@ -14,7 +14,7 @@ const QUIET: Duration = Duration::from_secs(5);
 /// After a prediction it rests this many times as long.
 const REST_FACTOR: u32 = 50;
 const PROBE_INTERVAL: Duration = Duration::from_secs(15 * 60);
-/// While the last probes have found something, so that a repair shows soon.
+/// Until the first probes, and while the last ones have found something, so that a repair shows soon.
 const PROBE_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(2 * 60);
 
 pub async fn run(app: Arc<App>) {
@@ -31,7 +31,7 @@ pub async fn run(app: Arc<App>) {
         }
         let (has_problems, latest) = {
             let kept = app.readiness.kept();
-            (kept.evidence.as_ref().is_some_and(has_problems), kept.generation)
+            (kept.evidence.as_ref().is_none_or(has_problems), kept.generation)
         };
         if std::mem::replace(&mut generation, latest) != latest {
             probed = Instant::now();
@@ -49,8 +49,8 @@ pub async fn run(app: Arc<App>) {
             Some(readiness) => Some(readiness),
             None => predict(&app, Scope::All, usize::MAX).await.ok().flatten(),
         };
-        if let Some(readiness) = readiness.filter(|readiness| super::news(readiness) != announced) {
-            announced = super::news(&readiness);
+        if let Some(readiness) = readiness.filter(|readiness| Verdict::of(readiness) != announced) {
+            announced = Verdict::of(&readiness);
             tracing::info!("cluster check: {}", text::verdict(&readiness));
             crate::http::v1::readiness::announce(&app, &readiness).await;
         }
@@ -61,10 +61,11 @@ pub async fn run(app: Arc<App>) {
 /// A device's problem does not count, because more failed logins could lock its account.
 fn has_problems(evidence: &Evidence) -> bool {
     let is_missing = |problem: &ResourceProblem| matches!(problem, ResourceProblem::Missing { .. });
-    evidence
-        .nodes
-        .values()
-        .any(|node| node.has_witness_vote == Some(false) || node.resources.values().any(is_missing))
+    evidence.nodes.values().any(|node| {
+        node.has_witness_vote == Some(false)
+            || node.resources.values().any(is_missing)
+            || node.findings.iter().any(|finding| finding.error)
+    })
 }
 
 /// The DC probes for all. In maintenance mode the nodes and devices are the administrator's.

@@ -1,7 +1,7 @@
 //! Collects the probes of all members, and gives each of them the result.
 
 use super::resources::Depth;
-use super::{blocking, host, resources, spares};
+use super::{blocking, host, replication, resources, spares};
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::fence_test::survey;
@@ -10,7 +10,7 @@ use crate::{cluster_files, peers};
 use rhapsody_api::task::CommandOptions;
 use rhapsody_cib::Cib;
 use rhapsody_engine::EngineError;
-use rhapsody_readiness::{Evidence, NodeEvidence};
+use rhapsody_readiness::{Evidence, Layout, NodeEvidence};
 use rhapsody_rest::fencing::{ProbeDevices, Probed};
 use rhapsody_rest::readiness::{Document, Share};
 use rhapsody_rest::{
@@ -29,12 +29,11 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let (snapshot, view) = tokio::try_join!(app.engine().snapshot(), app.engine().members())?;
     let others = view.members.iter().filter(|member| member.online && member.name != view.local);
     let others: Vec<String> = others.map(|member| member.name.clone()).collect();
-    let definitions = move || Cib::parse(&snapshot.cib).map(|cib| rhapsody_readiness::definitions(&cib));
-    let mut evidence = Evidence {
-        taken_at: rhapsody_host::unix_seconds() as i64,
-        definitions: blocking(definitions).await?.unwrap_or_default(),
-        ..Evidence::default()
-    };
+    let taken_at = rhapsody_host::unix_seconds() as i64;
+    let read = move |cib: Cib| (rhapsody_readiness::definitions(&cib), Layout::new(&cib, taken_at));
+    let (definitions, layout) =
+        blocking(move || Cib::parse(&snapshot.cib).map(read)).await?.unwrap_or_default();
+    let mut evidence = Evidence { taken_at, definitions, ..Evidence::default() };
     let call = if depth == Depth::Validate { CLUSTER_CHECK_NODE } else { CLUSTER_CHECK_READ };
     let (own, theirs) = tokio::join!(
         tokio::time::timeout(NODE_TIME, probe_node(&ctx, depth)),
@@ -50,7 +49,7 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let reached: Vec<String> = others.into_iter().filter(|node| evidence.nodes.contains_key(node)).collect();
     let (_, comparisons) =
         tokio::join!(survey::run(&ctx, &mut evidence), spares::run(&ctx, &view.local, &reached));
-    let alike = comparisons.add_to(&mut evidence);
+    let alike = comparisons.add_to(&layout, &mut evidence);
     let results = Document::new(serde_json::json!([evidence, alike]));
     let answers =
         peers::call_all(app, &reached, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIME).await;
@@ -76,11 +75,16 @@ async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeEvidence> {
     let (cib, app) = (cib::whole(ctx).await?, ctx.app.clone());
     let (here, now) = (cluster_files::own_name(&app), rhapsody_host::unix_seconds() as i64);
     let probe = blocking(move || {
-        let candidates = rhapsody_readiness::candidates(&cib, &here, now);
-        (resources::probe(&app, &here, &candidates, depth), candidates)
+        let (candidates, layout) = (rhapsody_readiness::candidates(&cib, &here, now), Layout::new(&cib, now));
+        (resources::probe(&app, &here, &candidates, &layout.moving_paths, depth), candidates, layout, here)
     });
-    let (mut evidence, candidates) = probe.await.map_err(|error| cluster::refused(ctx, &error))?;
-    host::probe(&ctx.app, &candidates, &mut evidence).await;
+    let (mut evidence, candidates, layout, here) =
+        probe.await.map_err(|error| cluster::refused(ctx, &error))?;
+    let (replicas, ()) = tokio::join!(
+        replication::probe(&ctx.app, &here, &layout, &candidates),
+        host::probe(&ctx.app, &candidates, &mut evidence)
+    );
+    evidence.findings.extend(replicas);
     Ok(evidence)
 }
 
@@ -88,8 +92,14 @@ pub async fn of_devices(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     survey::query(ctx, request).await
 }
 
-pub async fn receive(ctx: &Ctx, share: Share) -> Done {
-    keep(ctx, share.evidence, spares::Alike::new());
+/// From the pcsd of 0.2.0, which compares no spares.
+pub async fn receive(ctx: &Ctx, Share { mut evidence }: Share) -> Done {
+    if let Ok(cib) = cib::whole(ctx).await {
+        let layout = blocking(move || Layout::new(&cib, rhapsody_host::unix_seconds() as i64)).await;
+        let why = "the last probes were those of an older pcsd; run 'rhapsody cluster check' on this node";
+        spares::not_compared(&layout.unwrap_or_default(), &mut evidence, |_, _| Some(why.to_owned()));
+    }
+    keep(ctx, evidence, spares::Alike::new());
     Ok(())
 }
 

@@ -10,11 +10,12 @@ use rhapsody_agents_run::local_secrets;
 use rhapsody_agents_run::permit::{Kind, Permit};
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_cib::secrets;
-use rhapsody_readiness::{Candidate, NodeEvidence, ResourceProblem};
+use rhapsody_readiness::{Candidate, NodeEvidence, ResourceProblem, paths_in};
 use rhapsody_scheduler::observe::rc;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
+use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
@@ -24,6 +25,7 @@ const VALIDATE_TIMEOUT_MS: u64 = 10_000;
 const PROBES_TIME: Duration = Duration::from_secs(15);
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const REASON_CHARS_MAX: usize = 200;
+const LINES_SEARCHED_MAX: usize = 50;
 /// How often a validation is begun, if the resource's own operations keep ending it.
 const TRIES: usize = 2;
 
@@ -41,13 +43,22 @@ fn unknown(text: impl Into<String>) -> Option<ResourceProblem> {
     Some(ResourceProblem::Unknown { text: text.into() })
 }
 
-pub fn probe(app: &App, here: &str, candidates: &[Candidate], depth: Depth) -> NodeEvidence {
-    app.readiness.kept().validations.retain(|id, _| candidates.iter().any(|candidate| candidate.id == *id));
+pub fn surroundings(app: &App) -> Surroundings {
     let paths = &app.paths;
-    let surroundings =
-        Surroundings::find(&paths.run(), &paths.log(), paths.at("/run/resource-agents"), paths.root());
-    let (prober, next) =
-        (Prober { app, here, depth, surroundings, began: Instant::now() }, AtomicUsize::new(0));
+    Surroundings::find(&paths.run(), &paths.log(), paths.at("/run/resource-agents"), paths.root())
+}
+
+pub fn probe(
+    app: &App,
+    here: &str,
+    candidates: &[Candidate],
+    moving_paths: &[String],
+    depth: Depth,
+) -> NodeEvidence {
+    app.readiness.kept().validations.retain(|id, _| candidates.iter().any(|candidate| candidate.id == *id));
+    let prober =
+        Prober { app, here, moving_paths, depth, surroundings: surroundings(app), began: Instant::now() };
+    let next = AtomicUsize::new(0);
     let work = || {
         let own = std::iter::from_fn(|| candidates.get(next.fetch_add(1, Ordering::Relaxed)));
         own.filter_map(|candidate| Some((candidate.id.clone(), prober.problem(candidate)?)))
@@ -80,9 +91,29 @@ fn digest(path: &str) -> Option<String> {
     }
 }
 
+/// The line about an address or a path that moves along with the service. An agent's last word often hides that cause.
+fn about_what_moves(stderr: &str, moving_paths: &[String]) -> Option<String> {
+    let moves = |path: &Path| moving_paths.iter().any(|moving| path.starts_with(moving));
+    let link_into = |path: &str| {
+        Path::new(path).ancestors().filter_map(|it| std::fs::read_link(it).ok()).find(|target| moves(target))
+    };
+    stderr.lines().rev().take(LINES_SEARCHED_MAX).find_map(|line| {
+        let line = line.trim_start_matches("ocf-exit-reason:").trim();
+        if line.contains("assign requested address") {
+            return Some(line.to_owned());
+        }
+        let path = paths_in(line)
+            .find_map(|it| moves(Path::new(it)).then(|| it.into()).or_else(|| link_into(it)))?;
+        // The reason is cut, and the path must stay in it.
+        let (path, is_short) = (path.to_str()?, line.len() <= REASON_CHARS_MAX);
+        Some(if is_short && line.contains(path) { line.to_owned() } else { format!("{path}: {line}") })
+    })
+}
+
 struct Prober<'a> {
     app: &'a App,
     here: &'a str,
+    moving_paths: &'a [String],
     depth: Depth,
     surroundings: Surroundings,
     began: Instant,
@@ -172,13 +203,12 @@ impl Prober<'_> {
             surroundings: &self.surroundings,
         };
         let finished = self.app.agents.call_announced(&call, |pid| permit.started(pid))?;
-        // A missing address may move along with the service, and an agent's own last word often hides that cause.
-        let unbound = finished.stderr.lines().find(|line| line.contains("assign requested address"));
-        let said = unbound
-            .or(finished.exit_reason())
-            .or(finished.stderr.lines().rfind(|line| !line.trim().is_empty()));
+        let said = about_what_moves(&finished.stderr, self.moving_paths).or_else(|| {
+            let last = finished.stderr.lines().rfind(|line| !line.trim().is_empty());
+            finished.exit_reason().or(last).map(str::to_owned)
+        });
         let local = local_secrets::values(&self.surroundings.secrets, id).collect();
-        let said = said.map(|said| secrets::scrub(secrets::scrub_given(said.to_owned(), parameters), &local));
+        let said = said.map(|said| secrets::scrub(secrets::scrub_given(said, parameters), &local));
         match finished.end {
             End::Exited(rc::OK | rc::UNIMPLEMENTED) => None,
             // An agent without the action may answer with its usage and any code.
@@ -197,5 +227,23 @@ impl Prober<'_> {
             End::TimedOut => unknown("its validation timed out"),
             _ => unknown("its validation gave no result"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_line_about_a_moving_path_is_preferred_to_the_last_one() {
+        let found = |stderr: &str| about_what_moves(stderr, &["/srv/data".to_owned()]);
+        let hidden = "open() \"/srv/data/log\" failed\nocf-exit-reason:/etc/x.conf has an error";
+        assert_eq!(found(hidden).unwrap(), "open() \"/srv/data/log\" failed");
+        assert_eq!(found("ocf-exit-reason:/srv/database is missing"), None);
+        let link = std::env::temp_dir().join(format!("rhapsody-moving-link-{}", std::process::id()));
+        std::os::unix::fs::symlink("/srv/data/etc", &link).unwrap();
+        let through_link = found(&format!("{}/x.conf is missing", link.display()));
+        std::fs::remove_file(link).unwrap();
+        assert!(through_link.unwrap().starts_with("/srv/data/etc: "));
     }
 }

@@ -244,7 +244,9 @@ impl Collector<'_> {
         };
         for own in listeners().filter(|it| inodes.contains(&it.inode) && it.local.port() < EPHEMERAL_PORTS) {
             let beside = foreign(own.is_tcp, own.local.port()).map(|it| it.local.ip()).collect();
-            let port = Port { is_tcp: own.is_tcp, address: own.local.ip(), number: own.local.port(), beside };
+            let (is_tcp, address, number) = (own.is_tcp, own.local.ip(), own.local.port());
+            let port =
+                Port { is_tcp, address, number, beside, is_closed: host.firewall().closes(is_tcp, number) };
             if !self.usage.ports.contains(&port) {
                 self.usage.ports.push(port);
             }
@@ -359,6 +361,10 @@ impl Collector<'_> {
             named_by: named_by.map(str::to_owned),
             owner: owner(&metadata),
             mode: metadata.mode() & 0o777,
+            bytes: metadata.len(),
+            is_writable: kind == Kind::Directory
+                && !is_below(path, &["/etc", "/usr"])
+                && files::unwritable(path).is_none(),
             digests: Vec::new(),
             entries: None,
         });

@@ -57,17 +57,24 @@ fn of_service(
         }
         // Another version of a program may need other libraries.
         let need = if used.kind == Kind::Library && has_other_version { Need::Doubt } else { used.need };
+        spare.condition(used, has_other_version);
         if spare.path(used, need) {
             same.insert(&used.path);
         }
     }
+    spare.firewall();
     if !spare.is_active {
+        spare.link(candidate);
         spare.users();
         spare.ports();
         spare.surroundings();
         spare.address(candidate);
     }
     spare.found
+}
+
+fn parameter<'a>(candidate: &'a Candidate, name: &str) -> Option<&'a str> {
+    candidate.parameters.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
 }
 
 struct Spare<'a> {
@@ -182,6 +189,60 @@ impl Spare<'_> {
         true
     }
 
+    /// Of a path that exists here: a damaged program or library, or a directory that takes no files.
+    fn condition(&mut self, used: &PathUse, has_other_version: bool) {
+        let (path, here, there) = (&used.path, &self.host.name, &self.usage.node);
+        let is_binary = matches!(used.kind, Kind::Program | Kind::Library) && used.digests.is_empty();
+        if is_binary
+            && !has_other_version
+            && let Some(bytes) =
+                std::fs::metadata(path).ok().map(|it| it.len()).filter(|it| *it != used.bytes)
+        {
+            let text = format!("{path} has {bytes} bytes on {here}, but {} on {there}", used.bytes);
+            self.warn("program-differs", path, text);
+        }
+        if used.is_writable
+            && let Some(state) = files::unwritable(path)
+        {
+            let text =
+                format!("The file system of {path} is {state} on {here}, and {} uses it on {there}", self.id);
+            self.warn("path-unwritable", path, text);
+        }
+    }
+
+    fn firewall(&mut self) {
+        let (host, usage, id) = (self.host, self.usage, self.id);
+        for port in usage.ports.iter().filter(|port| !port.is_closed && !port.address.is_loopback()) {
+            if host.firewall().closes(port.is_tcp, port.number) {
+                let (here, there) = (&host.name, &usage.node);
+                let text = format!(
+                    "The firewall of {here} seems to close the {port} of {id}, unlike that of {there}"
+                );
+                self.warn("port-closed", &format!("{id}:{}", port.number), text);
+            }
+        }
+    }
+
+    /// Without `backup_suffix`, the symlink agent replaces nothing.
+    fn link(&mut self, candidate: &Candidate) {
+        let layout = &self.host.layout;
+        let Some(link) = parameter(candidate, "link").filter(|_| candidate.agent.name == "symlink") else {
+            return;
+        };
+        let directory = files::parent(link);
+        if is_below(directory, &layout.moving_paths) || layout.after_unknown.contains(self.id) {
+            return;
+        }
+        let real = |path: &str| std::fs::canonicalize(path).ok();
+        if real(&format!("{directory}/")).is_none() {
+            self.found.losses.push(format!("{directory} is missing, where {} makes its link", self.id));
+        } else if real(link).is_some_and(|it| Some(it) != parameter(candidate, "target").and_then(real))
+            && parameter(candidate, "backup_suffix").is_none_or(str::is_empty)
+        {
+            self.found.losses.push(format!("{link} exists, and is not the link of {}", self.id));
+        }
+    }
+
     /// The numbers matter only for files on storage that moves.
     fn users(&mut self) {
         let (usage, here) = (self.usage, self.host.name.as_str());
@@ -224,7 +285,6 @@ impl Spare<'_> {
                     && !port.beside.contains(&it.local.ip())
             });
             let Some(rival) = rival.filter(|_| reported.insert((port.is_tcp, port.number))) else { continue };
-            let name = format!("{} port {}", if port.is_tcp { "TCP" } else { "UDP" }, port.number);
             match host
                 .processes
                 .holder(rival.inode)
@@ -236,10 +296,10 @@ impl Spare<'_> {
                 Some((_, Some(other), _)) => self.warn(
                     "port-shared",
                     id,
-                    format!("{id} needs the {name}, which {other} has on {}", host.name),
+                    format!("{id} needs the {port}, which {other} has on {}", host.name),
                 ),
                 Some((_, None, program)) => {
-                    self.found.losses.push(format!("its {name} is taken by {program}"))
+                    self.found.losses.push(format!("its {port} is taken by {program}"))
                 }
             }
         }
@@ -269,8 +329,7 @@ impl Spare<'_> {
 
     fn address(&mut self, candidate: &Candidate) {
         let (host, id) = (self.host, self.id);
-        let parameter =
-            |name: &str| candidate.parameters.iter().find(|(key, _)| key == name).map(|(_, value)| value);
+        let parameter = |name| parameter(candidate, name);
         let own =
             parameter("ip").or(parameter("ipv6addr")).filter(|_| candidate.agent.name.starts_with("IP"));
         let Some(address) = own.and_then(|it| it.parse::<IpAddr>().ok()) else { return };
@@ -334,7 +393,8 @@ mod tests {
     fn a_taken_port_is_a_loss_and_so_is_another_uid_with_shared_storage() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let number = listener.local_addr().unwrap().port();
-        let port = Port { is_tcp: true, address: [0, 0, 0, 0].into(), number, beside: Vec::new() };
+        let port =
+            Port { is_tcp: true, address: [0, 0, 0, 0].into(), number, beside: Vec::new(), is_closed: false };
         let user = Account { name: "root".to_owned(), uid: 4711, gid: 0, groups: Vec::new() };
         let usage = Usage { ports: vec![port], users: vec![user], ..Usage::default() };
         let mut spare =
@@ -345,5 +405,25 @@ mod tests {
         assert!(of_service(&spare, &service(&[]), &usage, None).binds_moving_address);
         spare.layout.after_mount.insert("svc".to_owned());
         assert!(of_service(&spare, &service(&[]), &usage, None).losses[0].contains("4711"));
+    }
+
+    #[test]
+    fn a_program_of_another_size_gets_a_warning() {
+        let svc = service(&[("program", "/bin/sh")]);
+        let mut usage = collect::of_service(&host("n1"), &svc, &[], &BTreeMap::new());
+        usage.paths[0].bytes += 1;
+        assert_eq!(of_service(&host("n2"), &svc, &usage, None).warnings[0].id, "program-differs@/bin/sh@n2");
+    }
+
+    #[test]
+    fn a_link_needs_its_directory_and_a_free_name() {
+        let losses = |link: &str, suffix: &str| {
+            let mut svc = service(&[("link", link), ("target", "/dev/null"), ("backup_suffix", suffix)]);
+            svc.agent.name = "symlink".into();
+            of_service(&host("n2"), &svc, &Usage::default(), None).losses.concat()
+        };
+        assert!(losses("/bin/sh", "").contains("is not the link"));
+        assert!(losses("/no-such-directory/link", "").contains("is missing"));
+        assert_eq!(losses("/bin/sh", ".old") + &losses("/bin/no-such-link", ""), "");
     }
 }

@@ -1,7 +1,7 @@
 //! Reads files safely, finds the paths that they name, and makes digests that ignore what belongs to one node.
 
 use super::network;
-use rustix::fs::{Mode, OFlags};
+use rustix::fs::{Mode, OFlags, StatVfsMountFlags};
 use sha2::{Digest, Sha256};
 use std::io::Read;
 use std::path::Path;
@@ -55,6 +55,16 @@ pub fn entries(directory: &str) -> Option<Vec<String>> {
     });
     names.sort();
     Some(names)
+}
+
+/// Why the file system of a directory takes no new file.
+pub fn unwritable(directory: &str) -> Option<&'static str> {
+    let disk = rustix::fs::statvfs(directory).ok()?;
+    if disk.f_flag.contains(StatVfsMountFlags::RDONLY) {
+        return Some("read-only");
+    }
+    let lacks_inodes = disk.f_files > 0 && disk.f_favail == 0;
+    (lacks_inodes || super::super::host::free_if_full(&disk).is_some()).then_some("full")
 }
 
 pub fn is_below(path: &str, directories: &[impl AsRef<Path>]) -> bool {

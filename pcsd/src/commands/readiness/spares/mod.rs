@@ -5,6 +5,7 @@
 mod collect;
 mod compare;
 mod files;
+mod firewall;
 mod network;
 mod packages;
 mod processes;
@@ -14,6 +15,7 @@ use super::blocking;
 use crate::commands::{Ctx, Done, cib, cluster};
 use crate::{cluster_files, peers};
 use compare::Comparison;
+use firewall::Firewall;
 use processes::Processes;
 use rhapsody_api::messages;
 use rhapsody_readiness::{Candidate, Evidence, Layout, ResourceProblem};
@@ -21,6 +23,7 @@ use rhapsody_rest::readiness::Document;
 use rhapsody_rest::{CLUSTER_CHECK_COMPARE, CLUSTER_CHECK_USAGE, Nothing};
 use serde::de::DeserializeOwned;
 use serde_json::json;
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -39,8 +42,13 @@ static READERS: Semaphore = Semaphore::const_new(2);
 pub type Alike = BTreeSet<(String, String)>;
 /// By service.
 type Usages = BTreeMap<String, Usage>;
-/// By node and service.
-pub struct Comparisons(BTreeMap<String, BTreeMap<String, Comparison>>);
+
+pub struct Comparisons {
+    /// By node and service.
+    found: BTreeMap<String, BTreeMap<String, Comparison>>,
+    /// The nodes that have not answered in one of the steps.
+    silent: BTreeSet<String>,
+}
 
 /// This node, as both steps need it.
 #[derive(Default)]
@@ -54,9 +62,14 @@ struct Host {
     /// The processes of the services that run here, with the topmost ones.
     services: BTreeMap<String, processes::Found>,
     sockets: Vec<network::Socket>,
+    firewall: OnceCell<Firewall>,
 }
 
 impl Host {
+    fn firewall(&self) -> &Firewall {
+        self.firewall.get_or_init(Firewall::read)
+    }
+
     fn service_of(&self, pid: u32) -> Option<&String> {
         self.services.iter().find(|(_, found)| found.all.contains(&pid)).map(|(id, _)| id)
     }
@@ -82,7 +95,8 @@ async fn on_host<T: Send + 'static>(ctx: &Ctx, work: impl FnOnce(&Host) -> T + S
         let processes = Processes::read();
         let services = daemons.into_iter().map(|it| (it.id.clone(), processes.of(it))).collect();
         let masks = files::Masks::new(cluster_files::node_names(&app), &layout.moving_addresses);
-        Host { name, layout, candidates, agents, masks, processes, services, sockets: network::sockets() }
+        let (sockets, firewall) = (network::sockets(), OnceCell::new());
+        Host { name, layout, candidates, agents, masks, processes, services, sockets, firewall }
     };
     let bounded = async {
         let permit = READERS.acquire().await;
@@ -114,35 +128,65 @@ pub fn read<T: DeserializeOwned>(ctx: &Ctx, document: Document) -> Done<T> {
         .map_err(|error| ctx.stop(messages::request_refused(format!("the request cannot be read: {error}"))))
 }
 
-/// Both steps, on this node and on `others`. A node that does not answer, or has an older pcsd, is left out.
+/// Both steps, on this node and on `others`.
 pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
-    fn parse<T: DeserializeOwned>(document: Option<Document>) -> Option<T> {
-        serde_json::from_value(document?.json).ok()
-    }
+    let mut silent = BTreeSet::new();
     let (own, theirs) = tokio::join!(
         usage(ctx, Nothing {}),
         peers::call_all(&ctx.app, others, CLUSTER_CHECK_USAGE, &Nothing {}, &ctx.user, PEER_TIME)
     );
-    let answers = theirs.into_iter().map(|(_, answer)| answer.ok()).chain([own.ok()]);
-    let usages: Usages = answers.filter_map(parse::<Usages>).flatten().collect();
+    let usages = answers::<Usages, _>((here, own), theirs, &mut silent);
+    let usages: Usages = usages.into_values().flatten().collect();
     if usages.is_empty() {
-        return Comparisons(BTreeMap::new());
+        return Comparisons { found: BTreeMap::new(), silent };
     }
     let request = Document::new(json!(usages));
     let (own, theirs) = tokio::join!(
         compare(ctx, request.clone()),
         peers::call_all(&ctx.app, others, CLUSTER_CHECK_COMPARE, &request, &ctx.user, PEER_TIME)
     );
-    let answers =
-        theirs.into_iter().map(|(node, answer)| (node, answer.ok())).chain([(here.to_owned(), own.ok())]);
-    Comparisons(answers.filter_map(|(node, answer)| Some((node, parse(answer)?))).collect())
+    Comparisons { found: answers((here, own), theirs, &mut silent), silent }
+}
+
+/// By node. The nodes without a readable answer are added to `silent`.
+fn answers<T: DeserializeOwned, E>(
+    (here, own): (&str, Done<Document>),
+    theirs: impl IntoIterator<Item = (String, Result<Document, E>)>,
+    silent: &mut BTreeSet<String>,
+) -> BTreeMap<String, T> {
+    let mut found = BTreeMap::new();
+    for (node, answer) in
+        theirs.into_iter().map(|(node, it)| (node, it.ok())).chain([(here.to_owned(), own.ok())])
+    {
+        match answer.and_then(|document| serde_json::from_value(document.json).ok()) {
+            Some(answer) => drop(found.insert(node, answer)),
+            None => drop(silent.insert(node)),
+        }
+    }
+    found
+}
+
+/// A spare is unknown if `why` gives a reason for it and the service's active node, and nothing worse is known.
+pub fn not_compared(layout: &Layout, evidence: &mut Evidence, why: impl Fn(&str, &str) -> Option<String>) {
+    for (node, probed) in &mut evidence.nodes {
+        for (id, nodes) in layout.active.iter().filter(|(id, _)| !layout.runs_on(id, node)) {
+            if let Some(text) = nodes.first().and_then(|active| why(node, active)) {
+                probed.resources.entry(id.clone()).or_insert(ResourceProblem::Unknown { text });
+            }
+        }
+    }
 }
 
 impl Comparisons {
     /// Losses and warnings take the form that every pcsd understands.
-    pub fn add_to(self, evidence: &mut Evidence) -> Alike {
-        let mut alike = Alike::new();
-        for (node, comparisons) in self.0 {
+    pub fn add_to(self, layout: &Layout, evidence: &mut Evidence) -> Alike {
+        let (mut alike, mut silent) = (Alike::new(), self.silent);
+        silent.extend(evidence.silent.iter().cloned());
+        not_compared(layout, evidence, |spare, active| {
+            let node = [spare, active].into_iter().find(|node| silent.contains(*node))?;
+            Some(format!("the nodes are not compared, because the pcsd on {node} is older or did not answer"))
+        });
+        for (node, comparisons) in self.found {
             let Some(probed) = evidence.nodes.get_mut(&node) else { continue };
             for (id, found) in comparisons {
                 if found.binds_moving_address
@@ -166,5 +210,25 @@ impl Comparisons {
             }
         }
         alike
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_spare_is_unknown_if_it_or_the_active_node_is_silent() {
+        let unknown_on = |silent: &str| {
+            let (mut layout, mut evidence) = (Layout::default(), Evidence::default());
+            layout.active.insert("svc".to_owned(), vec!["n1".to_owned()]);
+            evidence.nodes.extend(["n1", "n2", "n3"].map(|node| (node.to_owned(), Default::default())));
+            Comparisons { found: BTreeMap::new(), silent: [silent.to_owned()].into() }
+                .add_to(&layout, &mut evidence);
+            evidence.nodes.retain(|_, probed| probed.resources.contains_key("svc"));
+            evidence.nodes.into_keys().collect::<Vec<_>>()
+        };
+        assert_eq!(unknown_on("n1"), ["n2", "n3"]);
+        assert_eq!(unknown_on("n2"), ["n2"]);
     }
 }

@@ -52,6 +52,9 @@ pub struct PathUse {
     pub named_by: Option<String>,
     pub owner: String,
     pub mode: u32,
+    pub bytes: u64,
+    /// A directory on a file system that takes new files.
+    pub is_writable: bool,
     /// See [`Masks::digests`](super::files::Masks::digests). Empty if the contents are not compared.
     pub digests: Vec<String>,
     /// Of a directory with configuration files.
@@ -73,4 +76,12 @@ pub struct Port {
     pub number: u16,
     /// The addresses on which other programs have the same port on the active node, and so do no harm.
     pub beside: Vec<IpAddr>,
+    /// The firewall of the active node seems to close it too.
+    pub is_closed: bool,
+}
+
+impl std::fmt::Display for Port {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} port {}", if self.is_tcp { "TCP" } else { "UDP" }, self.number)
+    }
 }
