@@ -68,7 +68,7 @@ impl Membership {
         let Some(view) = view.filter(|_| self.version_of(cx, &target) >= VERSION) else {
             return Some(target);
         };
-        let (me, before) = (cx.me(), view.members.clone());
+        let (me, before, last) = (cx.me(), view.members.clone(), (view.id.counter, view.id.proposer));
         let (staying, joining): (Members, Members) =
             target.iter().partition(|(id, incarnation)| before.get(id) == Some(incarnation));
         let mut lagging = BTreeSet::new();
@@ -89,8 +89,11 @@ impl Membership {
             cover!(ViewAwaitsCatchUp);
             return None;
         }
-        // A member whose process has restarted would be fenced if it were left out.
-        lagging.retain(|id| !before.contains_key(id));
+        // A member whose process has restarted would be fenced if it were left out. So would one that has joined in a
+        // view which this node has missed.
+        let has_joined =
+            |id: &NodeId| self.net.rows.get(id).is_some_and(|it| it.beacon.quorate && it.beacon.view > last);
+        lagging.retain(|id| !before.contains_key(id) && !has_joined(id));
         let mut members = target.clone();
         members.retain(|id, _| !lagging.contains(id));
         if !self.cluster(cx).would_have_quorum(&members.keys().copied().collect()) {
