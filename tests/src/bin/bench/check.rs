@@ -83,12 +83,17 @@ pub fn measure_round(table: &mut Table) {
     let began = Instant::now();
     let c = Cluster::start("round", 3, &[]);
     c.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2 n3'");
-    c.ok(
-        "n1",
-        "rhapsody cluster cib /run/new.xml && for n in $(seq 30); do rhapsody -f /run/new.xml resource create r$n \
-         ocf:heartbeat:anything binfile=/bin/sleep cmdline_options=9$n$n$n$n || exit; done \
-         && rhapsody cluster cib-push /run/new.xml --config --wait=90",
-    );
+    let primitive = |n: u32| {
+        format!(
+            "<primitive id='r{n}' class='ocf' provider='heartbeat' type='anything'><instance_attributes id='a{n}'>\
+             <nvpair id='b{n}' name='binfile' value='/bin/sleep'/><nvpair id='c{n}' name='cmdline_options' value='9{n}999'/>\
+             <nvpair id='p{n}' name='pidfile' value='/run/r{n}.pid'/>\
+             </instance_attributes><operations><op id='m{n}' name='monitor' interval='60s'/></operations></primitive>"
+        )
+    };
+    let resources: String = (0..30).map(primitive).collect();
+    c.write("n1", "/run/new.xml", format!("<resources>{resources}</resources>"));
+    c.ok("n1", "cibadmin --modify --allow-create --xml-file /run/new.xml && rhapsody status wait 90");
     let was_probed = || !c.ok("n1", "rhapsody cluster check --no-probes").contains("were not probed");
     // The prediction after this change is not part of the round.
     std::thread::sleep(Duration::from_secs(15));
