@@ -21,6 +21,9 @@ pub struct Stored {
     pub origin: String,
 }
 
+/// The [`Stored::meta`] of a backup that was restored on one node, whose disk may have held later changes.
+pub const RESTORED_META: &[u8] = br#"{"beside":{"lost":true}}"#;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum StoredError {
     #[error("the header line is missing")]

@@ -204,6 +204,10 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_re
     let groups = if ctx.user.is_superuser() { Vec::new() } else { ctx.user.groups(&ctx.app.paths) };
     let mut change = Change { patch, base, force: false, user: ctx.user.name.clone(), groups };
     let mut answer = ctx.app.engine().apply(change.clone()).await;
+    // The first node of a new cluster may change alone, but not with a request that it took before its first view.
+    if answer == Err(EngineError::Core(CoreError::NoQuorum)) && !force {
+        answer = ctx.app.engine().apply(change.clone()).await;
+    }
     let lacks_quorum = answer == Err(EngineError::Core(CoreError::NoQuorum));
     if answer.is_ok() && !is_empty && node_state::lacks_quorum(old) && still_lacks_quorum(ctx).await {
         ctx.warning(messages::changed_before_quorum());

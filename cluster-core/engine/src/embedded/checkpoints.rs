@@ -3,7 +3,7 @@
 use anyhow::{Context, bail};
 use rhapsody_api::engine::Checkpoint;
 use rhapsody_cib::Cib;
-use rhapsody_cib::stored::{Stored, StoredError};
+use rhapsody_cib::stored::{RESTORED_META, Stored, StoredError};
 use rhapsody_host::{Paths, files};
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
@@ -69,9 +69,13 @@ pub fn add(paths: &Paths, xml: &str) -> anyhow::Result<()> {
     add_after(paths, xml, newest_stored(paths)?)
 }
 
+/// The copy has no rank, and the node has no vote until it has caught up.
+pub(crate) fn add_restored(paths: &Paths, xml: &str) -> anyhow::Result<()> {
+    add_after(paths, xml, Some(Stored { meta: RESTORED_META.into(), ..Stored::default() }))
+}
+
 /// It continues the version and the persistent state of `before`, and so outranks the copy of a node that was away.
-/// Without one it has no rank.
-pub(crate) fn add_after(paths: &Paths, xml: &str, before: Option<Stored>) -> anyhow::Result<()> {
+fn add_after(paths: &Paths, xml: &str, before: Option<Stored>) -> anyhow::Result<()> {
     let mut cib = match Cib::parse(xml) {
         Ok(cib) => cib,
         Err(error) => bail!("the CIB cannot be read: {error}"),
@@ -116,8 +120,9 @@ mod tests {
         let newest = newest(&paths).unwrap().unwrap();
         assert!(newest.contains("was=\"3\"") && newest.contains("epoch=\"8\""), "{newest}");
         assert_eq!(read(&paths, 9).unwrap(), None);
-        add_after(&paths, "<cib epoch=\"3\"><configuration/><status/></cib>", None).unwrap();
-        assert_eq!(newest_stored(&paths).unwrap().unwrap().epoch, 3);
+        add_restored(&paths, "<cib epoch=\"3\"><configuration/><status/></cib>").unwrap();
+        let restored = newest_stored(&paths).unwrap().unwrap();
+        assert_eq!((restored.epoch, &restored.meta[..]), (3, RESTORED_META));
         assert!(
             format!("{:#}", read(&paths, 10).unwrap_err()).contains("10.xml: the header line is missing")
         );

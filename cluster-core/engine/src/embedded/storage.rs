@@ -25,7 +25,7 @@ impl Storage for Embedded {
     }
 
     fn store_old_cib(&self, xml: &str) -> anyhow::Result<()> {
-        checkpoints::add_after(&self.paths, xml, None)
+        checkpoints::add_restored(&self.paths, xml)
     }
 
     fn erase(&self) -> anyhow::Result<()> {

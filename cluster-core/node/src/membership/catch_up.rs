@@ -42,6 +42,8 @@ pub(super) struct CatchUp {
     failures: BTreeMap<NodeId, u32>,
     /// The nodes of the target that this node's last proposal lacks.
     pub left_out: BTreeSet<NodeId>,
+    /// The members of the last proposal of another node that this one has accepted since its view.
+    pub proposed: Members,
 }
 
 #[derive(Default)]
@@ -68,7 +70,7 @@ impl Membership {
         let Some(view) = view.filter(|_| self.version_of(cx, &target) >= VERSION) else {
             return Some(target);
         };
-        let (me, before, last) = (cx.me(), view.members.clone(), (view.id.counter, view.id.proposer));
+        let (me, before) = (cx.me(), view.members.clone());
         let (staying, joining): (Members, Members) =
             target.iter().partition(|(id, incarnation)| before.get(id) == Some(incarnation));
         let mut lagging = BTreeSet::new();
@@ -90,10 +92,9 @@ impl Membership {
             return None;
         }
         // A member whose process has restarted would be fenced if it were left out. So would one that has joined in a
-        // view which this node has missed.
-        let has_joined =
-            |id: &NodeId| self.net.rows.get(id).is_some_and(|it| it.beacon.quorate && it.beacon.view > last);
-        lagging.retain(|id| !before.contains_key(id) && !has_joined(id));
+        // view which this node has promised, but has missed.
+        let may_have_joined = |id: &NodeId| self.catch_up.proposed.get(id) == target.get(id);
+        lagging.retain(|id| !before.contains_key(id) && !may_have_joined(id));
         let mut members = target.clone();
         members.retain(|id, _| !lagging.contains(id));
         if !self.cluster(cx).would_have_quorum(&members.keys().copied().collect()) {
@@ -256,6 +257,7 @@ impl CatchUp {
         self.transfers
             .retain(|(proposer, joiner), _| !members.contains(proposer) || !members.contains(joiner));
         self.failures.retain(|id, _| !members.contains(id));
+        self.proposed.clear();
     }
 }
 

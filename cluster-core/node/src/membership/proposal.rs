@@ -63,6 +63,7 @@ impl Membership {
         self.leave_view(cx);
         self.promised = view;
         self.promises.add(view, &members);
+        self.catch_up.proposed.clone_from(&members);
         let mut state = Box::new(self.flush_state(cx, view, Some(&config)));
         let shown = Box::new(state.shown(cx.me()));
         state.shorten(&known, cx.me());

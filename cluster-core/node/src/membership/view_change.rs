@@ -80,7 +80,7 @@ impl Membership {
         agreement::persistent_state(&cx.config, cx.replica.persistent().clone(), self.view.as_ref(), install)
     }
 
-    pub fn announce_view(&mut self, cx: &mut Context, was: Option<&View>) {
+    pub fn announce_view(&mut self, cx: &mut Context, was: Option<&View>, doubtful: &BTreeSet<NodeId>) {
         self.log_reboots(cx, was);
         let Some(view) = &self.view else { return };
         let names = |view: &View| view.members.keys().map(|id| cx.name(*id)).collect::<Vec<String>>();
@@ -111,6 +111,16 @@ impl Membership {
                 text,
                 EventData::Quorum { quorate: q.quorate, votes: Some(q.total), needed: Some(q.quorum) },
             );
+        }
+        if view.quorum.waiting && !doubtful.is_empty() {
+            let nodes: Vec<String> = doubtful.iter().map(|id| cx.name(*id)).collect();
+            let text = format!(
+                "no vote for {} before all nodes are present: a new, erased, restored or damaged disk may lack \
+                 acknowledged changes",
+                nodes.join(", ")
+            );
+            let fields = serde_json::json!({ "nodes": nodes });
+            cx.event(text, EventData::Other { code: "votes_withheld".to_owned(), fields });
         }
         if was.is_none_or(|w| w.dc != view.dc) {
             cx.event(format!("{dc} is the DC"), EventData::Dc { node: dc });

@@ -328,7 +328,7 @@ impl Node {
         self.counters.views_installed += 1;
         self.replica(|r, cx| r.adopt_status(cx, install.status, install.updates));
         self.env.learn_names_from_cib(&self.replica.committed().cib, self.replica.status());
-        self.membership(|m, cx| m.announce_view(cx, installed.previous.as_ref()));
+        self.membership(|m, cx| m.announce_view(cx, installed.previous.as_ref(), &install.doubtful));
         self.on_view(install.view.id, &installed, early);
     }
 

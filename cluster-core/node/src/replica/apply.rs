@@ -115,6 +115,8 @@ impl Replica {
             Entry::StopWaiting => {
                 self.disk.persistent.lost = false;
                 self.disk.persistent.added = false;
+                // An erased node would otherwise be without a vote in the next view again.
+                self.disk.persistent.holders.insert(cx.me());
                 self.disk.persistent.standing_changed_in = Default::default();
             }
             Entry::CorosyncConf(_)

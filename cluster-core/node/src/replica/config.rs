@@ -276,6 +276,12 @@ mod tests {
     }
 
     #[test]
+    fn a_restored_backup_counts_as_data_loss() {
+        let meta: Meta = kept::read(rhapsody_cib::stored::RESTORED_META).unwrap();
+        assert_eq!(meta.persistent, PersistentState { lost: true, ..PersistentState::default() });
+    }
+
+    #[test]
     fn the_higher_version_wins_then_the_later_view_then_the_smallest_digest() {
         assert_eq!(stamp(2, 1, "b").rank(&stamp(1, 9, "a")), Ordering::Greater);
         assert_eq!(stamp(2, 1, "a").rank(&stamp(2, 2, "b")), Ordering::Less);

@@ -393,3 +393,22 @@ fn with_numbers_that_one_disk_lacks(seed: u64) -> Result<(), String> {
 fn a_change_that_was_only_prepared_wins_by_no_number_that_the_disks_lack() {
     check(with_numbers_that_one_disk_lacks, Cover::ViewAwaitsDisks);
 }
+
+#[test]
+fn unblock_gives_an_erased_node_its_vote() {
+    let mut plan = super::quiet(1, 3, Rack::default());
+    plan.act(8000, "two come back, one with a new disk", |world| {
+        (0..3).for_each(|m| world.power_off(m, "power cut"));
+        (world.machines[1].disk, world.machines[1].incarnation) = (Default::default(), 0);
+        (0..2).for_each(|m| world.boot(m));
+    });
+    plan.act(14_000, "unblock", |world| {
+        world.checks.unblocked();
+        world.request(0, rhapsody_protocol::Request::CancelWaitForAll);
+    });
+    let report = run(1, plan, true);
+    let starts =
+        |during: std::ops::Range<f64>| seen(&report, "EXEC start").iter().any(|(at, _)| during.contains(at));
+    let says_why = !seen(&report, "no vote for n2").is_empty();
+    must(&report, says_why && !starts(8.0..14.0) && starts(14.0..18.0), "it waits until unblocked").unwrap();
+}

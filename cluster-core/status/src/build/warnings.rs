@@ -54,8 +54,8 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
         if waits_for_all(cluster) {
             warn(
                 "WAITING_FOR_ALL",
-                "Perhaps it waits until it has seen every node once (wait_for_all, or a damaged configuration on a \
-                 disk). Where the others are down for certain, run 'rhapsody quorum unblock'"
+                "Perhaps it waits until it has seen every node once (wait_for_all, or a node whose disk is new, \
+                 erased, restored or damaged). Where the others are down for certain, run 'rhapsody quorum unblock'"
                     .to_owned(),
             );
         }

@@ -237,6 +237,7 @@ impl Cluster {
         *self.machine(id) = Machine::with(Copy::unranked(Cib::empty(), 0));
     }
 
+    /// Without the mark of data loss that `config restore --local` adds: a copied file has none.
     pub fn restore(&mut self, id: NodeId) {
         let Some(backup) = self.backup.clone() else { return };
         self.stop(id);
