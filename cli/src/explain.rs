@@ -57,6 +57,7 @@ mod tests {
         "IN_EFFECT",
         "KEEP_MEMBERSHIP",
         "LC_ALL",
+        "MYSQL_",
         "NO_STOP",
         "NOT_YET_IN_EFFECT",
         "OCF_",
