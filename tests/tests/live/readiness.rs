@@ -16,7 +16,10 @@ fn a_spare_that_cannot_start_the_service_is_found() {
     c.ok("n1", "rhapsody resource enable svc --wait=120");
     c.shows("n2", "rhapsody status", &["The next failover is not proven"]);
     let ready = c.ok("n1", "rhapsody cluster check");
-    assert!(!c.ok("n2", "rhapsody status").contains("not proven"));
+    until("the verdict reaches the other node's status", Duration::from_secs(30), || {
+        let status = c.ok("n2", "rhapsody status");
+        if status.contains("not proven") { Err(format!("{status}{ready}")) } else { Ok(()) }
+    });
     assert!(ready.contains("svc starts on n2") && !ready.contains("Not checked"), "{ready}");
     let dry_run = c.ok("n1", "rhapsody resource ban svc n2 --dry-run");
     assert!(dry_run.contains("If n1 fails, svc stays down (n2: banned by"), "{dry_run}");
