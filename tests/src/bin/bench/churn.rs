@@ -27,12 +27,12 @@ fn requests(token: &str, first: usize) -> String {
     all.join("next\n")
 }
 
-/// Resident memory on n1, in MiB.
+/// Resident anonymous memory on n1, in MiB. The kernel drops and reloads pages of code, which would hide a leak.
 fn memory(lab: &Cluster) -> [f64; 2] {
     lab.ok("n1", "rhapsody status wait");
     PROCESSES.map(|(_, pid)| {
-        lab.ok("n1", &format!("ps -o rss= -p {pid}")).trim().parse::<f64>().expect("ps prints a number")
-            / 1024.0
+        let kib = lab.ok("n1", &format!("awk '/^RssAnon:/ {{ print $2 }}' /proc/{pid}/status"));
+        kib.trim().parse::<f64>().expect("the kernel reports a number") / 1024.0
     })
 }
 
