@@ -156,6 +156,11 @@ impl Device {
         self.check(node, &Agent::default()) == Check::No
     }
 
+    /// Whether `pcmk_ACTION_action` makes the agent run another action in place of this one.
+    pub fn replaces(&self, action: &str) -> bool {
+        self.param(&format!("pcmk_{action}_action")).is_some_and(|other| other != action)
+    }
+
     /// Whether `status` is ruled out as the fallback for a failed `list`.
     pub fn must_list(&self) -> bool {
         self.param("pcmk_host_check") == Some("dynamic-list")

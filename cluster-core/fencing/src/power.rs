@@ -72,11 +72,9 @@ pub fn is_enabled(cib: &Cib, now: i64) -> bool {
 }
 
 pub fn may_ask(cib: &Cib, device: &Device, now: i64) -> bool {
-    // Another action might switch the machine, and its exit status means something else.
-    let is_replaced =
-        |action| device.param(&format!("pcmk_{action}_action")).is_some_and(|other| other != action);
     let has_no_power_state = device.unfences || sbd::is_sbd(&device.agent);
-    if has_no_power_state || ["status", "list"].into_iter().any(is_replaced) {
+    // Another action might switch the machine, and its exit status means something else.
+    if has_no_power_state || device.replaces("status") || device.replaces("list") {
         return false;
     }
     let element = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(&device.id));

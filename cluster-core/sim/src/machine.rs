@@ -57,6 +57,8 @@ pub struct Machine {
     pub spawns_from: u64,
     /// Services that are active (or may be), by resource.
     pub active: BTreeSet<String>,
+    /// Services whose start has timed out, until the next call of their agent has ended.
+    pub half_started: BTreeSet<String>,
     /// What the cluster has stopped, and nobody has started since.
     pub stopped: BTreeSet<String>,
     /// Its last `migrate_to` has reached the target.
@@ -199,6 +201,7 @@ impl Machine {
             executor_stalls: false,
             spawns_from: 0,
             active: BTreeSet::new(),
+            half_started: BTreeSet::new(),
             stopped: BTreeSet::new(),
             sends_guest: false,
             values: BTreeMap::new(),

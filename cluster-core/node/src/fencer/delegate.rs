@@ -518,9 +518,11 @@ fn may_retry(tries: u32, tries_max: u32, elapsed_ms: u64, timeout_ms: u64) -> bo
 }
 
 impl Reads<'_> {
-    /// In a fence race, a node checks that it is not fabric-fenced itself before it fences the peer.
+    /// In a fence race, a node checks that it is not fabric-fenced itself before it fences the peer. An action
+    /// that replaces `status` could switch this node off, so it is never used for that.
     fn may_be_fabric_fenced(&self, device: &Device, target: &str) -> bool {
         device.unfences
+            && !device.replaces("status")
             && self.lost_peer().is_some_and(|peer| self.id_of(target) == Some(peer))
             && self.local.own_state().attributes.contains_key(UNFENCED)
     }

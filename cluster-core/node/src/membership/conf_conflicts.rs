@@ -8,6 +8,7 @@ use super::{Context, Membership, Reads};
 use crate::config::CorosyncConf;
 use crate::coverage::cover;
 use crate::heartbeat::Beacon;
+use crate::quorum::DeviceVote;
 use crate::{NodeId, quorum};
 use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
@@ -106,7 +107,9 @@ impl Membership {
         let Some(view) = view.filter(|_| !self.tenure.quorum_lost) else { return false };
         let mut members = view.ids();
         members.retain(|id| !self.shows_unagreed_conf(cx, *id));
-        self.have_quorum(cx, &members)
+        // The witness would give its vote to the others, as it does when such a member is away for longer.
+        let with_vote = || quorum::judge_with(&cx.config, &self.quorum, &members, DeviceVote::Cast).quorate;
+        self.have_quorum(cx, &members) || (self.held_vote().is_some() && with_vote())
     }
 
     /// The mark of the winning file of this version, and whether a quorum has used it. A quorate cluster's file wins,

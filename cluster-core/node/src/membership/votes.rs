@@ -77,9 +77,12 @@ impl Membership {
             return;
         }
         let heard = self.connected_peers(cx);
+        // A view that this node has not promised does not contain it.
+        let promised = (self.promised.counter, self.promised.proposer);
+        let has_moved_on = |id: &NodeId| self.net.rows.get(id).is_some_and(|row| row.beacon.view > promised);
         // After a new corosync.conf, the next view will count all connected nodes.
         let mut here = match view.corosync == cx.config.corosync.version {
-            true => view.ids().intersection(&heard).copied().collect(),
+            true => view.ids().intersection(&heard).copied().filter(|id| !has_moved_on(id)).collect(),
             false => heard,
         };
         here.insert(cx.me());

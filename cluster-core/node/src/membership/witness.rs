@@ -143,7 +143,7 @@ impl Membership {
     }
 
     /// The vote that this node holds now for its last view.
-    fn held_vote(&self) -> Option<Grant> {
+    pub(super) fn held_vote(&self) -> Option<Grant> {
         let view = self.view.as_ref().filter(|view| view.witness.is_some())?;
         self.witness.client.grant().filter(|grant| grant.covers(view.id.counter))
     }

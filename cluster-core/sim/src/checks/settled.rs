@@ -26,6 +26,9 @@ impl Checks {
                     return Err(format!("n{} has another corosync.conf: {}", m + 1, belief.corosync));
                 }
             }
+            if let Some(rsc) = machine.half_started.intersection(&machine.active).next() {
+                return Err(format!("the start of {rsc} on n{} has timed out", m + 1));
+            }
             let untold = process.node().untold();
             if !untold.is_empty() {
                 return Err(format!("n{} has told nobody: {untold:?}", m + 1));

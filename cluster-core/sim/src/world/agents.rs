@@ -153,6 +153,11 @@ impl World {
                 rc = arrangements::succeeds(machine, operation).unwrap_or(0);
             }
         }
+        if operation.task == "start" && status == OpStatus::Timeout {
+            machine.half_started.insert(rsc.clone());
+        } else {
+            machine.half_started.remove(rsc);
+        }
         if stonith && operation.task == "start" && rc == 0 {
             machine.active.insert(rsc.clone());
         }
