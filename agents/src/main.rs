@@ -1,14 +1,20 @@
-//! `rhapsody-agent`: our own resource and fence agents, one program under several names.
+//! `rhapsody-agent`: our own resource, fence and alert agents, one program under several names.
 //!
 //! The first word that names an agent decides: the program's own name (a link called `IPaddr2`
 //! in a provider's folder) or the first argument (`rhapsody-agent ocf:rhapsody:IPaddr2 start`).
 //! Agents are called by exec only, by our executor or by a real Pacemaker; little of the cluster
 //! is linked in here, so that an agent starts in a fraction of a millisecond.
 
+mod alert;
+mod check;
+mod child;
 mod dummy;
 mod fence;
 mod glue;
+mod hook;
+mod http;
 mod ip;
+mod metadata;
 mod ocf;
 
 use std::ffi::OsString;
@@ -21,6 +27,11 @@ use ocf::{Env, Exit, Failure, Outcome};
 const AGENTS: &[(&str, Agent)] = &[
     ("ocf:rhapsody:IPaddr2", Agent::Ocf(ip::run)),
     ("ocf:rhapsody:Dummy", Agent::Ocf(dummy::run)),
+    ("ocf:rhapsody:ServiceCheck", Agent::Ocf(check::of_service)),
+    ("ocf:rhapsody:NodeCheck", Agent::Ocf(check::of_node)),
+    ("ocf:rhapsody:Hook", Agent::Ocf(hook::run)),
+    ("alert:webhook", Agent::Alert(alert::webhook::send)),
+    ("alert:mail", Agent::Alert(alert::mail::send)),
     ("stonith:fence_rhapsody_lab", Agent::Fence(fence::main)),
     ("stonith:fence_sbd", Agent::Fence(glue::fence_sbd)),
     ("stonith:fence_watchdog", Agent::Fence(glue::fence_watchdog)),
@@ -34,6 +45,7 @@ const AGENTS: &[(&str, Agent)] = &[
 enum Agent {
     Ocf(fn(&str, &Env) -> Outcome),
     Fence(fn(Vec<String>) -> u8),
+    Alert(fn(&alert::Alert) -> Result<(), String>),
 }
 
 fn main() -> ExitCode {
@@ -76,6 +88,7 @@ fn main() -> ExitCode {
     };
     match agent {
         Agent::Fence(main) => ExitCode::from(main(args)),
+        Agent::Alert(send) => alert::main(send),
         Agent::Ocf(run) => {
             let Some(action) = args.first() else {
                 return usage("no action was named (start, stop, monitor, ...)");
@@ -94,6 +107,9 @@ fn main() -> ExitCode {
 const USAGE: &str = "\
 usage: rhapsody-agent ocf:rhapsody:IPaddr2 start|stop|monitor|validate-all|meta-data
        rhapsody-agent ocf:rhapsody:Dummy start|stop|monitor|reload|validate-all|meta-data
+       rhapsody-agent ocf:rhapsody:ServiceCheck|NodeCheck start|stop|monitor|test|validate-all|meta-data
+       rhapsody-agent ocf:rhapsody:Hook start|stop|monitor|validate-all|meta-data
+       rhapsody-agent alert:webhook|mail   (with CRM_alert_* variables)
        rhapsody-agent fence_rhapsody_lab [-o ACTION] [-n NODE]   (or key=value lines on stdin)
        rhapsody-agent list
 Resource agents take their parameters from OCF_RESKEY_* variables.

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// Exit codes of the API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -94,6 +95,32 @@ impl Env {
                 v.parse().map_err(|_| Failure::configured(format!("{name}={v} is not a number of 0 or more")))
             }
         }
+    }
+
+    /// A time above zero, as `5`, `5s` or `0.5s`.
+    pub fn seconds(&self, name: &str, default: u64) -> Result<Duration, Failure> {
+        let Some(text) = self.get(name) else { return Ok(Duration::from_secs(default)) };
+        let seconds = text.strip_suffix('s').unwrap_or(text).parse().ok();
+        seconds
+            .filter(|seconds| (0.001..=86_400.0).contains(seconds))
+            .map(Duration::from_secs_f64)
+            .ok_or_else(|| Failure::configured(format!("{name}={text} is not a time in seconds, such as 5s")))
+    }
+
+    /// The timeout of this operation.
+    pub fn time_limit(&self) -> Option<Duration> {
+        self.get("CRM_meta_timeout")?.parse().ok().filter(|ms| *ms > 0).map(Duration::from_millis)
+    }
+
+    /// A file for one resource that does not survive a reboot.
+    pub fn state_file(&self, agent: &str, id: &str) -> PathBuf {
+        self.tmp_dir().join(format!("rhapsody-{agent}-{}.state", id.replace('/', "_")))
+    }
+
+    #[cfg(test)]
+    pub fn of(parameters: &[(&str, &str)]) -> Env {
+        let params = parameters.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        Env { params: params.collect(), ..Env::default() }
     }
 
     /// Names of the agent's own parameters; the cluster's (`CRM_meta_...`) are left out.

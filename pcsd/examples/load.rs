@@ -64,7 +64,7 @@ async fn main() -> anyhow::Result<()> {
             body.len()
         ),
     };
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = rhapsody_tls::provider();
     let config = rustls::ClientConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()?
         .dangerous()

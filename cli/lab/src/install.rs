@@ -51,6 +51,12 @@ const PLACES: [(&str, &str); 4] = [
     ("rhapsody-agent", "/usr/sbin"),
 ];
 
+/// Directories with links to `rhapsody-agent`. Pacemaker runs only what is a file.
+const AGENT_LINKS: [(&str, &[&str]); 2] = [
+    ("usr/lib/ocf/resource.d/rhapsody", &["ServiceCheck", "NodeCheck", "Hook"]),
+    ("usr/lib/rhapsody/alerts", &["webhook", "mail"]),
+];
+
 /// Into the tree at `root`, which is not that of the machine any more.
 pub fn files(root: &Path, state: &State) -> Result<()> {
     for (path, text) in FILES.into_iter().chain([GENERATOR]) {
@@ -71,6 +77,13 @@ pub fn files(root: &Path, state: &State) -> Result<()> {
             let link = root.join(place.strip_prefix("/")?);
             let _ = fs::remove_file(&link);
             symlink(target, link)?;
+        }
+    }
+    for (directory, names) in AGENT_LINKS {
+        make_folder(&root.join(directory))?;
+        for link in names.iter().map(|name| root.join(directory).join(name)) {
+            let _ = fs::remove_file(&link);
+            symlink("/usr/sbin/rhapsody-agent", link)?;
         }
     }
     let wanted = root.join("etc/systemd/system/multi-user.target.wants");

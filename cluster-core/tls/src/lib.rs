@@ -19,6 +19,7 @@ const WRONG_PIN: &str = "certificate is not the pinned one";
 const UNTRUSTED: &str = "untrusted: ";
 
 /// The crypto library is named here and nowhere else.
+#[allow(deprecated, reason = "ring has no post-quantum algorithms")]
 pub fn provider() -> Arc<CryptoProvider> {
     static PROVIDER: LazyLock<Arc<CryptoProvider>> =
         LazyLock::new(|| Arc::new(rustls::crypto::ring::default_provider()));

@@ -176,7 +176,7 @@ impl Drop for Pcsd {
 pub fn client() -> reqwest::Client {
     static CLIENT: std::sync::OnceLock<()> = std::sync::OnceLock::new();
     CLIENT.get_or_init(|| {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = rhapsody_tls::provider().as_ref().clone().install_default();
     });
     reqwest::Client::builder()
         .no_proxy()

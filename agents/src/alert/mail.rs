@@ -1,0 +1,43 @@
+//! Hands an alert to the machine's `sendmail`, which knows the relay and its credentials.
+
+use super::{Alert, SEND_TIME};
+use crate::child;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use std::process::{Command, Stdio};
+
+/// In UTF-8 and base64, a line of a header must stay far below 998 bytes.
+const SUBJECT_CHARS_MAX: usize = 120;
+
+pub fn send(alert: &Alert) -> Result<(), String> {
+    let mut command = Command::new(alert.option("sendmail").unwrap_or("/usr/sbin/sendmail"));
+    command.args(["-i", "-t"]).stdout(Stdio::null());
+    if let Some(from) = alert.option("from") {
+        command.args(["-f", from]);
+    }
+    child::run(&mut command, &message(alert)?, SEND_TIME).map(drop)
+}
+
+fn message(alert: &Alert) -> Result<String, String> {
+    let one_line = |text: &str| text.replace(char::is_control, " ");
+    let text = alert.text();
+    let first = text.split_once(". ").map_or(text.as_str(), |(first, _)| first);
+    let subject: String = one_line(first).chars().take(SUBJECT_CHARS_MAX).collect();
+    let subject =
+        if subject.is_ascii() { subject } else { format!("=?UTF-8?B?{}?=", STANDARD.encode(subject)) };
+    let from = alert.option("from").map(|from| format!("From: {}\n", one_line(from))).unwrap_or_default();
+    Ok(format!(
+        "{from}To: {}\nSubject: {subject}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\n\
+         Content-Type: text/plain; charset=UTF-8\nContent-Transfer-Encoding: 8bit\n\n{}\n",
+        one_line(alert.recipient()?),
+        text.replace(". ", ".\n")
+    ))
+}
+
+#[test]
+fn no_value_can_add_a_header() {
+    let alert = Alert::of(&[("CRM_alert_recipient", "a@b\nBcc: c@d"), ("CRM_alert_desc", "One\nX: y. Two.")]);
+    let message = message(&alert).unwrap();
+    assert!(message.starts_with("To: a@b Bcc: c@d\nSubject: One X: y\n"), "{message}");
+    assert!(message.ends_with("\n\nOne\nX: y.\nTwo.\n"), "{message}");
+}

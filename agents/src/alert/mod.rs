@@ -1,0 +1,75 @@
+//! The alert programs `webhook` and `mail`.
+//!
+//! The engine calls them for every event, as it calls any alert, and they ignore those calls unless `events=all`.
+//! pcsd calls them with the kinds `failover`, `readiness` and `test`.
+
+pub mod mail;
+pub mod webhook;
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+use std::time::Duration;
+
+/// Less than an alert's default timeout, so that the reason of a failure is reported.
+const SEND_TIME: Duration = Duration::from_secs(20);
+
+/// The variables of one call.
+pub struct Alert(BTreeMap<String, String>);
+
+impl Alert {
+    fn option(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str).filter(|value| !value.is_empty())
+    }
+
+    fn fact(&self, name: &str) -> &str {
+        self.option(&format!("CRM_alert_{name}")).unwrap_or_default()
+    }
+
+    fn recipient(&self) -> Result<&str, String> {
+        let recipient = Some(self.fact("recipient")).filter(|value| !value.is_empty());
+        recipient.ok_or_else(|| "the alert has no recipient".to_owned())
+    }
+
+    fn is_wanted(&self) -> bool {
+        matches!(self.fact("kind"), "failover" | "readiness" | "test") || self.option("events") == Some("all")
+    }
+
+    fn text(&self) -> String {
+        let [node, description] = ["node", "desc"].map(|name| self.fact(name));
+        match self.fact("kind") {
+            "node" => format!("Node {node}: {description}"),
+            "resource" => format!("{} of {} on {node}: {description}", self.fact("task"), self.fact("rsc")),
+            "attribute" => {
+                format!(
+                    "Attribute {} of {node} is {}",
+                    self.fact("attribute_name"),
+                    self.fact("attribute_value")
+                )
+            }
+            _ => description.to_owned(),
+        }
+    }
+
+    #[cfg(test)]
+    fn of(variables: &[(&str, &str)]) -> Alert {
+        Alert(variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect())
+    }
+}
+
+pub fn main(send: fn(&Alert) -> Result<(), String>) -> ExitCode {
+    let variables = std::env::vars_os().map(|(name, value)| (crate::lossy(name), crate::lossy(value)));
+    let alert = Alert(variables.collect());
+    let sent = match alert.fact("kind") {
+        "" => Err("this is an alert program, which the cluster runs; see 'rhapsody alert --help'".to_owned()),
+        _ if alert.is_wanted() => send(&alert),
+        _ => Ok(()),
+    };
+    sent.inspect_err(|reason| eprintln!("{reason}")).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+}
+
+#[test]
+fn single_events_are_sent_only_on_request() {
+    assert!(Alert::of(&[("CRM_alert_kind", "failover")]).is_wanted());
+    assert!(!Alert::of(&[("CRM_alert_kind", "node")]).is_wanted());
+    assert!(Alert::of(&[("CRM_alert_kind", "node"), ("events", "all")]).is_wanted());
+}

@@ -1,0 +1,42 @@
+//! Posts an alert as JSON to the recipient's URL.
+
+use super::{Alert, SEND_TIME};
+use crate::http::{self, Trust};
+use crate::ocf::is_true;
+use serde_json::{Value, json};
+
+pub fn send(alert: &Alert) -> Result<(), String> {
+    // Readers of the configuration see a recipient, but no option whose name says that it is a secret.
+    let url =
+        http::parse_url(&[alert.recipient()?, alert.option("secret_path").unwrap_or_default()].concat())?;
+    let trust = Trust::new(alert.option("ca_file"), alert.option("insecure").is_some_and(is_true));
+    let client = http::client(&url, &trust, ureq::Proxy::try_from_env(), SEND_TIME)?;
+    let mut request = client.post(&url).content_type("application/json");
+    if let Some(token) = alert.option("token") {
+        request = request.header("Authorization", format!("Bearer {token}"));
+    }
+    let response = request.send(body(alert).to_string()).map_err(|error| http::describe(error, SEND_TIME))?;
+    let status = response.status();
+    if status.is_success() { Ok(()) } else { Err(format!("HTTP status {}", status.as_u16())) }
+}
+
+fn body(alert: &Alert) -> Value {
+    if alert.option("text_only").is_some_and(is_true) {
+        return json!({"text": alert.text()});
+    }
+    json!({
+        "text": alert.text(),
+        "kind": alert.fact("kind"),
+        "node": alert.fact("node"),
+        "time": alert.fact("timestamp_epoch").parse::<u64>().ok(),
+        "details": serde_json::from_str::<Value>(alert.fact("details")).ok(),
+    })
+}
+
+#[test]
+fn the_body_has_a_text_and_the_details() {
+    let facts =
+        [("CRM_alert_kind", "failover"), ("CRM_alert_desc", "\"n1\""), ("CRM_alert_details", "{\"a\":1}")];
+    let sent = body(&Alert::of(&facts));
+    assert_eq!((&sent["text"], &sent["details"]["a"]), (&json!("\"n1\""), &json!(1)));
+}

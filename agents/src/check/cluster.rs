@@ -1,0 +1,30 @@
+//! What a check tells the cluster and asks of it, through the tools that both engines have.
+
+use crate::child;
+use crate::ocf::is_true;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+/// A monitor makes at most four calls, and they must fit into its timeout.
+const TOOL_TIME: Duration = Duration::from_secs(3);
+
+fn tool(name: &str, words: &[&str]) -> Result<String, String> {
+    child::run(Command::new(name).args(words).stdout(Stdio::piped()).stderr(Stdio::null()), "", TOOL_TIME)
+}
+
+/// Sets a transient attribute of this node; an empty value deletes it. Returns whether that worked.
+pub fn publish(name: &str, value: &str) -> bool {
+    let change: &[&str] = if value.is_empty() { &["--delete"] } else { &["--update", value] };
+    tool("attrd_updater", &[&["--name", name], change].concat()).inspect_err(|why| eprintln!("{why}")).is_ok()
+}
+
+/// Whether an administrator has taken the resource over. False if the cluster does not say so.
+pub fn is_unmanaged(resource: &str) -> bool {
+    let meta = |name| {
+        let value =
+            tool("crm_resource", &["--resource", resource, "--meta", "--get-parameter", name]).ok()?;
+        Some(value.trim().to_ascii_lowercase())
+    };
+    meta("is-managed").is_some_and(|value| ["false", "no", "n", "off", "0"].contains(&value.as_str()))
+        || meta("maintenance").is_some_and(|value| is_true(&value))
+}

@@ -1,0 +1,217 @@
+//! Health checks as resources.
+//!
+//! `ocf:rhapsody:ServiceCheck` names its service in the meta attribute `container`. Both engines then run it beside
+//! the service and after it, and answer its failure by recovering the service. `ocf:rhapsody:NodeCheck` runs on every
+//! node and never fails; it keeps a node attribute for location rules.
+//!
+//! A probe examines nothing, and a stop always succeeds, so that a check cannot get a node fenced.
+
+mod cluster;
+mod metadata;
+mod state;
+mod target;
+
+use crate::ocf::{Env, Exit, Failure, Outcome};
+use crate::unimplemented;
+use state::{Limits, State};
+use std::fs;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+use target::Target;
+
+/// Between the attempts of a start.
+const RETRY: Duration = Duration::from_millis(250);
+/// A node's attributes are lost when the cluster restarts on it in maintenance, so they are set again this often.
+const REPUBLISH: Duration = Duration::from_secs(30);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Service,
+    Node,
+}
+
+pub fn of_service(action: &str, env: &Env) -> Outcome {
+    Check { kind: Kind::Service, env }.run(action)
+}
+
+pub fn of_node(action: &str, env: &Env) -> Outcome {
+    Check { kind: Kind::Node, env }.run(action)
+}
+
+struct Settings {
+    target: Target,
+    /// Of one attempt.
+    timeout: Duration,
+    limits: Limits,
+}
+
+impl Settings {
+    fn read(env: &Env) -> Result<Settings, Failure> {
+        let count = |name, default| match env.number(name, default)? {
+            0 => Err(Failure::configured(format!("{name} must be at least 1"))),
+            count => Ok(count),
+        };
+        let timeout = env.seconds("timeout", 5)?;
+        Ok(Settings {
+            target: Target::read(env)?,
+            // If the operation timed out, the failure would not be tolerated.
+            timeout: env.time_limit().map_or(timeout, |limit| timeout.min(limit / 2)),
+            limits: Limits { fall: count("fall", 3)?, rise: count("rise", 2)? },
+        })
+    }
+
+    fn attempt(&self) -> Result<(), String> {
+        self.target.attempt(self.timeout)
+    }
+}
+
+struct Check<'a> {
+    kind: Kind,
+    env: &'a Env,
+}
+
+impl Check<'_> {
+    fn run(&self, action: &str) -> Outcome {
+        let settings = || Settings::read(self.env);
+        match action {
+            "meta-data" => print!("{}", metadata::text(self.kind)),
+            "validate-all" | "reload-agent" => drop(settings()?),
+            "test" => settings()?.attempt().map_err(Failure::generic)?,
+            "start" => self.start(&settings()?)?,
+            "stop" => self.stop(),
+            "monitor" if self.env.is_probe() && !self.file().exists() => return Ok(Exit::NotRunning),
+            "monitor" if self.env.is_probe() => {}
+            "monitor" => self.monitor(&settings()?)?,
+            _ => {
+                let has = "start, stop, monitor, test, reload-agent, validate-all and meta-data";
+                return Err(unimplemented("A check", action, has));
+            }
+        }
+        Ok(Exit::Success)
+    }
+
+    /// Without the number of a clone's instance.
+    fn id(&self) -> &str {
+        self.env.instance().split(':').next().unwrap_or_default()
+    }
+
+    fn file(&self) -> PathBuf {
+        self.env.state_file("check", self.id())
+    }
+
+    fn load(&self) -> State {
+        State::parse(&fs::read_to_string(self.file()).unwrap_or_default())
+    }
+
+    /// A file that cannot be written loses the count, and is no reason to recover a service.
+    fn store(&self, mut state: State) {
+        if !state.is_published {
+            let passes = if state.is_down { "0" } else { "1" };
+            state.is_published = (self.kind == Kind::Service || self.publish_result(passes))
+                && self.publish_notice(&state.notice);
+        }
+        if let Err(error) = rhapsody_host::files::write_volatile(&self.file(), state.text().as_bytes(), 0o600)
+        {
+            eprintln!("cannot write {}: {error}", self.file().display());
+        }
+    }
+
+    fn publish_result(&self, value: &str) -> bool {
+        cluster::publish(&format!("passes-{}", self.id()), value)
+    }
+
+    /// The status and the log turn it into a sentence.
+    fn publish_notice(&self, notice: &str) -> bool {
+        cluster::publish(&format!("#check-failing-{}", self.id()), notice)
+    }
+
+    /// An administrator may stop a service that is unmanaged. A failure would count against it afterwards.
+    fn fail(&self, reason: String) -> Result<(), Failure> {
+        match self.env.get("CRM_meta_container").is_some_and(cluster::is_unmanaged) {
+            true => Ok(()),
+            false => Err(Failure::generic(reason)),
+        }
+    }
+
+    fn start(&self, settings: &Settings) -> Result<(), Failure> {
+        if self.kind == Kind::Node {
+            // There are no earlier results to rely on, so the first one decides.
+            self.store(State::default().after(&settings.attempt(), Limits { fall: 1, rise: 1 }));
+            return Ok(());
+        }
+        let limit = self.env.time_limit().unwrap_or(Duration::from_secs(60));
+        // The rest is for reporting the reason, which a timeout would lose.
+        let (began, time) = (Instant::now(), limit - (limit / 4).min(Duration::from_secs(7)));
+        while let Err(reason) = settings.attempt() {
+            if began.elapsed() + RETRY + settings.timeout >= time {
+                self.fail(format!(
+                    "the check did not pass within {} s: {reason}",
+                    began.elapsed().as_secs()
+                ))?;
+                break;
+            }
+            std::thread::sleep(RETRY);
+        }
+        self.store(State::sound());
+        Ok(())
+    }
+
+    fn monitor(&self, settings: &Settings) -> Result<(), Failure> {
+        let (before, result) = (self.load(), settings.attempt());
+        let limits = match self.kind {
+            Kind::Service => Limits { rise: 1, ..settings.limits },
+            Kind::Node => settings.limits,
+        };
+        let mut state = before.after(&result, limits);
+        let age = || fs::metadata(self.file()).ok()?.modified().ok()?.elapsed().ok();
+        state.is_published &= self.kind == Kind::Service || age().is_some_and(|age| age < REPUBLISH);
+        let has_failed = self.kind == Kind::Service && state.is_down;
+        if state != before || !state.is_published {
+            self.store(state);
+        }
+        match result {
+            Err(reason) if has_failed => {
+                self.fail(format!("the check failed ({0} of {0} in a row): {reason}", limits.fall))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// A stopped check bans nothing. A passing result stays, so that a restart of the check moves nothing.
+    fn stop(&self) {
+        let state = self.load();
+        if self.kind == Kind::Node && state.is_down {
+            self.publish_result("");
+        }
+        if !state.notice.is_empty() || !state.is_published {
+            self.publish_notice("");
+        }
+        let _ = fs::remove_file(self.file());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_probe_examines_nothing_and_needs_no_valid_parameters() {
+        let env = Env::from_vars([("HA_RSCTMP".into(), "/no/such/directory".into())]).unwrap();
+        assert_eq!(of_service("monitor", &env), Ok(Exit::NotRunning));
+        assert_eq!(of_node("monitor", &env), Ok(Exit::NotRunning));
+        assert_eq!(of_node("validate-all", &env).unwrap_err().exit, Exit::Configured);
+    }
+
+    #[test]
+    fn an_attempt_ends_before_its_operation() {
+        let env = Env::of(&[("port", "80"), ("timeout", "30s"), ("CRM_meta_timeout", "20000")]);
+        assert_eq!(Settings::read(&env).unwrap().timeout, Duration::from_secs(10));
+    }
+
+    #[test]
+    fn a_start_fails_with_the_reason_before_its_timeout() {
+        let env = Env::of(&[("command", "false"), ("CRM_meta_timeout", "2000")]);
+        let reason = of_service("start", &env).unwrap_err().reason;
+        assert!(reason.starts_with("the check did not pass within "), "{reason}");
+    }
+}

@@ -1,0 +1,75 @@
+//! The HTTP client of checks and webhooks. Its errors never contain the URL, which may be a secret.
+
+use std::sync::Arc;
+use std::time::Duration;
+use ureq::http::Uri;
+use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use ureq::{Agent, Error, Proxy};
+
+/// The certificates that are accepted.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Trust {
+    System,
+    /// A PEM file of authorities.
+    File(String),
+    Any,
+}
+
+impl Trust {
+    pub fn new(ca_file: Option<&str>, insecure: bool) -> Trust {
+        if insecure { Trust::Any } else { ca_file.map_or(Trust::System, |file| Trust::File(file.to_owned())) }
+    }
+
+    #[allow(deprecated, reason = "ring has no post-quantum algorithms")]
+    fn config(&self) -> Result<TlsConfig, String> {
+        let found = match self {
+            Trust::System => rustls_native_certs::load_native_certs().certs,
+            Trust::File(file) => {
+                Some(rustls_native_certs::load_certs_from_paths(Some(file.as_ref()), None).certs)
+                    .filter(|found| !found.is_empty())
+                    .ok_or_else(|| format!("cannot read a certificate from {file}"))?
+            }
+            Trust::Any => Vec::new(),
+        };
+        let roots: Vec<_> = found.iter().map(|der| Certificate::from_der(der).to_owned()).collect();
+        Ok(TlsConfig::builder()
+            .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .root_certs(RootCerts::new_with_certs(&roots))
+            .disable_verification(*self == Trust::Any)
+            .build())
+    }
+}
+
+pub fn parse_url(text: &str) -> Result<Uri, String> {
+    let is_web = |url: &Uri| matches!(url.scheme_str(), Some("http" | "https")) && url.host().is_some();
+    let url = text.parse().ok().filter(is_web);
+    url.ok_or_else(|| "the URL must have the form http://HOST/PATH or https://HOST/PATH".to_owned())
+}
+
+/// It follows no redirects, and treats no status as an error.
+pub fn client(url: &Uri, trust: &Trust, proxy: Option<Proxy>, limit: Duration) -> Result<Agent, String> {
+    let mut config = Agent::config_builder()
+        .http_status_as_error(false)
+        .max_redirects(0)
+        .proxy(proxy)
+        .timeout_global(Some(limit))
+        .user_agent("rhapsody-agent");
+    // Reading the system's authorities costs more than the rest of a check.
+    if url.scheme_str() == Some("https") {
+        config = config.tls_config(trust.config()?);
+    }
+    Ok(config.build().into())
+}
+
+pub fn no_answer(limit: Duration) -> String {
+    format!("no answer within {limit:?}")
+}
+
+pub fn describe(error: Error, limit: Duration) -> String {
+    match error {
+        Error::Timeout(_) => no_answer(limit),
+        Error::Io(error) => error.to_string(),
+        Error::BadUri(_) => "the URL is not valid".to_owned(),
+        other => other.to_string(),
+    }
+}
