@@ -246,6 +246,7 @@ fn merge(found: &[OfNode], first: &mut Story, mut tell: impl FnMut(&str, &Event,
     events.sort_by_key(|(_, event)| event.wall_ms);
     // The node that logged a line first, and when.
     let mut said: BTreeMap<String, (usize, u64)> = BTreeMap::new();
+    let mut lines: Vec<(usize, &Event, Line)> = Vec::new();
     for (at, event) in events {
         for (other, story) in stories.iter_mut().enumerate() {
             if other != at {
@@ -257,11 +258,17 @@ fn merge(found: &[OfNode], first: &mut Story, mut tell: impl FnMut(&str, &Event,
                 .get(&line.text)
                 .is_some_and(|(who, then)| *who != at && event.wall_ms.saturating_sub(*then) <= SAME_MS);
             if !again {
-                tell(&found[at].node, event, &line);
-                said.insert(line.text, (at, event.wall_ms));
+                said.insert(line.text.clone(), (at, event.wall_ms));
+                lines.push((at, event, line));
             }
         }
+        if let Some((wrong, right)) = stories[at].take_withdrawn()
+            && let Some((_, _, line)) = lines.iter_mut().rfind(|(_, _, line)| line.text == wrong)
+        {
+            *line = right;
+        }
     }
+    lines.iter().for_each(|(at, event, line)| tell(&found[*at].node, event, line));
     if !stories.is_empty() {
         *first = stories.swap_remove(0);
     }

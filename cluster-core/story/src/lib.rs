@@ -5,6 +5,7 @@
 //! `rhapsody log` all get their lines from here.
 
 pub mod failover;
+pub mod notice;
 mod operation;
 
 use failover::{Failover, Tracker};
@@ -66,6 +67,10 @@ pub struct Story {
     /// The change that the next command made has been reported.
     changed: bool,
     failovers: Tracker,
+    /// The last failover that has a line for its end.
+    ended: Option<Failover>,
+    /// See [`Story::take_withdrawn`].
+    withdrawn: Option<(String, Line)>,
 }
 
 /// Whether [`Story`] or the failover tracker uses an event; the others need not be sent.
@@ -115,13 +120,32 @@ impl Story {
         for failover in self.failovers.observe(event) {
             match failover.duration_ms {
                 None => {
+                    lines.extend(self.relapse(&failover));
                     lines.push(line(Priority::Notice, format!("Start fail-over: {}.", failover.reason())))
                 }
-                Some(duration_ms) if ends_transition => lines.push(failover_end(&failover, duration_ms)),
+                Some(_) if ends_transition => lines.push(failover_end(self.ended.insert(failover))),
                 Some(_) => {}
             }
         }
         lines
+    }
+
+    /// The text of an earlier line that the last event has proved wrong, and its replacement. A log that is written
+    /// as events happen has a further line instead.
+    pub fn take_withdrawn(&mut self) -> Option<(String, Line)> {
+        self.withdrawn.take()
+    }
+
+    fn relapse(&mut self, next: &Failover) -> Option<Line> {
+        let ended = self.ended.as_mut()?;
+        let before = failover_end(ended).text;
+        ended.note_relapse(next).then_some(())?;
+        self.withdrawn = Some((before, failover_end(ended)));
+        let (resource, node) = (next.resource.as_ref()?, &next.node);
+        Some(line(
+            Priority::Error,
+            format!("Resource {resource} did not stay up on {node}, so it was not recovered."),
+        ))
     }
 
     fn single_line(&mut self, data: EventData, text: &str) -> Option<Line> {
@@ -249,19 +273,29 @@ impl Story {
     }
 }
 
-fn failover_end(failover: &Failover, duration_ms: u64) -> Line {
-    let place = |(resource, node): (&String, &String)| {
-        let role = if failover.promoted.contains(resource) { " promoted" } else { "" };
-        format!("{resource}{role} on {node}")
-    };
-    let places: Vec<String> = failover.recovered.iter().map(place).collect();
-    let places = if places.is_empty() { String::new() } else { format!(": {}", places.join(", ")) };
-    line(Priority::Notice, format!("Fail-over is complete after {}{places}.", seconds(duration_ms)))
+fn failover_end(failover: &Failover) -> Line {
+    let (took, places) = (seconds(failover.duration_ms.unwrap_or(0)), failover.places());
+    let places = if places.is_empty() { places } else { format!(": {places}") };
+    if failover.not_recovered.is_empty() {
+        return line(Priority::Notice, format!("Fail-over is complete after {took}{places}."));
+    }
+    let missing = Vec::from_iter(failover.not_recovered.clone()).join(", ");
+    line(
+        Priority::Error,
+        format!(
+            "Fail-over has ended after {took} without recovering {missing}{}.",
+            places.replacen(':', "; running:", 1)
+        ),
+    )
 }
 
 /// The cluster's own attributes have no line, because they follow from events that have one.
 fn attribute(data: &EventData) -> Option<Line> {
     let EventData::Attribute { node, name, value, threshold } = data else { return None };
+    if let Some(notice) = notice::Notice::read(node, name, value.as_deref()) {
+        let priority = if value.is_some() { Priority::Warning } else { Priority::Info };
+        return Some(line(priority, sentence(&notice.text)));
+    }
     let own = ["fail-count-", "last-failure-", "#"].iter().any(|own| name.starts_with(own));
     if own || matches!(name.as_str(), "shutdown" | "probe_complete") {
         return None;

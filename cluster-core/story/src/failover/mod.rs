@@ -4,8 +4,11 @@
 //! that bans resources from its node. A cause that arises during a failover is a part of it. A failover ends with the
 //! transition that completes it. If there is none, it ends when the cluster has stopped working on it.
 
+mod relapse;
 #[cfg(test)]
 mod tests;
+
+pub use relapse::STAY_UP_MS;
 
 use rhapsody_protocol::{Detection, Event, EventData};
 use schemars::JsonSchema;
@@ -46,6 +49,8 @@ pub struct Failover {
     pub recovered: BTreeMap<String, String>,
     /// The resources in `recovered` that were promoted.
     pub promoted: BTreeSet<String>,
+    /// The resources whose last start failed, or that failed within five seconds of it.
+    pub not_recovered: BTreeSet<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -80,6 +85,7 @@ impl Failover {
             phases: Vec::new(),
             recovered: BTreeMap::new(),
             promoted: BTreeSet::new(),
+            not_recovered: BTreeSet::new(),
         }
     }
 
@@ -265,6 +271,7 @@ impl Open {
             self.unclean.insert(cause.node);
         } else if let Some(resource) = &cause.resource {
             self.affect(resource);
+            self.failover.withdraw(resource, &cause.node);
         }
     }
 
@@ -336,8 +343,16 @@ impl Open {
         }
         let failover = &mut self.failover;
         failover.reach("recovery", now_ms);
+        let name = without_instance(&resource);
+        if brings_up(operation) && failed {
+            failover.not_recovered.insert(name.to_owned());
+        } else if brings_up(operation) {
+            failover.not_recovered.remove(name);
+        }
         match (operation, failed) {
             ("stop", true) => _ = self.unclean.insert(node),
+            // As when its check does not pass.
+            ("stop", false) => _ = failover.withdraw(&resource, &node),
             ("promote", false) => {
                 failover.promoted.insert(resource.clone());
                 failover.recovered.insert(resource, node);

@@ -160,3 +160,34 @@ fn a_failover_has_every_field_that_its_schema_requires() {
         assert!(sent.get(name.as_str().unwrap()).is_some(), "{name}");
     }
 }
+
+#[test]
+fn a_resource_that_fails_again_at_once_was_not_recovered() {
+    let relapses = |again_ms| {
+        let (tracker, mut ended) = track([
+            (0, operation("shop", "monitor", "n1", true)),
+            (5, START),
+            (20, operation("shop", "start", "n2", false)),
+            (30, END),
+            (again_ms, operation("shop", "monitor", "n2", true)),
+        ]);
+        ended[0].note_relapse(tracker.current().unwrap());
+        (recovered(&ended[0]).len(), ended[0].not_recovered.len())
+    };
+    assert_eq!((relapses(2000), relapses(60_000)), ((0, 1), (1, 0)));
+}
+
+#[test]
+fn a_service_that_is_stopped_for_its_check_was_not_recovered() {
+    let (_, ended) = track([
+        (0, view(&["n1", "n2"], &["n1"])),
+        (5, START),
+        (20, operation("web", "start", "n1", false)),
+        (30, operation("web-check", "start", "n1", true)),
+        (35, START),
+        (40, operation("web", "stop", "n1", false)),
+        (50, END),
+    ]);
+    assert!(ended[0].recovered.is_empty());
+    assert_eq!(Vec::from_iter(&ended[0].not_recovered), ["web", "web-check"]);
+}

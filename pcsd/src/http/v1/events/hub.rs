@@ -71,8 +71,12 @@ impl Hub {
     fn track(&self, time_ms: u64, step: impl FnOnce(&mut Tracker) -> Vec<Failover>) -> Vec<ClusterEvent> {
         let mut failovers = lock(&self.failovers);
         let changes = step(&mut failovers.tracker);
-        for ended in changes.iter().filter(|failover| failover.duration_ms.is_some()) {
-            failovers.ended.push_front(ended.clone());
+        for change in &changes {
+            if change.duration_ms.is_some() {
+                failovers.ended.push_front(change.clone());
+            } else if let Some(last) = failovers.ended.front_mut() {
+                last.note_relapse(change);
+            }
         }
         failovers.ended.truncate(FAILOVERS_MAX);
         changes.into_iter().map(|failover| ClusterEvent::of_failover(failover, time_ms)).collect()

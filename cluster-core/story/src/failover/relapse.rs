@@ -1,0 +1,42 @@
+//! A start is no recovery if the resource fails again at once. A unit counts as started when its process exists, so
+//! that shows only after the failover has ended.
+
+use super::{Failover, without_instance};
+
+/// The embedded core looks at a unit two seconds after its start, and may spend two more on a restart in place.
+pub const STAY_UP_MS: u64 = 5_000;
+
+impl Failover {
+    /// When it ended, in milliseconds since 1970.
+    pub fn ended_ms(&self) -> Option<u64> {
+        Some(self.started_ms.saturating_add(self.duration_ms?))
+    }
+
+    /// Withdraws a recovery of this failover if `next` begins with its failure. Returns whether it did.
+    pub fn note_relapse(&mut self, next: &Failover) -> bool {
+        let is_soon =
+            self.ended_ms().is_some_and(|ended| next.started_ms <= ended.saturating_add(STAY_UP_MS));
+        let failed = next.resource.as_ref().filter(|_| is_soon);
+        failed.is_some_and(|resource| self.withdraw(resource, &next.node))
+    }
+
+    /// False if the resource was not recovered on this node.
+    pub(super) fn withdraw(&mut self, resource: &str, node: &str) -> bool {
+        let was_recovered = self.recovered.get(resource).is_some_and(|place| place == node);
+        if was_recovered {
+            self.recovered.remove(resource);
+            self.promoted.remove(resource);
+            self.not_recovered.insert(without_instance(resource).to_owned());
+        }
+        was_recovered
+    }
+
+    /// Where the resources run now, such as "vip on n2, db promoted on n3".
+    pub fn places(&self) -> String {
+        let place = |(resource, node): (&String, &String)| {
+            let role = if self.promoted.contains(resource) { " promoted" } else { "" };
+            format!("{resource}{role} on {node}")
+        };
+        self.recovered.iter().map(place).collect::<Vec<_>>().join(", ")
+    }
+}

@@ -1,0 +1,89 @@
+//! Node attributes by which checks and alerts report trouble, and their wording in the log, the status and
+//! `cluster check`. Attributes reach every node on both engines, and vanish with the node that set them.
+
+use rhapsody_cib::Cib;
+
+/// Followed by a check's id. The value is `FAILURES/FALL REASON`. `rhapsody-agent` sets it.
+const CHECK_FAILING: &str = "#check-failing-";
+/// Followed by an alert's id. pcsd has found that its program cannot be executed.
+pub const ALERT_UNUSABLE: &str = "#alert-unusable-";
+/// Followed by the id of a recipient, or of an alert without any. The core's last run for it has failed.
+pub const ALERT_FAILED: &str = "#alert-failed-";
+/// The same for pcsd's last run. The two do not clear each other's failures.
+pub const ALERT_UNSENT: &str = "#alert-unsent-";
+const OF_ALERTS: [&str; 3] = [ALERT_UNUSABLE, ALERT_UNSENT, ALERT_FAILED];
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Notice {
+    pub is_of_alert: bool,
+    /// Of the check, alert or recipient.
+    pub id: String,
+    pub node: String,
+    /// A sentence without its full stop.
+    pub text: String,
+}
+
+impl Notice {
+    /// `None` for every other attribute. Without a value, the text says that the trouble is over.
+    pub fn read(node: &str, name: &str, value: Option<&str>) -> Option<Notice> {
+        let of_alert = OF_ALERTS.iter().find_map(|prefix| name.strip_prefix(prefix));
+        let id = of_alert.or_else(|| name.strip_prefix(CHECK_FAILING))?;
+        let text = match (of_alert, value) {
+            (Some(_), Some(reason)) => format!("Alert {id} fails on {node}: {reason}"),
+            (Some(_), None) => format!("A failure of alert {id} on {node} is cleared"),
+            (None, Some(value)) => {
+                let (count, reason) = value.split_once(' ').unwrap_or((value, ""));
+                format!("Check {id} has failed on {node} ({} in a row): {reason}", count.replace('/', " of "))
+            }
+            (None, None) => format!("The failures of check {id} on {node} are cleared"),
+        };
+        Some(Notice { is_of_alert: of_alert.is_some(), id: id.to_owned(), node: node.to_owned(), text })
+    }
+
+    /// Those about objects that are configured. An alert has one for each node, even if it fails in several ways.
+    pub fn all(cib: &Cib) -> Vec<Notice> {
+        let mut found = Vec::new();
+        for state in cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state")) {
+            let node = cib.attr(state, "uname").unwrap_or_default();
+            let pairs =
+                cib.children_named(state, "transient_attributes").flat_map(|all| cib.descendants(all));
+            let mut pairs: Vec<(&str, &str)> = pairs
+                .filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))
+                .filter(|(name, value)| name.starts_with('#') && !value.is_empty())
+                .collect();
+            pairs.sort_by_key(|(name, _)| OF_ALERTS.iter().position(|prefix| name.starts_with(prefix)));
+            let mut owners = Vec::new();
+            for notice in pairs.into_iter().filter_map(|(name, value)| Notice::read(node, name, Some(value)))
+            {
+                let section = if notice.is_of_alert { cib.alerts() } else { cib.resources() };
+                let mut objects = section.into_iter().flat_map(|section| cib.descendants(section));
+                let Some(object) = objects.find(|e| cib.attr(*e, "id") == Some(&notice.id)) else { continue };
+                let owner = cib.parent(object).filter(|_| cib.name(object) == "recipient").unwrap_or(object);
+                if !owners.contains(&owner) {
+                    owners.push(owner);
+                    found.push(notice);
+                }
+            }
+        }
+        found
+    }
+}
+
+#[test]
+fn notices_are_worded_once_and_only_for_what_is_configured() {
+    let cib = Cib::parse(
+        "<cib><configuration><resources><primitive id='c'/></resources><alerts><alert id='a' path='/x'>\
+         <recipient id='r' value='v'/></alert></alerts></configuration><status><node_state uname='n1'>\
+         <transient_attributes><instance_attributes><nvpair name='#alert-failed-r' value='exit status 126'/>\
+         <nvpair name='#alert-unusable-a' value='/x is missing'/><nvpair name='#alert-failed-old' value='x'/>\
+         <nvpair name='#check-failing-c' value='2/3 HTTP status 503'/></instance_attributes>\
+         </transient_attributes></node_state></status></cib>",
+    )
+    .unwrap();
+    let texts: Vec<String> = Notice::all(&cib).into_iter().map(|notice| notice.text).collect();
+    assert_eq!(
+        texts,
+        ["Check c has failed on n1 (2 of 3 in a row): HTTP status 503", "Alert a fails on n1: /x is missing"]
+    );
+}
