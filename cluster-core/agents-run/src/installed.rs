@@ -33,6 +33,8 @@ const UNIT_PATH: [&str; 13] = [
 ];
 /// OCF types of ours that stand in for missing ones of provider heartbeat.
 const STAND_INS: &[&str] = &["IPaddr2", "Dummy"];
+/// All OCF types of the provider rhapsody.
+pub const OWN_OCF_AGENTS: &[&str] = &["IPaddr2", "Dummy", "ServiceCheck", "NodeCheck", "Hook"];
 const OWN_FENCE_AGENTS: &[&str] = &["fence_rhapsody_lab", "fence_sbd", "fence_watchdog"];
 /// By the names that cluster-glue had for them: they work, and nobody is offered them.
 const OLD_FENCE_AGENTS: &[&str] = &["external/ipmi", "external/sbd", "external/stonith-helper", "meatware"];
@@ -83,9 +85,9 @@ impl Installed {
                 if is_program(&path) {
                     return Some((path, Vec::new()));
                 }
-                let ours = provider == "rhapsody"
+                let ours = (provider == "rhapsody" && OWN_OCF_AGENTS.contains(&name.kind.as_str()))
                     || (provider == "heartbeat" && STAND_INS.contains(&name.kind.as_str()));
-                let own = self.own.clone().filter(|_| ours && STAND_INS.contains(&name.kind.as_str()))?;
+                let own = self.own.clone().filter(|_| ours)?;
                 Some((own, vec![format!("ocf:rhapsody:{}", name.kind)]))
             }
             ("stonith", None) => {
@@ -169,9 +171,8 @@ impl Installed {
             }
         }
         if self.own.is_some() {
-            for kind in STAND_INS {
-                found.insert(("rhapsody".to_owned(), (*kind).to_owned()));
-                found.insert(("heartbeat".to_owned(), (*kind).to_owned()));
+            for (provider, kinds) in [("rhapsody", OWN_OCF_AGENTS), ("heartbeat", STAND_INS)] {
+                found.extend(kinds.iter().map(|kind| (provider.to_owned(), (*kind).to_owned())));
             }
         }
         found

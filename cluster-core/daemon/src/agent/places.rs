@@ -1,6 +1,6 @@
 //! Where agents, tools and their folders are on this machine.
 
-use rhapsody_agents_run::installed::{is_fence_agent, is_own, is_program};
+use rhapsody_agents_run::installed::{OWN_OCF_AGENTS, is_fence_agent, is_own, is_program};
 use rhapsody_agents_run::surroundings::{Surroundings, program};
 use rhapsody_host::{Paths, system};
 use std::path::{Path, PathBuf};
@@ -46,8 +46,10 @@ impl Places {
         if is_program(&installed) {
             return Some((installed, Vec::new()));
         }
-        let ours = matches!(provider, "heartbeat" | "pacemaker" | "rhapsody")
-            && matches!(agent, "IPaddr2" | "Dummy");
+        let ours = match provider {
+            "rhapsody" => OWN_OCF_AGENTS.contains(&agent),
+            _ => matches!(provider, "heartbeat" | "pacemaker") && matches!(agent, "IPaddr2" | "Dummy"),
+        };
         let program = self.own_agents.clone().filter(|_| ours)?;
         Some((program, vec![format!("ocf:rhapsody:{agent}")]))
     }

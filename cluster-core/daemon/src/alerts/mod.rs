@@ -5,17 +5,16 @@
 //! recipient they are started in the order of events, one after the other; one that hangs holds up
 //! the next for ten seconds.
 
-mod config;
-
 use crate::agent::last_line;
 use crate::executor::protocol::Run;
 use crate::{log, sys};
-use config::{Kind, Target, targets};
+use rhapsody_agents_run::alerts::{self, Kind, Target, targets};
 use rhapsody_agents_run::exec::{Command, End, Finished};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_cib::Cib;
 use rhapsody_protocol::{Event, EventData};
+use rhapsody_story::notice::ALERT_FAILED;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Runs of alerts have this bit, those of fence agents the one above it, and operations none.
@@ -26,12 +25,6 @@ const PATIENCE_MS: u64 = 10_000;
 const RUNNING_MAX: usize = 8;
 /// For one recipient; later ones are lost.
 const WAITING_MAX: usize = 1_000;
-/// The account that Pacemaker runs them by, and what is used where there is none.
-const ACCOUNT: &str = "hacluster";
-const NOBODY: &str = "65534";
-/// What agents take the version of Pacemaker for: the one that the tools print.
-const VERSION: &str = "3.0.2";
-
 pub struct Alerts {
     surroundings: Surroundings,
     /// Members of the last view.
@@ -42,6 +35,8 @@ pub struct Alerts {
     last: u64,
     queues: BTreeMap<String, Queue>,
     running: BTreeMap<u64, String>,
+    /// The node attributes that show how the latest runs ended, until they are published.
+    pub notices: BTreeMap<String, Option<String>>,
 }
 
 #[derive(Default)]
@@ -70,6 +65,7 @@ impl Alerts {
             last: NUMBERS | (incarnation << 20 & (NUMBERS - 1)),
             queues: BTreeMap::new(),
             running: BTreeMap::new(),
+            notices: BTreeMap::new(),
         }
     }
 
@@ -158,7 +154,8 @@ impl Alerts {
                 let action = self.fencings.remove(&node).unwrap_or_else(|| "reboot".to_owned());
                 one(Kind::Fencing, fencing(&node, &action, "0", ""))
             }
-            EventData::Attribute { node, name, value, .. } => {
+            // An alert about the failure of an alert could repeat for ever.
+            EventData::Attribute { node, name, value, .. } if !name.starts_with(ALERT_FAILED) => {
                 let facts = vec![
                     ("nodeid", node_id(&node)),
                     ("node", node),
@@ -173,35 +170,21 @@ impl Alerts {
 
     fn command(&mut self, target: &Target, news: &News, wall_ms: u64) -> Command {
         self.sequence += 1;
-        let mut command = Command::new("/usr/bin/setpriv").timeout_ms(target.timeout_ms);
-        self.surroundings.give(&mut command);
-        as_account(&mut command, &std::fs::read_to_string(rhapsody_host::system::PASSWD).unwrap_or_default());
-        for (name, value) in target.options.clone() {
-            if value == PLACEHOLDER {
-                log::warning(format!(
-                    "alert {}: option '{name}' is left out: alerts have no {PLACEHOLDER} secrets",
-                    target.id
-                ));
-            } else {
-                command.env.insert(name, value);
-            }
+        for (name, _) in target.options.iter().filter(|(_, value)| *value == PLACEHOLDER) {
+            log::warning(format!(
+                "alert {}: option '{name}' is left out: alerts have no {PLACEHOLDER} secrets",
+                target.id
+            ));
         }
         let seconds = wall_ms / 1000;
         let facts = news.facts.iter().map(|(name, value)| (*name, value.clone())).chain([
             ("kind", news.kind.word().to_owned()),
-            ("version", VERSION.to_owned()),
             ("node_sequence", self.sequence.to_string()),
             ("timestamp", sys::local_time(&target.timestamp, wall_ms)),
             ("timestamp_epoch", seconds.to_string()),
             ("timestamp_usec", (wall_ms % 1000 * 1000).to_string()),
         ]);
-        for (name, value) in facts.chain(target.recipient.clone().map(|value| ("recipient", value))) {
-            // The second name is that of scripts for ocf:pacemaker:ClusterMon.
-            command.env.insert(format!("CRM_notify_{name}"), value.clone());
-            command.env.insert(format!("CRM_alert_{name}"), value);
-        }
-        command.args.extend(["--".to_owned(), target.path.clone()]);
-        command
+        target.command(&self.surroundings, facts)
     }
 
     /// What is to be started now.
@@ -247,6 +230,8 @@ impl Alerts {
         if let Some(queue) = self.queues.get_mut(&target) {
             queue.running -= 1;
         }
+        self.notices
+            .insert(format!("{ALERT_FAILED}{}", alerts::subject(&target)), alerts::failure(&finished.end));
         if finished.end != End::Exited(0) {
             log::warning(format!("alert {target}: {:?} {}", finished.end, last_line(finished)));
         }
@@ -294,20 +279,6 @@ fn described(status: i32, rc: i32) -> &'static str {
         (3, _) => "Not Supported",
         (7, _) => "Not installed",
         _ => "Error",
-    }
-}
-
-/// Has setpriv run the agent as the account that `passwd` has for it, with that account's home.
-fn as_account(command: &mut Command, passwd: &str) {
-    let entry =
-        passwd.lines().map(|line| line.split(':').collect::<Vec<_>>()).find(|entry| entry[0] == ACCOUNT);
-    let (name, user, group, home, groups) = match entry.as_deref() {
-        Some([name, _, user, group, _, home, ..]) => (*name, *user, *group, *home, "--init-groups"),
-        _ => ("nobody", NOBODY, NOBODY, "/", "--clear-groups"),
-    };
-    command.args = vec![format!("--reuid={user}"), format!("--regid={group}"), groups.to_owned()];
-    for (variable, value) in [("HOME", home), ("USER", name), ("LOGNAME", name)] {
-        command.env.insert(variable.to_owned(), value.to_owned());
     }
 }
 

@@ -144,17 +144,3 @@ fn each_recipient_hears_in_order_and_a_hung_agent_holds_up_nobody() {
     assert!(alerts.finished(second[0].id, &ended(0)) && !alerts.finished(7, &ended(0)));
     assert_eq!(started(&alerts.next(PATIENCE_MS)), ["two 3"]);
 }
-
-#[test]
-fn agents_get_the_home_of_their_account() {
-    let root = "root:x:0:0:root:/root:/bin/sh\n";
-    let both = format!("{root}hacluster:x:105:109::/var/lib/pacemaker:/bin/false\n");
-    for (passwd, want) in [
-        (both.as_str(), ["--reuid=105", "hacluster", "/var/lib/pacemaker"]),
-        (root, ["--reuid=65534", "nobody", "/"]),
-    ] {
-        let mut command = Command::new("setpriv").env("HOME", "/root");
-        as_account(&mut command, passwd);
-        assert_eq!([&command.args[0], &command.env["USER"], &command.env["HOME"]], want);
-    }
-}

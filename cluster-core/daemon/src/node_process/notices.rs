@@ -55,7 +55,9 @@ impl Shell {
         let since = differs.then(|| self.notices.key_differs_since.unwrap_or(now_ms));
         self.notices.key_differs_since = since;
         let key_differs = self.setup.has_former_key || since.is_some_and(|at| now_ms >= at + KEY_TIMEOUT_MS);
-        for (name, value) in [
+        let of_alerts = std::mem::take(&mut self.alerts.notices);
+        let of_alerts = of_alerts.iter().map(|(name, value)| (name.as_str(), value.clone()));
+        for (name, value) in of_alerts.chain([
             (WITNESS_ATTRIBUTE, self.witness_problem()),
             (WITNESS_DISK_ATTRIBUTE, self.machine.witness_disk_is_failing().then(|| "true".to_owned())),
             (IGNORED_OPTIONS_ATTRIBUTE, Some(self.setup.ignored.join(" ")).filter(|paths| !paths.is_empty())),
@@ -67,7 +69,7 @@ impl Shell {
             (MISFIT_ATTRIBUTE, self.machine.watchdog_misfit()),
             (AUTHKEY_ATTRIBUTE, key_differs.then(|| "true".to_owned())),
             (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),
-        ] {
+        ]) {
             if self.machine.own_attribute(name) != value.as_deref() {
                 let input = self.own_attribute(name, value);
                 if let Some(code) = self.handle(input) {

@@ -1,5 +1,8 @@
-//! The alerts of a CIB: which program is told what, and for whom.
+//! The alerts of a CIB, and the command that runs one. The core runs them for events, and pcsd for summaries and tests.
 
+use crate::exec::{Command, End};
+use crate::local_secrets::PLACEHOLDER;
+use crate::surroundings::Surroundings;
 use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair};
 use std::collections::BTreeMap;
 
@@ -7,13 +10,22 @@ const TIMEOUT_MS: u64 = 30_000;
 /// As `date` takes it.
 const TIMESTAMP: &str = "%H:%M:%S.%06N";
 
+/// The account that Pacemaker runs them by, and what is used where there is none.
+const ACCOUNT: &str = "hacluster";
+const NOBODY: &str = "65534";
+/// What agents take the version of Pacemaker for: the one that the tools print.
+const VERSION: &str = "3.0.2";
+
 /// What happened, by the word that agents know.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Kind {
     Node,
     Fencing,
     Resource,
     Attribute,
+    /// Not an event of the engine, so an alert's `select` does not apply.
+    Summary,
 }
 
 impl Kind {
@@ -23,21 +35,24 @@ impl Kind {
             Kind::Fencing => "fencing",
             Kind::Resource => "resource",
             Kind::Attribute => "attribute",
+            Kind::Summary => "summary",
         }
     }
 
-    fn select(self) -> &'static str {
-        match self {
+    fn select(self) -> Option<&'static str> {
+        Some(match self {
             Kind::Node => "select_nodes",
             Kind::Fencing => "select_fencing",
             Kind::Resource => "select_resources",
             Kind::Attribute => "select_attributes",
-        }
+            Kind::Summary => return None,
+        })
     }
 }
 
 /// One program, for one recipient.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Target {
     /// Of the alert and of the recipient.
     pub id: String,
@@ -48,7 +63,69 @@ pub struct Target {
     pub options: BTreeMap<String, String>,
 }
 
-/// Who wants to hear of this. `name`: of the attribute that changed.
+impl Target {
+    pub fn alert(&self) -> &str {
+        self.id.split(' ').next().unwrap_or_default()
+    }
+
+    /// `facts` are the variables without their prefix. Options that are local secrets are left out.
+    pub fn command<'a>(
+        &self,
+        surroundings: &Surroundings,
+        facts: impl IntoIterator<Item = (&'a str, String)>,
+    ) -> Command {
+        let mut command = Command::new("/usr/bin/setpriv").timeout_ms(self.timeout_ms);
+        surroundings.give(&mut command);
+        let mut command = as_account(command, &self.path);
+        command.env.extend(self.options.clone().into_iter().filter(|(_, value)| value != PLACEHOLDER));
+        let recipient = self.recipient.clone().map(|value| ("recipient", value));
+        for (name, value) in facts.into_iter().chain([("version", VERSION.to_owned())]).chain(recipient) {
+            // The second name is that of scripts for ocf:pacemaker:ClusterMon.
+            command.env.insert(format!("CRM_notify_{name}"), value.clone());
+            command.env.insert(format!("CRM_alert_{name}"), value);
+        }
+        command
+    }
+}
+
+/// From the id of a [`Target`]: that of its recipient, or of an alert without any.
+pub fn subject(target: &str) -> &str {
+    target.split_whitespace().next_back().unwrap_or_default()
+}
+
+/// Why a run has failed, without the program's output, which may have secrets.
+pub fn failure(end: &End) -> Option<String> {
+    Some(match end {
+        End::Exited(0) => return None,
+        End::Exited(code @ (126 | 127)) => format!("its program cannot be executed (exit status {code})"),
+        End::Exited(code) => format!("its program exited with status {code}"),
+        End::Signaled(signal) => format!("its program was killed by signal {signal}"),
+        End::TimedOut => "its program did not end in time".to_owned(),
+        End::Missing(why) | End::Denied(why) | End::NotStarted(why) => why.clone(),
+    })
+}
+
+/// Gives a command of setpriv the arguments that run `program` as the account of alerts.
+pub fn as_account(mut setpriv: Command, program: &str) -> Command {
+    set_account(&mut setpriv, &std::fs::read_to_string(rhapsody_host::system::PASSWD).unwrap_or_default());
+    setpriv.arg("--").arg(program)
+}
+
+/// Has setpriv run the agent as the account that `passwd` has for it, with that account's home.
+fn set_account(command: &mut Command, passwd: &str) {
+    let entry =
+        passwd.lines().map(|line| line.split(':').collect::<Vec<_>>()).find(|entry| entry[0] == ACCOUNT);
+    let (name, user, group, home, groups) = match entry.as_deref() {
+        Some([name, _, user, group, _, home, ..]) => (*name, *user, *group, *home, "--init-groups"),
+        _ => ("nobody", NOBODY, NOBODY, "/", "--clear-groups"),
+    };
+    command.args = vec![format!("--reuid={user}"), format!("--regid={group}"), groups.to_owned()];
+    for (variable, value) in [("HOME", home), ("USER", name), ("LOGNAME", name)] {
+        command.env.insert(variable.to_owned(), value.to_owned());
+    }
+}
+
+/// The targets of an event. `name` is that of the attribute that changed.
 pub fn targets(cib: &Cib, kind: Kind, name: Option<&str>, now: i64) -> Vec<Target> {
     let Some(section) = cib.alerts() else { return Vec::new() };
     let mut found = Vec::new();
@@ -67,8 +144,9 @@ pub fn targets(cib: &Cib, kind: Kind, name: Option<&str>, now: i64) -> Vec<Targe
 
 /// Without a selection: everything but attributes.
 fn wants(cib: &Cib, alert: Element, kind: Kind, name: Option<&str>) -> bool {
+    let Some(element) = kind.select() else { return true };
     let Some(select) = cib.child(alert, "select") else { return kind != Kind::Attribute };
-    let Some(selected) = cib.child(select, kind.select()) else { return false };
+    let Some(selected) = cib.child(select, element) else { return false };
     let mut names =
         cib.children_named(selected, "attribute").filter_map(|one| cib.attr(one, "name")).peekable();
     names.peek().is_none() || names.any(|one| Some(one) == name)
@@ -123,6 +201,20 @@ mod tests {
             <instance_attributes id="j"><nvpair id="j1" name="debug" value="yes"/></instance_attributes></recipient>
           <recipient id="r3" value="three"><meta_attributes id="o"><nvpair id="o1" name="enabled" value="false"/></meta_attributes></recipient>
         </alert></alerts></configuration></cib>"#;
+
+    #[test]
+    fn agents_get_the_home_of_their_account() {
+        let root = "root:x:0:0:root:/root:/bin/sh\n";
+        let both = format!("{root}hacluster:x:105:109::/var/lib/pacemaker:/bin/false\n");
+        for (passwd, want) in [
+            (both.as_str(), ["--reuid=105", "hacluster", "/var/lib/pacemaker"]),
+            (root, ["--reuid=65534", "nobody", "/"]),
+        ] {
+            let mut command = Command::new("setpriv").env("HOME", "/root");
+            set_account(&mut command, passwd);
+            assert_eq!([&command.args[0], &command.env["USER"], &command.env["HOME"]], want);
+        }
+    }
 
     #[test]
     fn alerts_are_selected_by_kind_and_called_for_each_recipient() {
