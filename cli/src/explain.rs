@@ -15,6 +15,7 @@ pub struct Explanation {
 const TEXTS: &[&str] = &[
     include_str!("explain/agents.txt"),
     include_str!("explain/api.txt"),
+    include_str!("explain/checks.txt"),
     include_str!("explain/cluster.txt"),
     include_str!("explain/configuration.txt"),
     include_str!("explain/constraints.txt"),

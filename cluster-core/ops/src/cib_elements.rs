@@ -76,6 +76,9 @@ fn closure(doc: &Document, wanted: &[Element]) -> Vec<Element> {
         if matches!(doc.name(element), "group" | "clone" | "master" | "bundle") {
             more.extend(tree::members(doc, element));
         }
+        if doc.name(element) == "primitive" {
+            more.extend(crate::resource::check::belongings(doc, element));
+        }
         if tree::is_resource(doc, element)
             && let Some(parent) = tree::parent(doc, element)
             && doc.name(parent) != "bundle"

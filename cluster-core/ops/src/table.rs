@@ -167,6 +167,9 @@ changes! {
     RESOURCE_BUNDLE_RESET "rhapsody.resource.bundle_reset" Write resource::bundle_config::reset: resource::bundle_config::Request => () { effect: Cib }, |r, _| any(&r.bundle_id);
     RESOURCE_BUNDLE_UPDATE "rhapsody.resource.bundle_update" Write resource::bundle_config::update: resource::bundle_config::Request => () { effect: Cib }, |r, _| any(&r.bundle_id);
     RESOURCE_CLONE "rhapsody.resource.clone" Write resource::clone::run: resource::clone::Request => () { effect: Cib }, |r, cib| clone_of(&r.resource_id, cib);
+    RESOURCE_CHECK_ADD "rhapsody.resource.check_add" Write resource::check::add: resource::check::CheckRequest => () { effect: Cib }, |r, _| any(&r.resource_id);
+    RESOURCE_CHECK_STEER "rhapsody.resource.check_steer" Write resource::check::steer: resource::check::CheckRequest => () { effect: Cib }, |r, _| any(&r.resource_id);
+    RESOURCE_CREATE_SERVICE "rhapsody.resource.create_service" Write resource::check::create_service: resource::check::CheckRequest => () { effect: Cib }, |r, cib| started(&r.resource_id, cib);
     RESOURCE_CREATE "resource.create" Write resource::create::run: resource::create::Request => () { effect: Cib }, |r, cib| started(&r.resource_id, cib);
     RESOURCE_CREATE_AS_CLONE "resource.create_as_clone" Write resource::create_as_clone::run: resource::create_as_clone::Request => () { effect: Cib }, |r, cib| started(&r.primitive.resource_id, cib);
     RESOURCE_CREATE_IN_BUNDLE "rhapsody.resource.create_in_bundle" Write resource::bundle::create_in: resource::bundle::CreateInRequest => () { effect: Cib }, |r, cib| started(&r.primitive.resource_id, cib);

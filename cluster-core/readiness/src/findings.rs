@@ -40,6 +40,7 @@ pub fn all(base: &Baseline) -> Vec<Finding> {
         of_nodes(base),
         crate::service_findings::all(base),
         of_probes(base),
+        crate::alert_findings::all(&base.cib),
     ];
     for mut finding in parts.into_iter().flatten().chain(base.durations.findings.clone()) {
         if !all.iter().any(|known| known.id == finding.id) {

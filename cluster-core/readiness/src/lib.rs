@@ -5,6 +5,7 @@
 //! [`Site`].
 
 pub mod acknowledged;
+mod alert_findings;
 mod baseline;
 mod causes;
 mod durations;

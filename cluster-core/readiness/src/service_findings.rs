@@ -44,6 +44,8 @@ fn down(base: &Baseline) -> Vec<Finding> {
         // At a site without the ticket, a service is meant to be down, and so is what depends on it.
         let is_wanted = observed[unit].managed
             && role != Some(Role::Stopped)
+            // A check is down when its service is, and that may be meant.
+            && config[unit].container.is_none()
             && !waits_for_ticket(unit)
             && !relations.predecessors(unit).into_iter().any(waits_for_ticket);
         is_wanted.then(|| {

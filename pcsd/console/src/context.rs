@@ -23,6 +23,11 @@ pub trait Backend {
     fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
         Ok(self.failovers()?.into_iter().map(|failover| (failover, None)).collect())
     }
+
+    /// The resources that did not start, or did not stay up, in the failover that began at this time.
+    fn not_recovered(&self, _started_ms: u64) -> Vec<String> {
+        Vec::new()
+    }
 }
 
 pub enum Mode {

@@ -20,6 +20,7 @@ pub mod preview;
 pub mod readiness;
 pub mod resource;
 pub mod secrets;
+pub mod services;
 pub mod state;
 mod table;
 pub mod tokens;

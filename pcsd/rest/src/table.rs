@@ -170,6 +170,14 @@ commands! {
     NODE_WAIT "rhapsody.node.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
     CLUSTER_REPORT "rhapsody.cluster.report" Full: journal::ReportOf => String { effect: Read, audited };
     CLUSTER_REPORT_PART "rhapsody.cluster.report_part" Full: journal::Period => journal::Files { effect: Read, audited };
+    ALERT_TEST "rhapsody.alert.test" Write: crate::services::AlertTest => () { effect: Action };
+    UNIT_FAILURES "rhapsody.resource.unit_failures" Read: crate::services::UnitFailuresOf => Vec<crate::services::UnitFailure> { effect: Read };
+    // Between nodes.
+    ALERT_TEST_PART "rhapsody.alert.test_part" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal };
+    CHECK_PART "rhapsody.resource.check_part" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal, secret: &["json"] };
+    UNIT_JOURNAL_PART "rhapsody.resource.unit_journal_part" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal };
+    UNIT_STAYS_UP_PART "rhapsody.resource.unit_stays_up_part" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal };
+
     LOG "rhapsody.log" Read: journal::Log => Vec<journal::OfNode> { effect: Read };
     LOG_PART "rhapsody.log_part" Read: journal::Period => Vec<Event> { effect: Read, nested };
     TRANSITIONS "rhapsody.transitions" Read: Nothing => IndexMap<String, journal::Kept> { effect: Read };

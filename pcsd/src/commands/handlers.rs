@@ -250,6 +250,12 @@ handlers! {
     NODE_WAIT => wait::command;
     CLUSTER_REPORT => report::run;
     CLUSTER_REPORT_PART => report::part;
+    ALERT_TEST => super::alerts::test;
+    ALERT_TEST_PART => super::alerts::test_part;
+    CHECK_PART => super::checks::part;
+    UNIT_FAILURES => super::units::failures;
+    UNIT_JOURNAL_PART => super::units::journal::part;
+    UNIT_STAYS_UP_PART => super::units::stay_up::part;
     LOG => log::show;
     LOG_PART => log::part;
     TRANSITIONS => transitions::list;

@@ -63,6 +63,7 @@ impl Request {
             if done && command.effect != Effect::Read {
                 let new = if changed { new } else { old.clone() };
                 super::addresses::check(ctx, &new, &old, accepts_values).await?;
+                super::checks::before_change(ctx, &old, &new, accepts_values, self.dry_run).await?;
                 if self.dry_run {
                     check_change(ctx, &old, &new).await?;
                 } else if !apply(ctx, &old, new, force, attempt < ATTEMPTS_MAX).await? {

@@ -2,10 +2,12 @@
 //! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
 mod addresses;
+pub mod alerts;
 pub mod api_tokens;
 pub mod audit;
 mod booth;
 mod certificate;
+mod checks;
 pub mod cib;
 mod cluster;
 pub mod cluster_lock;
@@ -21,6 +23,7 @@ pub mod hosts;
 mod lifecycle;
 mod live;
 mod log;
+mod on_nodes;
 pub mod permissions;
 pub mod preview;
 pub mod qdevice;
@@ -43,6 +46,7 @@ pub mod sync_options;
 pub mod tickets;
 mod tokens;
 mod transitions;
+mod units;
 pub mod versions;
 mod wait;
 

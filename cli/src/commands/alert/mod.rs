@@ -9,6 +9,7 @@ use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
 use rhapsody_ops::alert::{RecipientRequest, RemoveRecipientRequest, RemoveRequest, Request};
 use rhapsody_ops::table;
+use rhapsody_rest::services::AlertTest;
 
 const CONFIG: &[&str] = &["-f", "--output-format"];
 const F: &[&str] = &["-f", "--dry-run"];
@@ -23,6 +24,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "create", options: F, run: create },
         Verb { words: "update", options: F, run: update },
         Verb { words: "delete|remove", options: F, run: remove },
+        Verb { words: "test", options: &["--request-timeout"], run: test },
         Verb { words: "recipient add", options: FORCE, run: recipient_add },
         Verb { words: "recipient update", options: FORCE, run: recipient_update },
         Verb { words: "recipient delete|remove", options: F, run: recipient_remove },
@@ -81,6 +83,13 @@ fn remove(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     context.change(table::ALERT_REMOVE_ALERT, &RemoveRequest { alert_id_list: words.to_vec() })
+}
+
+fn test(context: &mut Context, words: &[String]) -> Done {
+    if words.len() > 1 {
+        return Err(usage());
+    }
+    context.run(rhapsody_rest::ALERT_TEST, &AlertTest::new(words.first().map(String::as_str)))
 }
 
 fn recipient_add(context: &mut Context, words: &[String]) -> Done {

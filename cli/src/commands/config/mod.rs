@@ -4,6 +4,7 @@ mod backup;
 mod checkpoint;
 mod cluster_file;
 pub mod export;
+mod keepalived;
 mod restore;
 mod show;
 pub mod tarball;
@@ -18,6 +19,7 @@ pub const NOUN: Noun = Noun {
         Verb { words: "", options: SHOW, run: export::run },
         Verb { words: "show", options: SHOW, run: export::run },
         Verb { words: "export", options: &["-f", "--show-secrets"], run: cluster_file::run },
+        Verb { words: "import-keepalived", options: &["--force"], run: keepalived::run },
         Verb { words: "backup", options: &["--force"], run: backup::run },
         Verb { words: "restore", options: &["--local"], run: restore::run },
         Verb { words: "checkpoint", options: &["--full"], run: checkpoint::list },

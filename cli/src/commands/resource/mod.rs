@@ -1,6 +1,7 @@
 //! `rhapsody resource ...`
 
 mod bundle;
+mod check;
 pub mod cleanup;
 mod clone;
 pub mod config;
@@ -18,6 +19,7 @@ mod relocate;
 pub mod remove;
 pub mod status;
 mod switch;
+pub mod unit_failures;
 mod utilization;
 mod why;
 mod why_stderr;
@@ -29,6 +31,7 @@ pub use configured::{configured, ids, is_stonith};
 pub use group::adjacent;
 
 use super::{Noun, Verb};
+use rhapsody_ops::table;
 
 pub const NOUN: Noun = Noun {
     name: "resource",
@@ -49,6 +52,21 @@ pub const NOUN: Noun = Noun {
                 "--wait",
             ],
             run: create::run,
+        },
+        Verb {
+            words: "create-service",
+            options: check::OPTIONS,
+            run: |context, words| check::run(context, words, table::RESOURCE_CREATE_SERVICE),
+        },
+        Verb {
+            words: "check add",
+            options: check::OPTIONS,
+            run: |context, words| check::run(context, words, table::RESOURCE_CHECK_ADD),
+        },
+        Verb {
+            words: "check steer",
+            options: check::OPTIONS,
+            run: |context, words| check::run(context, words, table::RESOURCE_CHECK_STEER),
         },
         Verb { words: "config", options: &["-f", "--output-format", "--show-secrets"], run: config::run },
         Verb {

@@ -40,6 +40,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             context.line(rhapsody_text::printable::line(&line));
         }
     }
+    super::unit_failures::lines(context, Some(id)).into_iter().for_each(|line| context.line(line));
     Ok(())
 }
 

@@ -3,7 +3,7 @@
 use super::model;
 use crate::Done;
 use crate::colour;
-use crate::commands::{cluster, usage};
+use crate::commands::{cluster, resource, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
@@ -39,7 +39,14 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         context.line(json::pretty(&shown.status));
         return Ok(());
     }
-    colour::status(context, shown.text.trim_end())
+    let mut text = shown.text.trim_end().to_owned();
+    if context.options.has("--full") && shown.status["failures"].as_array().is_some_and(|all| !all.is_empty())
+    {
+        text.extend(
+            resource::unit_failures::lines(context, None).into_iter().map(|line| format!("\n{line}")),
+        );
+    }
+    colour::status(context, &text)
 }
 
 pub fn get(context: &mut Context) -> Result<Shown<Value>, Failure> {

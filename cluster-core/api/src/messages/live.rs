@@ -36,6 +36,10 @@ pub fn resource_running_on_nodes(id: &str, by_role: &[(&str, BTreeSet<String>)])
         .with("roles_with_nodes", by_role)
 }
 
+pub fn resource_does_not_run_after_start(id: &str) -> Message {
+    Message { message: format!("resource '{id}' did not stay up"), ..resource_does_not_run(id) }
+}
+
 pub fn resource_does_not_run(id: &str) -> Message {
     of_resource(code::RESOURCE_DOES_NOT_RUN, id, format!("resource '{id}' is not running on any node"))
 }

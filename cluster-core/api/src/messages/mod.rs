@@ -8,6 +8,7 @@
 
 mod agents;
 mod booth;
+mod checks;
 mod cib;
 mod cluster;
 mod commands;
@@ -30,6 +31,7 @@ mod tags;
 
 pub use agents::*;
 pub use booth::*;
+pub use checks::*;
 pub use cib::*;
 pub use cluster::*;
 pub use commands::*;

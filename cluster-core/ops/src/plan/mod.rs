@@ -19,6 +19,7 @@ mod step;
 
 pub use deletions::deleted;
 pub use file::export::{Export, export};
+pub use file::to_toml;
 pub use file::value::Reference;
 pub use step::{Request, Section, Step, Subject};
 

@@ -228,7 +228,9 @@ pub fn validation_failed(work: &mut Work<'_>, output: &str, strict: bool, force:
 
 fn check_meta(work: &mut Work<'_>, request: &Request, kind: Kind) {
     let what = if kind == Kind::Stonith { "stonith" } else { "primitive" };
-    warn_meta_without_effect(work, what, &request.meta_attributes);
+    let mut given = request.meta_attributes.clone();
+    given.retain(|name, _| name != "container" || request.resource_agent_name != super::check::SERVICE_CHECK);
+    warn_meta_without_effect(work, what, &given);
 }
 
 /// Meta attributes that the cluster does not know; `what` is a `primitive` or `stonith`.

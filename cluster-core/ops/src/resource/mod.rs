@@ -3,6 +3,7 @@
 pub mod agent;
 pub mod bundle;
 pub mod bundle_config;
+pub mod check;
 pub mod clone;
 pub mod config;
 pub mod create;

@@ -47,7 +47,12 @@ impl Status {
             failures: history::failures(cib, cluster),
             tickets: extras::tickets(cib, cluster),
             fencing: Vec::new(),
-            warnings: [warnings::warnings(cluster), crate::unsupported::warnings(cib)].concat(),
+            warnings: [
+                warnings::warnings(cluster),
+                crate::unsupported::warnings(cib),
+                warnings::notices(cib),
+            ]
+            .concat(),
             is_part: false,
             tags: tags.collect(),
             all_nodes: Vec::new(),

@@ -4,6 +4,7 @@ use crate::types::{Status, Warning};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{NoQuorum, Node, NodeKind};
 use rhapsody_scheduler::observe::NodeState;
+use rhapsody_story::notice::Notice;
 use std::collections::BTreeMap;
 
 /// The core notes with this attribute that a configuration of a node lost, and which file has it.
@@ -78,6 +79,15 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
     }
     warnings.extend(told_by_nodes(cluster));
     warnings
+}
+
+/// The failures of checks and alerts.
+pub fn notices(cib: &rhapsody_cib::Cib) -> Vec<Warning> {
+    let warning = |notice: Notice| Warning {
+        code: if notice.is_of_alert { "ALERT_FAILS" } else { "CHECK_FAILS" },
+        text: rhapsody_text::printable::line(&notice.text).into_owned(),
+    };
+    Notice::all(cib).into_iter().map(warning).collect()
 }
 
 fn nodes(cluster: &Cluster) -> impl Iterator<Item = (&Node, &NodeState)> {

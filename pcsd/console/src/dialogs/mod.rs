@@ -4,6 +4,7 @@
 
 mod actions;
 mod baseline;
+mod check;
 mod field;
 mod form;
 mod objects;
@@ -37,6 +38,7 @@ fn build(context: &Context, name: &str, input: &Input) -> Result<Form, Error> {
         "group" => objects::group(context, input),
         "clone" => objects::clone(context, input),
         "constraint" => objects::constraint(context, input),
+        "check" => Ok(check::form(input)),
         "properties" => settings::properties(context, input),
         "level" => settings::add_level(context, input),
         "delete-level" => settings::delete_level(context, input.text("id")),

@@ -1,9 +1,11 @@
 //! Failovers as timelines of their phases.
 
 use super::{Page, history_page};
-use crate::widgets::{commas, duration, resource_link, time};
-use crate::{Context, Error, Failover};
+use crate::widgets::{base_id, commas, duration, resource_link, time};
+use crate::{Cluster, Context, Error, Failover};
 use maud::{Markup, html};
+use rhapsody_ops::resource::tree;
+use rhapsody_story::failover::STAY_UP_MS;
 
 const RECOVERED_SHOWN: usize = 12;
 
@@ -11,14 +13,24 @@ pub fn page(context: &Context) -> Result<Page, Error> {
     let failovers = context.backend.failovers_with_detection()?;
     let content = html! {
         @for (failover, detected_by) in &failovers {
-            article.card data-key=(failover.started_ms) { (timeline(failover, detected_by.as_deref())) }
+            article.card data-key=(failover.started_ms) { (timeline(context, failover, detected_by.as_deref())) }
         }
         @if failovers.is_empty() { p.card.empty { "This node has seen no failover." } }
     };
     Ok(history_page("Failovers", content))
 }
 
-pub fn timeline(failover: &Failover, detected_by: Option<&str>) -> Markup {
+/// Whether it has started a unit so recently that the unit may still turn out to have died.
+fn is_unproven(context: &Context, failover: &Failover, duration_ms: u64) -> bool {
+    let Ok(Cluster { cib, .. }) = context.cluster() else { return false };
+    let is_unit =
+        |id: &String| tree::find(cib, base_id(id)).is_some_and(|it| cib.attr(it, "class") == Some("systemd"));
+    context.now * 1000 < failover.started_ms + duration_ms + STAY_UP_MS
+        && failover.recovered.keys().any(is_unit)
+}
+
+pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Markup {
+    let missing = context.backend.not_recovered(failover.started_ms);
     let total_ms = failover.phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms).max(1);
     // The last hundredth is left over, so that the shortest phase still has a visible bar.
     let percent = |ms: u64, least: f64| format!("{:.1}%", (ms as f64 * 99.0 / total_ms as f64).max(least));
@@ -32,6 +44,8 @@ pub fn timeline(failover: &Failover, detected_by: Option<&str>) -> Markup {
             }
             @match failover.duration_ms {
                 None => { span.badge.busy { "In progress" } }
+                Some(_) if !missing.is_empty() => { span.badge.bad { "Not recovered: " (missing.join(", ")) } }
+                Some(ms) if is_unproven(context, failover, ms) => { span.badge.busy { "Started in " (duration(ms)) } }
                 Some(ms) if failover.recovered.is_empty() => { span.badge.idle { "Ended after " (duration(ms)) ", nothing started" } }
                 Some(ms) => { span.badge.good { "Recovered in " (duration(ms)) } }
             }

@@ -11,6 +11,7 @@ mod overview;
 mod placement;
 mod resource;
 mod settings;
+mod units;
 
 use crate::widgets::{self, button};
 use crate::{Context, Error, Input, Reply, layout};

@@ -54,7 +54,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
         div.columns id="latest" {
             section.card id="failover" {
                 div.heading { h2 { "Latest failover" } a.more href="/ui/failovers" { "All failovers" } }
-                @if let Some((failover, detected_by)) = &failover { (failovers::timeline(failover, detected_by.as_deref())) }
+                @if let Some((failover, detected_by)) = &failover { (failovers::timeline(context, failover, detected_by.as_deref())) }
                 @else { p.empty { "No failover to show." } }
             }
             section.card {

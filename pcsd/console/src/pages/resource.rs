@@ -46,6 +46,7 @@ pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
         }
         @if let Some(text) = element.and_then(|element| cib.attr(element, "description")) { p.muted { (text) } }
         (failures(cluster, &instances))
+        (super::units::failures(context, status, id))
         div.columns.wide-left id="details" {
             section.card id="why" {
                 h2 { @if instances.iter().any(|one| one.active) { "Why it runs here" } @else { "Why it is not running" } }
@@ -97,6 +98,7 @@ fn buttons(
             "clone" | "master" => { (action("Edit", "clone")) (action("Unclone", "unclone")) }
             _ => {}
         }
+        @if !tree::is_stonith(cib, element) { (action("Add check", "check")) }
         (action("Delete", "delete"))
     }
 }

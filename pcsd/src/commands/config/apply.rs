@@ -53,6 +53,7 @@ pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
         let (new, reports) = run_steps(ctx, &old, request.clone()).await?;
         resource::check_change(ctx, &old, &new).await?;
         addresses::check(ctx, &new, &old, request.force).await?;
+        crate::commands::checks::before_change(ctx, &old, &new, request.force, false).await?;
         let primitives = tree::primitives(&old).into_iter().map(|primitive| tree::id(&old, primitive));
         let ids: Vec<String> = primitives.filter(|id| tree::find(&new, id).is_none()).collect();
         let is_awaited = ctx.reports.expectation().is_some();

@@ -3,6 +3,7 @@
 mod placement;
 #[cfg(test)]
 mod tests;
+mod units;
 
 use super::Step;
 use crate::commands::cib::current;
@@ -137,9 +138,11 @@ impl Expectation {
         let idle_since = Instant::now();
         loop {
             let cib = current(ctx).await?;
-            let (findings, grace);
-            ((findings, grace), self) = super::simulate(ctx, move || Ok((self.evaluate(&cib), self))).await?;
+            let (mut findings, grace, running);
+            let evaluate = move || Ok((self.evaluate(&cib), units::running(&self.resources, &cib), self));
+            ((findings, grace), running, self) = super::simulate(ctx, evaluate).await?;
             if Instant::now() + POLL > deadline.min(idle_since + grace) {
+                units::watch(ctx, running, &mut findings).await;
                 return Ok(findings);
             }
             tokio::time::sleep(POLL).await;

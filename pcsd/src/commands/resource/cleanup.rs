@@ -10,7 +10,7 @@ use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_engine::Scope;
 use rhapsody_ops::awaited::Wish;
 use rhapsody_ops::objects::Kind;
-use rhapsody_ops::resource::tree;
+use rhapsody_ops::resource::{check, tree};
 use rhapsody_rest::resource::{Cleaned, Cleanup, Refresh};
 
 pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
@@ -24,14 +24,28 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
         *ctx.reports.expectation() = Some(expectation);
     }
     let done = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
-    ctx.app
-        .engine()
-        .cleanup(Scope { resource, node, strict }, operation, interval_ms)
-        .await
-        .map_err(|error| refused(ctx, &error))?;
+    let checks = match resource.as_deref().filter(|_| !strict) {
+        Some(id) => checks_within(&cib::current(ctx).await?, id),
+        None => Vec::new(),
+    };
+    for resource in [resource].into_iter().chain(checks.into_iter().map(Some)) {
+        let scope = Scope { resource, node: node.clone(), strict };
+        let cleaned = ctx.app.engine().cleanup(scope, operation.clone(), interval_ms).await;
+        cleaned.map_err(|error| refused(ctx, &error))?;
+    }
     let text = Cleaned { text: done.message.clone() };
     ctx.info(done);
     Ok(text)
+}
+
+/// The failures of a check count against its service, so they are forgotten with the service's own.
+fn checks_within(cib: &Cib, id: &str) -> Vec<String> {
+    let services =
+        tree::find(cib, id).into_iter().flat_map(|found| tree::primitives_in(cib, tree::top(cib, found)));
+    services
+        .flat_map(|service| check::of_service(cib, &tree::id(cib, service)))
+        .map(|it| tree::id(cib, it))
+        .collect()
 }
 
 /// The nodes that a cleanup reaches; empty if it reaches all.

@@ -130,7 +130,7 @@ fn inside(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
 }
 
 /// Where a resource is active; `promoted`: only where it is in that role.
-fn nodes_of(cib: &Cib, id: &str, promoted: bool) -> BTreeSet<String> {
+pub(super) fn nodes_of(cib: &Cib, id: &str, promoted: bool) -> BTreeSet<String> {
     let status = Status::new(cib, unix_seconds() as i64);
     let mut found = status.find(id);
     if found.is_empty()

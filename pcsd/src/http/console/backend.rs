@@ -87,6 +87,11 @@ impl Backend for Commands {
         Ok(self.failovers_with_detection()?.into_iter().map(|(failover, _)| failover).collect())
     }
 
+    fn not_recovered(&self, started_ms: u64) -> Vec<String> {
+        let all = self.runtime.block_on(events::failovers(&self.app, &self.user)).unwrap_or_default();
+        all.into_iter().filter(|it| it.started_ms == started_ms).flat_map(|it| it.not_recovered).collect()
+    }
+
     fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
         let phase = |failover::Phase { name, start_ms, duration_ms }| Phase { name, start_ms, duration_ms };
         let convert = |given: failover::Failover| {

@@ -139,6 +139,10 @@ fn changes() -> Vec<Route> {
             rest::RESOURCE_RESTART, AnyResource, Fields, |id| json!({"resource_id": id});
         POST "/v1/resources/{id}/cleanup" cleanup_resource "Forget the failures of a resource, group or clone":
             rest::RESOURCE_CLEANUP, AnyResource, Fields, |id| json!({"resource": id});
+        POST "/v1/resources/{id}/checks" add_check "Add a health check whose failure recovers the resource":
+            ops::RESOURCE_CHECK_ADD, AnyResource, Fields, |id| json!({"resource_id": id});
+        POST "/v1/resources/{id}/node-checks" add_node_check "Add a health check on every node that steers the resource":
+            ops::RESOURCE_CHECK_STEER, AnyResource, Fields, |id| json!({"resource_id": id});
         POST "/v1/resources/{id}/enable" enable_resource "Let a resource, group or clone run":
             ops::RESOURCE_ENABLE, AnyResource, None, |id| json!({"resource_or_tag_ids": [id]});
         POST "/v1/resources/{id}/disable" disable_resource "Keep a resource, group or clone stopped":

@@ -16,3 +16,4 @@ mod write;
 
 pub use resolve::Origins;
 pub use source::Source;
+pub use write::to_toml;

@@ -25,7 +25,11 @@ const OF_OBJECTS: &[&str] = &[
 const KEEP_EMPTY: &[&str] = &["acls.roles", "acls.users", "acls.groups"];
 
 pub fn toml(file: &ClusterFile) -> String {
-    let mut root = json!(file);
+    to_toml(json!(file))
+}
+
+/// Lays out the content of a cluster file, without its empty fields.
+pub fn to_toml(mut root: Value) -> String {
     prune("", &mut root);
     let mut out = String::new();
     section(&mut out, "", &root);

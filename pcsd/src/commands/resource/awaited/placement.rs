@@ -4,7 +4,7 @@ use super::Shortfall;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, Role, Score, duration, nvpair};
 use rhapsody_host::unix_seconds;
-use rhapsody_ops::resource::tree;
+use rhapsody_ops::resource::{check, tree};
 use rhapsody_scheduler::explain::explain;
 use rhapsody_status::{Entry, Failure, Resource, Status};
 use std::collections::{BTreeSet, HashMap};
@@ -183,6 +183,9 @@ impl<'a> Placement<'a> {
         let (Shortfall::Stopped(id) | Shortfall::Active(id) | Shortfall::Unpromoted(id)) = shortfall;
         let mut causes: Vec<String> =
             self.failures(id).into_iter().map(|failure| describe(id, failure)).collect();
+        for check in check::of_service(self.cib, id).into_iter().map(|check| tree::id(self.cib, check)) {
+            causes.extend(self.failures(&check).into_iter().map(|failure| describe(&check, failure)));
+        }
         if causes.is_empty() {
             causes.extend(match shortfall {
                 Shortfall::Unpromoted(_) if self.healthy(id, true).is_empty() => {

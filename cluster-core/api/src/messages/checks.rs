@@ -1,0 +1,44 @@
+//! Health checks, and the test of alerts.
+
+use crate::Message;
+use crate::code;
+
+pub fn check_not_possible(id: &str, reason: &str) -> Message {
+    Message::new(code::CHECK_NOT_POSSIBLE, format!("'{id}' cannot have this check: {reason}"))
+        .with("resource_id", id)
+        .with("reason", reason)
+}
+
+/// `results` are nodes, each with the reason of its failure.
+pub fn check_fails_now(id: &str, results: &[String]) -> Message {
+    let text = format!(
+        "the check '{id}' would stop a running resource, because it fails now ({})",
+        results.join("; ")
+    );
+    Message::new(code::CHECK_FAILS_NOW, text).with("resource_id", id).with("results", results.to_vec())
+}
+
+pub fn check_agent_missing(id: &str, node: &str, reason: &str) -> Message {
+    Message::new(code::CHECK_AGENT_MISSING, format!("{node} cannot run the check '{id}': {reason}"))
+        .with("resource_id", id)
+        .with("node", node)
+        .with("reason", reason)
+}
+
+pub fn check_not_awaited(id: &str, dependent: &str) -> Message {
+    let text = format!(
+        "'{dependent}' will not wait for the check '{id}'; to make it wait, run: \
+         rhapsody constraint order {id} then {dependent} kind=Optional symmetrical=false"
+    );
+    Message::new(code::CHECK_NOT_AWAITED, text).with("resource_id", id).with("dependent", dependent)
+}
+
+pub fn alert_test_succeeded(id: &str) -> Message {
+    Message::new(code::ALERT_TEST_SUCCEEDED, format!("sent to '{id}'")).with("id", id)
+}
+
+pub fn alert_test_failed(id: &str, reason: &str) -> Message {
+    Message::new(code::ALERT_TEST_FAILED, format!("not sent to '{id}': {reason}"))
+        .with("id", id)
+        .with("reason", reason)
+}

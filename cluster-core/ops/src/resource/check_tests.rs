@@ -1,0 +1,91 @@
+use super::*;
+use crate::work::Env;
+use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Metadata, Validation};
+use rhapsody_cib::Cib;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+/// Every agent exists, and takes `port` and `ip`.
+struct AnyAgent;
+
+impl Agents for AnyAgent {
+    fn installed(&self) -> Vec<AgentName> {
+        Vec::new()
+    }
+
+    fn standards(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
+        let text = "<resource-agent name='a'><parameters><parameter name='port'><content type='string'/></parameter>\
+                    <parameter name='ip'><content type='string'/></parameter></parameters><actions/></resource-agent>";
+        Ok(Arc::new(Metadata::parse(name, text).unwrap()))
+    }
+
+    fn validate(&self, _: &AgentName, _: &[(String, String)]) -> Validation {
+        Validation::Valid
+    }
+}
+
+fn cib() -> Cib {
+    let one = |id: &str| format!("<primitive id='{id}' class='systemd' type='{id}'/>");
+    let [web, cache, mail, proxy] = ["web", "cache", "mail", "proxy"].map(one);
+    Cib::parse(&format!(
+        "<cib epoch='1' num_updates='0' admin_epoch='0' validate-with='pacemaker-3.9'><configuration><crm_config/>\
+         <nodes/><resources><group id='g'>{web}{cache}</group>{mail}<clone id='c'>{proxy}</clone></resources>\
+         <constraints><rsc_order id='o' first='g' then='mail'/></constraints></configuration><status/></cib>"
+    ))
+    .unwrap()
+}
+
+/// The first error, if it is refused.
+fn run(cib: &mut Cib, command: &str, params: Value) -> Option<String> {
+    let outcome =
+        crate::run(command, params, cib, &Env { agents: &AnyAgent, now: 0, live: true, nodes: Vec::new() });
+    outcome.reports.into_iter().find(|report| report.is_error()).map(|report| report.message.message)
+}
+
+fn check(cib: &mut Cib, verb: &str, id: &str, options: Value) -> Option<String> {
+    run(cib, &format!("rhapsody.resource.{verb}"), json!({"resource_id": id, "options": options}))
+}
+
+#[test]
+fn what_follows_a_service_waits_for_its_check() {
+    let mut cib = cib();
+    for (id, waiting) in [("web", "cache"), ("cache", "mail")] {
+        assert_eq!(check(&mut cib, "check_add", id, json!({"port": "80"})), None);
+        assert_eq!(followers(&cib, of_service(&cib, id)[0]), [waiting]);
+    }
+    assert!(not_awaited(&cib).is_empty());
+    run(&mut cib, "rhapsody.constraint.order_add", json!({"first": "web", "then": "mail"}));
+    assert_eq!(not_awaited(&cib), [("web-check".to_owned(), "mail".to_owned())]);
+}
+
+#[test]
+fn a_check_that_could_not_work_is_refused() {
+    for (verb, id, options, word) in [
+        ("check_add", "proxy", json!({"port": "80"}), "instance of a clone"),
+        ("check_add", "g", json!({"port": "80"}), "name the member"),
+        ("check_add", "web", json!({"prot": "80"}), "prot"),
+        ("check_steer", "web", json!({"port": "80", "weight": "-20"}), "weight"),
+        ("create_service", "shop", json!({"port": "80"}), "unit"),
+        ("create_service", "g", json!({"unit": "shop"}), "already exists"),
+    ] {
+        let error = check(&mut cib(), verb, id, options).unwrap_or_default();
+        assert!(error.contains(word), "{verb} {id}: {error}");
+    }
+}
+
+#[test]
+fn nothing_of_a_check_outlives_a_deletion() {
+    let mut cib = cib();
+    let service = json!({"unit": "shop", "address": "192.0.2.1", "port": "80"});
+    assert_eq!(check(&mut cib, "create_service", "shop", service), None);
+    assert_eq!(check(&mut cib, "check_steer", "web", json!({"port": "80"})), None);
+    assert!(
+        ["shop-check", "web-check-ban", "web-check-bonus"].iter().all(|id| ids::find(&cib, id).is_some())
+    );
+    assert_eq!(run(&mut cib, "cib.remove_elements", json!({"ids": ["shop", "web-check"]})), None);
+    assert!(!cib.to_xml().contains("check"), "{}", cib.to_xml());
+}

@@ -1,0 +1,13 @@
+//! Alerts that would not report the next failure.
+
+use crate::findings::warning;
+use rhapsody_api::readiness::Finding;
+use rhapsody_cib::Cib;
+use rhapsody_story::notice::Notice;
+
+pub fn all(cib: &Cib) -> Vec<Finding> {
+    let finding = |Notice { id, node, text, .. }| {
+        warning(format!("alert-fails@{id}@{node}"), text, "correct that, and run: rhapsody alert test")
+    };
+    Notice::all(cib).into_iter().filter(|notice| notice.is_of_alert).map(finding).collect()
+}

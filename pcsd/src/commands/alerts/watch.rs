@@ -1,0 +1,97 @@
+//! The task that inspects the alert programs, and sends the summaries from the DC.
+
+use super::programs::{self, is_ours};
+use super::summaries::{Prospect, Summaries};
+use crate::app::App;
+use crate::cluster_files;
+use crate::commands::readiness;
+use crate::http::v1::events::Hub;
+use rhapsody_cib::Cib;
+use rhapsody_engine::node_state;
+use rhapsody_readiness::{Scope, text};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+const TICK: Duration = Duration::from_secs(2);
+const READINESS_INTERVAL: Duration = Duration::from_secs(8);
+/// Between inspections of an unchanged configuration: usually, and while a repair is awaited.
+const INSPECTION_INTERVAL: Duration = Duration::from_secs(60);
+const INSPECTION_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(10);
+
+fn now_ms() -> u64 {
+    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
+}
+
+pub async fn run(app: Arc<App>) {
+    let (mut inspected, mut inspection_due, mut readiness_due) = (None, None, Instant::now());
+    let mut summaries: Option<Summaries> = None;
+    loop {
+        // A failover may begin between a change of the configuration and the tick that finds it.
+        let asleep_ms = now_ms();
+        tokio::time::sleep(TICK).await;
+        let Ok(key) = app.engine().version().await else {
+            inspected = None;
+            summaries = summaries.filter(|_| app.engine().is_running());
+            continue;
+        };
+        let configuration = Some(key.map(|key| (key.0, key.1)));
+        if configuration != inspected || inspection_due.is_some_and(|due| Instant::now() >= due) {
+            let Ok(snapshot) = app.engine().snapshot().await else { continue };
+            let concerns_alerts = snapshot.cib.contains("<alert ") || snapshot.cib.contains("#alert-");
+            let cib = if concerns_alerts { parse(snapshot.cib).await } else { None };
+            let interval = match &cib {
+                Some(cib) if programs::inspect(&app, cib).await => Some(INSPECTION_INTERVAL_WITH_PROBLEMS),
+                None if key.is_some() => None,
+                _ => Some(INSPECTION_INTERVAL),
+            };
+            (inspected, inspection_due) = (configuration, interval.map(|interval| Instant::now() + interval));
+            let begin = || Summaries::new(cluster_files::cluster_name(&app).unwrap_or_default(), asleep_ms);
+            let are_wanted = cib.is_some_and(|cib| programs::selected(&cib, None).iter().any(is_ours));
+            summaries = are_wanted.then(|| summaries.unwrap_or_else(begin));
+        }
+        if let Some(summaries) = &mut summaries {
+            summarize(&app, summaries, &mut readiness_due).await;
+        }
+    }
+}
+
+async fn parse(text: Arc<str>) -> Option<Cib> {
+    tokio::task::spawn_blocking(move || Cib::parse(&text).ok()).await.ok()?
+}
+
+async fn current(app: &App) -> Option<Cib> {
+    parse(app.engine().snapshot().await.ok()?.cib).await
+}
+
+/// During an election no node would send a message.
+async fn has_dc(app: &App) -> bool {
+    current(app).await.is_some_and(|cib| node_state::dc(&cib).is_some())
+}
+
+async fn prospect(app: &App) -> Option<Prospect> {
+    let readiness = readiness::latest(app, Scope::All).await?;
+    Some(Prospect { is_ready: readiness.ready, text: text::verdict(&readiness) })
+}
+
+async fn summarize(app: &Arc<App>, summaries: &mut Summaries, readiness_due: &mut Instant) {
+    let failovers = Hub::of(app).await.failovers();
+    match summaries.pending(&failovers) {
+        Some(failover) if summaries.is_due(failover, now_ms()) && has_dc(app).await => {
+            summaries.note_failover(failover, prospect(app).await);
+        }
+        None if Instant::now() >= *readiness_due => {
+            *readiness_due = Instant::now() + READINESS_INTERVAL;
+            if let Some(prospect) = prospect(app).await {
+                summaries.note_readiness(prospect, now_ms());
+            }
+        }
+        _ => {}
+    }
+    if let Some(message) = summaries.next_message(now_ms())
+        && let Some(cib) = current(app).await
+        && node_state::dc(&cib) == Some(&cluster_files::own_name(app))
+    {
+        let targets = programs::selected(&cib, None).into_iter().filter(is_ours).collect();
+        programs::send(app, &cib, targets, &message).await;
+    }
+}

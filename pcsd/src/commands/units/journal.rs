@@ -1,0 +1,94 @@
+//! Reads how a unit failed from this node's journal. The unit's own state is gone once it is started again.
+
+use crate::commands::{Ctx, Done, on_nodes};
+use rhapsody_rest::readiness::Document;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+const ENTRIES_MAX: usize = 40;
+const LINES_MAX: usize = 8;
+const LINE_CHARS_MAX: usize = 300;
+
+/// The times are those of the failed operation, in seconds since 1970.
+#[derive(Serialize, Deserialize)]
+pub struct Question {
+    pub unit: String,
+    pub began_s: i64,
+    pub ended_s: i64,
+}
+
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Excerpt {
+    pub exit: Option<String>,
+    pub lines: Vec<String>,
+}
+
+pub async fn part(ctx: &Ctx, request: Document) -> Done<Document> {
+    on_nodes::serve(ctx, request, |question: Question| {
+        let words = [
+            format!("--unit={}", question.unit),
+            format!("--until=@{}", question.ended_s.saturating_add(2)),
+            format!("--lines={ENTRIES_MAX}"),
+        ];
+        let words = words.into_iter().chain(["--reverse", "--output=json", "--quiet"].map(str::to_owned));
+        excerpt(&super::output("journalctl", words.collect()).unwrap_or_default(), question.began_s)
+    })
+    .await
+}
+
+/// `code` is systemd's word for how the process ended.
+pub fn exit_text(code: &str, status: &str) -> String {
+    match code {
+        "exited" => format!("exited with status {status}"),
+        _ => format!("was killed by signal {status}"),
+    }
+}
+
+/// `entries` has the newest first. Only the last run before the failure counts.
+fn excerpt(entries: &str, began_s: i64) -> Excerpt {
+    let mut found = Excerpt::default();
+    for entry in entries.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+        let field = |name: &str| entry[name].as_str();
+        if let (None, Some(code), Some(status)) = (&found.exit, field("EXIT_CODE"), field("EXIT_STATUS")) {
+            found.exit = Some(exit_text(code, status));
+        }
+        let is_start =
+            field("JOB_TYPE") == Some("start") && field("JOB_RESULT").is_none_or(|it| it == "done");
+        found.lines.extend(field("MESSAGE").map(|text| text.chars().take(LINE_CHARS_MAX).collect()));
+        let time_us = field("__REALTIME_TIMESTAMP").and_then(|text| text.parse::<i64>().ok());
+        // A later start may be the recovery already.
+        if is_start && (found.exit.is_some() || time_us.is_some_and(|us| us / 1_000_000 < began_s)) {
+            break;
+        }
+    }
+    found.lines.truncate(LINES_MAX);
+    found.lines.reverse();
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const STARTED: &str = r#""MESSAGE":"Started","JOB_TYPE":"start","JOB_RESULT":"done""#;
+    const EXITED: &str = r#""MESSAGE":"Exited","EXIT_CODE":"exited","EXIT_STATUS":"3""#;
+
+    fn read(oldest_first: &[(i64, &str)], began_s: i64) -> Excerpt {
+        let line =
+            |(s, fields): &(i64, &str)| format!("{{\"__REALTIME_TIMESTAMP\":\"{s}000000\",{fields}}}\n");
+        excerpt(&oldest_first.iter().rev().map(line).collect::<String>(), began_s)
+    }
+
+    #[test]
+    fn the_recovery_does_not_hide_the_exit() {
+        let found = read(&[(1, STARTED), (8, r#""MESSAGE":"no file""#), (9, EXITED), (10, STARTED)], 10);
+        assert_eq!(found.exit.as_deref(), Some("exited with status 3"));
+        assert_eq!(found.lines, ["Started", "no file", "Exited", "Started"]);
+    }
+
+    #[test]
+    fn the_exit_of_an_earlier_run_is_not_reported() {
+        let found = read(&[(1, EXITED), (2, STARTED), (3, r#""MESSAGE":[255]"#), (4, "damaged")], 10);
+        assert_eq!(found, Excerpt { exit: None, lines: vec!["Started".to_owned()] });
+    }
+}
