@@ -161,6 +161,11 @@ watchdog: programs
 recovery: setup programs
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits::
 
+.PHONY: services
+services: setup programs
+	@tests/setup/packages --only keepalived python3
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored services:: keepalived::
+
 witness: programs
 	@tests/witness $(BIN) $(ONLY)
 

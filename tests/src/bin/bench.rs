@@ -1,7 +1,7 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|input|scheduler|check|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery|detection|pauses|start] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|input|scheduler|check|http|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery|detection|pauses|start] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
 //! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`;
 //! with `--only start`, the start of live clusters of `--sizes NODESxRESOURCES,...`.
@@ -22,6 +22,8 @@ mod crm;
 mod detection;
 #[path = "bench/engines.rs"]
 mod engines;
+#[path = "bench/http_check.rs"]
+mod http_check;
 #[path = "bench/large_input.rs"]
 mod large_input;
 #[path = "bench/live.rs"]
@@ -75,7 +77,10 @@ fn main() {
     if wanted("check") {
         check::measure(&mut table, runs);
     }
-    if matches!(only.as_deref(), Some("files" | "input" | "scheduler" | "check"))
+    if wanted("http") {
+        http_check::measure(&mut table, runs);
+    }
+    if matches!(only.as_deref(), Some("files" | "input" | "scheduler" | "check" | "http"))
         || !rhapsody_tests::can_run_live()
     {
         println!("{table}");
